@@ -16,6 +16,7 @@ import (
 type Memory struct {
 	mu          sync.Mutex
 	values      map[string]string
+	parsed      []Stored // of values: a simulation reads a thousand times as often as it writes
 	writes      int
 	subscribers map[chan struct{}]bool
 	// disarmed has the windows by host. Restore leaves them alone: if a simulation took
@@ -34,11 +35,7 @@ func (m *Memory) all(ctx context.Context) ([]Stored, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	var records []Stored
-	for _, host := range slices.Sorted(maps.Keys(m.values)) {
-		records = append(records, stored(host, m.values[host]))
-	}
-	return records, nil
+	return slices.Clone(m.parsed), nil
 }
 
 // Create keeps a record for a host that has none.
@@ -64,13 +61,22 @@ func (m *Memory) update(ctx context.Context, change func([]Stored) ([]Stored, er
 	if err != nil {
 		return err
 	}
-	m.values = map[string]string{}
+	values := map[string]string{}
 	for _, s := range records {
-		m.values[s.Host] = s.raw
+		values[s.Host] = s.raw
+	}
+	m.set(values)
+	return nil
+}
+
+// set replaces all records. The caller holds mu.
+func (m *Memory) set(values map[string]string) {
+	m.values, m.parsed = values, nil
+	for _, host := range slices.Sorted(maps.Keys(values)) {
+		m.parsed = append(m.parsed, stored(host, values[host]))
 	}
 	m.writes++
 	m.changed()
-	return nil
 }
 
 // Subscribe calls told after every change, and every ten seconds without one.
@@ -129,7 +135,5 @@ func (m *Memory) Copy() map[string]string {
 func (m *Memory) Restore(values map[string]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.values = maps.Clone(values)
-	m.writes++
-	m.changed()
+	m.set(maps.Clone(values))
 }

@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -332,8 +333,10 @@ var errDead = errors.New("this process is dead")
 // on which goroutine asks first.
 func (w *world) chance(about string) float64 {
 	h := fnv.New64a()
-	fmt.Fprintf(h, "%d %s", w.seed, about)
-	return rand.New(rand.NewPCG(h.Sum64(), w.seed)).Float64()
+	h.Write(append(strconv.AppendUint(make([]byte, 0, 24), w.seed, 10), ' '))
+	h.Write([]byte(about))
+	const bits = 1 << 53 // of a float64
+	return float64(rand.NewPCG(h.Sum64(), w.seed).Uint64()%bits) / bits
 }
 
 // nth numbers the events of one kind.
@@ -341,7 +344,7 @@ func (w *world) nth(about string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.counter[about]++
-	return fmt.Sprintf("%s #%d", about, w.counter[about])
+	return about + " #" + strconv.Itoa(w.counter[about])
 }
 
 // pause sleeps, by chance, for between least and most, and for no round time: two
