@@ -363,7 +363,9 @@ func failed(i Instance, of history.Instance, s Situation) record.Message {
 			}
 		}
 		if of.Guest.Exists && of.Last.Dest != "" {
-			m.Do = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s", of.Last.Dest, i.ID)
+			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
+			m.Do = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
+				of.Last.Dest, i.ID)
 		}
 	case NotTold:
 		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
