@@ -109,7 +109,7 @@ func send(plan *Plan, s Situation, slots int) int {
 			plan.Send = append(plan.Send, Send{
 				ID: i.ID, Dest: destination(of, *plan, s), Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
 				Stop:  i.Choice.Stopped && starts,
-				Again: mayHaveBeenStopped(of),
+				Again: mayHaveBeenStopped(of), Former: former(of, s, s.History.Destinations()),
 			})
 		}
 	}

@@ -3,6 +3,7 @@ package evacuate
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -940,11 +941,11 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 		change func(*Policy)
 		want   string
 	}{
-		{"an instance in error is evacuated", with("error"), nil, "[{a  true false false false}]"},
+		{"an instance in error is evacuated", with("error"), nil, "[{a  [] true false false false}]"},
 		{"or left", with("error"), func(p *Policy) { p.LeaveError = true }, "[]"},
-		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, "[{a d2 true false false false}]"},
+		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, "[{a d2 [] true false false false}]"},
 		{"a paused one is left", with("paused"), nil, "[]"},
-		{"or reset first", with("paused"), func(p *Policy) { p.ResetStates = []string{"paused"} }, "[{a  false true false false}]"},
+		{"or reset first", with("paused"), func(p *Policy) { p.ResetStates = []string{"paused"} }, "[{a  [] false true false false}]"},
 		{"which says nothing of other states", with("suspended"), func(p *Policy) { p.ResetStates = []string{"paused"} }, "[]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -1281,7 +1282,7 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{one}, c.records
 			})
 			plan := s.decide(stop)
-			if c.want.ID = "a"; len(plan.Send) != 1 || plan.Send[0] != c.want {
+			if c.want.ID = "a"; len(plan.Send) != 1 || !reflect.DeepEqual(plan.Send[0], c.want) {
 				t.Errorf("%+v, expected %+v; %+v", plan.Send, c.want, plan.Instances)
 			}
 		})

@@ -15,6 +15,20 @@ func destination(of history.Instance, plan Plan, s Situation) string {
 	return elsewhere(of, plan, s)
 }
 
+// former returns the hosts for Send.Former. If a cell's database is restored, or fails over to a replica that lagged,
+// it has instances on the dead host that run elsewhere, and no record of that. Placement has a database of its own.
+// Its room may also be left over from something else. So a host that has failed or refused the instance does not count.
+func former(of history.Instance, s Situation, usable []string) []string {
+	if !s.Continued && !s.Sent[of.Server.ID] {
+		return nil
+	}
+	tried, unfit := of.Tried(), s.Attempts[of.Server.ID].Unfit
+	if len(tried)+len(unfit) == 0 {
+		return usable // all instances share one list
+	}
+	return slices.DeleteFunc(slices.Clone(usable), func(host string) bool { return tried[host] || slices.Contains(unfit, host) })
+}
+
 // noRoom counts the instances that are still to be sent and for which the scheduler found no host the last time.
 func noRoom(plan Plan, h history.History) int {
 	n := 0

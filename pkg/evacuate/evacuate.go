@@ -287,7 +287,7 @@ func (e *Evacuation) step(ctx context.Context) (pause time.Duration, settled boo
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}
-	e.Ledger.planned(plan, s.History)
+	e.Ledger.planned(plan, s)
 	if err := e.act(ctx, plan); err != nil {
 		return 0, false, err
 	}

@@ -18,6 +18,7 @@ import (
 // owner waits (see Situation.Doubt). Only one evacuation at a time uses a ledger.
 type Ledger struct {
 	attempts map[string]Attempt   // by instance
+	sent     map[string]bool      // all instances that were sent, also those that have left
 	slots    map[string]time.Time // when this process has sent each instance that has a slot; zero: another process has
 	limit    int                  // how many slots there were at the last look
 	newest   map[string]int       // the newest evacuation record of each instance at the last look
@@ -39,7 +40,8 @@ type answer struct {
 
 // NewLedger returns an empty ledger for evacuations by a policy.
 func NewLedger(p Policy) *Ledger {
-	return &Ledger{attempts: map[string]Attempt{}, slots: map[string]time.Time{}, answers: make(chan answer, p.MaxInFlight)}
+	return &Ledger{attempts: map[string]Attempt{}, sent: map[string]bool{}, slots: map[string]time.Time{},
+		answers: make(chan answer, p.MaxInFlight)}
 }
 
 // Open reports whether a request may still be under way.
@@ -64,8 +66,8 @@ func (l *Ledger) begin() {
 }
 
 // planned takes in a look and its plan: which slots are taken, and what may be sent as soon as one is free.
-func (l *Ledger) planned(plan Plan, h history.History) {
-	before := l.slots
+func (l *Ledger) planned(plan Plan, s Situation) {
+	before, usable := l.slots, s.History.Destinations()
 	l.slots, l.newest, l.queue, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, nil, false, plan.Slots
 	for id, a := range l.attempts {
 		if a.open() {
@@ -76,7 +78,7 @@ func (l *Ledger) planned(plan Plan, h history.History) {
 		l.slots[send.ID] = before[send.ID]
 	}
 	for n, i := range plan.Instances {
-		of := h.Instances[n]
+		of := s.History.Instances[n]
 		l.newest[i.ID] = of.Newest()
 		_, taken := l.slots[i.ID]
 		switch {
@@ -84,7 +86,7 @@ func (l *Ledger) planned(plan Plan, h history.History) {
 			l.slots[i.ID] = before[i.ID]
 		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.Sending:
 		case l.untroubled(i) && !mayHaveBeenStopped(of) && of.Questions(history.ToSend).None():
-			l.queue = append(l.queue, Send{ID: i.ID, Stopped: i.Choice.Stopped})
+			l.queue = append(l.queue, Send{ID: i.ID, Stopped: i.Choice.Stopped, Former: former(of, s, usable)})
 		}
 	}
 }
@@ -133,7 +135,7 @@ func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
 		Unfit: a.Unfit, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
-	l.slots[id] = now
+	l.slots[id], l.sent[id] = now, true
 	l.out++
 }
 

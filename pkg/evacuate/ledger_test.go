@@ -32,7 +32,7 @@ func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 	})
 	situation := s.situation()
 	l := NewLedger(policy)
-	l.planned(Decide(situation, policy), situation.History)
+	l.planned(Decide(situation, policy), situation)
 	if !slices.Equal(queued(l), []string{"c", "e"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}
@@ -46,7 +46,7 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	situation := s.situation()
 	plan := Decide(situation, policy)
 	l := NewLedger(policy)
-	l.planned(plan, situation.History)
+	l.planned(plan, situation)
 	for _, send := range plan.Send {
 		l.send(send.ID, false, s.Now)
 	}
@@ -108,7 +108,7 @@ func TestWhatCameShortlyBeforeMayHaveBeenStopped(t *testing.T) {
 	}
 	l := NewLedger(policy)
 	plan.Send = nil // no slot is free
-	if l.planned(plan, situation.History); !slices.Equal(queued(l), []string{"a", "c"}) {
+	if l.planned(plan, situation); !slices.Equal(queued(l), []string{"a", "c"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}
 }

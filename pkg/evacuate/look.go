@@ -34,7 +34,7 @@ func (e *Evacuation) situation(ctx context.Context) (s Situation, err error) {
 	look.Now, look.Clock, look.SeenOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
 		Now: look.Now, DisabledReason: e.fencing.Tell(e.Witness).Reason(), Heartbeat: e.heartbeat, Source: source,
-		Doubt: e.late, WasDown: e.wasDown, Writes: e.writes,
+		Doubt: e.late, Continued: e.Prior != "" || e.Doubt, Sent: e.Ledger.sent, WasDown: e.wasDown, Writes: e.writes,
 		History: history.Read(look), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
 	}
 	if e.Slots != nil {

@@ -19,8 +19,13 @@ func (w *world) takenOver(after time.Duration) {
 	if err := w.evac.Run(ctx); err == nil {
 		w.Fatal("the first owner has done all")
 	}
+	w.evac = w.nextOwner()
+}
+
+// nextOwner returns the evacuation of an owner that continues for the present one.
+func (w *world) nextOwner() *evacuate.Evacuation {
 	before := w.evac
-	w.evac = &evacuate.Evacuation{Host: dead,
+	return &evacuate.Evacuation{Host: dead,
 		Witness: record.Witness{Gen: 1, Since: before.Witness.Since, Claim: "next/1"},
 		Prior:   before.Witness.Claim, Doubt: true,
 		Nova: w.nova, Policy: before.Policy, Poll: before.Poll, Now: time.Now, May: before.May, Log: before.Log, Report: before.Report,
@@ -61,4 +66,46 @@ func TestALostQueryHasWhoTakesOverSendNothingAgain(t *testing.T) {
 			w.unharmed(4, 1)
 		})
 	}
+}
+
+// The cell's database is restored, and has instances on the dead host that run elsewhere. Placement knows where.
+func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testing.T) {
+	simulate(t, 6, func(w *world) {
+		restore := w.cloud.Backup()
+		w.run(nil)
+		restore()
+		w.evac = w.nextOwner()
+		seen := w.listen("remove the guest that it has already")
+		w.run(func() {
+			time.Sleep(10 * time.Minute)
+			for w.cloud.Report().Running < 6 {
+				for _, i := range w.cloud.State().Instances {
+					if i.VMState == "error" && len(i.GuestsOn) > 0 {
+						w.cloud.DestroyGuest(i.Name, i.GuestsOn[0])
+					}
+				}
+				time.Sleep(time.Minute)
+			}
+		})
+		if r := w.cloud.Report(); len(r.Breaches) > 0 || *seen == "" {
+			w.Errorf("%+v; the operator was told: %q", r, *seen)
+		}
+	})
+}
+
+func TestWhoTakesOverSendsInstancesAlsoIfPlacementDoesNotAnswer(t *testing.T) {
+	simulate(t, 12, func(w *world) {
+		w.takenOver(3 * time.Second)
+		w.evac.Nova = withoutPlacement{w.nova}
+		w.run(nil)
+		w.unharmed(12, 1)
+	})
+}
+
+// withoutPlacement is a cloud whose placement never answers.
+type withoutPlacement struct{ evacuate.Nova }
+
+func (withoutPlacement) Destinations(ctx context.Context, _ string) ([]string, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -62,10 +63,34 @@ func (e *Evacuation) send(send Send, stop bool) {
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITime)
 		defer cancel()
+		if send.Dest == "" && len(send.Former) > 0 {
+			send.Dest = e.sentBefore(ctx, send)
+		}
 		got := answer{id: send.ID, dest: send.Dest}
 		got.err = e.post(ctx, send, &got.request)
 		answers <- got
 	}()
+}
+
+// sentBefore returns the host of Send.Former on which placement has set room aside for an instance, or nothing.
+// Placement gets a tenth of the request's time. Without its answer the instance is sent all the same: in some clouds
+// only Nova can reach placement.
+func (e *Evacuation) sentBefore(ctx context.Context, send Send) string {
+	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITime/10)
+	defer cancel()
+	log := e.Log.WithField("instance", send.ID)
+	hosts, err := e.Nova.Destinations(ctx, send.ID)
+	if err != nil {
+		log.Warnf("%v; Nova's scheduler chooses a host", err)
+		return ""
+	}
+	for _, host := range hosts {
+		if slices.Contains(send.Former, host) {
+			log.Warnf("the instance may run on %s already, where placement has it: it is sent there", host)
+			return host
+		}
+	}
+	return ""
 }
 
 // post sends the requests for one instance. A login or a reset takes time, so post asks

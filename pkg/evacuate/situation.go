@@ -92,6 +92,9 @@ type Situation struct {
 	// Doubt stands for requests of a dead owner that Nova does not show yet. While they
 	// are possible, nova-evac only follows the evacuations that Nova shows as under way.
 	Doubt history.Late
+	// Continued is true if the host was claimed before. Sent holds all instances that this evacuation has sent.
+	Continued bool
+	Sent      map[string]bool
 	// Writes tells whether Nova's database takes writes.
 	Writes history.Writes
 	// DisabledReason is the disabled_reason that names this owner's claim.
@@ -218,6 +221,9 @@ type Send struct {
 	ID string
 	// Dest is the host to send the instance to; empty: the scheduler chooses.
 	Dest string
+	// Former are the hosts to which the instance may have been sent before, whatever Nova's records say. If Dest is
+	// empty, and placement has set room aside for the instance on one of them, the instance is sent there.
+	Former []string
 	// Again is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
 	// Nova would start it: if its actions say that it was stopped, it is stopped after its arrival.
 	Again bool

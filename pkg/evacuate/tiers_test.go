@@ -128,7 +128,7 @@ func TestTheGlancesKeepToTheTier(t *testing.T) {
 		s.WasDown, s.Snapshot.Tier, s.Snapshot.Servers = true, byFlavor.Of, tiered("a:2 b:1 c:1 d:1 e:1 f:2")
 	}).situation()
 	l := NewLedger(p)
-	l.planned(Decide(situation, p), situation.History)
+	l.planned(Decide(situation, p), situation)
 	if !slices.Equal(queued(l), []string{"d", "e"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}

@@ -232,6 +232,10 @@ func (c *Cloud) take(a *attempt) {
 	h := a.dest
 	a.stage, a.boot, a.taken = working, h.boot, c.now
 	a.instance.replayed = a.instance.replayed || a.taken.Sub(a.sent) > longQueued
+	if i, last := a.instance, a.instance.attempts[len(a.instance.attempts)-1]; h.forced && !i.replayed && last != a &&
+		last.dest != h && last.canProceed() {
+		c.breach(DoubleSend, i, last.action.Request, "sent again while a message waited for %s, which has booted", h.name)
+	}
 	if c.cfg.RebuildLimit > 0 && h.rebuilding >= c.cfg.RebuildLimit {
 		h.waiting = append(h.waiting, func() { c.claim(a) })
 		return

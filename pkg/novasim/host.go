@@ -59,6 +59,13 @@ func (c *Cloud) Powered(name string) bool {
 	return h != nil && h.power
 }
 
+// Up reports whether Nova has the nova-compute of a host as up.
+func (c *Cloud) Up(name string) bool {
+	defer c.look()()
+	h := c.host(name)
+	return h != nil && c.up(h)
+}
+
 // AddHost makes a compute host, up and enabled.
 func (c *Cloud) AddHost(name string) error {
 	defer c.lock()()

@@ -59,7 +59,7 @@ func (w *world) surround(cfg *novasim.Config) {
 	if w.stale.Host != "" {
 		w.count("a service of before a renaming")
 	}
-	if w.chance("second cluster") < 0.1 {
+	if w.chance("second cluster") < 0.1 && !w.restoresNova() {
 		w.addCluster(cfg)
 	}
 }
@@ -98,6 +98,10 @@ func (w *world) countStrike(kind int) {
 // begin has the surroundings strike while the chaos lasts.
 func (s *surroundings) begin(strike func(about string, after time.Duration, do func())) {
 	w := s.first
+	if w.restoresNova() {
+		strike("older Nova", 0, w.olderNova)
+		return
+	}
 	// some has a fault strike between least and most times in a share of the worlds.
 	some := func(about string, share float64, least, most int, do func(about string)) {
 		if w.chance("any "+about) >= share {

@@ -59,7 +59,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			w.devices.dead = map[string]bool{}
 		}
 		w.novaBegan = w.clock(novaClock)()
-		w.keptOff, w.gated = w.chance("kept off") < 0.6, w.chance("gated") < 0.25
+		w.keptOff, w.gated = w.chance("kept off") < 0.6 || w.restoresNova(), w.chance("gated") < 0.25
 		w.name(3 + int(w.chance("hosts")*3))
 		cfg := novasim.Config{Hosts: w.hosts, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
 			RebuildTime: time.Second + time.Duration(w.chance("rebuild")*float64(20*time.Second)), RebuildLimit: int(w.chance("limit") * 4),
@@ -211,7 +211,7 @@ func TestChaos(t *testing.T) {
 						longest, longestSeed = o.recovery, seed
 					}
 					if len(o.breaches) > 0 {
-						if failed++; failed <= 10 {
+						if failed++; failed <= 50 {
 							t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaos -seed %d -troubles %d -ordinary %s -v",
 								seed, strings.Join(o.breaches, "\n"), seed, *times, ordinaries())
 						}
@@ -274,18 +274,18 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		seed uint64 // the seed that found the breach when this was written: to begin with it saves minutes
 	}{
 		{"the read-back of forced_down", guards{noReadBack: true}, "not forced down", 3},
-		{"the takeover rule", guards{noTakeover: true}, "double_send", 1},
+		{"the takeover rule", guards{noTakeover: true}, "double_send", 3},
 		{"the look before a second send", guards{noLook: true}, "double_send", 12},
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 107},
-		{"the look at a host's other names", guards{noNames: true}, "lost", 142},
+		{"the look at a host's other names", guards{noNames: true}, "lost", 21},
 		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 377},
-		{"what a fencing is known by", guards{noIDs: true}, "not finished", 422},
+		{"what a fencing is known by", guards{noIDs: true}, "not finished", 182},
 		{"the look at whose a fenced host is", guards{noOwnWitness: true}, "does not belong to the cluster, is evacuated", 53},
 		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 119},
-		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 170},
-		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 171},
+		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 37},
+		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 344},
 		{"the keys of a newer version", guards{noExtra: true}, "drops lanes, which it does not know", 2},
-		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 7},
+		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 24},
 		{"the question whether a guest runs that was left", guards{noRuns: true}, "reboots", 10},
 		{"the doubt about what a dead owner has sent", guards{noDoubt: true}, "double_send", 4},
 		{"the turns of tiers", guards{noTurns: true}, "has not come back", 6},
@@ -293,20 +293,21 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"an operator's command before the first instance", guards{noCommand: true}, "before the operator's command for", 1},
 		{"an operator's command after the last instance", guards{noCommand: true}, "for evacuated before the operator's command", 1},
 		{"whose clock says when they are armed again", guards{oneClock: true}, "too early", 36},
-		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 171},
-		{"whether somebody else evacuates from a host that is to be powered on", guards{noOthers: true}, "lost", 291},
+		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
+		{"whether somebody else evacuates from a host that is to be powered on", guards{noOthers: true}, "lost", 525},
 		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 52},
-		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "split_brain", 60},
+		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 4},
 		{"the look at evacuations between other hosts", guards{noElsewhere: true}, "split_brain", 198},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 52},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
-		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "stopped: ", 11},
-		{"whether users' messages wait for a host that is to be powered on: a start", guards{noUnread: true}, "split_brain", 11},
+		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "stopped: ", 27},
+		{"whether users' messages wait for a host that is to be powered on: a start", guards{noUnread: true}, "split_brain", 108},
 		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
-		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 10},
-		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 12},
+		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
+		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
 		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 3},
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 1},
+		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // databaseFails has the cell's database go away just when instances arrive, as if its server ran on the host that died.
 // The guests run then, and Nova shows them rebuilding for ever: no nova-compute repeats a write that failed.
 func (w *world) databaseFails(some some) {
-	some("database", 0.8, 1, 2, func(about string) {
+	some("database", 0.25, 1, 2, func(about string) {
 		for !slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool { return i.TaskState == "rebuild_spawning" }) {
 			if time.Since(w.began) > chaosTime*2/3 {
 				return

@@ -9,8 +9,7 @@ import (
 
 // ---- ordinary days: what people and clouds do
 
-// ordinary are the kinds of faults of ordinary days. Those that the engine withstands are on. It does not withstand that
-// Nova's database loses its last changes (docs/limits.md).
+// ordinary are the kinds of faults of ordinary days. All are on, unless -ordinary chooses some.
 var ordinary = []*struct {
 	name  string
 	on    bool
@@ -22,15 +21,16 @@ var ordinary = []*struct {
 	{"database", true, (*world).databaseFails},
 	{"fences", true, (*world).fencesLie},
 	{"devices", true, (*world).devicesDie},
+	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},
-	{"nova", false, (*world).olderNova},
+	{"nova", true, func(*world, some) {}}, // it has worlds of its own: see restoresNova
 }
 
 // some has a fault strike between least and most times in a share of the worlds.
 type some func(about string, share float64, least, most int, do func(about string))
 
 func init() {
-	flag.Func("ordinary", "the faults of ordinary days: a list of names with commas, all, or none (by default those that the engine withstands)", func(text string) error {
+	flag.Func("ordinary", "the faults of ordinary days: a list of names with commas, all, or none (by default all)", func(text string) error {
 		names := strings.Split(text, ",")
 		for _, f := range ordinary {
 			at := slices.Index(names, f.name)
@@ -59,6 +59,12 @@ func (g guards) against() string {
 		return "moves"
 	case g.noMachine:
 		return "fences"
+	case g.noDisconnect:
+		return "eager"
+	case g.noQueue:
+		return "queue"
+	case g.noPlacement:
+		return "nova"
 	}
 	return g.with
 }

@@ -14,16 +14,25 @@ func (w *world) olderCIB(some some) {
 	})
 }
 
-// olderNova has an operator restore a database of Nova that is minutes old. It has
-// instances on hosts that they have left.
-func (w *world) olderNova(some some) {
-	some("older Nova", 0.8, 1, 1, func(about string) {
-		restore := w.cloud.Backup()
-		w.pause("backup "+about, time.Minute, 2*time.Minute)
+// restoresNova reports whether Nova's database is restored in this world. Besides, one host dies, stays off, and
+// controllers fail. If more goes wrong, Nova itself runs instances twice: a host that boots starts all that the old
+// database has on it (docs/limits.md).
+func (w *world) restoresNova() bool {
+	return w.guards.against() == "nova" || ordinaries() == "nova" || w.has("nova") && w.chance("older Nova") < 0.03
+}
+
+// olderNova has Nova's database fail during an evacuation, and come back without its last changes: from a backup, or as
+// a replica that lagged. It has instances on the dead host that have left it.
+func (w *world) olderNova() {
+	w.pause("backup", 2*time.Second, 30*time.Second)
+	restore := w.cloud.Backup()
+	w.pause("lag", time.Second, 30*time.Second)
+	w.databaseAway("older Nova", time.Minute, 2*time.Minute)
+	if r, found := w.recordOf(w.hosts[0]); found && (r.Unfinished() || r.Owner == "") && !w.powered(w.hosts[0]) {
 		w.count("an older database of Nova's is restored")
 		w.log("Nova's database is restored")
 		restore()
-	})
+	}
 }
 
 // well is how long a host has to be on to be healthy: its instances run, and nobody has to fence it again.

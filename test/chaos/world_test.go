@@ -81,6 +81,7 @@ type guards struct {
 	noMachine    bool // a supervisor sends instances without asking the fenced machine whether it is on
 	noProof      bool // a supervisor takes each list from Nova for complete
 	noReset      bool // a supervisor does not reset an instance to active that runs and is in error
+	noPlacement  bool // a supervisor does not ask placement where an instance was sent before
 	noArrived    bool // a supervisor does not see which instances have left a host that an operator wants back
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
@@ -623,6 +624,9 @@ func (p *process) LiveMigrations(ctx context.Context, host string, since time.Ti
 
 func (p *process) Destinations(ctx context.Context, id string) (hosts []string, err error) {
 	err = p.ask(ctx, "placement", id, func() (err error) { hosts, err = p.direct().Destinations(ctx, id); return err })
+	if p.w.guards.noPlacement {
+		hosts = nil
+	}
 	return hosts, err
 }
 
@@ -1173,6 +1177,9 @@ func (w *world) switchOn(about, host string, level bool) {
 		m.boot++
 		boot := m.boot
 		m.since = time.Now()
+		if w.guards.against() == "eager" && !m.apart { // the cluster tries to connect to a host as soon as it is on
+			m.linked, m.unlinked = m.since, time.Time{}
+		}
 		w.mu.Unlock()
 		w.boots.Go(func() { w.bootUp(about, host, boot) })
 	}
@@ -1326,7 +1333,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	w.alert()
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
-	m.apart = m.apart || w.chance("apart "+about) < 0.9
+	m.apart = m.apart || w.chance("apart "+about) < 0.9 && w.guards.against() != "eager"
 	w.mu.Unlock()
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)
@@ -1515,6 +1522,9 @@ func (w *world) strike(about string) {
 	w.mu.Unlock()
 	dest := w.hosts[1+int(w.chance("dest "+about)*float64(len(w.hosts)-1))]
 	kind := int(w.chance("kind "+about) * 20)
+	if w.restoresNova() {
+		kind %= 6 // only controllers fail
+	}
 	if kind < 6 && !healthy {
 		return
 	}
@@ -1808,9 +1818,7 @@ func (w *world) startOff() {
 	}
 }
 
-func (w *world) up(host string) bool {
-	return slices.ContainsFunc(w.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == host && h.Up })
-}
+func (w *world) up(host string) bool { return w.cloud.Up(host) }
 
 func (w *world) powered(host string) bool { return w.cloud.Powered(host) }
 
@@ -1923,10 +1931,11 @@ func (w *world) settled() string {
 	for _, r := range all {
 		recorded[w.host(r.Host)] = true
 	}
-	for _, h := range w.cloud.State().Hosts {
+	state := w.cloud.State()
+	for _, h := range state.Hosts {
 		recorded[h.Name] = recorded[h.Name] || h.Up // the host has returned, with the instances that stayed on it
 	}
-	for _, i := range w.cloud.State().Instances {
+	for _, i := range state.Instances {
 		if i.Condition != "running" && !i.Deleted && !w.reasoned(i, recorded) {
 			missing = append(missing, fmt.Sprintf("instance %s of %s is %s (%s %s), and nothing that is said has mended it",
 				i.ID[:8], i.Host, i.Condition, i.VMState, i.TaskState))
