@@ -176,8 +176,8 @@ func (c *cluster) owner(host string, n int) string {
 		func(h status.Host) bool { return h.Owner != "" && h.Done >= n }).Owner
 }
 
-// bmc has the BMC of a node fail to switch it off (fail), or answer nothing at all (die). heal mends the BMC, as does
-// the end of the test.
+// bmc has the BMC of a node fail to switch it off (fail), answer nothing at all (die), or only say that it switches
+// it (lie). heal mends the BMC, as does the end of the test.
 func (c *cluster) bmc(how, node string) (heal func()) {
 	c.Helper()
 	say := func(ctx context.Context, seconds string) {

@@ -41,16 +41,7 @@ func TestClusterWithRealNova(t *testing.T) {
 	}
 	c.Run("agents", func(t *testing.T) { agents(t, c) })
 	c.Run("pcs makes of its example what crmsh makes of its own", func(t *testing.T) { examples(t, c) })
-	// Each test begins without servers. Otherwise it would evacuate the servers of earlier tests, too.
-	run := func(name string, test func(c *cluster)) {
-		c.Run(name, func(t *testing.T) {
-			c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
-			c.clear()
-			start := time.Now()
-			test(c)
-			t.Logf("took %v", time.Since(start).Round(time.Second))
-		})
-	}
+	run := c.scenario
 	for _, s := range []struct {
 		name, host string
 		dies       func(c *cluster, host string, ids []string)
@@ -102,6 +93,17 @@ func TestClusterWithRealNova(t *testing.T) {
 	run("instances whose disks are on their host wait for it, and run there again with them", localDisks)
 	run("an instance that no other host may take runs at home again", groupOfThree)
 	run("30 instances in mixed states, and the owner and a destination die", mixedStates)
+}
+
+// scenario runs a test on the real Nova, without the servers of earlier tests: it would evacuate those, too.
+func (c *cluster) scenario(name string, test func(c *cluster)) {
+	c.Run(name, func(t *testing.T) {
+		c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
+		c.clear()
+		start := time.Now()
+		test(c)
+		t.Logf("took %v", time.Since(start).Round(time.Second))
+	})
 }
 
 // reported checks that the report tells for how long each instance was down, to a second: from the last fencing of its

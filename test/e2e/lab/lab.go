@@ -354,6 +354,18 @@ func (l *Lab) Freeze(service string) error {
 	return err
 }
 
+// Control does something to the real Nova's database or queues: see nova/control.sh.
+func (l *Lab) Control(ctx context.Context, args ...string) error {
+	_, err := l.nova(ctx, shortTimeout, "control.sh", args...)
+	return err
+}
+
+// PowerCuts returns how often the BMC was asked to switch a node off.
+func (l *Lab) PowerCuts(node string) (int, error) {
+	out, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "bmc.log"))
+	return bytes.Count(out, []byte(" off "+node+" ")), err
+}
+
 // Thaw ends what Freeze has begun.
 func (l *Lab) Thaw(service string) error {
 	_, err := l.nova(context.Background(), shortTimeout, "control.sh", "thaw", service)

@@ -6,11 +6,29 @@
 # "openstack volume set --state" sets it
 # control.sh heard HOST: when Nova has heard from that host's nova-compute, in seconds since 1970;
 # the database says it while the API is away
+# control.sh lose instances|migrations N: the API's next N queries for such a list are lost
+# control.sh lost: fails while some are still to be lost
+# control.sh backup|restore: the cell's database, but for the services
+# control.sh purge HOST: empty that host's queue, by the example that is shipped
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
 backup() { sql -N -e "select id from information_schema.processlist where info like 'do sleep(%'"; }
 locked() { [ -n "$(backup)" ]; }
+tables() { sql -N -e "show tables from nova" | grep -vE '^(shadow_|services$)'; }
 case "${1:-} ${2:-}" in
+"lose instances" | "lose migrations")
+    mkdir -p "$RUN/lose/$2" && cd "$RUN/lose/$2" && touch $(seq "${3:?how many}"); exit ;;
+"lost ") ! find "$RUN/lose" -type f | grep .; exit ;;
+"backup ")
+    { echo "create or replace database backup;"; tables | sed 's/.*/create table backup.& as select * from nova.&;/'; } | sql
+    exit ;;
+"restore ")
+    { echo "set foreign_key_checks = 0; begin;"
+      tables | sed 's/.*/delete from nova.&; insert into nova.& select * from backup.&;/'; echo "commit;"; } | sql
+    exit ;;
+purge*)
+    . "$RUN/etc/rabbit.sh"
+    PATH=/usr/lib/rabbitmq/bin:$PATH NOVA_EVAC_HOST=$2 exec sh "$ROOT/crm-examples/purge-queue.sh" ;;
 "freeze database") sql -e "alter user cell@localhost account lock; kill user cell@localhost"; exit ;;
 "thaw database")   sql -e "alter user cell@localhost account unlock"; exit ;;
 "freeze writes")
@@ -36,5 +54,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,8s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,12s/^# //p' "$0"; exit 2 ;;
 esac

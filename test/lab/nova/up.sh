@@ -263,7 +263,7 @@ if $PY -c 'import importlib.util as i, sys; sys.exit(not i.find_spec("nova.cmd.a
     servers+=" api"
 else                        # since Nova 34 its API has no server of its own
     wsgi nova-api "$P_NOVA" "--threads 32 --wsgi-file $NOVA/py/launch.py" \
-        OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-db.conf"
+        LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-db.conf"
 fi
 for s in $servers; do
     spawn nova-$s nova-$s --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" || die nova-$s

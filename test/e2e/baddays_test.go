@@ -1,0 +1,276 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// On ordinary bad days no instance runs twice at any moment, and none is off without a word.
+func TestBadDays(t *testing.T) {
+	c := up(t, lab.Nova, 3)
+	for _, host := range computes {
+		c.must(c.Knob(host, "resume_guests", "yes"))
+	}
+	c.scenario("lists are empty before the first request, during the rebuilds and after the owner's death", listsAreEmpty)
+	c.scenario("the source dies at the end of a live migration", diesMigrating)
+	c.scenario("a user starts an instance whose host is dead", userStarts)
+	c.scenario("a restored database has an instance on the host that it has left", databaseIsRestored)
+	c.scenario("host --fence fences once, and its record comes back with an older CIB", recordIsRestored)
+	c.scenario("the power device lies", deviceLies)
+	c.scenario("host --fence cuts no power without quorum", fenceWithoutQuorum)
+	c.scenario("the database is away while the rebuilds in all slots end", databaseIsAway) // it leaves its host unfinished
+}
+
+// slots is the default of max_in_flight.
+const slots = 16
+
+func listsAreEmpty(c *cluster) {
+	const host = "compute-1"
+	ids := c.boot(slots+4, host)
+	c.onceAtAnyMoment(ids)
+	c.lose("instances", 1, func() {
+		var list struct{ Servers []novaServer }
+		c.nova().get(c, "/servers/detail?all_tenants=1&host="+host, &list)
+		c.is("instances in a list whose query was lost", len(list.Servers), 0)
+	})
+	release := c.held(ids)
+	defer release()
+	c.lose("instances", 4, func() { c.must(c.Kill(c.Context(), host, "power")) })
+	c.spawning(slots)
+	// So many looks take longer than a task counts without its record (unlistedTime in package history).
+	c.lose("migrations", 10, func() {})
+	c.lose("migrations", 30, func() { c.signal(c.owner(host, 0), "KILL") })
+	release()
+	c.is("evacuated instances", c.evacuated(host).Done, len(ids))
+	c.back(host)
+	c.onceOnNova(ids, host)
+}
+
+func diesMigrating(c *cluster) {
+	const source, dest = "compute-2", "compute-4"
+	ids, api := c.boot(1, source), c.nova()
+	for _, host := range []string{source, dest} {
+		c.must(c.Knob(host, "migrate_hang", "yes"))
+		c.Cleanup(func() { c.must(c.Knob(host, "migrate_hang", "")) })
+	}
+	request := fmt.Sprintf(`{"os-migrateLive":{"host":%q,"block_migration":"auto"}}`, dest)
+	c.is("live-migrate", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", request), http.StatusAccepted)
+	c.must(lab.Wait(c.Context(), time.Minute, "the migration to run", func(context.Context) error {
+		var list struct{ Migrations []struct{ Status string } }
+		if api.get(c, "/os-migrations?instance_uuid="+ids[0], &list); len(list.Migrations) != 1 || list.Migrations[0].Status != "running" {
+			return fmt.Errorf("%+v", list)
+		}
+		return nil
+	}))
+	c.must(c.Kill(c.Context(), source, "power"))
+	c.onceAtAnyMoment(ids)
+	c.removesGuest(source, dest, ids[0])
+	c.back(source)
+	c.stillThere(ids, dest)
+}
+
+func userStarts(c *cluster) {
+	const host = "compute-3"
+	ids, api := c.boot(1, host), c.nova()
+	action := "/servers/" + ids[0] + "/action"
+	c.onceAtAnyMoment(ids)
+	c.is("stop", api.do(c, http.MethodPost, action, `{"os-stop":null}`), http.StatusAccepted)
+	c.must(lab.Wait(c.Context(), time.Minute, "the instance to be stopped", func(context.Context) error {
+		if s := api.server(c, ids[0]); s.Status != "SHUTOFF" || s.Task != nil {
+			return fmt.Errorf("%+v", s)
+		}
+		return nil
+	}))
+	c.must(c.ComputeKill(host))
+	c.is("start", api.do(c, http.MethodPost, action, `{"os-start":null}`), http.StatusAccepted)
+	c.must(c.Kill(c.Context(), host, "power"))
+	if h := c.says(host, "rabbitmqctl purge_queue compute."+host); h.Power != "off" || h.Done != 1 {
+		c.Errorf("%+v", h)
+	}
+	c.must(c.Control(c.Context(), "purge", host))
+	c.admits(host)
+	if s, on := api.server(c, ids[0]), c.guests()[ids[0]]; s.Host == host || !slices.Equal(on, []string{s.Host}) {
+		c.Errorf("%+v, its guest is on %v", s, on)
+	}
+}
+
+func databaseIsRestored(c *cluster) {
+	const host = "compute-1"
+	ids := c.boot(1, host)
+	c.onceAtAnyMoment(ids)
+	c.must(c.Control(c.Context(), "backup"))
+	release := c.held(ids)
+	defer release()
+	c.must(c.Kill(c.Context(), host, "power"))
+	c.spawning(1)
+	heal := c.bmc("die", host) // so the host stays off
+	release()
+	c.says(host, "could not be powered on")
+	dest := c.nova().server(c, ids[0]).Host
+	c.must(c.Control(c.Context(), "restore"))
+	c.removesGuest(host, dest, ids[0])
+	heal()
+	c.back(host)
+	c.stillThere(ids, dest)
+}
+
+func recordIsRestored(c *cluster) {
+	const host = "compute-2"
+	ids, before := c.boot(1, host), c.powerCuts(host)
+	release := c.held(ids)
+	defer release()
+	var command sync.WaitGroup
+	command.Go(func() {
+		if _, err := c.Exec(c.Context(), "ctl1", "nova-evac", "host", "--fence", host); err != nil {
+			c.Error(err)
+		}
+	})
+	c.Cleanup(command.Wait)
+	c.spawning(1)
+	records, err := c.alive("cibadmin", "--query", "--xpath", "//cluster_property_set[@id='nova-evac']")
+	c.must(err)
+	release()
+	command.Wait()
+	c.back(host)
+	c.is("power cuts", c.powerCuts(host)-before, 1)
+
+	ids = c.boot(2, host)
+	c.onceAtAnyMoment(ids)
+	c.parameter("max_in_flight", "8") // supervisors that start anew do not remember that the host has returned
+	_, err = c.alive("cibadmin", "--modify", "--allow-create", "--scope", "crm_config", "--xml-text", records)
+	c.must(err)
+	c.says(host, "To keep them there: nova-evac admit "+host)
+	c.admits(host)
+	c.stillThere(ids, host)
+	c.is("power cuts", c.powerCuts(host)-before, 1)
+}
+
+func deviceLies(c *cluster) {
+	const host = "compute-3"
+	ids := c.boot(4, host)
+	c.onceAtAnyMoment(ids)
+	heal := c.bmc("lie", host)
+	_, err := c.alive("stonith_admin", "--fence", host)
+	c.must(err)
+	c.says(host, "its power device has switched off another machine, or none")
+	c.admits(host)
+	heal()
+	c.stillThere(ids, host)
+}
+
+func fenceWithoutQuorum(c *cluster) {
+	const host = "compute-2"
+	before := c.powerCuts(host)
+	for _, node := range lab.Controllers[1:] {
+		_, err := c.Exec(c.Context(), node, "node-svc", "stop")
+		c.must(err)
+	}
+	out, err := c.Exec(c.Context(), "ctl1", "nova-evac", "host", "--fence", host)
+	if err == nil || !strings.Contains(err.Error(), "quorum") {
+		c.Errorf("%s, %v", out, err)
+	}
+	c.is("power cuts", c.powerCuts(host)-before, 0)
+	for _, node := range lab.Controllers[1:] {
+		_, err := c.Exec(c.Context(), node, "node-svc", "start")
+		c.must(err)
+	}
+	c.must(c.WaitOnline(c.Context()))
+}
+
+// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows them for ever, and the other
+// instances are sent ten minutes later (slotTime in package evacuate).
+func databaseIsAway(c *cluster) {
+	const host = "compute-1"
+	ids := c.boot(slots+4, host)
+	c.onceAtAnyMoment(ids)
+	release := c.held(ids)
+	defer release()
+	c.must(c.Kill(c.Context(), host, "power"))
+	c.spawning(slots)
+	running := func(want int) {
+		c.must(lab.Wait(c.Context(), 11*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
+			if n := len(c.guests()); n < want {
+				return fmt.Errorf("%d do", n)
+			}
+			return nil
+		}))
+	}
+	c.must(c.Freeze("database"))
+	release()
+	running(slots)
+	c.says(host, "database")
+	c.must(c.Thaw("database"))
+	running(len(ids))
+	c.owner(host, len(ids)-slots)
+}
+
+// boot makes instances on a host, when that is in service.
+func (c *cluster) boot(n int, host string) []string {
+	c.Helper()
+	c.back(host)
+	ids, err := c.Boot(c.Context(), n, host)
+	c.must(err)
+	return ids
+}
+
+// lose has Nova lose its next queries for a list, calls meanwhile, and waits until all are lost.
+func (c *cluster) lose(list string, queries int, meanwhile func()) {
+	c.Helper()
+	c.must(c.Control(c.Context(), "lose", list, strconv.Itoa(queries)))
+	meanwhile()
+	c.must(lab.Wait(c.Context(), 3*time.Minute, "the queries to be lost", func(ctx context.Context) error { return c.Control(ctx, "lost") }))
+}
+
+// spawning waits until so many evacuations have only their guests left to start.
+func (c *cluster) spawning(n int) {
+	c.Helper()
+	api := c.nova()
+	c.must(lab.Wait(c.Context(), 2*time.Minute, fmt.Sprint(n, " rebuilds"), func(context.Context) error {
+		var list struct{ Servers []struct{} }
+		if api.get(c, "/servers?all_tenants=1&task_state=rebuild_spawning", &list); len(list.Servers) != n {
+			return fmt.Errorf("there are %d", len(list.Servers))
+		}
+		return nil
+	}))
+}
+
+// says waits until the status of a host has a text.
+func (c *cluster) says(host, text string) status.Host {
+	c.Helper()
+	h := c.until(host, 2*time.Minute, "to say: "+text, func(h status.Host) bool { return strings.Contains(h.WaitingFor, text) })
+	c.Log(h.WaitingFor)
+	return h
+}
+
+// admits has an operator admit a host, and waits until it is in service.
+func (c *cluster) admits(host string) {
+	c.Helper()
+	_, err := c.alive("nova-evac", "admit", "--yes", host)
+	c.must(err)
+	c.back(host)
+}
+
+// removesGuest has an operator remove a guest that Nova does not know of, when the status of a dead host asks for that.
+func (c *cluster) removesGuest(dead, on, id string) {
+	c.Helper()
+	c.says(dead, "On "+on+", remove the guest that it has already: virsh destroy "+id)
+	c.must(c.Knob(on, "undefine", id))
+}
+
+// powerCuts returns how often the BMC was asked to switch a node off.
+func (c *cluster) powerCuts(node string) int {
+	c.Helper()
+	n, err := c.PowerCuts(node)
+	c.must(err)
+	return n
+}
