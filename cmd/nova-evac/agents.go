@@ -29,14 +29,14 @@ func runOCF(ctx context.Context, as agents.Agent, args []string) int {
 	if as.Name == agents.NovaEvacuate.Name {
 		command = append(command, "--mirror")
 	}
-	a := agent.Agent{As: as, Given: agent.Given(os.Environ()), Command: command, Stdout: printed{os.Stdout},
+	a := agent.Resource{As: as, Given: agent.Given(os.Environ()), Command: command, Stdout: printed{os.Stdout},
 		Stderr: printed{os.Stderr}}
 	return a.Run(ctx, args)
 }
 
 // runFence is the hook fence_nova_evac, which records fenced hosts, or an older fence agent that nova-evac replaces.
 func runFence(ctx context.Context, as agents.Agent, args []string) int {
-	agent := fence.Agent{
+	agent := fence.Hook{
 		Protocol: fenceProtocol(as),
 		Records:  func(path string) (cib.Records, error) { b, err := openBackend(path); return b.records, err },
 		Nova: func(cfg config.Config) (fence.Nova, error) {

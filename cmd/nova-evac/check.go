@@ -94,7 +94,7 @@ func gather(c *cli.Context) (facts check.Facts, away, err error) {
 			}
 		}
 	}
-	var accounts []check.Account
+	var accounts []check.Credentials
 	var client *nova.Client
 	for n, u := range distinct(users) {
 		one, account := u.login(ctx)
@@ -151,8 +151,8 @@ func sameLogin(a, b nova.Options) bool {
 }
 
 // login logs in, and asks Nova for its services, which every user of nova-evac has to see.
-func (u credentials) login(ctx context.Context) (*nova.Client, check.Account) {
-	a := check.Account{Of: strings.Join(u.of, ", "), Err: u.err}
+func (u credentials) login(ctx context.Context) (*nova.Client, check.Credentials) {
+	a := check.Credentials{Of: strings.Join(u.of, ", "), Err: u.err}
 	if a.Err != nil {
 		return nil, a
 	}
@@ -207,7 +207,7 @@ const questions = 4
 const recent = 24 * time.Hour
 
 // askCloud asks Nova and placement. If the first account cannot log in, it asks nothing.
-func askCloud(ctx context.Context, client *nova.Client, accounts []check.Account, rules choice.List) check.Cloud {
+func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.List) check.Cloud {
 	cloud := check.Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
 		return cloud
@@ -334,7 +334,7 @@ func checked(findings []check.Finding, facts check.Facts) answer {
 	}
 	return answer{
 		value: told,
-		text:  func(look screen.Look) string { return findingsText(findings, look) },
+		text:  func(terminal screen.Terminal) string { return findingsText(findings, terminal) },
 		own: func(w io.Writer) error {
 			return writeCheckMetrics(w, facts.Now, findings, told.Losses, told.Bears)
 		},
@@ -342,7 +342,7 @@ func checked(findings []check.Finding, facts check.Facts) answer {
 }
 
 // findingsText has a row for each finding.
-func findingsText(findings []check.Finding, look screen.Look) string {
+func findingsText(findings []check.Finding, terminal screen.Terminal) string {
 	rows := [][]string{{"SEVERITY", "CHECK", "ABOUT", "FOUND -> WHAT TO DO"}}
 	styles := map[check.Severity]screen.Style{check.Broken: screen.Red, check.Warning: screen.Yellow}
 	var ofRows []screen.Style
@@ -356,6 +356,6 @@ func findingsText(findings []check.Finding, look screen.Look) string {
 		ofRows = append(ofRows, styles[f.Severity])
 		counts[f.Severity]++
 	}
-	return screen.Grid(rows, look, ofRows...) +
+	return screen.Grid(rows, terminal, ofRows...) +
 		fmt.Sprintf("broken: %d, warnings: %d, hints: %d\n", counts[check.Broken], counts[check.Warning], counts[check.Hint])
 }

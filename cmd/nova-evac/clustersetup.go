@@ -242,7 +242,7 @@ func (s clusterSetup) print(text []byte, steps []setup.Step) error {
 		_, err := io.WriteString(s.App.Writer, setup.Script(setup.Tool(tool), steps))
 		return err
 	}
-	patch, err := setup.NewPatch(text, setup.Plan{Steps: steps}.Missing())
+	patch, err := setup.NewPatch(text, setup.Proposal{Steps: steps}.Missing())
 	if err != nil {
 		return err
 	}
@@ -269,7 +269,7 @@ type prepared struct {
 
 // prepare makes the patch of the missing steps, and has Pacemaker simulate the death of hosts with it. That may add
 // problems to the plan. If Pacemaker cannot check the configuration, --apply writes nothing.
-func (s clusterSetup) prepare(text []byte, in setup.Input, plan *setup.Plan) (made prepared, err error) {
+func (s clusterSetup) prepare(text []byte, in setup.Input, plan *setup.Proposal) (made prepared, err error) {
 	if plan.Blocked() {
 		return made, nil
 	}
@@ -306,7 +306,7 @@ func (s clusterSetup) patched(
 }
 
 // simulate has Pacemaker show what it would do with a CIB when a host dies.
-func (s clusterSetup) simulate(text []byte, config cibconfig.Config, plan *setup.Plan) error {
+func (s clusterSetup) simulate(text []byte, config cibconfig.Config, plan *setup.Proposal) error {
 	var remotes []string
 	for _, r := range config.Remotes() {
 		remotes = append(remotes, r.Name)
@@ -332,7 +332,7 @@ func (s clusterSetup) simulate(text []byte, config cibconfig.Config, plan *setup
 }
 
 // apply checks the missing steps, shows them, asks, and writes them.
-func (s clusterSetup) apply(made prepared, in setup.Input, plan setup.Plan) error {
+func (s clusterSetup) apply(made prepared, in setup.Input, plan setup.Proposal) error {
 	missing := plan.Missing()
 	if err := s.findAgents(missing); err != nil {
 		return err
@@ -371,7 +371,7 @@ func (s clusterSetup) apply(made prepared, in setup.Input, plan setup.Plan) erro
 const settleTime = time.Minute
 
 // settle waits until Pacemaker has started what was set up.
-func (s clusterSetup) settle(plan setup.Plan) error {
+func (s clusterSetup) settle(plan setup.Proposal) error {
 	if os.Getenv("CIB_file") != "" {
 		return nil // nothing runs in a file
 	}

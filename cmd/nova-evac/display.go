@@ -24,19 +24,19 @@ func terminal(out io.Writer) (*os.File, bool) {
 // dumb reports whether the terminal can neither move its cursor nor show colours.
 func dumb() bool { return os.Getenv("TERM") == "dumb" }
 
-// lookAt returns the layout for texts on out, and the writer for them. A terminal gets them without printed, which
+// terminalOf returns the layout for texts on out, and the writer for them. A terminal gets them without printed, which
 // would remove the colours. Package screen has already removed all other control characters.
-func lookAt(out io.Writer) (screen.Look, io.Writer) {
+func terminalOf(out io.Writer) (screen.Terminal, io.Writer) {
 	file, ok := terminal(out)
 	if !ok {
-		return screen.Look{}, out
+		return screen.Terminal{}, out
 	}
-	var look screen.Look
+	var t screen.Terminal
 	if width, _, err := term.GetSize(int(file.Fd())); err == nil {
-		look.Width = width
+		t.Width = width
 	}
-	look.Colour = !dumb() && os.Getenv("NO_COLOR") == ""
-	return look, file
+	t.Colour = !dumb() && os.Getenv("NO_COLOR") == ""
+	return t, file
 }
 
 // display shows a picture at the lower end of a terminal. Each new picture replaces the last one.

@@ -36,7 +36,7 @@ func (f formats) either() string {
 
 // answer is what a command prints.
 type answer struct {
-	text  func(screen.Look) string
+	text  func(screen.Terminal) string
 	value any                   // for json
 	own   func(io.Writer) error // for html or prometheus
 }
@@ -51,8 +51,8 @@ func (a answer) print(c *cli.Context, format string) error {
 	case "html", "prometheus":
 		return a.own(c.App.Writer)
 	}
-	look, out := lookAt(c.App.Writer)
-	_, err := io.WriteString(out, a.text(look))
+	t, out := terminalOf(c.App.Writer)
+	_, err := io.WriteString(out, a.text(t))
 	return err
 }
 

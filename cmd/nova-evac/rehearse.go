@@ -60,11 +60,11 @@ func rehearseCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			text := func(look screen.Look) string {
+			text := func(terminal screen.Terminal) string {
 				text := screen.Note(fmt.Sprintf("A rehearsal: nothing has happened to %s. Each evacuation takes about %s.",
-					strings.Join(facts.Dying, " and "), restsOn), look)
+					strings.Join(facts.Dying, " and "), restsOn), terminal)
 				for _, r := range reports {
-					text += "\n" + r.Text(look)
+					text += "\n" + r.Text(terminal)
 				}
 				return text
 			}

@@ -50,7 +50,7 @@ func showStatus(c *cli.Context) error {
 	}
 	onCluster := c.String("records") == ""
 	var supervisor control.Response // the last answer of this machine's supervisor
-	look := func(ctx context.Context) ([]status.Host, error) {
+	terminal := func(ctx context.Context) ([]status.Host, error) {
 		stored, disarmed, err := b.records.All(ctx)
 		if err != nil {
 			return nil, err
@@ -62,7 +62,7 @@ func showStatus(c *cli.Context) error {
 		}
 		return status.WithDisarmed(hosts, disarmed), nil
 	}
-	hosts, err := look(c.Context)
+	hosts, err := terminal(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {
 		return &exit{exitFailed, err}
 	}
@@ -91,25 +91,25 @@ func showStatus(c *cli.Context) error {
 	}
 	if c.Bool("watch") {
 		return watchStatus(c, func(ctx context.Context) ([]status.Host, error) {
-			hosts, err := look(ctx)
+			hosts, err := terminal(ctx)
 			return status.Named(hosts, names...), err
 		})
 	}
 	hosts = status.Named(hosts, names...)
 	view, err := b.members.View(c.Context)
 	noQuorum := err == nil && !view.Quorum
-	return answer{value: hosts, text: func(look screen.Look) string {
-		return status.Table(hosts, status.View{
-			Look: look, Now: time.Now(), Instances: c.Bool("instances"), NoQuorum: noQuorum,
+	return answer{value: hosts, text: func(terminal screen.Terminal) string {
+		return status.Table(hosts, status.Viewer{
+			Terminal: terminal, Now: time.Now(), Instances: c.Bool("instances"), NoQuorum: noQuorum,
 		})
 	}}.print(c, format)
 }
 
 // watchStatus shows the hosts that look gives until it is interrupted.
-func watchStatus(c *cli.Context, look func(context.Context) ([]status.Host, error)) error {
+func watchStatus(c *cli.Context, terminal func(context.Context) ([]status.Host, error)) error {
 	show := viewer(c.App.Writer, newDisplay(c.App.Writer), c.Bool("instances"),
 		"Ctrl-C leaves this view; nothing is stopped by that")
-	err := watch(c.Context, look, show, func([]status.Host) (bool, error) { return false, nil })
+	err := watch(c.Context, terminal, show, func([]status.Host) (bool, error) { return false, nil })
 	if errors.Is(err, errInterrupted) {
 		return nil // nothing else ends it
 	}

@@ -62,17 +62,17 @@ func viewer(out io.Writer, d *display, instances bool, hint string) show {
 	}
 	var live status.Live
 	return func(hosts []status.Host, trouble error, ended bool) {
-		look, _ := lookAt(out)
-		view := status.View{Look: look, Now: time.Now(), Instances: instances}
+		t, _ := terminalOf(out)
+		view := status.Viewer{Terminal: t, Now: time.Now(), Instances: instances}
 		if trouble == nil {
 			live.Saw(hosts, view.Now)
 		}
 		picture := live.Picture(view)
 		if trouble != nil {
-			picture += screen.Note("no answer now: "+trouble.Error(), look)
+			picture += screen.Note("no answer now: "+trouble.Error(), t)
 		}
 		if !ended {
-			picture += "\n" + screen.Note(hint, look)
+			picture += "\n" + screen.Note(hint, t)
 		}
 		d.draw(picture)
 	}

@@ -42,8 +42,8 @@ const (
 	Degraded = 190
 )
 
-// Agent is the resource agent.
-type Agent struct {
+// Resource is the resource agent.
+type Resource struct {
 	// As is the agent under whose name the program was called:
 	// agents.Supervisor, or agents.NovaEvacuate, which it replaces.
 	As agents.Agent
@@ -107,7 +107,7 @@ func notValid(err error) error {
 }
 
 // Run carries out one action and returns its exit code.
-func (a *Agent) Run(ctx context.Context, args []string) int {
+func (a *Resource) Run(ctx context.Context, args []string) int {
 	action := ""
 	if len(args) > 0 {
 		action = args[0]
@@ -138,7 +138,7 @@ func exitCode(err error, stderr io.Writer) int {
 // takesDegraded reports whether the calling Pacemaker knows that Degraded means running. An older one
 // would start the supervisor again and again, with a refused login each time. The CRM feature set,
 // which Pacemaker gives to each action, is 3.16 in 2.1.5.
-func (a *Agent) takesDegraded() bool {
+func (a *Resource) takesDegraded() bool {
 	var major, minor int
 	set := a.Given["crm_feature_set"]
 	if _, err := fmt.Sscanf(set, "%d.%d", &major, &minor); err != nil {
@@ -147,7 +147,7 @@ func (a *Agent) takesDegraded() bool {
 	return major > 3 || major == 3 && minor >= 16
 }
 
-func (a *Agent) do(ctx context.Context, action string) error {
+func (a *Resource) do(ctx context.Context, action string) error {
 	switch action {
 	case "meta-data", "metadata":
 		fmt.Fprint(a.Stdout, a.As.Metadata())
@@ -172,7 +172,7 @@ func (a *Agent) do(ctx context.Context, action string) error {
 }
 
 // timeout is the time that Pacemaker gives the action.
-func (a *Agent) timeout() time.Duration {
+func (a *Resource) timeout() time.Duration {
 	if ms, err := strconv.Atoi(a.Given["CRM_meta_timeout"]); err == nil && ms > 0 {
 		return max(time.Duration(ms)*time.Millisecond, 2*margin)
 	}
@@ -180,23 +180,23 @@ func (a *Agent) timeout() time.Duration {
 }
 
 // parameter gives a parameter that the agent itself acts on.
-func (a *Agent) parameter(name string) string {
+func (a *Resource) parameter(name string) string {
 	return cmp.Or(a.Given[name], config.Default(name))
 }
 
-func (a *Agent) stateDir() string { return a.parameter("state_dir") }
+func (a *Resource) stateDir() string { return a.parameter("state_dir") }
 
 // foreign gives an error if another user can change state_dir. Then the pid file, the socket and the lock in it may be
 // his.
-func (a *Agent) foreign() error { return safefile.CheckOwned(a.stateDir()) }
+func (a *Resource) foreign() error { return safefile.CheckOwned(a.stateDir()) }
 
-func (a *Agent) logFile() string { return a.parameter("log_file") }
+func (a *Resource) logFile() string { return a.parameter("log_file") }
 
-func (a *Agent) socket() string { return control.Socket(a.stateDir()) }
+func (a *Resource) socket() string { return control.Socket(a.stateDir()) }
 
 // sources are what the supervisor makes its configuration of. The agent's environment is Pacemaker's own, so OS_*
 // variables in it mean nothing.
-func (a *Agent) sources() config.Sources {
+func (a *Resource) sources() config.Sources {
 	given := maps.Clone(a.Given)
 	for _, p := range a.As.Parameters {
 		path := strings.TrimSpace(given[p.Name])
@@ -211,7 +211,7 @@ func (a *Agent) sources() config.Sources {
 }
 
 // validate reads the parameters and refuses a configuration that could not work.
-func (a *Agent) validate() (config.Config, error) {
+func (a *Resource) validate() (config.Config, error) {
 	from := a.sources()
 	cfg, warnings, err := config.Load(from)
 	for _, w := range append(warnings, agents.Unknown(from.Given)...) {
@@ -238,13 +238,13 @@ func (a *Agent) validate() (config.Config, error) {
 	return cfg, nil
 }
 
-func (a *Agent) monitor(ctx context.Context) error {
+func (a *Resource) monitor(ctx context.Context) error {
 	return a.well(ctx, control.Request{Op: control.OpMonitor})
 }
 
 // reload has the supervisor take the parameters that are reloadable in the metadata. A
 // supervisor of an older version refuses; Pacemaker then starts it anew.
-func (a *Agent) reload(ctx context.Context) error {
+func (a *Resource) reload(ctx context.Context) error {
 	cfg, err := a.validate()
 	if err != nil {
 		return err
@@ -253,7 +253,7 @@ func (a *Agent) reload(ctx context.Context) error {
 }
 
 // well sends a request to the supervisor, and gives an error unless the supervisor answers that all is well.
-func (a *Agent) well(ctx context.Context, request control.Request) error {
+func (a *Resource) well(ctx context.Context, request control.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, monitorTime)
 	defer cancel()
 	response, err := a.ask(ctx, request)
@@ -280,7 +280,7 @@ func (a *Agent) well(ctx context.Context, request control.Request) error {
 	return nil
 }
 
-func (a *Agent) ask(ctx context.Context, request control.Request) (control.Response, error) {
+func (a *Resource) ask(ctx context.Context, request control.Request) (control.Response, error) {
 	if err := a.foreign(); err != nil {
 		return control.Response{}, fmt.Errorf("%w: %w", control.ErrNotRunning, err)
 	}
@@ -294,7 +294,7 @@ func runs(err error) bool {
 }
 
 // start launches the supervisor and returns when it answers.
-func (a *Agent) start(ctx context.Context) error {
+func (a *Resource) start(ctx context.Context) error {
 	if _, err := a.validate(); err != nil {
 		return err
 	}
@@ -350,7 +350,7 @@ func (a *Agent) start(ctx context.Context) error {
 
 // takeTurn waits until no other start is under way. If two supervisors start at
 // once, one of them ends, and its start must not remove the other one's pid file.
-func (a *Agent) takeTurn(ctx context.Context) (*cluster.Presence, error) {
+func (a *Resource) takeTurn(ctx context.Context) (*cluster.Presence, error) {
 	for {
 		turn, err := cluster.Announce(a.stateDir(), "start")
 		if err == nil {
@@ -364,7 +364,7 @@ func (a *Agent) takeTurn(ctx context.Context) (*cluster.Presence, error) {
 
 // stop ends the supervisor: first by SIGTERM, so that it can release its claims, then, when
 // three quarters of the time are gone, by SIGKILL.
-func (a *Agent) stop(ctx context.Context) error {
+func (a *Resource) stop(ctx context.Context) error {
 	alive, err := a.processes()
 	if err != nil {
 		return err
@@ -407,14 +407,14 @@ func (a *Agent) stop(ctx context.Context) error {
 }
 
 // forgetPid removes the pid file of a process that has ended, and no other.
-func (a *Agent) forgetPid(p process) {
+func (a *Resource) forgetPid(p process) {
 	if noted, _ := a.noted(); noted == p {
 		os.Remove(a.pidFile())
 	}
 }
 
 // lastLogLine gives the end of the log, which may be long.
-func (a *Agent) lastLogLine() string {
+func (a *Resource) lastLogLine() string {
 	log, err := os.Open(a.logFile())
 	if err != nil {
 		return err.Error()

@@ -12,7 +12,7 @@ import (
 
 // cloudOf is a cloud of hosts of 8 CPUs and 4096 MB in one zone.
 func cloudOf(hosts ...string) *Facts {
-	c := &Cloud{Accounts: []Account{{Roles: []string{"admin"}}}, Reached: true,
+	c := &Cloud{Accounts: []Credentials{{Roles: []string{"admin"}}}, Reached: true,
 		Instances: map[string]Asked[[]nova.Server]{},
 		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.Room{}}}}
 	for _, host := range hosts {

@@ -168,8 +168,8 @@ type Cluster struct {
 	Results  map[string]map[string]cluster.Result
 }
 
-// Account is a login to the cloud.
-type Account struct {
+// Credentials are those with which an agent logs in to the cloud.
+type Credentials struct {
 	// Of names the resources that have the credentials. It is empty for the user of the command.
 	Of    string
 	Roles []string
@@ -186,7 +186,7 @@ type Asked[T any] struct {
 // Cloud is what Keystone, Nova and placement say.
 type Cloud struct {
 	// Accounts are all logins. The check asks everything else with the first one.
-	Accounts []Account
+	Accounts []Credentials
 	// Reached is false if the first login failed. Then nothing else is known.
 	Reached bool
 

@@ -55,7 +55,7 @@ func sound(t *testing.T, change edits) Facts {
 	for _, id := range []string{"bmc-ctl", "bmc", "fence-nova"} {
 		resources = append(resources, cluster.Resource{ID: id, Active: true, Managed: true, Nodes: []string{"ctl1"}})
 	}
-	c := &Cloud{Accounts: []Account{{Of: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
+	c := &Cloud{Accounts: []Credentials{{Of: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
 		Instances: map[string]Asked[[]nova.Server]{},
 		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.Room{}}}}
 	for n := 1; n <= 3; n++ {
@@ -186,13 +186,13 @@ func TestFindings(t *testing.T) {
 	}{
 		// The cloud.
 		{"a login that fails is the first finding, and says nothing of the cloud", nil, func(f *Facts) {
-			f.Cloud = &Cloud{Accounts: []Account{{Err: refusal(401)}}}
+			f.Cloud = &Cloud{Accounts: []Credentials{{Err: refusal(401)}}}
 		}, []string{"broken login you"}},
 		{"the hook's own credentials are tried, too", nil, func(f *Facts) {
-			f.Cloud.Accounts = append(f.Cloud.Accounts, Account{Of: "fence-nova", Err: refusal(401)})
+			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Of: "fence-nova", Err: refusal(401)})
 		}, []string{"broken login fence-nova"}},
 		{"a user who may not list services lacks a policy", nil, func(f *Facts) {
-			f.Cloud.Accounts = append(f.Cloud.Accounts, Account{Of: "fence-nova", Err: refusal(403)})
+			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Of: "fence-nova", Err: refusal(403)})
 		}, []string{"broken policy os_compute_api:os-services:list"}},
 		{"a user without the role admin may be refused", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"member"}

@@ -12,7 +12,7 @@ import (
 )
 
 func foreseen(id, state, rule string, turn int) evacuate.Foreseen {
-	return evacuate.Foreseen{Instance: evacuate.Instance{ID: id, Name: id},
+	return evacuate.Foreseen{Verdict: evacuate.Verdict{ID: id, Name: id},
 		Server: nova.Server{ID: id, VMState: state}, Turn: turn, Rule: rule}
 }
 
@@ -43,7 +43,7 @@ TURN  INSTANCE  FITS ON  RULE
 2     web-2     no host  stopped: evacuated, and stays stopped
 -     db-1      -        Nova does not evacuate an instance that is paused
 `
-	if got := c.Text(screen.Look{Width: 80}); got != want {
+	if got := c.Text(screen.Terminal{Width: 80}); got != want {
 		t.Errorf("got\n%s\nexpected\n%s", got, want)
 	}
 }
@@ -57,7 +57,7 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	c := NewForecast(f, "compute-1", []evacuate.Foreseen{database, web, left}, []time.Duration{10 * time.Second})
 	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      ?\n2     500   web-1     ?\n-     -     " +
 		"ci-1      -\n"
-	if got := c.Text(screen.Look{Width: 80}); !strings.HasSuffix(got, want) {
+	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {
 		t.Errorf("%s", got)
 	}
 	if took := c.Time.Whole; took != reports.Seconds(begin+2*(between+10*time.Second)+time.Minute) {

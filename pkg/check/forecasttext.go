@@ -10,15 +10,15 @@ import (
 )
 
 // Text is the forecast for a terminal.
-func (c Forecast) Text(look screen.Look) string {
+func (c Forecast) Text(terminal screen.Terminal) string {
 	var b strings.Builder
-	b.WriteString(screen.Note(c.summary(), look))
+	b.WriteString(screen.Note(c.summary(), terminal))
 	if c.Evacuated > 0 {
-		b.WriteString(screen.Note(c.room(), look))
-		b.WriteString(screen.Note(c.time(), look))
+		b.WriteString(screen.Note(c.room(), terminal))
+		b.WriteString(screen.Note(c.time(), terminal))
 	}
 	for _, note := range c.Notes {
-		b.WriteString(screen.Note(note, look))
+		b.WriteString(screen.Note(note, terminal))
 	}
 	if len(c.Instances) == 0 {
 		return b.String()
@@ -43,7 +43,7 @@ func (c Forecast) Text(look screen.Look) string {
 		}
 		rows, styles = append(rows, row), append(styles, style)
 	}
-	b.WriteString("\n" + screen.Grid(rows, look, styles...))
+	b.WriteString("\n" + screen.Grid(rows, terminal, styles...))
 	return b.String()
 }
 

@@ -18,7 +18,7 @@ import (
 // hosts are the compute hosts, as far as they are known.
 type hosts struct {
 	nodes []node
-	cloud *identity.Cloud // nil if Nova did not list its hosts
+	cloud *identity.Directory // nil if Nova did not list its hosts
 }
 
 // node is a compute host as the cluster has it.

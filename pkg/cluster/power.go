@@ -33,12 +33,12 @@ const (
 // On reports whether the machine is on for certain.
 func (a Answer) On() bool { return a > NoAnswer }
 
-// Gate is what the cluster knows of the gate on a node.
-type Gate int
+// GateState is what the cluster knows of the gate on a node.
+type GateState int
 
 const (
 	// NoGate: no gate says that it holds nova-compute back.
-	NoGate Gate = iota
+	NoGate GateState = iota
 	// GateHeard: a gate has said so once. That may be the leftover of a gate that is gone.
 	GateHeard
 	// GateHolds: a gate lives, and says so again and again.
@@ -254,7 +254,7 @@ func parseApart(out []byte) (nodes []string, err error) {
 
 // Gate says what is known of the gate on a node. A gate holds if
 // its lease has changed, until half a minute after the last change.
-func (p *Power) Gate(ctx context.Context, node string) (Gate, error) {
+func (p *Power) Gate(ctx context.Context, node string) (GateState, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()

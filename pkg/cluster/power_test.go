@@ -227,7 +227,7 @@ func TestAGateIsBelievedThatHasSaidTwoThings(t *testing.T) {
 	for n, step := range []struct {
 		after time.Duration
 		value string // of compute-1's lease; empty: there is none
-		want  Gate
+		want  GateState
 	}{
 		{0, "", NoGate},
 		{time.Second, "1795571643", GateHeard},      // the gate that has set it may be gone

@@ -11,7 +11,7 @@ import (
 )
 
 // noteArrivals finds the instances that have left the host and are to be stopped.
-func (e *Evacuation) noteArrivals(s Situation) {
+func (e *Engine) noteArrivals(s Situation) {
 	for id, a := range s.Attempts {
 		if a.Stop && !s.History.Lists(id) && !a.unseen(s.History.Began) {
 			e.arrived[id] = true
@@ -21,7 +21,7 @@ func (e *Evacuation) noteArrivals(s Situation) {
 
 // askArrivals finds the instances of other senders that are to be stopped: an owner may have
 // died before it stopped them. At one look it asks about no more of them than may be under way.
-func (e *Evacuation) askArrivals(ctx context.Context, s Situation) {
+func (e *Engine) askArrivals(ctx context.Context, s Situation) {
 	e.stopUnknown = 0
 	var away error
 	for _, id := range s.History.SentAgain {
@@ -43,7 +43,7 @@ func (e *Evacuation) askArrivals(ctx context.Context, s Situation) {
 
 // wasStopped reports whether an instance was stopped before it
 // was evacuated. known is false if Nova does not answer.
-func (e *Evacuation) wasStopped(ctx context.Context, id string, away *error) (stopped, known bool) {
+func (e *Engine) wasStopped(ctx context.Context, id string, away *error) (stopped, known bool) {
 	var actions []string
 	asked := question{id, askActions}
 	e.ask(asked, away, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
@@ -54,7 +54,7 @@ func (e *Evacuation) wasStopped(ctx context.Context, id string, away *error) (st
 // noteOrphans finds the instances that their users have deleted during the rebuild. Nova has deleted their records
 // too, but finishes the guest. It runs without an owner until the destination's nova-compute removes it, by default
 // after half an hour (seen on Nova 26.2, case J; nova/compute/manager.py, _cleanup_running_deleted_instances).
-func (e *Evacuation) noteOrphans(s Situation) {
+func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
 		accepted := sent && !a.Refused && !a.unseen(s.History.Began)
@@ -70,7 +70,7 @@ func (e *Evacuation) noteOrphans(s Situation) {
 // stopArrivals stops the instances that noteArrivals and askArrivals have found.
 // If Nova refuses, or does not know the instance any more, nothing is left to do.
 // Any other failure is tried again after the next look, and holds up nothing else.
-func (e *Evacuation) stopArrivals(ctx context.Context) error {
+func (e *Engine) stopArrivals(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(e.arrived)) {
 		if err := e.May(); err != nil {
 			return err

@@ -18,10 +18,10 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 		w.ID = "b"
 		return w
 	}
-	fresh, compared, named := Evacuation{}, Evacuation{compared: true}, Evacuation{compared: true, wasDown: true}
+	fresh, compared, named := Engine{}, Engine{compared: true}, Engine{compared: true, wasDown: true}
 	for _, c := range []struct {
 		name             string
-		e                Evacuation
+		e                Engine
 		told             record.Witness
 		superseded, lost bool
 	}{

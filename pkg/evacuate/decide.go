@@ -70,7 +70,7 @@ func keepsAll(s Situation) bool {
 // mayStay reports whether an instance that would be sent can run on its host again instead. It
 // must have no guest elsewhere, except one that a live migration may have left. And it must have
 // no evacuation record for which the host's nova-compute destroys its disk at the next start.
-func mayStay(i Instance, of history.Instance, s Situation) bool {
+func mayStay(i Verdict, of history.Instance, s Situation) bool {
 	guest := s.guest(of)
 	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold) &&
 		(guest.State == history.NoGuest || guest.Moving) && !of.DiskLost()

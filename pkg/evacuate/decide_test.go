@@ -750,7 +750,7 @@ func TestDecide(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := c.s.decide(policy)
-			nameless := func(i Instance) Instance { i.Name = ""; return i }
+			nameless := func(i Verdict) Verdict { i.Name = ""; return i }
 			if diff := cmp.Diff(plan, c.s.blank().decide(policy), cmp.Transformer("nameless", nameless), cmp.AllowUnexported(history.Time{})); diff != "" {
 				t.Errorf("with every sentence blank: %s", diff)
 			}
@@ -1339,7 +1339,7 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 
 func TestTheWaitForNovasLastRecordBeginsAnewWhereMoreWasToDo(t *testing.T) {
 	now := t0
-	e := &Evacuation{Now: func() time.Time { return now }}
+	e := &Engine{Now: func() time.Time { return now }}
 	open := history.History{Closing: 1}
 	if e.over(true, open) {
 		t.Error("it does not wait")

@@ -1,7 +1,7 @@
 // Package evacuate moves the instances of one dead compute host to other hosts.
 //
 // Package history says what a look at Nova means. From that, the pure function Decide makes
-// a plan. The loop Evacuation.Run asks Nova and sends the requests. It remembers only its
+// a plan. The loop Engine.Run asks Nova and sends the requests. It remembers only its
 // own requests: a new owner needs the host's record and a look at Nova, nothing else.
 package evacuate
 
@@ -59,13 +59,13 @@ type Progress struct {
 	// Unanswered counts the instances that were sent and that Nova does not show as under way yet.
 	Unanswered int
 	// Instances are the verdicts on the instances that are still on the host.
-	Instances []Instance
+	Instances []Verdict
 	// Why says, by instance, why an instance is not under way.
 	Why map[string]record.Message
 }
 
-// Evacuation evacuates one host. Its fields are set before Run.
-type Evacuation struct {
+// Engine evacuates one host. Its fields are set before Run.
+type Engine struct {
 	// Host is Nova's name of the host, as package identity has found it.
 	Host string
 	// Witness and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
@@ -75,7 +75,7 @@ type Evacuation struct {
 
 	// Fenced returns when the host was fenced, by Nova's clock. told is the witness
 	// in Nova's service of the host. nil: this machine has stamped Witness.Since.
-	Fenced func(clock history.Clock, told record.Witness) history.Fencing
+	Fenced func(clock history.Clock, told record.Witness) history.FencingTime
 
 	Nova   Nova
 	Policy Policy
@@ -115,7 +115,7 @@ type Evacuation struct {
 	Log    *logrus.Entry
 
 	words      func(Plan, Situation) []record.Message // Words, or a test's function that makes none
-	fencing    history.Fencing
+	fencing    history.FencingTime
 	writes     history.Writes    // to Nova's database
 	late       history.Late      // what an earlier owner may have sent
 	moving     map[string]string // where instances were being live-migrated to; nil: not asked yet
@@ -220,7 +220,7 @@ var ErrReturned = errors.New("the host is up, and nothing is left to evacuate")
 
 // Run evacuates the host, and returns nil when nothing is left to do. It never gives a
 // host up: it ends early only with ErrReturned, with a SupersededError, or when ctx ends.
-func (e *Evacuation) Run(ctx context.Context) error {
+func (e *Engine) Run(ctx context.Context) error {
 	if e.words == nil {
 		e.words = Words
 	}
@@ -262,10 +262,10 @@ func (e *Evacuation) Run(ctx context.Context) error {
 }
 
 // DoubtOver reports whether no request of an earlier owner can take effect any more.
-func (e *Evacuation) DoubtOver() bool { return !e.late.Possible() }
+func (e *Engine) DoubtOver() bool { return !e.late.Possible() }
 
 // step looks once and acts on it. It returns the pause until the next look.
-func (e *Evacuation) step(ctx context.Context) (pause time.Duration, settled bool, err error) {
+func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, err error) {
 	began := e.Now()
 	s, err := e.situation(ctx)
 	if err != nil {
@@ -304,7 +304,7 @@ func (e *Evacuation) step(ctx context.Context) (pause time.Duration, settled boo
 
 // over reports whether the evacuation is over. settled says that nothing
 // is left to do: then Nova has closeTime to mark the evacuations done.
-func (e *Evacuation) over(settled bool, h history.History) bool {
+func (e *Engine) over(settled bool, h history.History) bool {
 	switch {
 	case !settled:
 		e.closeUntil = time.Time{}
@@ -316,7 +316,7 @@ func (e *Evacuation) over(settled bool, h history.History) bool {
 }
 
 // report reports what a plan means, in numbers and in words.
-func (e *Evacuation) report(plan Plan, s Situation) {
+func (e *Engine) report(plan Plan, s Situation) {
 	p := Progress{
 		Counts: record.Counts{Done: s.History.Left, Total: s.History.Left + len(plan.Instances),
 			Failed: plan.Count(Failed), Skipped: plan.Count(Skipped)},
@@ -344,7 +344,7 @@ func (e *Evacuation) report(plan Plan, s Situation) {
 }
 
 // tell reports progress. An instance that was sent after the last look counts as Sent.
-func (e *Evacuation) tell(p Progress) {
+func (e *Engine) tell(p Progress) {
 	p.Instances = slices.Clone(p.Instances)
 	for n, i := range p.Instances {
 		if i.State == Waiting && e.Ledger.attempts[i.ID].Pending {
@@ -357,7 +357,7 @@ func (e *Evacuation) tell(p Progress) {
 }
 
 // noteTrouble logs and reports why looks fail, once for each reason.
-func (e *Evacuation) noteTrouble(err error) {
+func (e *Engine) noteTrouble(err error) {
 	text := ""
 	if err != nil {
 		p := e.last
@@ -377,7 +377,7 @@ func (e *Evacuation) noteTrouble(err error) {
 
 // pause returns how long to wait before the next look. It is at least as long
 // as the last look took: a big host must not keep nova-api busy with lists.
-func (e *Evacuation) pause(plan Plan, took time.Duration) time.Duration {
+func (e *Engine) pause(plan Plan, took time.Duration) time.Duration {
 	pause := max(e.Poll(), took)
 	if !plan.Settled && e.Ledger.out == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 {
 		pause = max(pause, idlePoll)
@@ -394,7 +394,7 @@ func (e *Evacuation) pause(plan Plan, took time.Duration) time.Duration {
 
 // wait takes in answers for the given time, and at least those
 // that are there already. It returns false if ctx has ended.
-func (e *Evacuation) wait(ctx context.Context, pause time.Duration) bool {
+func (e *Engine) wait(ctx context.Context, pause time.Duration) bool {
 	for len(e.Ledger.answers) > 0 {
 		e.answered(<-e.Ledger.answers)
 	}
@@ -413,7 +413,7 @@ func (e *Evacuation) wait(ctx context.Context, pause time.Duration) bool {
 }
 
 // answered notes and logs the answer to a request.
-func (e *Evacuation) answered(got answer) {
+func (e *Engine) answered(got answer) {
 	e.Ledger.answered(got, e.Policy, e.Now())
 	log := e.Log.WithField("instance", got.id)
 	if got.request != "" {
@@ -427,12 +427,12 @@ func (e *Evacuation) answered(got answer) {
 }
 
 // stopped returns the error of an evacuation whose context has ended.
-func (e *Evacuation) stopped(ctx context.Context) error {
+func (e *Engine) stopped(ctx context.Context) error {
 	return errors.Join(fmt.Errorf("evacuate host %s: %w", e.Host, ctx.Err()), e.drained())
 }
 
 // drained waits for the answers to the requests for at most drain. Then it cancels the requests that are left.
-func (e *Evacuation) drained() error {
+func (e *Engine) drained() error {
 	e.await(drain)
 	e.abandon()
 	e.await(callBack)
@@ -443,7 +443,7 @@ func (e *Evacuation) drained() error {
 }
 
 // await waits for the missing answers, at most for the limit.
-func (e *Evacuation) await(limit time.Duration) {
+func (e *Engine) await(limit time.Duration) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	for e.Ledger.out > 0 {

@@ -38,7 +38,7 @@ type world struct {
 	most int
 	mu   sync.Mutex
 	may  error // why nothing may be sent
-	evac *evacuate.Evacuation
+	evac *evacuate.Engine
 }
 
 // simulate brings a cloud up with n instances on a host that has just lost its power.
@@ -74,7 +74,7 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 		logger.SetOutput(io.Discard)
 		policy := evacuate.DefaultPolicy
 		policy.MaxInFlight = 4
-		w.evac = &evacuate.Evacuation{Host: dead, Witness: record.Witness{Gen: 1, Since: time.Now(), Claim: "me/1"},
+		w.evac = &evacuate.Engine{Host: dead, Witness: record.Witness{Gen: 1, Since: time.Now(), Claim: "me/1"},
 			Nova: w.nova, Policy: policy, Poll: func() time.Duration { return time.Second }, Now: time.Now,
 			May: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.may }, Log: logrus.NewEntry(logger),
 			Report: func(p evacuate.Progress) {

@@ -16,8 +16,8 @@ import (
 
 // Foreseen is what would be done with one instance if its host died now.
 type Foreseen struct {
-	// Instance is the verdict on the instance. Server is the instance as Nova shows it.
-	Instance
+	// Verdict says what would become of the instance. Server is the instance as Nova shows it.
+	Verdict
 	Server nova.Server
 	// Turn is its place in the order of sending, from 1; 0: it would not be sent.
 	Turn int
@@ -58,7 +58,7 @@ func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time
 // Observe returns the verdicts on the instances that are still on a dead host, and why an instance
 // is not under way. It is for a process that does not evacuate the host, and changes nothing.
 func Observe(ctx context.Context, n Nova, host string, fencing record.Witness, p Policy,
-	now func() time.Time) ([]Instance, map[string]record.Message, error) {
+	now func() time.Time) ([]Verdict, map[string]record.Message, error) {
 	e := observer(n, host, fencing, p, now)
 	look, err := e.look(ctx)
 	if err != nil {
@@ -74,15 +74,15 @@ func Observe(ctx context.Context, n Nova, host string, fencing record.Witness, p
 }
 
 // observer returns an evacuation that only looks.
-func observer(n Nova, host string, fencing record.Witness, p Policy, now func() time.Time) *Evacuation {
+func observer(n Nova, host string, fencing record.Witness, p Policy, now func() time.Time) *Engine {
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
-	return &Evacuation{Host: host, Nova: n, Policy: p, Now: now, Witness: fencing,
+	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Witness: fencing,
 		Ledger: NewLedger(p), Log: logrus.NewEntry(silent), noAnswer: map[question]noAnswer{}}
 }
 
 // observed returns the situation after a look by a process that has sent nothing.
-func (e *Evacuation) observed(ctx context.Context, look history.Look) (Situation, error) {
+func (e *Engine) observed(ctx context.Context, look history.Look) (Situation, error) {
 	look.Now, look.Clock = e.Now(), e.clock()
 	return e.answer(ctx, look, Situation{Now: look.Now, WasDown: true, History: history.Read(look)})
 }
@@ -92,7 +92,7 @@ func foreseen(plan Plan, s Situation) []Foreseen {
 	var sent, others []Foreseen
 	for n, i := range plan.Instances {
 		of := s.History.Instances[n]
-		f := Foreseen{Instance: i, Server: of.Server}
+		f := Foreseen{Verdict: i, Server: of.Server}
 		if turn := len(sent); turn < len(plan.Send) && plan.Send[turn].ID == i.ID {
 			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, sentFor(i, of, s)
 			sent = append(sent, f)

@@ -30,7 +30,7 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 		{"the answer to one was lost", true, history.Moved},
 	} {
 		now := began
-		e := Evacuation{Host: "d1", Nova: mute{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
+		e := Engine{Host: "d1", Nova: mute{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
 			Now: func() time.Time { return now }, May: func() error { return nil }, heartbeats: history.Watch{}, told: true}
 		e.Log.Logger.SetLevel(logrus.ErrorLevel)
 		if c.lost && e.act(t.Context(), Plan{ForceDown: true}) == nil {

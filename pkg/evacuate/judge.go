@@ -11,9 +11,9 @@ import (
 
 // judge returns the verdict on one instance that Nova has on the host. The first reason that applies counts. A new
 // reason is a case here or, if the instance itself shows it, in stays.
-func judge(of history.Instance, s Situation, p Policy) Instance {
-	i := Instance{ID: of.Server.ID, Name: of.Server.Name, Tier: of.Tier}
-	is := func(reason Reason) Instance {
+func judge(of history.Instance, s Situation, p Policy) Verdict {
+	i := Verdict{ID: of.Server.ID, Name: of.Server.Name, Tier: of.Tier}
+	is := func(reason Reason) Verdict {
 		i.State, i.Reason = reasons[reason], reason
 		return i
 	}

@@ -93,7 +93,7 @@ func (l *Ledger) planned(plan Plan, s Situation) {
 
 // untroubled reports whether a waiting instance has had no failure
 // and needs no reset. Any other instance is sent only after a look.
-func (l *Ledger) untroubled(i Instance) bool {
+func (l *Ledger) untroubled(i Verdict) bool {
 	return l.attempts[i.ID].Failures == 0 && i.Reason == NoReason && !i.Reset
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // situation looks at Nova, and asks what the look leaves open. It returns all that a decision needs.
-func (e *Evacuation) situation(ctx context.Context) (s Situation, err error) {
+func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	look, err := e.look(ctx)
 	if err != nil {
 		return s, err
@@ -60,7 +60,7 @@ func (e *Evacuation) situation(ctx context.Context) (s Situation, err error) {
 
 // answer asks what a situation leaves open, and returns the situation with
 // the answers. A question without an answer holds up its instance alone.
-func (e *Evacuation) answer(ctx context.Context, look history.Look, s Situation) (_ Situation, err error) {
+func (e *Engine) answer(ctx context.Context, look history.Look, s Situation) (_ Situation, err error) {
 	// The order of sending depends on this, and the next questions follow that order.
 	if s.On, err = e.on(ctx, look); err != nil {
 		return s, err
@@ -84,10 +84,10 @@ func (e *Evacuation) answer(ctx context.Context, look history.Look, s Situation)
 }
 
 // clock returns how to convert a time of this machine to Nova's clock.
-func (e *Evacuation) clock() history.Clock { return history.ClockOf(e.Nova.Skew()) }
+func (e *Engine) clock() history.Clock { return history.ClockOf(e.Nova.Skew()) }
 
 // noteHeartbeats notes what the heartbeats of the host's nova-compute say.
-func (e *Evacuation) noteHeartbeats(service nova.Service) {
+func (e *Engine) noteHeartbeats(service nova.Service) {
 	late := e.Now().Before(e.lateUntil)
 	if !late && !e.lateUntil.IsZero() {
 		e.heartbeats, e.lateUntil = history.Watch{}, time.Time{} // what was seen until now may have been our requests
@@ -118,7 +118,7 @@ func (e *Evacuation) noteHeartbeats(service nova.Service) {
 }
 
 // source returns what is known of the host's power now.
-func (e *Evacuation) source() Source {
+func (e *Engine) source() Source {
 	switch {
 	case e.Source != nil:
 		return e.Source(e.heartbeat)
@@ -132,7 +132,7 @@ func (e *Evacuation) source() Source {
 
 // compareWitness compares this owner's claim with the one that Nova's service of the host names. It
 // returns a SupersededError if Nova's is later, and notes a doubt if the record has lost an earlier one.
-func (e *Evacuation) compareWitness(ctx context.Context, service nova.Service) error {
+func (e *Engine) compareWitness(ctx context.Context, service nova.Service) error {
 	found, _ := record.ParseReason(service.DisabledReason)
 	superseded, lost := e.compareClaim(found)
 	if superseded {
@@ -151,7 +151,7 @@ func (e *Evacuation) compareWitness(ctx context.Context, service nova.Service) e
 
 // compareClaim compares the claim with what Nova names. superseded is true if Nova knows of a later fencing or claim.
 // lost is true if Nova names an earlier claim that the record has lost.
-func (e *Evacuation) compareClaim(told record.Witness) (superseded, lost bool) {
+func (e *Engine) compareClaim(told record.Witness) (superseded, lost bool) {
 	another := told.Claim != "" && told.Claim != e.Witness.Claim
 	switch {
 	case e.Witness.Later(told):
@@ -163,7 +163,7 @@ func (e *Evacuation) compareClaim(told record.Witness) (superseded, lost bool) {
 }
 
 // noteFencing notes when the host was fenced. A proven moment is not replaced: Nova is told it once.
-func (e *Evacuation) noteFencing(service nova.Service) {
+func (e *Engine) noteFencing(service nova.Service) {
 	switch {
 	case e.fencing.Proven():
 	case e.Fenced == nil:
@@ -175,7 +175,7 @@ func (e *Evacuation) noteFencing(service nova.Service) {
 }
 
 // look asks Nova for the services, evacuation records and instances. history.Look says why in this order.
-func (e *Evacuation) look(ctx context.Context) (history.Look, error) {
+func (e *Engine) look(ctx context.Context) (history.Look, error) {
 	s := history.Look{Began: e.Now()}
 	services, err := e.Nova.Services(ctx)
 	if err != nil {
@@ -204,7 +204,7 @@ func (e *Evacuation) look(ctx context.Context) (history.Look, error) {
 
 // on returns the facts about the host by which instances are chosen. It asks for
 // the aggregates once in a while, and only if they decide about an instance.
-func (e *Evacuation) on(ctx context.Context, look history.Look) (choice.Host, error) {
+func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	able, err := e.Nova.StopsEvacuated(ctx)
 	if err != nil {
@@ -222,7 +222,7 @@ func (e *Evacuation) on(ctx context.Context, look history.Look) (choice.Host, er
 }
 
 // askImages asks for the images that decide about instances, for each image once.
-func (e *Evacuation) askImages(ctx context.Context, servers []nova.Server, on choice.Host) {
+func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.Host) {
 	var away error
 	for _, s := range servers {
 		if e.Policy.Choice.Of(s, on).Missing == choice.Image {
@@ -242,7 +242,7 @@ func imageKey(id string) string { return "image " + id }
 
 // inAggregates returns the aggregates of the host, if they decide about
 // an instance. told is false if they do not, or if Nova does not answer.
-func (e *Evacuation) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
+func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
 	on choice.Host) (all []nova.Aggregate, told bool) {
 	on.Aggregates, on.Told = nil, false
 	undecided := func(s nova.Server) bool { return e.Policy.Choice.Of(s, on).Missing == choice.Aggregates }
@@ -264,7 +264,7 @@ func (e *Evacuation) inAggregates(ctx context.Context, service nova.Service, ser
 }
 
 // each asks one question about several instances, and returns the answers by instance.
-func each[Answer any](ctx context.Context, e *Evacuation, kind questionKind, ids []string,
+func each[Answer any](ctx context.Context, e *Engine, kind questionKind, ids []string,
 	ask func(context.Context, string) (Answer, error)) map[string]Answer {
 	answers := map[string]Answer{}
 	var away error
@@ -282,7 +282,7 @@ func each[Answer any](ctx context.Context, e *Evacuation, kind questionKind, ids
 
 // trace returns what the events of evacuations say, and when Nova
 // was asked for them. It asks for each at most every traceEvery.
-func (e *Evacuation) trace(ctx context.Context, evacuations []nova.Migration) (map[int]nova.Course, map[int]time.Time) {
+func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) (map[int]nova.Course, map[int]time.Time) {
 	was := e.courses
 	e.courses = map[int]traced{}
 	courses, asked := map[int]nova.Course{}, map[int]time.Time{}
@@ -309,7 +309,7 @@ func (e *Evacuation) trace(ctx context.Context, evacuations []nova.Migration) (m
 // ask asks a question and notes a failure. It does nothing if the question
 // failed a moment ago. A question that reached nobody sets away. Then the others
 // of its kind are not asked, because each could take as long as a request may.
-func (e *Evacuation) ask(q question, away *error, ask func() error) {
+func (e *Engine) ask(q question, away *error, ask func() error) {
 	before, noted := e.noAnswer[q]
 	if noted && e.Now().Sub(before.at) <= traceEvery {
 		return
@@ -338,7 +338,7 @@ func (e *Evacuation) ask(q question, away *error, ask func() error) {
 // unanswered returns the errors of the questions that failed a moment ago and hold up instances.
 // mute holds those that have failed for longer than muteTime. Questions about room at placement are
 // left out: they only tell that an evacuation is over, and without an answer it counts as under way.
-func (e *Evacuation) unanswered() (errs map[string]error, mute map[string]bool) {
+func (e *Engine) unanswered() (errs map[string]error, mute map[string]bool) {
 	errs, mute = map[string]error{}, map[string]bool{}
 	for q, n := range e.noAnswer {
 		if q.kind != askRoom && e.Now().Sub(n.at) <= traceEvery {
@@ -350,7 +350,7 @@ func (e *Evacuation) unanswered() (errs map[string]error, mute map[string]bool) 
 }
 
 // moreCapacity reports whether a compute host is usable now that was not at the last look.
-func (e *Evacuation) moreCapacity(services []nova.Service) bool {
+func (e *Engine) moreCapacity(services []nova.Service) bool {
 	now, more := map[string]bool{}, false
 	for _, s := range services {
 		if history.Usable(s) {

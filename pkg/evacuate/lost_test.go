@@ -23,9 +23,9 @@ func (w *world) takenOver(after time.Duration) {
 }
 
 // nextOwner returns the evacuation of an owner that continues for the present one.
-func (w *world) nextOwner() *evacuate.Evacuation {
+func (w *world) nextOwner() *evacuate.Engine {
 	before := w.evac
-	return &evacuate.Evacuation{Host: dead,
+	return &evacuate.Engine{Host: dead,
 		Witness: record.Witness{Gen: 1, Since: before.Witness.Since, Claim: "next/1"},
 		Prior:   before.Witness.Claim, Doubt: true,
 		Nova: w.nova, Policy: before.Policy, Poll: before.Poll, Now: time.Now, May: before.May, Log: before.Log, Report: before.Report,

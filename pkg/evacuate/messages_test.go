@@ -46,7 +46,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 		fmt.Fprintf(&all, "%s: %s\n", name, m)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
-		i := Instance{ID: "6f0c8a52", Name: "web-1", Reason: reason,
+		i := Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason,
 			Choice: choice.Choice{Rule: choice.Rule{Do: "leave", What: "metadata", Name: "ha", Value: "no"}}}
 		says(string(reason), why(i, of, s))
 		again := s
@@ -58,7 +58,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	}
 	exists := of
 	exists.Guest.Exists = true
-	says("a guest exists", why(Instance{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
+	says("a guest exists", why(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
 	for name, err := range map[string]error{
 		"Nova is away": &nova.Error{Op: "list compute services", Kind: nova.ErrNotSent,
 			Message: "connection refused"},

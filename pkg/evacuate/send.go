@@ -11,7 +11,7 @@ import (
 )
 
 // act carries out a plan: it tells Nova that the host is down, or sends the instances.
-func (e *Evacuation) act(ctx context.Context, plan Plan) error {
+func (e *Engine) act(ctx context.Context, plan Plan) error {
 	if plan.ForceDown {
 		if err := e.May(); err != nil {
 			return err
@@ -54,7 +54,7 @@ func (e *Evacuation) act(ctx context.Context, plan Plan) error {
 // send sends one evacuation in the background, unless a request for the instance may still be under way.
 // The request outlives Run's context, because its answer is worth waiting for. What has not left this
 // process when Run returns is not sent any more. Login, reset and evacuation have one time limit together.
-func (e *Evacuation) send(send Send, stop bool) {
+func (e *Engine) send(send Send, stop bool) {
 	if !e.Ledger.maySend(send.ID) {
 		return
 	}
@@ -75,7 +75,7 @@ func (e *Evacuation) send(send Send, stop bool) {
 // sentBefore returns the host of Send.Former on which placement has set room aside for an instance, or nothing.
 // Placement gets a tenth of the request's time. Without its answer the instance is sent all the same: in some clouds
 // only Nova can reach placement.
-func (e *Evacuation) sentBefore(ctx context.Context, send Send) string {
+func (e *Engine) sentBefore(ctx context.Context, send Send) string {
 	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITime/10)
 	defer cancel()
 	log := e.Log.WithField("instance", send.ID)
@@ -95,7 +95,7 @@ func (e *Evacuation) sentBefore(ctx context.Context, send Send) string {
 
 // post sends the requests for one instance. A login or a reset takes time, so post asks
 // May again right before the evacuation. request gets Nova's id of the evacuation request.
-func (e *Evacuation) post(ctx context.Context, send Send, request *string) error {
+func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ const (
 // fillSlots fills the slots that become free between two looks. A look lists everything; a glance asks only
 // which instances of the host Nova is rebuilding. An instance that is not among them has left its slot, and
 // the next look tells what became of it. fillSlots returns when a look is due, with the pause until then.
-func (e *Evacuation) fillSlots(ctx context.Context, pause time.Duration) time.Duration {
+func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Duration {
 	if !e.Ledger.more() {
 		return pause
 	}

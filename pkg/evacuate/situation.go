@@ -105,7 +105,7 @@ type Situation struct {
 	// say. Source is what all signs together say of the host's power.
 	Heartbeat history.Sign
 	Source    Source
-	// Given is how many of the host's slots other hosts have for now (see Evacuation.Slots).
+	// Given is how many of the host's slots other hosts have for now (see Engine.Slots).
 	Given int
 	// NoAnswer has, by instance, the error of a question that was not answered. The instance waits, and the
 	// others of its tier do not wait for it. Questions about aggregates and images have keys of their own.
@@ -156,8 +156,8 @@ func (s Situation) guest(of history.Instance) history.Guest {
 	return g
 }
 
-// Instance is the verdict on one instance.
-type Instance struct {
+// Verdict says what is to become of one instance.
+type Verdict struct {
 	ID, Name string
 	State    State
 	Reason   Reason
@@ -202,7 +202,7 @@ type Plan struct {
 	Tier       int
 	TierBegins time.Time
 	// Instances are the verdicts on the instances of the history, in the same order.
-	Instances []Instance
+	Instances []Verdict
 	// Settled is true when nothing is left to do.
 	Settled bool
 	// Returned is true if the host was on again before Nova was told that it is down, or

@@ -44,7 +44,7 @@ func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
 		}
 		of := history.Instance{Last: &history.Evacuation{}}
 		s := Situation{NoAnswer: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}}}
-		if why(Instance{State: state, Reason: reason}, of, s) == why(Instance{State: state}, of, s) {
+		if why(Verdict{State: state, Reason: reason}, of, s) == why(Verdict{State: state}, of, s) {
 			t.Errorf("reason %q, for which an instance is %s, has no words in words.go", reason, state)
 		}
 	}
@@ -103,7 +103,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 	sent := []Reason{RequestFailed, RebuildFailed, GivenUp, Lost, NoEnd}
 	for reason, state := range reasons {
 		if muted := (Situation{Mute: map[string]bool{"": true}}); state == Failed &&
-			awaited(Instance{State: state, Reason: reason}, history.Instance{}, muted) {
+			awaited(Verdict{State: state, Reason: reason}, history.Instance{}, muted) {
 			t.Errorf("%s: later tiers wait for ever", reason)
 		}
 		change, stay := stays[reason]

@@ -39,7 +39,7 @@ func takeTurns(plan *Plan, s Situation, p Policy) {
 
 // awaited reports whether later tiers wait for an instance. They wait for none that stays
 // on the host, and give up on one that fails again and again or whose rebuild does not end.
-func awaited(i Instance, of history.Instance, s Situation) bool {
+func awaited(i Verdict, of history.Instance, s Situation) bool {
 	began := i.Began
 	if of.Last != nil && began.IsZero() {
 		began = of.Last.Created
@@ -71,6 +71,6 @@ func (p Plan) later() int {
 }
 
 // hasTurn reports whether an instance's tier lets it be sent now.
-func (p Plan) hasTurn(i Instance) bool {
+func (p Plan) hasTurn(i Verdict) bool {
 	return i.Tier < p.Tier || i.Tier == p.Tier && p.TierBegins.IsZero()
 }

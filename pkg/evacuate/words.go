@@ -113,7 +113,7 @@ func unwritten(w history.Writes) record.Message {
 // slowest names the instances that have been starting for too
 // long, the oldest first, and says what to do about the oldest.
 func slowest(plan Plan, s Situation) record.Message {
-	var slow []Instance
+	var slow []Verdict
 	for _, i := range plan.Instances {
 		if i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > history.LongRebuild {
 			slow = append(slow, i)
@@ -122,7 +122,7 @@ func slowest(plan Plan, s Situation) record.Message {
 	if len(slow) == 0 {
 		return record.Message{}
 	}
-	slices.SortStableFunc(slow, func(a, b Instance) int { return cmp.Compare(a.Began.Sub(b.Began), 0) })
+	slices.SortStableFunc(slow, func(a, b Verdict) int { return cmp.Compare(a.Began.Sub(b.Began), 0) })
 	oldest, dest := slow[0], cmp.Or(slow[0].Dest, "its new host")
 	var names []string
 	for _, i := range slow {
@@ -211,7 +211,7 @@ func few(n int, one, more string) string {
 }
 
 // called returns an instance's name, or its id if it has none.
-func called(i Instance) string { return cmp.Or(i.Name, i.ID) }
+func called(i Verdict) string { return cmp.Or(i.Name, i.ID) }
 
 // example says how many instances are in a state, and why the first one is.
 func example(plan Plan, s Situation, state State) record.Message {
@@ -219,7 +219,7 @@ func example(plan Plan, s Situation, state State) record.Message {
 	if n == 0 {
 		return record.Message{}
 	}
-	at := slices.IndexFunc(plan.Instances, func(i Instance) bool { return i.State == state })
+	at := slices.IndexFunc(plan.Instances, func(i Verdict) bool { return i.State == state })
 	m := why(plan.Instances[at], s.History.Instances[at], s)
 	if n == 1 {
 		return m
@@ -245,7 +245,7 @@ func whys(plan Plan, s Situation) map[string]record.Message {
 }
 
 // why says why an instance is in its state, what comes next, and what can be done.
-func why(i Instance, of history.Instance, s Situation) record.Message {
+func why(i Verdict, of history.Instance, s Situation) record.Message {
 	name, host := called(i), s.History.Host
 	// An instance that stays runs again when its host does.
 	stays := func(problem string, args ...any) record.Message {
@@ -313,7 +313,7 @@ func later(l history.Late, now time.Time) string {
 }
 
 // sentFor says why an instance is sent.
-func sentFor(i Instance, of history.Instance, s Situation) string {
+func sentFor(i Verdict, of history.Instance, s Situation) string {
 	switch state := of.Server.VMState; {
 	case i.Reason != NoReason:
 		return why(i, of, s).Told()
@@ -331,7 +331,7 @@ func sentFor(i Instance, of history.Instance, s Situation) string {
 }
 
 // keptFor says why an instance is not sent.
-func keptFor(i Instance, of history.Instance, s Situation) string {
+func keptFor(i Verdict, of history.Instance, s Situation) string {
 	if i.State == Rebuilding {
 		return "Nova is rebuilding it already: what comes of that is waited for"
 	}
@@ -339,7 +339,7 @@ func keptFor(i Instance, of history.Instance, s Situation) string {
 }
 
 // failed says why the last attempt to evacuate an instance came to nothing.
-func failed(i Instance, of history.Instance, s Situation) record.Message {
+func failed(i Verdict, of history.Instance, s Situation) record.Message {
 	name := called(i)
 	m := record.Goes(fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
 	if s.Attempts[i.ID].Failures >= enoughTries {
@@ -477,7 +477,7 @@ func Trouble(err error) record.Message {
 func bare(text string) string { return strings.TrimRight(text, ". ") }
 
 // deleted says that a user has deleted an instance during its rebuild.
-func deleted(i Instance) record.Message {
+func deleted(i Verdict) record.Message {
 	return record.Goes(
 		fmt.Sprintf("%s was deleted while it was being started.", called(i)),
 		fmt.Sprintf("Its guest may stay on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),

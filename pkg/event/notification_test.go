@@ -95,7 +95,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		first.Saw(all)
 	}
 	one := func(state evacuate.State, why string) evacuate.Progress {
-		return evacuate.Progress{Instances: []evacuate.Instance{{ID: "a", Name: "web", State: state}},
+		return evacuate.Progress{Instances: []evacuate.Verdict{{ID: "a", Name: "web", State: state}},
 			Why: map[string]record.Message{"a": {Problem: why}}}
 	}
 	first, told := notifications()

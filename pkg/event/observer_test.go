@@ -86,7 +86,7 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 func shown(instances ...[3]string) evacuate.Progress {
 	p := evacuate.Progress{Why: map[string]record.Message{}}
 	for _, i := range instances {
-		one := evacuate.Instance{ID: i[0], Name: "vm-" + i[0], State: evacuate.State(i[1])}
+		one := evacuate.Verdict{ID: i[0], Name: "vm-" + i[0], State: evacuate.State(i[1])}
 		if one.State == evacuate.Rebuilding {
 			one.Dest = i[2]
 		} else {

@@ -41,8 +41,8 @@ type Connection interface {
 	KeepApart(ctx context.Context, node string) error
 }
 
-// Agent is the hook. Its fields are set before Run.
-type Agent struct {
+// Hook is the fence agent that records a fencing. Its fields are set before Run.
+type Hook struct {
 	Protocol
 	// Records opens the store: path is the parameter records, empty for the CIB.
 	Records func(path string) (cib.Records, error)
@@ -69,7 +69,7 @@ const (
 
 // call is one call of the agent, with its parameters.
 type call struct {
-	*Agent
+	*Hook
 	request
 	byHand   bool   // nothing proves that the host is off: a person gave the parameters, on a command line
 	host     string // Nova's name of the host
@@ -81,7 +81,7 @@ type call struct {
 
 // Run carries out one call, and returns its exit code. Without arguments the parameters
 // come from stdin.
-func (a *Agent) Run(ctx context.Context, args []string, stdin io.Reader) int {
+func (a *Hook) Run(ctx context.Context, args []string, stdin io.Reader) int {
 	r, code, over := a.begin(args, stdin)
 	if over {
 		return code
@@ -96,7 +96,7 @@ func (a *Agent) Run(ctx context.Context, args []string, stdin io.Reader) int {
 			a.warn("%s", unknown)
 		}
 	}
-	c := &call{Agent: a, request: r, node: r.raw["nodename"]}
+	c := &call{Hook: a, request: r, node: r.raw["nodename"]}
 	c.byHand = (len(args) > 0 || a.As.OnlyDown) && r.raw[force] == ""
 	if err := c.read(); err != nil {
 		return a.fail(err)
@@ -255,14 +255,14 @@ func (c *call) service(ctx context.Context) (nova.Service, error) {
 	return m.Service, m.Err()
 }
 
-func (c *call) cloud(ctx context.Context) (identity.Cloud, Nova, error) {
+func (c *call) cloud(ctx context.Context) (identity.Directory, Nova, error) {
 	client, cfg, err := c.connect()
 	if err != nil {
-		return identity.Cloud{}, nil, err
+		return identity.Directory{}, nil, err
 	}
 	services, err := client.Services(ctx)
 	if err != nil {
-		return identity.Cloud{}, nil, err
+		return identity.Directory{}, nil, err
 	}
 	return identity.NewCloud(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())), client, nil
 }

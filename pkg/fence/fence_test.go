@@ -83,7 +83,7 @@ func hook(t *testing.T, dir string, n *cloud, stdin string, args ...string) resu
 func connected(t *testing.T, dir string, n *cloud, to Connection, stdin string, args ...string) result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	a := Agent{
+	a := Hook{
 		Protocol:   Protocol{As: agents.Hook, Version: "1.2.3", Stdout: &stdout, Stderr: &stderr},
 		Connection: to,
 		Records: func(string) (cib.Records, error) {

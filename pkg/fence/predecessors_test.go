@@ -42,7 +42,7 @@ func TestItAnswersAsItsPredecessor(t *testing.T) {
 			records := cib.File{Path: filepath.Join(t.TempDir(), "records")}
 			ask := func(agent, parameters string) string {
 				var stdout bytes.Buffer
-				a := Agent{
+				a := Hook{
 					Protocol: Protocol{As: known[agent], Stdout: &stdout, Stderr: t.Output()},
 					Records:  func(string) (cib.Records, error) { return records, nil },
 					Nova: func(cfg config.Config) (Nova, error) {
@@ -88,7 +88,7 @@ func TestAPasswordScriptIsNoLineForAShell(t *testing.T) {
 	} {
 		var got string
 		var stderr bytes.Buffer
-		a := Agent{
+		a := Hook{
 			Protocol: Protocol{As: agents.FenceCompute, Stdout: t.Output(), Stderr: &stderr},
 			Now:      time.Now, CloudsDirs: []string{t.TempDir()},
 			Records: func(string) (cib.Records, error) { return &cib.Memory{}, nil },

@@ -48,8 +48,8 @@ func (c Clock) Time(ours time.Time) Time { return Time{ours.Add(c.Ahead)} }
 // latest returns the latest time that a moment of this machine's clock can be by Nova's.
 func (c Clock) latest(ours time.Time) Time { return Time{ours.Add(c.Ahead + c.Apart)} }
 
-// Fencing is when a host was fenced, by Nova's clock: not before from, and not after to.
-type Fencing struct {
+// FencingTime is when a host was fenced, by Nova's clock: not before from, and not after to.
+type FencingTime struct {
 	from, to Time
 	// proven is false if the moment rests only on the clocks of two machines.
 	proven bool
@@ -74,8 +74,8 @@ func (a Appeared) Ahead(since time.Time) time.Duration {
 }
 
 // Fenced returns a fencing that this very machine has stamped.
-func (c Clock) Fenced(ours time.Time) Fencing {
-	return Fencing{from: c.Time(ours), to: c.latest(ours), proven: true}
+func (c Clock) Fenced(ours time.Time) FencingTime {
+	return FencingTime{from: c.Time(ours), to: c.latest(ours), proven: true}
 }
 
 // Recorded returns the fencing that is on record. told is what Nova's service of the
@@ -84,11 +84,11 @@ func (c Clock) Fenced(ours time.Time) Fencing {
 // The first process that told Nova of the fencing knew the moment by Nova's clock.
 // If none has told Nova, and this process has not seen the record appear, only the
 // record's stamp is left. That is as good as the clock of the machine that made it.
-func (c Clock) Recorded(r record.Record, told record.Witness, here string, appeared Appeared) Fencing {
+func (c Clock) Recorded(r record.Record, told record.Witness, here string, appeared Appeared) FencingTime {
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
 	case !told.At.IsZero() && told.Same(r.Witness()):
-		return Fencing{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true, again: r.Gen > 1}
+		return FencingTime{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true, again: r.Gen > 1}
 	case r.By != "" && r.By == here:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():
@@ -97,7 +97,7 @@ func (c Clock) Recorded(r record.Record, told record.Witness, here string, appea
 	case r.By == "": // the record was lost, and written again, perhaps long after the fencing
 		first, proven = earlier(r.Since, appeared.After), false
 	}
-	return Fencing{from: c.Time(first), to: c.latest(last), proven: proven, again: r.Gen > 1}
+	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, again: r.Gen > 1}
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -108,7 +108,7 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // Tell adds the moment to the witness that Nova gets, if it is proven.
-func (f Fencing) Tell(w record.Witness) record.Witness {
+func (f FencingTime) Tell(w record.Witness) record.Witness {
 	if f.proven {
 		w.At, w.Span = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
 	}
@@ -116,14 +116,14 @@ func (f Fencing) Tell(w record.Witness) record.Witness {
 }
 
 // Proven reports whether the moment rests on more than the clocks of two machines.
-func (f Fencing) Proven() bool { return f.proven }
+func (f FencingTime) Proven() bool { return f.proven }
 
 // fencedBy returns the fencing that a service's disabled_reason
 // names. It returns false if nova-evac has not written the reason.
-func (c Clock) fencedBy(disabledReason string) (Fencing, bool) {
+func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
 	told, ours := record.ParseReason(disabledReason)
 	if !told.At.IsZero() {
-		return Fencing{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true}, ours
+		return FencingTime{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true}, ours
 	}
 	fenced := c.Fenced(told.Since)
 	fenced.proven = false // another machine may have stamped it
@@ -131,23 +131,23 @@ func (c Clock) fencedBy(disabledReason string) (Fencing, bool) {
 }
 
 // recent reports whether an evacuation began after the fencing, or not long before.
-func (f Fencing) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-againTime)) }
+func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-againTime)) }
 
 // Begins is the earliest stamp that a record made after the fencing can bear.
-func (f Fencing) Begins() Time { return f.from.Add(-clockMargin) }
+func (f FencingTime) Begins() Time { return f.from.Add(-clockMargin) }
 
 // Over reports whether a moment is certainly later than the fencing.
-func (f Fencing) Over(t Time) bool { return f.OverBy(0, t) }
+func (f FencingTime) Over(t Time) bool { return f.OverBy(0, t) }
 
 // MayBeOver reports whether a moment may be later than the fencing.
-func (f Fencing) MayBeOver(t Time) bool { return t.After(f.from.Add(clockMargin)) }
+func (f FencingTime) MayBeOver(t Time) bool { return t.After(f.from.Add(clockMargin)) }
 
 // OverBy reports whether a moment is certainly later than the fencing by more than d.
-func (f Fencing) OverBy(d time.Duration, t Time) bool { return t.After(f.to.Add(d + clockMargin)) }
+func (f FencingTime) OverBy(d time.Duration, t Time) bool { return t.After(f.to.Add(d + clockMargin)) }
 
 // Records returns from when on the evacuation records of a host are needed,
 // by Nova's clock. Those from before the fencing may still be under way.
-func (f Fencing) Records() time.Time { return f.from.Add(-longestRebuild).at }
+func (f FencingTime) Records() time.Time { return f.from.Add(-longestRebuild).at }
 
 // unsettled is how long an earlier death of a host that is fenced
 // again may still matter: its record stays until every instance runs.
@@ -157,7 +157,7 @@ const unsettled = 24 * time.Hour
 // may have cut off. After an earlier death, the start of nova-compute has set such
 // a migration to error, but its guest may run at the destination all the same. If the
 // moment of the fencing is not proven, the clock that stamped it may be minutes ahead.
-func (f Fencing) CutOff() time.Time {
+func (f FencingTime) CutOff() time.Time {
 	if f.again || !f.proven {
 		return f.Begins().at.Add(-unsettled)
 	}

@@ -22,7 +22,7 @@ type Look struct {
 	// Host is Nova's name of the fenced host.
 	Host string
 	// Fenced is when the host was fenced.
-	Fenced Fencing
+	Fenced FencingTime
 	// Began is when the look made its first request, and Now is the present, both by the controller's clock.
 	Began, Now time.Time
 	// Clock converts the controller's time to Nova's clock.
@@ -38,7 +38,7 @@ type Look struct {
 
 	// Services are all nova-computes.
 	Services []nova.Service
-	// Evacuations are the records from or to the host, from Fencing.Records on.
+	// Evacuations are the records from or to the host, from FencingTime.Records on.
 	Evacuations []nova.Migration
 	// Servers are the instances that Nova has on the host.
 	Servers []nova.Server

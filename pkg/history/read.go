@@ -13,7 +13,7 @@ import (
 type reader struct {
 	Look
 	began, now  Time
-	fenced      Fencing
+	fenced      FencingTime
 	services    map[string]nova.Service
 	evacuations []Evacuation
 	of          map[string][]Evacuation // by instance

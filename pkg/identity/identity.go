@@ -67,12 +67,12 @@ func Short(name string) string {
 // its service to count as outdated. A host that dies is fenced within minutes.
 const longSilent = time.Hour
 
-// State says what Nova has under a name.
-type State int
+// Certainty says what Nova has under a name.
+type Certainty int
 
 const (
 	// Unknown: Nova knows no host of this name.
-	Unknown State = iota
+	Unknown Certainty = iota
 	// One: the name means one host in Nova.
 	One
 	// Ambiguous: several hosts fit, and nothing tells which one is meant.
@@ -84,7 +84,7 @@ const (
 
 // Match is what Nova has under a name.
 type Match struct {
-	State State
+	State Certainty
 	// Name is the name that was looked for.
 	Name string
 	// Service is the host that is meant if State is One, and the one that fits best if it is Stale.
@@ -97,8 +97,8 @@ type Match struct {
 	all []nova.Service
 }
 
-// Cloud is what Nova says of its hosts. NewCloud makes it.
-type Cloud struct {
+// Directory is what Nova says of its hosts. NewCloud makes it.
+type Directory struct {
 	// Services are Nova's nova-computes, one for each host.
 	Services []nova.Service
 	// Clock converts this machine's time to Nova's.
@@ -111,8 +111,8 @@ type Cloud struct {
 
 // NewCloud makes a Cloud of Nova's services. domain is the DNS
 // domain of Nova's host names, if the cluster's names have none.
-func NewCloud(services []nova.Service, domain string, clock history.Clock) Cloud {
-	c := Cloud{Services: Distinct(services), Clock: clock, domain: domain, byShort: map[string][]nova.Service{}}
+func NewCloud(services []nova.Service, domain string, clock history.Clock) Directory {
+	c := Directory{Services: Distinct(services), Clock: clock, domain: domain, byShort: map[string][]nova.Service{}}
 	for _, s := range c.Services {
 		key := strings.ToLower(Short(s.Host))
 		c.byShort[key] = append(c.byShort[key], s)
@@ -121,12 +121,12 @@ func NewCloud(services []nova.Service, domain string, clock history.Clock) Cloud
 }
 
 // Named returns what Nova has under a name, if nothing but the name is known.
-func (c Cloud) Named(name string) Match { return c.Fenced(name, time.Time{}) }
+func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{}) }
 
 // Of returns what Nova has for the host of a record. It looks for the plug: only the fence device's host
 // map leads from the node's name to Nova's. If Nova was told of this very fencing of this very node,
 // that decides. (The time alone is no proof: in a storm, several hosts are fenced within one second.)
-func (c Cloud) Of(r record.Record) Match {
+func (c Directory) Of(r record.Record) Match {
 	m := c.Fenced(r.Host, r.Since)
 	if r.Named && (m.State == Stale || m.State == One) {
 		m.State, m.Silent = One, false
@@ -142,7 +142,7 @@ func (c Cloud) Of(r record.Record) Match {
 }
 
 // Fenced returns what Nova has under the name of a host that was fenced at a moment.
-func (c Cloud) Fenced(name string, at time.Time) Match {
+func (c Directory) Fenced(name string, at time.Time) Match {
 	m := Match{Name: name, all: c.Services}
 	fits := func(s nova.Service) fit { return compare(name, s.Host, c.domain) }
 	for _, s := range c.byShort[strings.ToLower(Short(name))] {
@@ -174,7 +174,7 @@ func (c Cloud) Fenced(name string, at time.Time) Match {
 
 // silent reports whether a nova-compute was silent long before a fencing. It does not say so of a service that
 // nova-evac has disabled: nova-evac has handled the host under this name, and its request has set the stamp.
-func (c Cloud) silent(s nova.Service, fenced time.Time) bool {
+func (c Directory) silent(s nova.Service, fenced time.Time) bool {
 	if fenced.IsZero() || s.Partial || s.Up || s.Ours() || s.Updated.IsZero() {
 		return false
 	}

@@ -38,7 +38,7 @@ func services(t *testing.T, hosts string) []nova.Service {
 func TestWhichOfNovasHostsAFencedNameMeans(t *testing.T) {
 	for _, c := range []struct {
 		name, known, host, domain string
-		state                     State
+		state                     Certainty
 		want                      string // the host, or all hosts that fit
 	}{
 		{"the very name", "a b c", "b", "", One, "b"},

@@ -75,7 +75,7 @@ func Hosts(records []cib.Stored) string {
 
 // ByHost returns the records of all hosts in Nova, by Nova's names. As a rule, a host has one record. If
 // it has two, the first one is to be worked on first, and the other one waits until that is finished.
-func (c Cloud) ByHost(all []cib.Stored) map[string][]cib.Stored {
+func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
 	of := map[string][]cib.Stored{}
 	for _, r := range all {
 		if m := c.Of(r.Record); m.State == One {

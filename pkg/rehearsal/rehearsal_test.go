@@ -41,7 +41,7 @@ func rehearse(t *testing.T, f Facts) []report.Report {
 		t.Fatal(err)
 	}
 	for _, r := range reports {
-		t.Log("\n" + r.Text(screen.Look{}))
+		t.Log("\n" + r.Text(screen.Terminal{}))
 	}
 	return reports
 }
@@ -80,7 +80,7 @@ func TestTwoHostsAtOnce(t *testing.T) {
 	}
 	f.Guard.Share = 25 // too many at once: nothing is begun
 	for _, r := range rehearse(t, f) {
-		if r.Counts.Back > 0 || !slices.ContainsFunc(r.Events, func(e report.Event) bool { return e.Name == event.Held }) {
+		if r.Counts.Back > 0 || !slices.ContainsFunc(r.Events, func(e report.Entry) bool { return e.Name == event.Held }) {
 			t.Errorf("%s: %+v", r.Host, r.Counts)
 		}
 	}

@@ -91,7 +91,7 @@ func (r *Report) sum() {
 			c.NotBack++
 		}
 		c.Retries += max(len(i.Attempts)-1, 0)
-		c.Failures += count(i.Attempts, func(a Attempt) bool { return a.Result == InVain })
+		c.Failures += count(i.Attempts, func(a Evacuation) bool { return a.Result == InVain })
 		if i.State == Back && !i.Since.IsZero() {
 			if i.Since.After(r.Over) {
 				r.Over = i.Since
@@ -107,7 +107,7 @@ func (r *Report) sum() {
 	if c.NotBack > 0 {
 		r.Over = time.Time{}
 	}
-	c.Takeovers = count(r.Events, func(e Event) bool { return e.Name == Takeover })
+	c.Takeovers = count(r.Events, func(e Entry) bool { return e.Name == Takeover })
 	if n := len(down); n > 0 {
 		slices.Sort(down)
 		r.Downtime.Counted, r.Downtime.Median = n, (down[(n-1)/2]+down[n/2])/2

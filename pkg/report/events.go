@@ -13,14 +13,14 @@ import (
 )
 
 // events returns what has happened, in order.
-func (b *builder) events(r Report) []Event {
-	fenced := Event{Time: b.fenced, Name: event.Fenced, What: "fenced"}
+func (b *builder) events(r Report) []Entry {
+	fenced := Entry{Time: b.fenced, Name: event.Fenced, What: "fenced"}
 	if r.Unknown {
 		fenced.What = "the first evacuation began; the host was fenced before that"
 	} else if b.Fencing.By != "" {
 		fenced.What += ", recorded by " + b.Fencing.By
 	}
-	all := append([]Event{fenced}, b.ofHost()...)
+	all := append([]Entry{fenced}, b.ofHost()...)
 	all = append(all, b.troubles(r)...)
 	all = append(all, ofInstances(r.Instances)...)
 	for n := range all {
@@ -29,7 +29,7 @@ func (b *builder) events(r Report) []Event {
 			all[n].Time = b.fenced
 		}
 	}
-	slices.SortStableFunc(all, func(x, y Event) int { return x.Time.Compare(y.Time) })
+	slices.SortStableFunc(all, func(x, y Entry) int { return x.Time.Compare(y.Time) })
 	return all
 }
 
@@ -62,7 +62,7 @@ func (i Instance) moments() []moment {
 }
 
 // ofInstances returns the events of the instances, by Nova's account.
-func ofInstances(instances []Instance) []Event {
+func ofInstances(instances []Instance) []Entry {
 	var order []moment
 	befell := map[moment][]Instance{}
 	for _, i := range instances {
@@ -74,9 +74,9 @@ func ofInstances(instances []Instance) []Event {
 			befell[m] = append(befell[m], i)
 		}
 	}
-	var all []Event
+	var all []Entry
 	for _, m := range order {
-		e, verb := Event{Time: m.at, Name: m.kind}, m.one
+		e, verb := Entry{Time: m.at, Name: m.kind}, m.one
 		var names []string
 		for _, i := range befell[m] {
 			e.Instances, names = append(e.Instances, i.ID), append(names, cmp.Or(i.Name, i.ID))
@@ -100,12 +100,12 @@ var holders = map[record.Hold]string{
 }
 
 // ofHost returns what the journal tells of the host.
-func (b *builder) ofHost() []Event {
-	var all []Event
+func (b *builder) ofHost() []Entry {
+	var all []Entry
 	claimed := map[string]bool{}
 	owner := ""
 	for _, e := range b.Fencing.Events {
-		one := Event{Time: b.nova(e.Time), Name: e.Name}
+		one := Entry{Time: b.nova(e.Time), Name: e.Name}
 		switch e.Name {
 		case event.Claimed:
 			if claimed[e.Claim] {
@@ -157,13 +157,13 @@ var befalls = map[event.Name]string{event.Failed: "failed", event.Doubtful: "unc
 
 // troubles returns what the journal tells of instances and Nova does not: requests that Nova has refused, doubts, and
 // instances that stay. Many events of one kind at once become one.
-func (b *builder) troubles(r Report) []Event {
+func (b *builder) troubles(r Report) []Entry {
 	at := map[string]int{}
 	for n, i := range r.Instances {
 		at[i.ID] = n
 	}
 	type group struct {
-		Event
+		Entry
 		names []string
 		why   string
 	}
@@ -175,7 +175,7 @@ func (b *builder) troubles(r Report) []Event {
 		}
 		when := b.nova(e.Time)
 		if e.Name == event.Failed && slices.ContainsFunc(r.Instances[n].Attempts,
-			func(a Attempt) bool { return a.shows(when) }) {
+			func(a Evacuation) bool { return a.shows(when) }) {
 			continue
 		}
 		name := cmp.Or(e.InstanceName, e.Instance)
@@ -185,20 +185,20 @@ func (b *builder) troubles(r Report) []Event {
 				append(groups[last].Instances, e.Instance)
 			continue
 		}
-		groups = append(groups, group{Event{Time: when, Name: e.Name, Instances: []string{e.Instance}}, []string{name},
+		groups = append(groups, group{Entry{Time: when, Name: e.Name, Instances: []string{e.Instance}}, []string{name},
 			e.Why})
 	}
-	var all []Event
+	var all []Entry
 	for _, g := range groups {
 		g.What = fmt.Sprintf("%s %s: %s", some(g.names), befalls[g.Name], g.why)
-		all = append(all, g.Event)
+		all = append(all, g.Entry)
 	}
 	return all
 }
 
 // shows reports whether a failure that a supervisor saw at some time is the failure of this attempt. The
 // supervisor looks every few seconds.
-func (a Attempt) shows(seen time.Time) bool {
+func (a Evacuation) shows(seen time.Time) bool {
 	const late = time.Minute
 	return a.Result == InVain && seen.Sub(a.Ended) > -2*time.Second && seen.Sub(a.Ended) < late
 }

@@ -154,11 +154,11 @@ func TestWhatNovaDoesNotTellIsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := Build(facts)
-	states := map[string]State{}
+	states := map[string]Fate{}
 	for _, i := range r.Instances {
 		states[i.ID] = i.State
 	}
-	for id, want := range map[string]State{"a": Back, "completed": Back, "rebuilt": Back, "failed": Stays, "left": Stays} {
+	for id, want := range map[string]Fate{"a": Back, "completed": Back, "rebuilt": Back, "failed": Stays, "left": Stays} {
 		if states[id] != want {
 			t.Errorf("%s is %s", id, states[id])
 		}

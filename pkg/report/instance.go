@@ -77,11 +77,11 @@ func (b *builder) why(i Instance, server nova.Server) string {
 }
 
 // attempts returns the evacuations of an instance, until it was back.
-func (b *builder) attempts(id string) []Attempt {
-	attempts := []Attempt{}
+func (b *builder) attempts(id string) []Evacuation {
+	attempts := []Evacuation{}
 	records, actions := b.records[id], b.Actions[id]
 	for n, a := range actions {
-		one := Attempt{Request: a.Request, Began: a.Started.Add(half), Dest: a.Dest, Result: UnderWay, Why: a.Err}
+		one := Evacuation{Request: a.Request, Began: a.Started.Add(half), Dest: a.Dest, Result: UnderWay, Why: a.Err}
 		switch {
 		case a.Failed:
 			one.Result = InVain
@@ -129,8 +129,8 @@ func within(at, from, to time.Time) bool {
 }
 
 // fromRecords returns the attempts that the evacuation records alone tell of.
-func (b *builder) fromRecords(records []nova.Migration) []Attempt {
-	attempts := []Attempt{}
+func (b *builder) fromRecords(records []nova.Migration) []Evacuation {
+	attempts := []Evacuation{}
 	for n, m := range records {
 		one := b.fromRecord(m, n == len(records)-1)
 		attempts = append(attempts, one)
@@ -142,8 +142,8 @@ func (b *builder) fromRecords(records []nova.Migration) []Attempt {
 }
 
 // fromRecord returns what one evacuation record tells. last is true for the newest one of the instance.
-func (b *builder) fromRecord(m nova.Migration, last bool) Attempt {
-	one := Attempt{Began: m.Created.Add(half), Dest: m.Dest, Result: UnderWay}
+func (b *builder) fromRecord(m nova.Migration, last bool) Evacuation {
+	one := Evacuation{Began: m.Created.Add(half), Dest: m.Dest, Result: UnderWay}
 	switch m.Status {
 	case nova.StatusDone:
 		one.Result, one.Ended = Done, b.ran(m.Instance, m.Created, m.Updated)

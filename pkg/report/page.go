@@ -73,7 +73,7 @@ var marks = map[event.Name]string{
 }
 
 // results says how attempts are drawn.
-var results = map[Result]string{Done: "rebuilding", UnderWay: "rebuilding", InVain: "failed", NoEnd: "failed"}
+var results = map[Ending]string{Done: "rebuilding", UnderWay: "rebuilding", InVain: "failed", NoEnd: "failed"}
 
 // outside makes a text from Nova or a user harmless for those who print or copy it.
 // html/template makes it harmless in the page.
@@ -90,7 +90,7 @@ func (r Report) view() view {
 		at := scale(from)
 		return part{kind, at, scale(to) - at, outside(what)}
 	}
-	faults := map[string][]Event{}
+	faults := map[string][]Entry{}
 	for _, e := range r.Events {
 		for _, id := range e.Instances {
 			if e.Name == event.Failed {
@@ -178,7 +178,7 @@ func (r Report) end() time.Time {
 }
 
 // sentence describes an attempt.
-func (a Attempt) sentence() string {
+func (a Evacuation) sentence() string {
 	what := string(a.Result)
 	if a.Dest != "" {
 		what = "on " + a.Dest + ": " + what

@@ -34,7 +34,7 @@ type Report struct {
 	// Instances are all that were on the host, those that were down longest first.
 	Instances []Instance `json:"instances"`
 	// Events are what has happened, in order.
-	Events []Event `json:"events"`
+	Events []Entry `json:"events"`
 	// Lacks says what the report does not know, and why.
 	Lacks []string `json:"lacks"`
 }
@@ -73,30 +73,30 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 // String is the time in whole seconds.
 func (s Seconds) String() string { return time.Duration(s).Round(time.Second).String() }
 
-// State is what has become of an instance.
-type State string
+// Fate is what has become of an instance.
+type Fate string
 
 // The states of an instance.
 const (
 	// Back: it is on another host.
-	Back State = "back"
+	Back Fate = "back"
 	// Rebuilding: Nova is at work on it, as far as Nova tells.
-	Rebuilding State = "rebuilding"
+	Rebuilding Fate = "rebuilding"
 	// Waiting: it is still on its host, and nothing is under way.
-	Waiting State = "waiting"
+	Waiting Fate = "waiting"
 	// Failed: the last attempt has failed.
-	Failed State = "failed"
+	Failed Fate = "failed"
 	// Stays: the evacuation is over, and the instance is still on its host.
-	Stays State = "left"
+	Stays Fate = "left"
 	// Deleted: its user has deleted it.
-	Deleted State = "deleted"
+	Deleted Fate = "deleted"
 )
 
 // Instance is the history of one instance.
 type Instance struct {
 	ID    string `json:"id"`
 	Name  string `json:"name,omitempty"`
-	State State  `json:"state"`
+	State Fate   `json:"state"`
 	// On is the host where the instance is back, and Since the time. Since is zero if Nova does not tell it.
 	On    string    `json:"on,omitempty"`
 	Since time.Time `json:"back,omitzero"`
@@ -105,35 +105,35 @@ type Instance struct {
 	// Stopped is true if the instance does not run because it was stopped when the host died.
 	Stopped bool `json:"stopped,omitempty"`
 	// Why says, in Nova's words, why it is not back.
-	Why      string    `json:"why,omitempty"`
-	Attempts []Attempt `json:"attempts"`
+	Why      string       `json:"why,omitempty"`
+	Attempts []Evacuation `json:"attempts"`
 }
 
-// Result is what came of an attempt.
-type Result string
+// Ending is what came of an attempt.
+type Ending string
 
 // The results of an attempt.
 const (
-	Done     Result = "done"
-	InVain   Result = "failed"
-	UnderWay Result = "under way"
+	Done     Ending = "done"
+	InVain   Ending = "failed"
+	UnderWay Ending = "under way"
 	// NoEnd: Nova shows no end of it, and a later one was begun.
-	NoEnd Result = "no end"
+	NoEnd Ending = "no end"
 )
 
-// Attempt is one evacuation of an instance.
-type Attempt struct {
+// Evacuation is one evacuation of an instance.
+type Evacuation struct {
 	// Request is Nova's id of the request, as its logs have it.
 	Request string    `json:"request_id,omitempty"`
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended,omitzero"`
 	Dest    string    `json:"dest,omitempty"`
-	Result  Result    `json:"result"`
+	Result  Ending    `json:"result"`
 	Why     string    `json:"why,omitempty"`
 }
 
-// Event is something that has happened to the host, or to an instance.
-type Event struct {
+// Entry is something that has happened to the host, or to an instance.
+type Entry struct {
 	Time time.Time `json:"time"`
 	// Name is the journal's, or Takeover, or BackAgain.
 	Name event.Name `json:"event"`

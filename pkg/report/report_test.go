@@ -98,12 +98,12 @@ func TestTheReportTellsWhatHasHappened(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, got := range map[string]string{
-		"eventful-80.txt": r.Text(screen.Look{Width: 80}), "eventful.txt": r.Text(screen.Look{}),
+		"eventful-80.txt": r.Text(screen.Terminal{Width: 80}), "eventful.txt": r.Text(screen.Terminal{}),
 		"eventful.json": string(data) + "\n", "eventful.html": page.String(),
 	} {
 		golden.Compare(t, filepath.Join("testdata", name), got)
 	}
-	if text := page.String() + r.Text(screen.Look{}); strings.Contains(text, "\x1b") || strings.Contains(page.String(), "<script>alert") {
+	if text := page.String() + r.Text(screen.Terminal{}); strings.Contains(text, "\x1b") || strings.Contains(page.String(), "<script>alert") {
 		t.Error("a text from outside steers the terminal or the page")
 	}
 	for _, asset := range []string{"src=", "href=", "url(", "@import", "http:", "https:"} {
@@ -120,20 +120,20 @@ func TestDowntimesCountFromTheFencingToTheStartOfTheGuest(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		state   State
+		state   Fate
 		down    int
-		results []Result
+		results []Ending
 	}{
-		{"web-1", Back, 16, []Result{Done}},         // Nova closed its evacuation at 18
-		{"web-3", Back, 103, []Result{NoEnd, Done}}, // it was rebuilt once more, long after
-		{"db-4", Back, 126, []Result{InVain, Done}},
+		{"web-1", Back, 16, []Ending{Done}},         // Nova closed its evacuation at 18
+		{"web-3", Back, 103, []Ending{NoEnd, Done}}, // it was rebuilt once more, long after
+		{"db-4", Back, 126, []Ending{InVain, Done}},
 		{"mail-1", Waiting, 130, nil},
-		{"データベース-7", Rebuilding, 130, []Result{UnderWay}},
-		{"", Deleted, 0, []Result{Done}},
+		{"データベース-7", Rebuilding, 130, []Ending{UnderWay}},
+		{"", Deleted, 0, []Ending{Done}},
 	} {
 		t.Run(c.name+" "+string(c.state), func(t *testing.T) {
 			i := instances[c.name]
-			var results []Result
+			var results []Ending
 			for _, a := range i.Attempts {
 				results = append(results, a.Result)
 			}
@@ -245,7 +245,7 @@ func TestWhatBefallsManyAtOnceIsOneEvent(t *testing.T) {
 		return Instance{ID: "id-" + name, Name: name, State: Back, On: on, Since: at.Add(after)}
 	}
 	failed := func(name, why string) Instance {
-		return Instance{ID: "id-" + name, Name: name, State: Failed, Attempts: []Attempt{{Ended: at, Dest: "compute-3", Result: InVain, Why: why}}}
+		return Instance{ID: "id-" + name, Name: name, State: Failed, Attempts: []Evacuation{{Ended: at, Dest: "compute-3", Result: InVain, Why: why}}}
 	}
 	got := ofInstances([]Instance{
 		back("a", "compute-2", 0), back("b", "compute-3", 0), back("c", "compute-2", 0), back("d", "compute-2", 0), back("e", "compute-2", 0),

@@ -10,30 +10,30 @@ import (
 )
 
 // Text is the report for a terminal.
-func (r Report) Text(look screen.Look) string {
+func (r Report) Text(terminal screen.Terminal) string {
 	var b strings.Builder
 	for _, line := range []string{r.title(), r.summary(), r.troubles()} {
 		if line != "" {
-			b.WriteString(screen.Note(line, look))
+			b.WriteString(screen.Note(line, terminal))
 		}
 	}
 	rows := [][]string{{"TIME", "AFTER", "WHAT"}}
 	for _, e := range r.Events {
 		rows = append(rows, []string{clockTime(e.Time), r.after(e.Time), e.What})
 	}
-	b.WriteString("\n" + screen.Grid(rows, look))
+	b.WriteString("\n" + screen.Grid(rows, terminal))
 	if len(r.Instances) > 0 {
 		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "ID"}}
 		for _, i := range r.Instances {
 			rows = append(rows, []string{cmp.Or(i.Name, "-"), i.down(), fmt.Sprint(len(i.Attempts)), i.State.shown(),
 				cmp.Or(i.where(), "-"), i.about()})
 		}
-		b.WriteString("\n" + screen.Grid(rows, look))
+		b.WriteString("\n" + screen.Grid(rows, terminal))
 	}
 	if len(r.Lacks) > 0 {
-		b.WriteString("\n" + screen.Note("This report does not know:", look))
+		b.WriteString("\n" + screen.Note("This report does not know:", terminal))
 		for _, lack := range r.Lacks {
-			b.WriteString(screen.Item(lack, look))
+			b.WriteString(screen.Item(lack, terminal))
 		}
 	}
 	return b.String()
@@ -112,7 +112,7 @@ func (i Instance) down() string {
 }
 
 // shown is the state as people read it. JSON keeps its older word.
-func (s State) shown() string {
+func (s Fate) shown() string {
 	if s == Stays {
 		return "stays"
 	}

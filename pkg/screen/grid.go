@@ -26,7 +26,7 @@ type Cell struct {
 // Grid puts rows of texts from outside into columns. The first row has the titles. On a terminal, a text
 // that is wider than its column is wrapped. styles are those of the rows below the titles; a row without
 // one is Plain.
-func Grid(rows [][]string, look Look, styles ...Style) string {
+func Grid(rows [][]string, look Terminal, styles ...Style) string {
 	last := len(rows[0]) - 1
 	widths := make([]int, last) // of all columns but the last
 	for _, row := range rows {
@@ -80,10 +80,10 @@ func across(widths []int) int {
 }
 
 // Row puts cells into columns. On a terminal, each is wrapped to the width of its column.
-func (l Look) Row(cells []Cell, widths []int) string {
+func (t Terminal) Row(cells []Cell, widths []int) string {
 	parts, height := make([][]string, len(cells)), 1
 	for n, c := range cells {
-		if parts[n] = []string{c.Text}; l.Width > 0 {
+		if parts[n] = []string{c.Text}; t.Width > 0 {
 			parts[n] = Wrap(c.Text, widths[n])
 		}
 		height = max(height, len(parts[n]))
@@ -97,7 +97,7 @@ func (l Look) Row(cells []Cell, widths []int) string {
 				text = parts[n][line]
 			}
 			if text != "" {
-				b.WriteString(strings.Repeat(" ", spaces) + l.Paint(c.Style, text))
+				b.WriteString(strings.Repeat(" ", spaces) + t.Paint(c.Style, text))
 				spaces = 0
 			}
 			spaces += max(widths[n]-Width(text), 0) + Gap

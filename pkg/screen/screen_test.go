@@ -53,7 +53,7 @@ func TestAGridFitsIntoTheTerminal(t *testing.T) {
 			"compute-3:\ufffd[2J libvirtError:\n  internal error\n03:00:21Z  10s\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := Grid(rows, Look{Width: c.width}); got != c.want {
+			if got := Grid(rows, Terminal{Width: c.width}); got != c.want {
 				t.Errorf("%q\nexpected %q", got, c.want)
 			}
 		})
@@ -67,7 +67,7 @@ func TestALongNameTakesNoRoomFromTheOtherRows(t *testing.T) {
 		{"2", long, "compute-3", "active: evacuate"},
 	}
 	for _, width := range []int{0, 80, 120} {
-		lines := strings.Split(Grid(rows, Look{Width: width}), "\n")
+		lines := strings.Split(Grid(rows, Terminal{Width: width}), "\n")
 		if at := strings.Index(lines[0], "FITS ON"); at < 0 || at > 60 || at != strings.Index(lines[1], "compute-2") {
 			t.Errorf("%d columns: the second row is not in its columns: %q", width, lines)
 		}

@@ -87,8 +87,8 @@ func Abridge(text string, width int) string {
 	return start(text, width-1) + "…"
 }
 
-// Look is the terminal that texts are laid out for.
-type Look struct {
+// Terminal is the screen that texts are laid out for.
+type Terminal struct {
 	// Width is the number of its columns; 0 if the output is no terminal, and lines have no limit.
 	Width int
 	// Colour is true if the terminal shows colours, and the user has not turned them off.
@@ -109,31 +109,33 @@ const (
 )
 
 // Paint shows a text in a style, if the terminal shows colours.
-func (l Look) Paint(s Style, text string) string {
-	if !l.Colour || s == Plain || text == "" {
+func (t Terminal) Paint(s Style, text string) string {
+	if !t.Colour || s == Plain || text == "" {
 		return text
 	}
 	return "\x1b[" + string(s) + "m" + text + "\x1b[0m"
 }
 
 // room is the width that is left beside something of the given width; 0 if there is no limit.
-func (l Look) room(beside int) int {
-	if l.Width == 0 {
+func (t Terminal) room(beside int) int {
+	if t.Width == 0 {
 		return 0
 	}
-	return max(l.Width-beside, 1)
+	return max(t.Width-beside, 1)
 }
 
 // Heading is a text in bold, wrapped.
-func Heading(text string, look Look) string {
+func Heading(text string, look Terminal) string {
 	return look.Paint(Bold, strings.Join(Wrap(text, look.Width), "\n")) + "\n"
 }
 
 // Note is a plain text, wrapped.
-func Note(text string, look Look) string { return strings.Join(Wrap(text, look.Width), "\n") + "\n" }
+func Note(text string, look Terminal) string {
+	return strings.Join(Wrap(text, look.Width), "\n") + "\n"
+}
 
 // Item is a text as one of a list, wrapped.
-func Item(text string, look Look) string {
+func Item(text string, look Terminal) string {
 	const bullet = "- "
 	return bullet + strings.Join(Wrap(text, look.room(len(bullet))), "\n"+Indent) + "\n"
 }
@@ -142,7 +144,7 @@ func Item(text string, look Look) string {
 const Indent = "  "
 
 // Indented is a text below the line that it belongs to, wrapped. An empty text has no line.
-func Indented(text string, s Style, look Look) string {
+func Indented(text string, s Style, look Terminal) string {
 	if text == "" {
 		return ""
 	}

@@ -56,8 +56,8 @@ func (c Property) edit(t *tree) error {
 	return nil
 }
 
-// Attribute sets a parameter or a meta attribute of a resource that exists.
-type Attribute struct {
+// SetAttribute sets a parameter or a meta attribute of a resource that exists.
+type SetAttribute struct {
 	Resource string
 	// Fences is true for a fence device: pcs has other commands for those.
 	Fences bool
@@ -69,14 +69,14 @@ type Attribute struct {
 }
 
 // What says "fence-nova with pcmk_host_check=static-list".
-func (c Attribute) What() string {
+func (c SetAttribute) What() string {
 	if c.Value == "" {
 		return c.Resource + " without " + c.Name
 	}
 	return fmt.Sprintf("%s with %s=%s", c.Resource, c.Name, c.Value)
 }
 
-func (c Attribute) crmsh() (string, bool) {
+func (c SetAttribute) crmsh() (string, bool) {
 	command := runCrm + "resource param "
 	if c.Meta {
 		command = runCrm + "resource meta "
@@ -87,7 +87,7 @@ func (c Attribute) crmsh() (string, bool) {
 	return command + shell(c.Resource, "set", c.Name, c.Value) + "\n", false
 }
 
-func (c Attribute) pcs() string {
+func (c SetAttribute) pcs() string {
 	words := shell(c.Resource, c.Name+"="+c.Value) + "\n"
 	switch {
 	case c.Meta && c.Fences:
@@ -104,7 +104,7 @@ func (c Attribute) pcs() string {
 	return runPcs + "resource update " + words
 }
 
-func (c Attribute) edit(t *tree) error {
+func (c SetAttribute) edit(t *tree) error {
 	resource, err := t.resource(c.Resource)
 	if err != nil {
 		return err
@@ -186,8 +186,8 @@ func (c Monitor) edit(t *tree) error {
 	return nil
 }
 
-// Primitive makes a resource or a fence device.
-type Primitive struct {
+// AddPrimitive makes a resource or a fence device.
+type AddPrimitive struct {
 	ID string
 	// Class, Provider and Type name the agent, as in package cibconfig.
 	Class, Provider, Type string
@@ -199,12 +199,12 @@ type Primitive struct {
 type Operation struct{ Name, Interval, Timeout string }
 
 // Agent is the full name of the agent, such as ocf:openstack:nova-evacuate.
-func (c Primitive) Agent() string {
+func (c AddPrimitive) Agent() string {
 	return cibconfig.Primitive{Class: c.Class, Provider: c.Provider, Type: c.Type}.Agent()
 }
 
 // What says "fence-nova (stonith:fence_nova_evac) with" and its parameters, of which none is a secret.
-func (c Primitive) What() string {
+func (c AddPrimitive) What() string {
 	text := fmt.Sprintf("%s (%s)", c.ID, c.Agent())
 	for n, p := range c.Parameters {
 		if n == 0 {
@@ -215,12 +215,12 @@ func (c Primitive) What() string {
 	return text
 }
 
-func (c Primitive) crmsh() (string, bool) {
+func (c AddPrimitive) crmsh() (string, bool) {
 	return "primitive " + c.ID + " " + c.Agent() +
 		crmshPairs("params", c.Parameters) + crmshPairs("meta", c.Meta) + c.operations() + "\n", true
 }
 
-func (c Primitive) pcs() string {
+func (c AddPrimitive) pcs() string {
 	if c.Class != "stonith" {
 		return runPcs + "resource create " + shell(c.ID) + " " + c.Agent() + pcsPairs(c.Parameters) + c.operations() + "\n"
 	}
@@ -232,19 +232,19 @@ func (c Primitive) pcs() string {
 }
 
 // operations are the same words for crmsh and for pcs.
-func (c Primitive) operations() (text string) {
+func (c AddPrimitive) operations() (text string) {
 	for _, o := range c.Operations {
 		text += fmt.Sprintf(" \\\n    op %s interval=%s timeout=%s", o.Name, o.Interval, o.Timeout)
 	}
 	return text
 }
 
-func (c Primitive) edit(t *tree) error {
+func (c AddPrimitive) edit(t *tree) error {
 	t.add(t.section("resources"), c.element())
 	return nil
 }
 
-func (c Primitive) element() *cibconfig.Element {
+func (c AddPrimitive) element() *cibconfig.Element {
 	e := cibconfig.NewElement("primitive", "id", c.ID, "class", c.Class, "provider", c.Provider, "type", c.Type)
 	e.Add(pairs("instance_attributes", c.ID, c.Parameters)...)
 	operations := cibconfig.NewElement("operations")
@@ -255,33 +255,33 @@ func (c Primitive) element() *cibconfig.Element {
 	return e.Add(operations).Add(pairs("meta_attributes", c.ID, c.Meta)...)
 }
 
-// Clone makes a resource that runs on many nodes.
-type Clone struct {
+// AddClone makes a resource that runs on many nodes.
+type AddClone struct {
 	ID        string
 	Meta      []Pair
-	Primitive Primitive
+	Primitive AddPrimitive
 }
 
 // What says "nova-evacuate-clone, clone of" and its primitive.
-func (c Clone) What() string { return c.ID + ", clone of " + c.Primitive.What() }
+func (c AddClone) What() string { return c.ID + ", clone of " + c.Primitive.What() }
 
-func (c Clone) crmsh() (string, bool) {
+func (c AddClone) crmsh() (string, bool) {
 	primitive, _ := c.Primitive.crmsh()
 	return primitive + "clone " + c.ID + " " + c.Primitive.ID + crmshPairs("meta", c.Meta) + "\n", true
 }
 
-func (c Clone) pcs() string {
+func (c AddClone) pcs() string {
 	return c.Primitive.pcs() + runPcs + "resource clone " + shell(c.Primitive.ID, c.ID) + " meta" + pcsPairs(c.Meta) + "\n"
 }
 
-func (c Clone) edit(t *tree) error {
+func (c AddClone) edit(t *tree) error {
 	clone := cibconfig.NewElement("clone", "id", c.ID).Add(pairs("meta_attributes", c.ID, c.Meta)...)
 	t.add(t.section("resources"), clone.Add(c.Primitive.element()))
 	return nil
 }
 
-// Level makes a fencing level, changes its devices, or deletes it.
-type Level struct {
+// SetLevel makes a fencing level, changes its devices, or deletes it.
+type SetLevel struct {
 	// Level has the devices that the level is to have. None means that it is to be deleted.
 	cibconfig.Level
 	// Old are the devices that the level has now. None means that the level does not exist yet.
@@ -289,7 +289,7 @@ type Level struct {
 }
 
 // For says which nodes the level is for.
-func (c Level) For() string {
+func (c SetLevel) For() string {
 	switch {
 	case c.Pattern != "":
 		return "nodes like " + c.Pattern
@@ -300,7 +300,7 @@ func (c Level) For() string {
 }
 
 // What says "level 1 of compute-1: ipmi-compute-1,fence-nova".
-func (c Level) What() string {
+func (c SetLevel) What() string {
 	if len(c.Devices) == 0 {
 		return fmt.Sprintf("no level %d of %s", c.Index, c.For())
 	}
@@ -309,7 +309,7 @@ func (c Level) What() string {
 
 // crmsh has all levels in one statement, numbers them anew, and takes no attribute whose value has a
 // space or a dot (seen on 4.4.1). So cibadmin changes them.
-func (c Level) crmsh() (string, bool) {
+func (c SetLevel) crmsh() (string, bool) {
 	const create = runCibadmin + "--modify --allow-create --scope configuration --xml-text "
 	level := cibconfig.NewElement("fencing-level", "id", c.ID, "devices", strings.Join(c.Devices, ","))
 	switch {
@@ -322,7 +322,7 @@ func (c Level) crmsh() (string, bool) {
 	return runCibadmin + "--modify --xml-text " + shell(oneLine(level)) + "\n", false
 }
 
-func (c Level) pcs() (text string) {
+func (c SetLevel) pcs() (text string) {
 	target := c.Target
 	switch {
 	case c.Pattern != "":
@@ -339,7 +339,7 @@ func (c Level) pcs() (text string) {
 	return text
 }
 
-func (c Level) edit(t *tree) error {
+func (c SetLevel) edit(t *tree) error {
 	topology := t.section("fencing-topology")
 	switch there := t.byID[c.ID]; {
 	case there == nil:
@@ -352,7 +352,7 @@ func (c Level) edit(t *tree) error {
 	return nil
 }
 
-func (c Level) element() *cibconfig.Element {
+func (c SetLevel) element() *cibconfig.Element {
 	return cibconfig.NewElement("fencing-level", "id", c.ID, "target", c.Target, "target-pattern", c.Pattern,
 		"target-attribute", c.Attribute, "target-value", c.Value,
 		"index", strconv.Itoa(c.Index), "devices", strings.Join(c.Devices, ","))
@@ -377,8 +377,8 @@ func (c Alert) edit(t *tree) error {
 	return nil
 }
 
-// Location makes a location constraint for all nodes of a kind: cluster, remote or container.
-type Location struct {
+// AddLocation makes a location constraint for all nodes of a kind: cluster, remote or container.
+type AddLocation struct {
 	ID, Resource string
 	Score        string
 	// Operation is eq or ne.
@@ -388,16 +388,16 @@ type Location struct {
 }
 
 // What says "nova-evacuate-on-controllers: nova-evacuate-clone has -INFINITY where #kind ne cluster".
-func (c Location) What() string {
+func (c AddLocation) What() string {
 	return fmt.Sprintf("%s: %s has %s where #kind %s %s", c.ID, c.Resource, c.Score, c.Operation, c.Kind)
 }
 
-func (c Location) crmsh() (string, bool) {
+func (c AddLocation) crmsh() (string, bool) {
 	return fmt.Sprintf("location %s %s%s \\\n    rule %s: #kind %s %s\n", c.ID, c.Resource, c.discovery(),
 		strings.Replace(c.Score, "INFINITY", "inf", 1), c.Operation, c.Kind), true
 }
 
-func (c Location) pcs() string {
+func (c AddLocation) pcs() string {
 	return fmt.Sprintf(`case $(pcs --version) in
 0.9.* | 0.10.* | 0.11.*) set -- '#kind' %s %s ;;   # these know a rule in several arguments only
 *) set -- '#kind %[1]s %[2]s' ;;   # and these will not any more
@@ -407,14 +407,14 @@ esac
 }
 
 // discovery is the same word for crmsh and for pcs, behind a space.
-func (c Location) discovery() string {
+func (c AddLocation) discovery() string {
 	if c.Discovery == "" {
 		return ""
 	}
 	return " resource-discovery=" + c.Discovery
 }
 
-func (c Location) edit(t *tree) error {
+func (c AddLocation) edit(t *tree) error {
 	rule := c.ID + "-rule"
 	t.add(t.section("constraints"),
 		cibconfig.NewElement("rsc_location", "id", c.ID, "rsc", c.Resource, "resource-discovery", c.Discovery).Add(

@@ -35,7 +35,7 @@ func (b *builder) connections() {
 		now := p.Meta["failure-timeout"]
 		timeout, why := b.failureTimeout(now)
 		b.step(Step{
-			Change: Attribute{Resource: p.ID, Meta: true, Name: "failure-timeout", Value: timeout},
+			Change: SetAttribute{Resource: p.ID, Meta: true, Name: "failure-timeout", Value: timeout},
 			Was:    now,
 			There:  now == timeout,
 			Why:    why,

@@ -67,7 +67,7 @@ func (b *builder) newHook(id string) {
 		return
 	}
 	b.step(Step{
-		Change: Primitive{
+		Change: AddPrimitive{
 			ID: id, Class: "stonith", Type: hookType,
 			Parameters: slices.Concat(b.Parameters, []Pair{
 				{"pcmk_host_check", "static-list"}, {"pcmk_host_map", strings.Join(plugs, ";")},

@@ -39,7 +39,7 @@ func (b *builder) levels() []Step {
 			seen[l.ID] = true
 			if devices := b.withoutHooks(l); len(devices) > 0 && len(b.power(l)) == 0 && !b.onlyAsks(devices) {
 				level := fmt.Sprintf("level %d (%s)", l.Index, strings.Join(devices, ", "))
-				powerless[level] = append(powerless[level], Level{Level: l}.For())
+				powerless[level] = append(powerless[level], SetLevel{Level: l}.For())
 			}
 		}
 		if b.patienceID != "" && c.resource != "" {
@@ -97,9 +97,9 @@ func (b *builder) levelsToChange(c compute, hook string) (levels []cibconfig.Lev
 // arrange gives the steps that turn the levels of a node into the wanted ones.
 func (b *builder) arrange(node string, levels []cibconfig.Level, all []wanted) (steps []Step) {
 	for n := range max(len(all), len(levels)) {
-		l := Level{Level: cibconfig.Level{Target: node, Index: n + 1}}
+		l := SetLevel{Level: cibconfig.Level{Target: node, Index: n + 1}}
 		if n < len(levels) {
-			l = Level{Level: levels[n], Old: levels[n].Devices}
+			l = SetLevel{Level: levels[n], Old: levels[n].Devices}
 		} else {
 			if len(levels) > 0 {
 				last := levels[len(levels)-1]

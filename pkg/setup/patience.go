@@ -65,7 +65,7 @@ func (b *builder) patience() {
 	} else {
 		hosts := []Pair{{"pcmk_host_check", "static-list"}, {"pcmk_host_list", strings.Join(nodes, " ")}}
 		b.step(Step{
-			Change: Primitive{
+			Change: AddPrimitive{
 				ID: b.patienceID, Class: "stonith", Type: cibconfig.Patience,
 				Parameters: append(hosts, patienceLimits(fence.DefaultPatience)...),
 				Meta:       b.againstDefaults(),

@@ -31,8 +31,8 @@ type Input struct {
 	Patience bool
 }
 
-// Plan is the configuration that the cluster needs.
-type Plan struct {
+// Proposal is the configuration that the cluster needs.
+type Proposal struct {
 	// Steps are all parts of it, in an order in which they can be done.
 	Steps []Step
 	// Problems are for an operator to solve.
@@ -64,12 +64,12 @@ type Problem struct {
 }
 
 // Missing gives the steps that the cluster does not have.
-func (p Plan) Missing() []Step {
+func (p Proposal) Missing() []Step {
 	return slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.There })
 }
 
 // Blocked reports whether nothing may be done before a problem is solved.
-func (p Plan) Blocked() bool {
+func (p Proposal) Blocked() bool {
 	return slices.ContainsFunc(p.Problems, func(p Problem) bool { return p.Blocks })
 }
 
@@ -77,9 +77,9 @@ func (p Plan) Blocked() bool {
 func NewAgents(steps []Step) (agents []string) {
 	for _, s := range steps {
 		switch c := s.Change.(type) {
-		case Primitive:
+		case AddPrimitive:
 			agents = append(agents, c.Agent())
-		case Clone:
+		case AddClone:
 			agents = append(agents, c.Primitive.Agent())
 		}
 	}
@@ -90,7 +90,7 @@ func NewAgents(steps []Step) (agents []string) {
 var rivals = []string{"NovaEvacuate", "NovaCompute", "nova-compute-wait", "fence_compute", "fence_evacuate"}
 
 // New makes the plan. Each method that it calls sees to one part of the configuration.
-func New(in Input) Plan {
+func New(in Input) Proposal {
 	b := builder{
 		Input: in, c: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
 		planned: map[string]bool{},
@@ -115,12 +115,12 @@ func New(in Input) Plan {
 	b.connections()
 	b.supervisors()
 	b.alert()
-	return b.Plan
+	return b.Proposal
 }
 
 type builder struct {
 	Input
-	Plan
+	Proposal
 	c        cibconfig.Config
 	ids      map[string]bool // the ids that exist, also in steps
 	planned  map[string]bool // the changes that have a step, by What
@@ -143,19 +143,19 @@ func (b *builder) step(s Step) {
 func (b *builder) parameter(p cibconfig.Primitive, name, value, why string) {
 	now := p.Parameters[name]
 	b.step(Step{
-		Change: Attribute{Resource: p.ID, Fences: p.Fences(), Name: name, Value: value},
+		Change: SetAttribute{Resource: p.ID, Fences: p.Fences(), Name: name, Value: value},
 		Was:    now,
 		There:  now == value,
 		Why:    why,
 	})
 }
 
-func (p *Plan) problem(format string, args ...any) { p.addProblem(false, format, args...) }
+func (p *Proposal) problem(format string, args ...any) { p.addProblem(false, format, args...) }
 
-func (p *Plan) block(format string, args ...any) { p.addProblem(true, format, args...) }
+func (p *Proposal) block(format string, args ...any) { p.addProblem(true, format, args...) }
 
 // addProblem adds a problem, once.
-func (p *Plan) addProblem(blocks bool, format string, args ...any) {
+func (p *Proposal) addProblem(blocks bool, format string, args ...any) {
 	problem := Problem{Text: fmt.Sprintf(format, args...), Blocks: blocks}
 	if !slices.Contains(p.Problems, problem) {
 		p.Problems = append(p.Problems, problem)
@@ -163,7 +163,7 @@ func (p *Plan) addProblem(blocks bool, format string, args ...any) {
 }
 
 // note adds a note, once.
-func (p *Plan) note(format string, args ...any) {
+func (p *Proposal) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(p.Notes, text) {
 		p.Notes = append(p.Notes, text)
 	}

@@ -202,7 +202,7 @@ func cibWith(properties, resources, constraints, levels string) string {
 }
 
 func device(id, kind string, parameters ...Pair) string {
-	return Primitive{ID: id, Class: "stonith", Type: kind, Parameters: parameters}.element().String()
+	return AddPrimitive{ID: id, Class: "stonith", Type: kind, Parameters: parameters}.element().String()
 }
 
 func remote(id string) string {
@@ -210,13 +210,13 @@ func remote(id string) string {
 }
 
 func connection(id string, monitor Operation) string {
-	p := Primitive{ID: id, Class: "ocf", Provider: "pacemaker", Type: "remote", Operations: []Operation{monitor}}
+	p := AddPrimitive{ID: id, Class: "ocf", Provider: "pacemaker", Type: "remote", Operations: []Operation{monitor}}
 	return p.element().String()
 }
 
 // agent makes a resource of supervisors, or of an older agent.
 func agent(id, kind string, parameters ...Pair) string {
-	p := Primitive{ID: id, Class: "ocf", Provider: "openstack", Type: kind, Parameters: parameters}
+	p := AddPrimitive{ID: id, Class: "ocf", Provider: "openstack", Type: kind, Parameters: parameters}
 	return p.element().String()
 }
 
@@ -496,7 +496,7 @@ func TestLevelsOfOthersAreNotWrittenAgain(t *testing.T) {
 }
 
 func TestPcsHasACommandOfItsOwnForTheMetaAttributesOfAFenceDevice(t *testing.T) {
-	text := Attribute{Resource: "evac", Fences: true, Meta: true, Name: "migration-threshold", Value: "INFINITY"}.pcs()
+	text := SetAttribute{Resource: "evac", Fences: true, Meta: true, Name: "migration-threshold", Value: "INFINITY"}.pcs()
 	if !strings.Contains(text, "set -- stonith meta") ||
 		!strings.Contains(text, `"$@" evac migration-threshold=INFINITY`) {
 		t.Error(text)
@@ -623,7 +623,7 @@ func TestAllThatIsAddedMayRun(t *testing.T) {
 			var what []string
 			for _, s := range New(in).Missing() {
 				line := s.Change.What()
-				if clone, ok := s.Change.(Clone); ok {
+				if clone, ok := s.Change.(AddClone); ok {
 					line += " meta" + pcsPairs(clone.Meta)
 				}
 				what = append(what, line)

@@ -25,10 +25,10 @@ func (b *builder) supervisors() {
 			"meta interleave=true' or 'pcs resource clone %[1]s meta interleave=true', then run this again", existing[0].ID)
 		return
 	}
-	clone := Clone{
+	clone := AddClone{
 		ID:   "nova-evacuate-clone",
 		Meta: append([]Pair{{"interleave", "true"}}, b.againstDefaults()...),
-		Primitive: Primitive{
+		Primitive: AddPrimitive{
 			ID: "nova-evacuate", Class: "ocf", Provider: "openstack", Type: agentType,
 			Parameters: b.Parameters,
 			Operations: []Operation{{"start", "0", "20s"}, {"stop", "0", "20s"}, {"monitor", "10s", "20s"}},
@@ -36,7 +36,7 @@ func (b *builder) supervisors() {
 	}
 	if len(existing) == 1 {
 		p := existing[0]
-		clone = Clone{ID: p.Clone, Primitive: Primitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.Type}}
+		clone = AddClone{ID: p.Clone, Primitive: AddPrimitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.Type}}
 	} else if b.ids[clone.ID] || b.ids[clone.Primitive.ID] {
 		b.block("Another resource has the name %s or %s. Rename it, then run this again", clone.Primitive.ID, clone.ID)
 		return
@@ -62,7 +62,7 @@ func (b *builder) keepOnControllers(clone, primitive string) {
 	const why = "on controllers only"
 	away := b.located(excludes("remote"), clone, primitive)
 	b.step(Step{
-		Change: Location{
+		Change: AddLocation{
 			ID: "nova-evacuate-on-controllers", Resource: clone,
 			Score: "-INFINITY", Operation: "ne", Kind: "cluster", Discovery: "never",
 		},
@@ -72,7 +72,7 @@ func (b *builder) keepOnControllers(clone, primitive string) {
 	guests := slices.ContainsFunc(b.c.Remotes(), func(r cibconfig.Remote) bool { return r.Guest })
 	if guests && away && !b.located(excludes("container"), clone, primitive) {
 		b.step(Step{
-			Change: Location{
+			Change: AddLocation{
 				ID: "nova-evacuate-not-on-guests", Resource: clone,
 				Score: "-INFINITY", Operation: "eq", Kind: "container", Discovery: "never",
 			},
@@ -88,7 +88,7 @@ func (b *builder) optIn(id string, resources ...string) {
 		return
 	}
 	b.step(Step{
-		Change: Location{ID: id, Resource: resources[0], Score: "0", Operation: "eq", Kind: "cluster"},
+		Change: AddLocation{ID: id, Resource: resources[0], Score: "0", Operation: "eq", Kind: "cluster"},
 		There:  b.located(includes, resources...),
 		Why:    "symmetric-cluster=false: a resource or fence device runs only where a constraint allows it",
 	})
@@ -158,7 +158,7 @@ func (b *builder) keepsRunning(p cibconfig.Primitive, around map[string]string) 
 	for _, e := range b.againstDefaults() {
 		if p.Meta[e.Name] == "" && around[e.Name] == "" {
 			b.step(Step{
-				Change: Attribute{Resource: p.ID, Fences: p.Fences(), Meta: true, Name: e.Name, Value: e.Value},
+				Change: SetAttribute{Resource: p.ID, Fences: p.Fences(), Meta: true, Name: e.Name, Value: e.Value},
 				Was:    "the default " + b.c.RscDefaults[e.Name],
 				Why:    "with the cluster's defaults it would not run, or not again after a failure",
 			})

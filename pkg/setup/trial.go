@@ -17,7 +17,7 @@ type Simulate func(events ...string) (cluster.Simulation, error)
 
 // Try has a controller and a compute host die in a simulation, and adds to the plan what would go wrong.
 // c is the configuration that the plan makes.
-func (p *Plan) Try(c cibconfig.Config, simulate Simulate) error {
+func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 	if cibconfig.Truth(c.Property("maintenance-mode")) {
 		p.note("The cluster is in maintenance, so it was not tested what it would do with a dead host. " +
 			"Run 'nova-evac setup --diff' afterwards")
@@ -72,7 +72,7 @@ func (p *Plan) Try(c cibconfig.Config, simulate Simulate) error {
 }
 
 // expectSupervisors notes on which controllers a supervisor would run.
-func (p *Plan) expectSupervisors(c cibconfig.Config, up cluster.Simulation) {
+func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) {
 	p.supervised = map[string][]string{}
 	for _, agent := range c.OfType(agentType) {
 		on := up.Where(agent.ID)
@@ -87,7 +87,7 @@ func (p *Plan) expectSupervisors(c cibconfig.Config, up cluster.Simulation) {
 
 // tryTwice finds resources that Pacemaker would start a second time, on another node, when it takes a
 // silent compute host for fenced.
-func (p *Plan) tryTwice(c cibconfig.Config, simulate Simulate) error {
+func (p *Proposal) tryTwice(c cibconfig.Config, simulate Simulate) error {
 	if len(c.OfType(cibconfig.Patience)) == 0 {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (p *Plan) tryTwice(c cibconfig.Config, simulate Simulate) error {
 }
 
 // NotRunning names the resources that Pacemaker has not started, although it did so in Try's simulation.
-func (p Plan) NotRunning(now cluster.View, resources []cluster.Resource) (lacking []string) {
+func (p Proposal) NotRunning(now cluster.View, resources []cluster.Resource) (lacking []string) {
 	is := cluster.Simulation{Resources: resources}
 	for _, hook := range p.hooks {
 		if len(is.Where(hook)) == 0 {

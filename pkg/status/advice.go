@@ -11,10 +11,10 @@ import (
 )
 
 // advice gives the lines below a host: what is wrong, what comes next and what to do.
-func advice(h Host, view View) string {
+func advice(h Host, view Viewer) string {
 	var b strings.Builder
 	for _, line := range h.advice(view) {
-		b.WriteString(screen.Indented(line, adviceStyle(h), view.Look))
+		b.WriteString(screen.Indented(line, adviceStyle(h), view.Terminal))
 	}
 	return b.String()
 }
@@ -24,7 +24,7 @@ var silence = record.Say(record.Goes("Nova has not answered yet.", "nova-evac ke
 	Unless(silentFor, "check nova-api and its database."))
 
 // advice has each command at the end of a line, and on a line of its own if it has no room beside its purpose.
-func (h Host) advice(view View) []string {
+func (h Host) advice(view Viewer) []string {
 	says := record.WaitFor(h.WaitingFor)
 	switch {
 	case h.WaitingFor != "":
@@ -73,11 +73,11 @@ var states = []struct {
 }
 
 // instances names the instances that are still on a host, if the reader has asked for them.
-func instances(h Host, view View) string {
+func instances(h Host, view Viewer) string {
 	var b strings.Builder
 	if down, _ := h.down(); view.Instances && len(h.Instances) == 0 && down > 0 {
 		const noNames = "Its instances are not listed yet: run this again."
-		b.WriteString(screen.Indented(noNames, screen.Plain, view.Look))
+		b.WriteString(screen.Indented(noNames, screen.Plain, view.Terminal))
 	}
 	type row struct {
 		Instance

@@ -28,55 +28,55 @@ func (l *Live) Saw(hosts []Host, now time.Time) {
 }
 
 // Picture shows the hosts: how far each one is, how fast it goes on, who evacuates it, and what to do.
-func (l *Live) Picture(view View) string {
+func (l *Live) Picture(view Viewer) string {
 	var parts []string
 	switch {
 	case len(l.hosts) > 0:
-		parts = append(parts, screen.Heading(Summary(l.hosts, l.pace, view), view.Look))
+		parts = append(parts, screen.Heading(Summary(l.hosts, l.pace, view), view.Terminal))
 	case len(l.gone) == 0:
 		const later = " One that dies stands here once the cluster has fenced it."
-		parts = append(parts, screen.Note(nobody+later, view.Look))
+		parts = append(parts, screen.Note(nobody+later, view.Terminal))
 	}
 	for _, h := range l.hosts {
 		parts = append(parts, l.picture(h, view))
 	}
 	for _, h := range l.gone {
-		parts = append(parts, screen.Note(gone(h), view.Look))
+		parts = append(parts, screen.Note(gone(h), view.Terminal))
 	}
 	return strings.Join(parts, "\n")
 }
 
-func (l *Live) picture(h Host, view View) string {
+func (l *Live) picture(h Host, view Viewer) string {
 	host, head := screen.OneLine(h.Host), ""
 	if both := host + " " + phase(h); view.Width == 0 || screen.Width(both) <= view.Width {
 		head = view.Paint(screen.Bold, host) + " " + view.Paint(phaseStyle(h), phase(h)) + "\n"
 	} else {
-		head = screen.Note(both, view.Look)
+		head = screen.Note(both, view.Terminal)
 	}
 	if h.Total > 0 && h.Phase != Unfenced {
-		head += screen.Indent + bar(h, view.Look) + "\n"
+		head += screen.Indent + bar(h, view.Terminal) + "\n"
 	}
 	return head +
-		screen.Indented(strings.Join(l.progress(h, view.Now), ", "), screen.Plain, view.Look) +
-		screen.Indented(strings.Join(circumstances(h, view.Now), ", "), screen.Plain, view.Look) +
+		screen.Indented(strings.Join(l.progress(h, view.Now), ", "), screen.Plain, view.Terminal) +
+		screen.Indented(strings.Join(circumstances(h, view.Now), ", "), screen.Plain, view.Terminal) +
 		advice(h, view) + instances(h, view)
 }
 
 // bar draws how many of a host's instances are back (#), and how many stay on it (x).
-func bar(h Host, look screen.Look) string {
+func bar(h Host, terminal screen.Terminal) string {
 	const widest = 50 // a wider bar shows nothing more
 	counts := fmt.Sprintf("%d of %d", h.Done, h.Total)
 	room := widest
-	if look.Width > 0 {
-		room = min(widest, look.Width-len(screen.Indent)-len("[] ")-len(counts)-len(" 100%"))
+	if terminal.Width > 0 {
+		room = min(widest, terminal.Width-len(screen.Indent)-len("[] ")-len(counts)-len(" 100%"))
 	}
 	if room < 4 {
-		return screen.Abridge(counts, max(look.Width-len(screen.Indent), 1))
+		return screen.Abridge(counts, max(terminal.Width-len(screen.Indent), 1))
 	}
 	done := room * min(h.Done, h.Total) / h.Total
 	stay := min(room*h.Skipped/h.Total, room-done)
-	return fmt.Sprintf("[%s%s%s] %s %3d%%", look.Paint(screen.Green, strings.Repeat("#", done)),
-		strings.Repeat("-", room-done-stay), look.Paint(screen.Yellow, strings.Repeat("x", stay)), counts,
+	return fmt.Sprintf("[%s%s%s] %s %3d%%", terminal.Paint(screen.Green, strings.Repeat("#", done)),
+		strings.Repeat("-", room-done-stay), terminal.Paint(screen.Yellow, strings.Repeat("x", stay)), counts,
 		100*h.Done/h.Total)
 }
 

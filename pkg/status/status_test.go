@@ -50,7 +50,7 @@ func hosts() []Host {
 }
 
 // live is the live view of hosts, the first of which had fewer instances back half a minute before.
-func live(hosts []Host, view View) string {
+func live(hosts []Host, view Viewer) string {
 	before := slices.Clone(hosts)
 	before[0].Done = min(before[0].Done, 10)
 	var l Live
@@ -60,7 +60,7 @@ func live(hosts []Host, view View) string {
 }
 
 func pictures(width int, colour bool) string {
-	view := View{Look: screen.Look{Width: width, Colour: colour}, Now: now}
+	view := Viewer{Terminal: screen.Terminal{Width: width, Colour: colour}, Now: now}
 	all := view
 	all.Instances = true
 	few := hosts()
@@ -114,7 +114,7 @@ func TestNothingFromOutsideSteersTheTerminal(t *testing.T) {
 			t.Errorf("at %d columns: %q", width, text)
 		}
 	}
-	if lines := strings.Split(strings.TrimSpace(Table(hosts()[4:], View{Now: now})), "\n"); len(lines) != 4 {
+	if lines := strings.Split(strings.TrimSpace(Table(hosts()[4:], Viewer{Now: now})), "\n"); len(lines) != 4 {
 		t.Errorf("a reason has forged a line: %q", lines)
 	}
 }
@@ -179,7 +179,7 @@ func TestALongNameTakesNoRoomFromTheOtherHosts(t *testing.T) {
 	hosts := append(hosts()[3:4], Host{Host: long, Phase: record.Fenced, Gen: 1, Power: "off", Since: now,
 		Updated: now})
 	for _, width := range []int{0, 80, 120} {
-		_, table, _ := strings.Cut(Table(hosts, View{Look: screen.Look{Width: width}, Now: now}), "\n\n")
+		_, table, _ := strings.Cut(Table(hosts, Viewer{Terminal: screen.Terminal{Width: width}, Now: now}), "\n\n")
 		lines := strings.Split(table, "\n")
 		if at := strings.Index(lines[0], "PHASE"); at < 0 || at > 60 || at != strings.Index(lines[1], "fenced") {
 			t.Errorf("%d columns: the second row is not in its columns:\n%s", width, table)

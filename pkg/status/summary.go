@@ -59,7 +59,7 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 }
 
 // Summary tells somebody who was woken: do I have to act, what is down, and when is it back?
-func Summary(hosts []Host, pace Pace, view View) string {
+func Summary(hosts []Host, pace Pace, view Viewer) string {
 	switch {
 	case view.NoQuorum:
 		return noQuorum

@@ -11,9 +11,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// View is how and when somebody looks at hosts.
-type View struct {
-	screen.Look
+// Viewer is how and when somebody looks at hosts.
+type Viewer struct {
+	screen.Terminal
 	Now time.Time
 	// Instances is true if the reader has asked for the instances of the hosts.
 	Instances bool
@@ -92,13 +92,13 @@ func ago(now, t time.Time) string {
 
 // Table shows each host in a row. What has no room beside the others stands below the row. Without a
 // terminal, each host has one line, for programs and for grep.
-func Table(hosts []Host, view View) string {
+func Table(hosts []Host, view Viewer) string {
 	summary := Summary(hosts, Pace{}, view)
 	if len(hosts) == 0 {
-		return screen.Note(summary, view.Look)
+		return screen.Note(summary, view.Terminal)
 	}
 	var b strings.Builder
-	b.WriteString(screen.Heading(summary, view.Look) + "\n")
+	b.WriteString(screen.Heading(summary, view.Terminal) + "\n")
 	shown, widths := fit(hosts, view)
 	var titles []screen.Cell
 	for _, c := range shown {
@@ -121,7 +121,7 @@ func Table(hosts []Host, view View) string {
 			cells = append(cells, screen.Cell{Text: cmp.Or(screen.OneLine(h.WaitingFor), "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
-		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Look))
+		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))
 		if !oneLine {
 			b.WriteString(advice(h, view))
 		}
@@ -131,7 +131,7 @@ func Table(hosts []Host, view View) string {
 }
 
 // fit chooses the columns that fit into the terminal, and their widths.
-func fit(hosts []Host, view View) (shown []column, widths []int) {
+func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
 	shown = slices.Clone(columns)
 	for n := 0; ; n++ {
 		widths = widths[:0]

@@ -115,7 +115,7 @@ func (b ByHand) begin(r record.Record, unclear *cib.Stored) record.Record {
 
 // found is what Nova and the records say of a host that an operator has named.
 type found struct {
-	cloud identity.Cloud
+	cloud identity.Directory
 	// match says which host in Nova has the name.
 	match identity.Match
 	// record is the host's record. If Nova does not tell which host is meant, it is the record with the

@@ -103,11 +103,11 @@ func (e *evacuation) run() {
 	e.end(err, cause, engine.Doubt && engine.DoubtOver())
 }
 
-func (e *evacuation) engine(host string, ledger *evacuate.Ledger) *evacuate.Evacuation {
+func (e *evacuation) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
 	claimed := e.stored()
 	forgets := claimed.Wish == record.WishForget
-	var engine *evacuate.Evacuation
-	engine = &evacuate.Evacuation{
+	var engine *evacuate.Engine
+	engine = &evacuate.Engine{
 		Host: host, Witness: claimed.Witness(), Prior: e.prior, Doubt: claimed.Doubt || e.doubt, Fenced: e.fenced,
 		Nova: e.s.Nova, Policy: e.s.Policy, Poll: e.s.novaPoll, Now: e.s.Now, May: e.s.May,
 		Slots: func(destinations int) int {
@@ -153,7 +153,7 @@ func (e *evacuation) goesHome() bool {
 }
 
 // fenced returns when the host was fenced, by Nova's clock.
-func (c *claim) fenced(clock history.Clock, told record.Witness) history.Fencing {
+func (c *claim) fenced(clock history.Clock, told record.Witness) history.FencingTime {
 	r := c.stored().Record
 	return clock.Recorded(r, told, c.s.Machine, c.s.known.appearance(r))
 }
@@ -226,7 +226,7 @@ func (e *evacuation) newestOf(r record.Record) record.Record {
 }
 
 // listed returns instances as 'nova-evac status' shows them.
-func listed(instances []evacuate.Instance, why map[string]record.Message) []status.Instance {
+func listed(instances []evacuate.Verdict, why map[string]record.Message) []status.Instance {
 	var all []status.Instance
 	for _, i := range instances {
 		one := status.Instance{ID: i.ID, Name: i.Name, State: i.State, Why: why[i.ID].String(), Dest: i.Dest}

@@ -51,7 +51,7 @@ func (l *stayed) note(i nova.Server, format string, args ...any) {
 }
 
 // start starts the guests of the instances that stayed on a fenced host, or have come to it since.
-func (l *stayed) start(ctx context.Context, host string, fencing history.Fencing) error {
+func (l *stayed) start(ctx context.Context, host string, fencing history.FencingTime) error {
 	servers, err := l.s.Nova.Servers(ctx, host)
 	if err != nil {
 		return err

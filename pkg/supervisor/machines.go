@@ -144,7 +144,7 @@ const unreadTime = 30 * time.Second
 
 // living returns the hosts, by Nova's names, that were fenced and that this supervisor has not seen off since. Rebuilds
 // on these hosts may go on: the power device may have switched off another machine, or none.
-func (s *Supervisor) living(cloud identity.Cloud) map[string]bool {
+func (s *Supervisor) living(cloud identity.Directory) map[string]bool {
 	living := map[string]bool{}
 	if s.Power == nil {
 		return living

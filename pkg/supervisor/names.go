@@ -16,15 +16,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-func (s *Supervisor) cloud(services []nova.Service) identity.Cloud {
+func (s *Supervisor) cloud(services []nova.Service) identity.Directory {
 	return identity.NewCloud(services, s.Domain, history.ClockOf(s.Nova.Skew()))
 }
 
 // snapshot is what Nova, the store and the cluster say at one look.
 type snapshot struct {
-	cloud   identity.Cloud
+	cloud   identity.Directory
 	records []cib.Stored
-	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see identity.Cloud.ByHost)
+	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see identity.Directory.ByHost)
 	view    cluster.View
 	// fresh: the cluster was asked for this view a moment ago. Only then is a host powered on or let in.
 	fresh bool
@@ -159,7 +159,7 @@ func (e *evacuation) identifyNow() (host string, err error) {
 
 // heedOthers takes in that another record of the host says that the host is on, and did not say so when the work
 // began. A fence hook of an older version notes that in one record only.
-func (e *evacuation) heedOthers(cloud identity.Cloud, host string) {
+func (e *evacuation) heedOthers(cloud identity.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range cloud.ByHost(e.s.known.all())[host] {
@@ -170,7 +170,7 @@ func (e *evacuation) heedOthers(cloud identity.Cloud, host string) {
 }
 
 // toldOf returns the hosts in Nova from which instances may have been sent under a record.
-func toldOf(cloud identity.Cloud, r record.Record) []nova.Service {
+func toldOf(cloud identity.Directory, r record.Record) []nova.Service {
 	m := cloud.Of(r)
 	if m.State == identity.One {
 		return []nova.Service{m.Service}

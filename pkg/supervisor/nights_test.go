@@ -22,8 +22,8 @@ func (w *world) prints(night, node string) {
 	answer := w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true})
 	view, err := w.members.View(w.Context())
 	w.must(err)
-	shown := status.Table(answer.Hosts, status.View{
-		Look: screen.Look{Width: 100}, Instances: true, NoQuorum: !view.Quorum, Now: time.Now(),
+	shown := status.Table(answer.Hosts, status.Viewer{
+		Terminal: screen.Terminal{Width: 100}, Instances: true, NoQuorum: !view.Quorum, Now: time.Now(),
 	})
 	golden.Compare(w.T, "testdata/nights/"+night+".golden", shown)
 }
@@ -33,7 +33,7 @@ func (w *world) prints(night, node string) {
 func (w *world) shows(node string, parts ...string) {
 	w.Helper()
 	answer := w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true})
-	shown := status.Table(answer.Hosts, status.View{Look: screen.Look{Width: 100}, Instances: true, Now: time.Now()})
+	shown := status.Table(answer.Hosts, status.Viewer{Terminal: screen.Terminal{Width: 100}, Instances: true, Now: time.Now()})
 	for _, part := range parts {
 		if !strings.Contains(shown, part) {
 			w.Errorf("%q is not in:\n%s", part, shown)

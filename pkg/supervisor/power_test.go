@@ -25,14 +25,14 @@ type hand struct {
 	w *world
 
 	mu      sync.Mutex
-	takes   time.Duration // how long On and Off take
-	late    time.Duration // how long after the end of a fencing Off returns, as stonith_admin does
-	asking  time.Duration // how long Answer takes
-	silence time.Duration // how much longer Answer takes if the machine does not answer
-	fails   error         // the error that On and Off return
-	compute string        // the state of nova-compute when its host was powered on
-	booting bool          // no host's pacemaker_remote runs
-	gate    cluster.Gate  // on each host
+	takes   time.Duration     // how long On and Off take
+	late    time.Duration     // how long after the end of a fencing Off returns, as stonith_admin does
+	asking  time.Duration     // how long Answer takes
+	silence time.Duration     // how much longer Answer takes if the machine does not answer
+	fails   error             // the error that On and Off return
+	compute string            // the state of nova-compute when its host was powered on
+	booting bool              // no host's pacemaker_remote runs
+	gate    cluster.GateState // on each host
 	apart   map[string]bool
 	leaving time.Duration // how long the cluster takes to end a connection
 	broken  int           // how often a host was fenced while the cluster was connected to it
@@ -138,7 +138,7 @@ func (h *hand) Answer(_ context.Context, node string) (cluster.Answer, error) {
 	return cluster.NoAnswer, nil
 }
 
-func (h *hand) Gate(context.Context, string) (cluster.Gate, error) {
+func (h *hand) Gate(context.Context, string) (cluster.GateState, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.gate, nil
@@ -769,7 +769,7 @@ func TestAGateThatHoldsLetsTheEvacuationGoOn(t *testing.T) {
 
 func TestAGateThatWasHeardOnceIsWaitedFor(t *testing.T) {
 	for name, c := range map[string]struct {
-		becomes cluster.Gate
+		becomes cluster.GateState
 		gen     int
 		fenced  int
 	}{

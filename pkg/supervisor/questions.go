@@ -142,7 +142,7 @@ func (s *Supervisor) underWay(ctx context.Context, host string) ([]nova.Migratio
 // queuedFor returns an obstacle if a host's queue may have a request to rebuild an instance of another host. The
 // instance was sent to a third host since, or will be. If it has not left its host when nova-compute finds the request,
 // both hosts rebuild it.
-func (s *Supervisor) queuedFor(ctx context.Context, host string, cloud identity.Cloud) (obstacle, error) {
+func (s *Supervisor) queuedFor(ctx context.Context, host string, cloud identity.Directory) (obstacle, error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
 		servers, err := s.Nova.Servers(ctx, from.host)
@@ -196,7 +196,7 @@ type source struct {
 // sources returns the hosts that are being evacuated: those whose records say so, and all that are forced down and have
 // no record here. Another cluster or an operator evacuates the latter. A host that Nova does not know is left out:
 // nothing can have been sent from it.
-func (s *Supervisor) sources(cloud identity.Cloud) []source {
+func (s *Supervisor) sources(cloud identity.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
 	for _, r := range s.known.all() {
@@ -220,7 +220,7 @@ func (s *Supervisor) sources(cloud identity.Cloud) []source {
 // sends the instance elsewhere. Once the host is let in, the evacuation looks for 20 minutes like one that goes on.
 // goesOn is true if the other host is being evacuated, so that the instance is sent elsewhere soon.
 func (s *Supervisor) sentTo(ctx context.Context, host string,
-	cloud identity.Cloud) (found obstacle, goesOn bool, err error) {
+	cloud identity.Directory) (found obstacle, goesOn bool, err error) {
 	for _, from := range s.sources(cloud) {
 		open, err := s.underWay(ctx, from.host)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 // it was dead already, and then to another one, where they are now. When this host starts, its nova-compute finds the
 // old request, fails, and leaves the instance in error and in the task of a rebuild. The guest is not touched
 // (nova/compute/manager.py, rebuild_instance; seen on Nova 26.2).
-func (c *claim) clearReplayed(host string, fencing history.Fencing) error {
+func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	evacuations, err := c.s.Nova.Evacuations(c.ctx, host, time.Time{})
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ type Power interface {
 	// Answer asks a node's machine whether it is on.
 	Answer(ctx context.Context, node string) (cluster.Answer, error)
 	// Gate returns what the cluster knows of the gate that holds back nova-compute on a node.
-	Gate(ctx context.Context, node string) (cluster.Gate, error)
+	Gate(ctx context.Context, node string) (cluster.GateState, error)
 	// KeepApart keeps the cluster from connecting to a node that is off. Rejoin lets the cluster connect again. Apart
 	// returns the nodes that are kept apart.
 	KeepApart(ctx context.Context, node string) error
@@ -53,7 +53,7 @@ const (
 type sourcePower struct {
 	looks int         // how often the machine was asked
 	back  record.Back // the strongest sign since the fencing that the host is on
-	gate  cluster.Gate
+	gate  cluster.GateState
 	// mute: nobody can ask the machine, so only the heartbeats tell whether the host is on.
 	mute  bool
 	asked bool // the gate was asked, after a sign that the host is on
@@ -231,7 +231,7 @@ type sourceLook struct {
 	answer cluster.Answer
 	on     bool // the machine answers, or is a full member that is online
 	early  bool // the machine cannot have booted since the fencing: see cannotBeBack
-	gate   cluster.Gate
+	gate   cluster.GateState
 	asked  bool // the gate was asked
 }
 
@@ -373,7 +373,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 }
 
 // back returns the hosts, by Nova's names, that were fenced and are on again.
-func (s *Supervisor) back(cloud identity.Cloud) map[string]bool {
+func (s *Supervisor) back(cloud identity.Directory) map[string]bool {
 	on := map[string]bool{}
 	for _, r := range s.known.all() {
 		if r.Err != nil || r.Back == record.NotBack {

@@ -209,7 +209,7 @@ func evacuateWith(ctx context.Context, client *nova.Client, claim record.Witness
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight = inFlight
 	failed := 0
-	e := evacuate.Evacuation{Host: novaHost, Witness: claim, Nova: client, Policy: policy,
+	e := evacuate.Engine{Host: novaHost, Witness: claim, Nova: client, Policy: policy,
 		Poll: func() time.Duration { return time.Second }, Now: time.Now,
 		May: func() error { return nil }, Report: func(p evacuate.Progress) { failed = p.Failed }, Log: logrus.NewEntry(log)}
 	ctx, cancel := context.WithTimeout(ctx, novaWait)

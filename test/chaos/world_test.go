@@ -1122,7 +1122,7 @@ func (p *process) Answer(_ context.Context, node string) (cluster.Answer, error)
 	return cluster.Answers, nil
 }
 
-func (p *process) Gate(_ context.Context, node string) (cluster.Gate, error) {
+func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error) {
 	if err := p.ready(); err != nil {
 		return cluster.NoGate, err
 	}
