@@ -57,7 +57,8 @@ type Progress struct {
 	// NoRoom counts the instances that still wait after the scheduler has found no host for them.
 	NoRoom int
 	// Unanswered counts the instances that were sent and that Nova does not show as under way yet.
-	Unanswered int
+	// Doubtful counts those that may have been: an answer was lost, or an earlier owner has died.
+	Unanswered, Doubtful int
 	// Instances are the verdicts on the instances that are still on the host.
 	Instances []Verdict
 	// Why says, by instance, why an instance is not under way.
@@ -323,7 +324,7 @@ func (e *Engine) report(plan Plan, s Situation) {
 		InFlight: plan.Count(Sent, Rebuilding) + len(plan.Send),
 		Wait:     e.words(plan, s), Instances: plan.Instances,
 		Held: plan.Held, Source: s.Source, Begun: s.History.Evacuated, Unanswered: plan.Count(Sent), Why: whys(plan, s),
-		NoRoom: noRoom(plan, s.History),
+		NoRoom: noRoom(plan, s.History), Doubtful: plan.Count(Doubtful),
 	}
 	if len(e.orphaned) > 0 {
 		p.Wait = append(p.Wait, orphans(e.orphaned))

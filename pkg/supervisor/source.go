@@ -57,6 +57,8 @@ type sourcePower struct {
 	// mute: nobody can ask the machine, so only the heartbeats tell whether the host is on.
 	mute  bool
 	asked bool // the gate was asked, after a sign that the host is on
+	// starting: the machine answers, and its pacemaker_remote does not run yet.
+	starting bool
 	// neverOff: every look has found a sign that the machine is on, since before it could have booted. So the fencing
 	// has not switched it off.
 	neverOff bool
@@ -262,7 +264,7 @@ func (e *evacuation) learn(l sourceLook) (back record.Back, news bool) {
 		p.back = record.NotBack
 		return p.back, true
 	}
-	p.gate, p.asked = l.gate, l.asked
+	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Answers && !e.s.isMember(r.NodeName())
 	p.looks += l.times
 	if l.on && p.back == record.NotBack {
 		p.back = record.BackOn
@@ -321,9 +323,12 @@ func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, qui
 		return false
 	case r.Refenced == r.Gen: // it was decided in this generation, and has not happened yet
 		return true
+	case now.Unanswered+now.Doubtful > 0:
+		// A request may take effect when the guests run again. After an owner's death, nobody may have seen the host off.
+		return boots || p.starting
 	}
 	// If nothing was sent, a host that was off for longer returns with its instances.
-	return boots && (now.Begun || now.Unanswered > 0 || quick)
+	return boots && (now.Begun || quick)
 }
 
 // refence has the host fenced again. First the record says so. So it happens once, even if this supervisor dies

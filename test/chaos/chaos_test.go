@@ -34,7 +34,7 @@ var (
 type outcome struct {
 	breaches []string
 	crashes  int
-	replays  int           // breaches by an old message or request that nobody can call back: a known limit
+	replays  []string      // breaches by an old message or request that nobody can call back: a known limit
 	recovery time.Duration // from the end of the chaos until all was well
 	trace    []event
 	faults   map[string]int // how often each has occurred
@@ -133,12 +133,13 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 				o.meddled++
 				continue
 			}
+			harm := fmt.Sprintf("%s: %s: %s, at %.3f s", b.Kind, b.Instance[:8], b.What, b.At.Sub(w.novaBegan).Seconds())
 			if b.Kind == novasim.Replayed || w.around.wasRaced(b.Instance) {
-				o.replays++
+				o.replays = append(o.replays, harm)
 				w.log("a known limit: %s: %s: %s", b.Kind, b.Instance[:8], b.What)
 				continue
 			}
-			o.breaches = append(o.breaches, fmt.Sprintf("%s: %s: %s, at %.3f s", b.Kind, b.Instance[:8], b.What, b.At.Sub(w.novaBegan).Seconds()))
+			o.breaches = append(o.breaches, harm)
 		}
 		refused, crashes := w.around.refusals()
 		o.breaches, o.crashes, o.faults = append(o.breaches, refused...), crashes, w.around.counts
@@ -200,8 +201,9 @@ func TestChaos(t *testing.T) {
 					mu.Lock()
 					hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
 					crashes += o.crashes
-					if o.replays > 0 {
+					if len(o.replays) > 0 {
 						replays = append(replays, seed)
+						t.Logf("seed %d meets a known limit: %s", seed, o.replays[0])
 					}
 					meddled += o.meddled
 					for fault, n := range o.faults {

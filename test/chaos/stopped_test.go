@@ -45,7 +45,7 @@ func (w *world) stopSome(cfg *novasim.Config) {
 		return
 	}
 	w.count("instances come back stopped")
-	w.disks.rules.Instances, w.disks.stops, w.disks.oldAPIs = stopping, true, w.chance("old APIs") < 0.5
+	w.disks.rules.Instances, w.disks.stops, w.disks.oldAPIs = stopping, true, w.chance("old APIs") < 0.5 && !w.restoresNova()
 	cfg.Instances = append(cfg.Instances,
 		novasim.Batch{Count: 2 + int(w.chance("cold")*8), Host: w.hosts[0], Name: cold,
 			ExtraSpecs: map[string]string{"start": "by-hand"}})
