@@ -28,8 +28,8 @@ begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what i
     log[$name]=${log[$name]:-$(mktemp)} begun[$name]=$EPOCHSECONDS
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
-lab() {  # begin, as soon as fewer than three are at work: more than that take longer together
-    while [ "$(jobs -rp | wc -l)" -ge 3 ]; do sleep 5 & wait $!; done
+lab() {  # begin, as soon as fewer than four are at work: more than that take longer together
+    while [ "$(jobs -rp | wc -l)" -ge 4 ]; do sleep 5 & wait $!; done
     begin "$@"
 }
 outcome() {  # it sets took and reason, for part
@@ -48,16 +48,16 @@ tended() {  # a signal to this script is heard at once
 }
 
 root=; [ "$(id -u)" != 0 ] || root=1
-e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 80m -v ./test/e2e)  # tests that wait for their turn count, too
+e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
 # What would hurt most if it broke, on one lab with the real Pacemaker and the real Nova.
-main='TestClusterWithRealNova/^(agents|pcs_makes|a_host_loses_its_power|the_owner.s_controller)'
+main='TestClusterWithRealNova/^(agents|a_host_loses_its_power|the_owner.s_controller)'
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
 race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 40m -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait
-plain=(go test -p 4 -timeout 40m -exec "$mortal")
+plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/conformance) || exit 1
-meet='/pkg/(cib|control|evacuate|nova|supervisor)$'  # goroutines do, more than elsewhere
+meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
 # The lab, which mostly waits, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
@@ -99,17 +99,19 @@ else
     fi
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
-    nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance'
+    nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^TestBadDays$'
     # The longest ones come first.
     lab nova "${e2e[@]}" -run "$nova"
+    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
     lab simulated "${e2e[@]}" -run "$simulated"
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
-    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance"
+    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
     lab conformance "${e2e[@]}" -run "$conformance"
-    lab main-13 test/lanes/run.sh trixie -test.run "$main"
+    lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/^pcs_makes"
     part "the conformance suite on the real Nova" outcome conformance
     part "the real Pacemaker with the simulated cloud" outcome simulated
     part "the real Pacemaker with the real Nova" outcome nova
+    part "ordinary bad days with the real Pacemaker and the real Nova" outcome bad
     part "the configurations of the field, setup and storms on the real Pacemaker" outcome others
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
