@@ -142,9 +142,9 @@ func (h *host) isSilent() bool {
 // after_evacuation empties the queue. An operator who admits the host has emptied it, if the record asked for that.
 func (h *host) mayHaveMessages() bool {
 	if h.wanted() {
-		return !h.asksToPurge() && h.empty != fencingOf(h.Record)
+		return !h.asksToPurge()
 	}
-	return h.options.Commands.After == nil && h.empty != fencingOf(h.Record)
+	return h.options.Commands.After == nil
 }
 
 // asksToPurge returns whether the record asks an operator to empty the host's queue. The record goes on to say that
@@ -318,8 +318,8 @@ type memory struct {
 	lookedOff time.Time
 	// followed is the ID of the newest evacuation by somebody else for which the record was opened again.
 	followed int
-	// empty is the fencing after which the host's queue was found to have no users' requests.
-	empty fencing
+	// empty is the host's newest evacuation when its queue was last found to have no users' requests.
+	empty nova.Migration
 }
 
 // lasts returns for how long every look has asked a question. decide asks some questions only while a condition

@@ -1,11 +1,13 @@
 package supervisor_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/novasim"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -136,6 +138,27 @@ func TestAHostStaysOffWhileAUsersMessageWaitsForIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A message does no harm while its instance stays on the host. The instance leaves later, when its user has changed a tag.
+func TestAUsersMessageIsFoundAlsoIfItsInstanceLeavesAfterTheFirstLook(t *testing.T) {
+	powered(t, 3, func(w *world, h *hand) {
+		w.choice = choice.Rules{Instances: choice.List{{Do: choice.Leave, What: "tag", Name: "stay"}}}
+		id := w.cloud.State().Instances[0].ID
+		w.must(w.cloud.SetTags(id, "stay"))
+		w.start("ctl1")
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		time.Sleep(10 * time.Second)
+		w.must(w.cloud.Stop(id, "req-user"))
+		w.must(h.cut("compute-1"))
+		h.set(func() { h.fails = errors.New("the BMC does not answer") })
+		w.waits("could not be powered on")
+		w.must(w.cloud.SetTags(id))
+		_, _, err := cib.Modify(w.Context(), w.records, "compute-1",
+			func(r cib.Stored, _ bool) (record.Record, bool) { return r.Reopened(time.Now()), true })
+		w.must(err)
+		w.waits("waits in the queue of compute-1")
+	})
 }
 
 // Supervisors do not look at the instances of a host that has no record and is not forced down. An instance that was

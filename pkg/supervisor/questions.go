@@ -51,9 +51,7 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 	case whoWasComing:
 		a.because, err = w.s.comingTo(ctx, name)
 	case itsMessages:
-		if a.because, err = w.s.messageTo(ctx, h.Host, name); err == nil && a.because.None() {
-			remembered.empty = fencingOf(h.Record)
-		}
+		a.because, err = w.messageTo(ctx, h.Host, name)
 	case evacuations:
 		a.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
 	case headedHere:
@@ -255,9 +253,11 @@ const unreadAtOnce = 8
 // Neither a clock nor a record tells how old the request may be: the host may have been fenced twice since, or
 // forgotten. But a nova-compute that starts completes the newest evacuations from its host, and then reads its queue.
 // So no request waits for an instance whose newest evacuation is completed.
-func (s *Supervisor) messageTo(ctx context.Context, recorded, host string) (obstacle, error) {
-	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
-	if err != nil {
+//
+// This costs a request for each instance. So if none waits, they are asked about again only after another evacuation.
+func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle, error) {
+	evacuations, err := w.s.Nova.Evacuations(ctx, host, time.Time{})
+	if err != nil || len(evacuations) == 0 || evacuations[0] == w.remembers(recorded).empty {
 		return obstacle{}, err
 	}
 	newest := map[string]nova.Migration{}
@@ -275,7 +275,7 @@ func (s *Supervisor) messageTo(ctx context.Context, recorded, host string) (obst
 			continue
 		}
 		group.Go(func() error {
-			names, err := s.Nova.Unread(asking, id, host)
+			names, err := w.s.Nova.Unread(asking, id, host)
 			if errors.Is(err, nova.ErrNotFound) { // it was deleted
 				return nil
 			}
@@ -288,5 +288,9 @@ func (s *Supervisor) messageTo(ctx context.Context, recorded, host string) (obst
 	if err := group.Wait(); err != nil {
 		return obstacle{}, err
 	}
-	return cmp.Or(messages...), nil
+	first := cmp.Or(messages...)
+	if first.None() {
+		w.remembers(recorded).empty = evacuations[0]
+	}
+	return first, nil
 }
