@@ -730,7 +730,7 @@ func TestAFencingThatFailsIsNamedAndTriedAgain(t *testing.T) {
 
 func TestWhenItsOwnerDiesWhileItIsFencedAgainAnotherOneHasItDone(t *testing.T) {
 	powered(t, 20, func(w *world, h *hand) {
-		h.set(func() { h.takes, h.compute = 20*time.Second, "held" })
+		h.set(func() { h.takes, h.compute, h.booting = 20*time.Second, "held", true })
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
 		w.owned()
@@ -742,6 +742,22 @@ func TestWhenItsOwnerDiesWhileItIsFencedAgainAnotherOneHasItDone(t *testing.T) {
 		if r := w.arrived(20); r.Gen != 2 || r.Refenced != 1 {
 			w.Errorf("%s", r.Encode())
 		}
+		w.fencedAgain(1)
+	})
+}
+
+// The next owner has not seen the host off, and waits for evacuate_delay before it looks at Nova.
+func TestAHostThatBootsIsFencedAgainAtOnceIfItsOwnerHasDied(t *testing.T) {
+	powered(t, 20, func(w *world, h *hand) {
+		h.set(func() { h.compute, h.booting = "held", true })
+		w.start("ctl1")
+		w.must(h.cut("compute-1"))
+		time.Sleep(2 * time.Second)
+		w.dies("ctl1")
+		w.backOn()
+		w.delay = time.Minute
+		w.start("ctl2")
+		time.Sleep(15 * time.Second)
 		w.fencedAgain(1)
 	})
 }

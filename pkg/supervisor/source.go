@@ -58,7 +58,8 @@ type sourcePower struct {
 	mute  bool
 	asked bool // the gate was asked, after a sign that the host is on
 	// starting: the machine answers, and its pacemaker_remote does not run yet.
-	starting bool
+	// booted: its pacemaker_remote has run at every look of this evacuation.
+	starting, booted bool
 	// neverOff: every look has found a sign that the machine is on, since before it could have booted. So the fencing
 	// has not switched it off.
 	neverOff bool
@@ -265,6 +266,7 @@ func (e *evacuation) learn(l sourceLook) (back record.Back, news bool) {
 		return p.back, true
 	}
 	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Answers && !e.s.isMember(r.NodeName())
+	p.booted = l.answer == cluster.Connectable && (p.booted || p.looks == 0)
 	p.looks += l.times
 	if l.on && p.back == record.NotBack {
 		p.back = record.BackOn
@@ -307,7 +309,12 @@ func (e *evacuation) mayRefence() bool {
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
 	quick := e.claimed.Back == record.NotBack && now.Sub(e.s.fencedAt(r)) < bootLeast
-	return e.s.Refence && e.seen.refences(r, e.progress, e.s.machines.justOff(r, now), quick)
+	progress := e.progress
+	// The guard or Nova may hold up the first look for longer than a boot. A dead owner's requests do not wait for it.
+	if e.claimed.Doubt && progress.Total == 0 && e.seen.looks >= 2*firstLooks && !e.s.cluster.last().Maintenance {
+		progress = evacuate.Progress{Held: 1, Doubtful: 1, Source: e.seen.source(r, true)}
+	}
+	return e.s.Refence && e.seen.refences(r, progress, e.s.machines.justOff(r, now), quick)
 }
 
 // refences returns whether a host is to be fenced again, before its nova-compute runs. boots is true if its machine was
@@ -322,7 +329,7 @@ func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, qui
 	case now.Held+now.Unanswered == 0: // no instance may run there, and each request has its answer
 		return false
 	case r.Refenced == r.Gen: // it was decided in this generation, and has not happened yet
-		return true
+		return !p.booted // otherwise an earlier owner has decided it, perhaps long ago
 	case now.Unanswered+now.Doubtful > 0:
 		// A request may take effect when the guests run again. After an owner's death, nobody may have seen the host off.
 		return boots || p.starting
@@ -335,14 +342,19 @@ func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, qui
 // meanwhile, and an attempt that fails can be repeated. The hook then begins a new generation of the record.
 func (e *evacuation) refence(ctx context.Context) {
 	decided := false
-	err := e.update(sameGeneration, func(r *record.Record) {
+	decide := func(r *record.Record) {
 		e.mu.Lock()
 		seen := e.seen.back
 		e.mu.Unlock()
 		*r, decided = r.Refencing(seen, e.s.Now())
-	})
-	if err != nil || !decided {
-		return // it is not decided: if the record cannot be written now, it may be too late at the next look
+	}
+	for e.update(sameGeneration, decide) != nil { // the host boots meanwhile, so this pause does not grow
+		if !sleep(ctx, retryTick) || !e.mayRefence() {
+			return
+		}
+	}
+	if !decided {
+		return
 	}
 	e.log.Warn("the host is on before its instances have moved: it is fenced again")
 	// the record says so by now, and the fencing goes on even if the evacuation ends

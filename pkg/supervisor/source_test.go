@@ -72,6 +72,7 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		{"only its pacemaker_remote may have ended", func(s *state) { s.boots, s.seen.starting = false, true }, false},
 		{"it was done in an earlier generation", func(s *state) { s.record.Refenced = 1 }, false},
 		{"an owner that died had decided it", func(s *state) { s.record.Refenced, s.boots, s.quick = 2, false, false }, true},
+		{"that owner died long ago, and the host has booted", func(s *state) { s.record.Refenced, s.boots, s.seen.booted = 2, false, true }, false},
 		{"its gate holds", func(s *state) { s.seen.gate = cluster.GateHolds }, false},
 		{"its gate was not asked", func(s *state) { s.seen.asked = false }, false},
 		{"its nova-compute runs", func(s *state) { s.now.Source = evacuate.SourceRuns }, false},
