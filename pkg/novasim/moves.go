@@ -78,7 +78,9 @@ func (c *Cloud) LiveMigrate(id, target, request string) error {
 		}
 		i.taskState, i.updated = "migrating", c.now
 		c.move(LiveMigration, i, to, nova.StatusAccepted, func(m *move) {
-			if !c.up(m.from) || !c.up(m.to) { // nova/conductor/tasks/live_migrate.py, _check_host_is_up
+			// The source has to answer a check before it gets the message (nova/conductor/tasks/live_migrate.py,
+			// _check_host_is_up and _call_livem_checks_on_host).
+			if !c.up(m.from) || !c.up(m.to) || !m.from.compute {
 				c.rollBack(m, "error")
 				return
 			}

@@ -289,6 +289,24 @@ func (w *world) powerSilent(r cib.Stored, host string) {
 	}
 }
 
+// unusable finds a host that an evacuation waits for, because a guest may run there.
+var unusable = regexp.MustCompile(`Start nova-compute on (\S+), or power it off: nova-evac host --fence`)
+
+// fenceUnusable has an operator fence such a host, if the record has asked for that for half an hour.
+func (w *world) fenceUnusable(r cib.Stored) {
+	about, found := "unusable "+r.Host, unusable.FindStringSubmatch(r.Wait.String())
+	switch since := w.operated[about]; {
+	case found == nil || w.machines[found[1]] == nil:
+		delete(w.operated, about)
+	case since.IsZero():
+		w.operated[about] = time.Now()
+	case time.Since(since) > 30*time.Minute:
+		delete(w.operated, about)
+		w.log("%s is fenced, as the record of %s asks", found[1], r.Host)
+		w.switchOff(w.nth(about), found[1])
+	}
+}
+
 // lookAfter has an operator bring back the hosts that operators had forgotten.
 func (w *world) lookAfter() {
 	state := w.cloud.State()

@@ -1713,6 +1713,7 @@ func (w *world) operate() {
 			w.switchOff(w.nth("late "+host), host)
 		}
 		w.powerSilent(r, host)
+		w.fenceUnusable(r)
 		silent := strings.Contains(r.Wait.String(), "If the host is off: openstack compute service set --down")
 		if silent && time.Since(w.operated[r.Host]) > time.Minute && !w.powered(host) {
 			w.log("%s is forced down, as its record asks", r.Host)
@@ -1979,6 +1980,12 @@ func (w *world) dump() {
 	}
 	for _, h := range w.cloud.State().Hosts {
 		w.log("%+v", h)
+	}
+	for _, i := range w.cloud.State().Instances {
+		if i.Condition != "running" && !i.Deleted {
+			actions, _ := w.cloud.Actions(i.ID, false)
+			w.log("%+v: %v", i, actions)
+		}
 	}
 }
 
