@@ -117,12 +117,21 @@ func (h *host) powersOn() step {
 			log: "instances have come to the host since it was evacuated: they are evacuated, too"}
 	}
 	switch {
-	case h.now.Sub(h.fenced) <= landTime && !h.answer(whoWasComing).because.None():
-		return h.waits(h.answer(whoWasComing).because)
+	case !h.coming().None():
+		return h.waits(h.coming())
 	case h.mayHaveMessages() && !h.answer(itsMessages).because.None():
 		return endsWish(h.waits(h.answer(itsMessages).because))
 	}
 	return step{next: h.Powering(h.options.Owner, h.now), do: powerOn}
+}
+
+// coming returns an obstacle while Nova may still end a move to the host that the host's death has cut off. Nova has
+// the instance on this host then, and its guest is gone.
+func (h *host) coming() obstacle {
+	if h.now.Sub(h.fenced) > landTime {
+		return obstacle{}
+	}
+	return h.answer(whoWasComing).because
 }
 
 // staysSilent returns whether the host is on by its record, and its machine has been silent since before that, or an
@@ -175,6 +184,8 @@ func (h *host) letsIn() step {
 		return endsWish(h.stays(evacuationsOpen(name, h.Back, h.unfinished())))
 	case !h.answer(headedHere).because.None() && (h.answer(headedHere).yes || !h.wanted()):
 		return h.stays(h.answer(headedHere).because)
+	case h.tried.Before(h.fenced) && !h.coming().None(): // otherwise powersOn has waited for that
+		return h.waits(h.coming())
 	case h.wanted(): // the operator overrules what follows
 		return h.admitted()
 	case h.options.ManualReturn:

@@ -138,6 +138,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"and it ran meanwhile", "phase=returning back=running", nil, from("compute-1", nova.StatusDone, nova.StatusDone), "", write,
 			evacuationsOpen("compute-1", record.BackRunning, []string{"a", "b"})},
 		{"an instance of another host is headed for it", on, nil, because(headedHere), "", write, cellDown("compute-1")},
+		{"it has rebooted while an instance was being moved to it", on, nil, because(whoWasComing), "", write, cellDown("compute-1")},
 		{"an operator lets it in", on, func(h *host) { h.options.ManualReturn = true }, nil, "", write, admitByHand("compute-1")},
 		{"it was fenced too often", on, func(h *host) { h.options.Flapping = Flapping{1, time.Hour} }, from("compute-1", nova.StatusCompleted), "", write, flaps("compute-1", 1, time.Hour)},
 		{"it has not been well for long", on, nil, yes(notWellLong), "", write, notWellYet("compute-1", 0)},

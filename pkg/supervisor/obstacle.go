@@ -163,7 +163,7 @@ func queuedHere(instance, source, host string) obstacle {
 // comingHere: an instance was being moved to the host when the host died.
 func comingHere(instance, from, host string) obstacle {
 	return record.Goes(fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
-		"The host stays off until Nova has ended that move.")
+		"The host stays out of service until Nova has ended that move.")
 }
 
 // unreadMessage: a user's request for an instance waits in the host's queue.

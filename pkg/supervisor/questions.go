@@ -108,7 +108,10 @@ func (s *Supervisor) comingTo(ctx context.Context, host string) (obstacle, error
 		return obstacle{}, err
 	}
 	for _, id := range ids {
-		if slices.ContainsFunc(evacuations, func(m nova.Migration) bool { return m.Instance == id && m.Source == host }) {
+		// An evacuated instance keeps its room until nova-compute starts. After that it may have been moved back.
+		if slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
+			return m.Instance == id && m.Source == host && m.Status == nova.StatusDone
+		}) {
 			continue
 		}
 		i, err := s.Nova.Server(ctx, id)
