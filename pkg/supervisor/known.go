@@ -58,6 +58,8 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 	for _, r := range records {
 		if _, known := k.appeared[fencingOf(r.Record)]; !known {
 			k.appeared[fencingOf(r.Record)] = history.Appeared{After: k.read, Before: now}
+			// If a host dies while its old record is there again, the hook counts on from that record's generation.
+			delete(k.letIn, lifeOf(r.Record))
 		}
 	}
 	k.read = asked
@@ -145,7 +147,7 @@ func (s *Supervisor) fencedAt(r record.Record) time.Time {
 }
 
 // deleteReappeared deletes the records that are there again although their hosts were let in: the CIB went back in
-// time. If Nova still has a host forced down, the host was not let in, and its record stays.
+// time. If Nova still has a host forced down, or disabled by us, the host was not let in, and its record stays.
 func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 	again := s.known.again()
 	if len(again) == 0 {
@@ -156,9 +158,9 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range again {
-		forced := slices.ContainsFunc(toldOf(s.cloud(services), r.Record),
-			func(service nova.Service) bool { return service.ForcedDown })
-		if forced {
+		out := slices.ContainsFunc(toldOf(s.cloud(services), r.Record),
+			func(service nova.Service) bool { return service.ForcedDown || !service.Enabled && service.Ours() })
+		if out {
 			s.known.notLetIn(r.Record)
 			s.reread()
 			continue
