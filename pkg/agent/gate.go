@@ -66,6 +66,15 @@ func (g Gate) Wait(ctx context.Context) error {
 	var last error
 	for {
 		held, err := g.Look(ctx)
+		if err == nil && held == "" && errors.Is(last, ErrHeld) {
+			// The CIB may just have lost the record. Its owner writes it again within a second.
+			select {
+			case <-ctx.Done():
+				return last
+			case <-tick.C:
+				held, err = g.Look(ctx)
+			}
+		}
 		switch {
 		case err != nil && ctx.Err() != nil && last != nil:
 			return last // this look was cut off, and says nothing

@@ -277,6 +277,20 @@ func TestAClusterThatCannotBeToldIsNamedOnceAndChangesNothing(t *testing.T) {
 	})
 }
 
+func TestTheGateStaysClosedIfTheCIBLosesTheRecordForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := waiting()
+		err := g.passes(t, func() {
+			before := g.records.Copy()
+			g.records.Restore(nil)
+			time.AfterFunc(g.Poll/2, func() { g.records.Restore(before) })
+		})
+		if !errors.Is(err, ErrHeld) {
+			t.Error(err)
+		}
+	})
+}
+
 func TestAGateThatIsStoppedIsStillHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := waiting()

@@ -1222,17 +1222,22 @@ func (w *world) bootUp(about, host string, boot int) {
 	if !still(func() { m.up = true; m.connection(time.Now()) }) {
 		return
 	}
-	for w.gated && !w.over.Load() {
+	if w.gated {
+		ctx, off := context.WithCancel(context.Background())
+		defer off()
 		// The machine has the cluster's name, and a domain of its own.
-		why, err := agent.Gate{Host: w.names[host].node + ".internal", Records: w.records, Members: w}.Look(context.Background())
-		held := err != nil || why != ""
-		if !still(func() { m.holds = held }) {
+		gate := agent.Gate{Host: w.names[host].node + ".internal", Records: w.records, Members: w,
+			Poll: 2*time.Second + 23*time.Nanosecond, Say: func(string) { still(func() { m.holds = true }) },
+			Node: func(context.Context) string { // the gate asks at each look
+				if w.over.Load() || !still(func() {}) {
+					off()
+				}
+				return ""
+			}}
+		if gate.Wait(ctx) != nil {
 			return
 		}
-		if !held {
-			break
-		}
-		time.Sleep(2*time.Second + 23*time.Nanosecond)
+		still(func() { m.holds = false })
 	}
 	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
 	if still(func() {
