@@ -28,8 +28,8 @@ begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what i
     log[$name]=${log[$name]:-$(mktemp)} begun[$name]=$EPOCHSECONDS
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
-lab() {  # begin, as soon as fewer than five are at work: more than that take longer together
-    while [ "$(jobs -rp | wc -l)" -ge 5 ]; do sleep 5 & wait $!; done
+lab() {  # begin, as soon as fewer than three are at work: more than that take longer together
+    while [ "$(jobs -rp | wc -l)" -ge 3 ]; do sleep 5 & wait $!; done
     begin "$@"
 }
 outcome() {  # it sets took and reason, for part
@@ -51,8 +51,6 @@ root=; [ "$(id -u)" != 0 ] || root=1
 e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
 # What would hurt most if it broke, on one lab with the real Pacemaker and the real Nova.
 main='TestClusterWithRealNova/^(agents|a_host_loses_its_power|the_owner.s_controller)'
-nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$'
-conformance='^TestConformance' bad='^TestBadDays$'
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
@@ -61,16 +59,9 @@ plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/conformance) || exit 1
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
-# The labs, which mostly wait, and the tests of the packages run while all else does.
+# The lab, which mostly waits, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
-if [ -n "$root" ] && [ -n "$all" ]; then  # the longest ones; the others follow below
-    begin nova "${e2e[@]}" -run "$nova"
-    begin simulated "${e2e[@]}" -run "$simulated"
-    begin others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
-    begin bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
-elif [ -n "$root" ]; then
-    begin main "${e2e[@]}" -run "$main"
-fi
+[ -n "$all" ] || [ -z "$root" ] || begin main "${e2e[@]}" -run "$main"
 command -v chromium >/dev/null || leave "the report's page in a browser: there is no chromium"
 if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc"; race=("${plain[@]}"); fi
 if [ -n "$all" ]; then begin units "${race[@]}" $units
@@ -108,7 +99,13 @@ else
     fi
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
+    nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^TestBadDays$'
+    # The longest ones come first.
+    lab nova "${e2e[@]}" -run "$nova"
+    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
+    lab simulated "${e2e[@]}" -run "$simulated"
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
+    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
     lab conformance "${e2e[@]}" -run "$conformance"
     lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/^pcs_makes"
     part "the conformance suite on the real Nova" outcome conformance
