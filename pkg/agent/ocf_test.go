@@ -277,6 +277,7 @@ func TestStopEndsASupervisorWhoseFilesAreGone(t *testing.T) {
 			i := newInstance(t, "good")
 			i.does("start", Success)
 			pid := i.pid()
+			_, started := stat(pid)
 			if err := harm(i.env["OCF_RESKEY_state_dir"]); err != nil {
 				t.Fatal(err)
 			}
@@ -290,10 +291,9 @@ func TestStopEndsASupervisorWhoseFilesAreGone(t *testing.T) {
 				i.says("runs already")
 			}
 			i.does("stop", Success)
-			if alive := syscall.Kill(pid, 0); alive == nil {
-				if state, _ := stat(pid); state != "Z" {
-					t.Errorf("process %d lives on, in state %s", pid, state)
-				}
+			// One look decides: a zombie may be reaped between two.
+			if state, now := stat(pid); now == started && state != "Z" && state != "X" {
+				t.Errorf("process %d lives on, in state %s", pid, state)
 			}
 			i.does("monitor", NotRunning)
 			i.does("start", Success)
