@@ -24,9 +24,12 @@ func operatorsCommands(c *cluster) {
 	c.parameter("before_evacuation", program+" before")
 	c.parameter("after_evacuation", program+" after")
 
+	// No rebuild ends while the first owner lives. So the next one has instances to send, however busy the machine is.
+	c.rebuildsHang(true)
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
-	first := c.owner("compute-1", 10)
+	first := c.says("compute-1", "starting on other hosts").Owner
 	c.must(c.Kill(c.Context(), first, "power"))
+	c.rebuildsHang(false)
 	c.evacuated("compute-1")
 	c.check(instances, "compute-1")
 	c.once(instances)
@@ -61,5 +64,15 @@ func operatorsCommands(c *cluster) {
 	}
 	if len(told) != 1 {
 		c.Errorf("one more owner was to run them: %v", told)
+	}
+}
+
+// rebuildsHang has all rebuilds of the simulated cloud wait at their end, or go on.
+func (c *cluster) rebuildsHang(hang bool) {
+	c.Helper()
+	state, err := c.sim.State(c.Context())
+	c.must(err)
+	for _, h := range state.Hosts {
+		c.must(c.sim.ChangeHost(c.Context(), h.Name, novasim.HostChange{Hang: &hang}))
 	}
 }

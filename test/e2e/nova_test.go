@@ -184,9 +184,10 @@ func (c *cluster) parameter(name, value string) {
 	change := func(ctx context.Context, args ...string) {
 		before := map[string]string{}
 		for _, node := range lab.Controllers {
-			pid, err := supervisor(ctx, node)
-			c.must(err)
-			before[node] = pid
+			c.must(lab.Wait(ctx, time.Minute, "the supervisor of "+node, func(context.Context) (err error) {
+				before[node], err = supervisor(ctx, node) // its controller may just have booted
+				return err
+			}))
 		}
 		_, err := c.Lab.Exec(ctx, "ctl1", append([]string{"crm_resource", "--resource", "nova-evacuate"}, args...)...)
 		c.must(err)
