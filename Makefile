@@ -20,9 +20,11 @@ build: bin/nova-evac bin/novasim
 
 # Go knows what is out of date; make does not have to.
 .PHONY: bin/nova-evac bin/novasim
+bin/nova-evac: MAIN = ./cmd/nova-evac
+bin/novasim: MAIN = ./test/novasim/cmd
 bin/nova-evac bin/novasim:
 	@[ -n "$$(go env GOTOOLCHAIN 2>/dev/null)" ] || { echo "this needs Go 1.21 or later, which fetches the one that go.mod names: https://go.dev/dl" >&2; exit 1; }
-	go build -trimpath -buildvcs=false -tags '$(TAGS)' -ldflags '$(LDFLAGS) $(STAMP)' -o $@ ./cmd/$(@F)
+	go build -trimpath -buildvcs=false -tags '$(TAGS)' -ldflags '$(LDFLAGS) $(STAMP)' -o $@ $(MAIN)
 
 SBIN = $(DESTDIR)/usr/sbin
 OCF = $(DESTDIR)/usr/lib/ocf/resource.d/openstack

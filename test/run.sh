@@ -56,7 +56,7 @@ main='TestClusterWithRealNova/^(agents|a_host_loses_its_power|the_owner.s_contro
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
 race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 40m -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait
 plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
-units=$(go list ./pkg/... ./cmd/... ./ocf ./test/conformance) || exit 1
+units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
 # The lab, which mostly waits, and the tests of the packages run while all else does.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 func TestASupervisorShowsMetricsWhereItIsAskedTo(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 // dead is the host that every test evacuates; d1 to d3 are what is left.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // sent is a Nova that notes which evacuations it is asked for.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 // takenOver lets the first owner work for a while, and then gives the host to another one.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // partly is a Nova that leaves some questions unanswered, and in which others are at work.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // A database cannot come back, because Cinder does not release its volume. It holds up

@@ -1,10 +1,9 @@
-// Package rehearsal lets compute hosts die in a simulation. It loads today's cloud into the simulated one
-// of package novasim, cuts the hosts' power there, and has the real supervisors evacuate them, under a
-// clock that does not wait. The report is the same as that of a real evacuation.
+// Package rehearsal lets compute hosts die in a simulation. It makes a copy of today's cloud, cuts the
+// hosts' power there, and has the real supervisors evacuate them, under a clock that does not wait. The report is the
+// same as that of a real evacuation.
 package rehearsal
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,9 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/event"
-	"github.com/nova-evac/nova-evac/pkg/identity"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/report"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -87,7 +84,7 @@ func Run(f Facts) (reports []report.Report, err error) {
 type stage struct {
 	Facts
 	began     time.Time
-	cloud     *novasim.Cloud
+	cloud     *cloud
 	records   cib.Memory
 	processes map[string]*process
 	running   sync.WaitGroup
@@ -104,21 +101,7 @@ func (s *stage) now() time.Time { return s.Now.Add(time.Since(s.began) - warmUp)
 func newStage(f Facts) (*stage, error) {
 	f.Now = f.Now.Round(0).UTC() // without the monotonic reading, which is of another clock
 	s := &stage{Facts: f, began: time.Now(), processes: map[string]*process{}}
-	s.cloud = novasim.New(novasim.Config{RebuildTime: f.Rebuild, Fits: f.Fits, Seed: 1, Now: s.now})
-	for _, service := range identity.Distinct(f.Services) {
-		if service.Partial {
-			continue // its cell does not answer, and nothing goes there
-		}
-		if err := s.addHost(service); err != nil {
-			return nil, fmt.Errorf("rehearse with host %s: %w", service.Host, err)
-		}
-	}
-	for _, a := range f.Aggregates {
-		s.cloud.SetAggregate(a)
-	}
-	for id, i := range f.Images {
-		s.cloud.SetImage(id, i)
-	}
+	s.cloud = newCloud(&s.Facts, s.now)
 	for _, r := range f.Records {
 		if r.Err == nil {
 			if _, err := s.records.Create(context.Background(), r.Record); err != nil {
@@ -143,36 +126,6 @@ func newStage(f Facts) (*stage, error) {
 	return s, nil
 }
 
-// addHost makes a host as Nova shows it, with its instances.
-func (s *stage) addHost(service nova.Service) error {
-	if err := s.cloud.AddHost(service.Host); err != nil {
-		return err
-	}
-	for _, i := range s.Instances[service.Host] {
-		if i.Partial {
-			continue
-		}
-		if _, err := s.cloud.AddInstances(novasim.Batch{ID: i.ID, Name: cmp.Or(i.Name, i.ID), Host: service.Host,
-			VMState: i.VMState, FromImage: i.FromImage, Image: i.Image,
-			ExtraSpecs: i.ExtraSpecs, Metadata: i.Metadata, Tags: i.Tags}); err != nil {
-			return err
-		}
-	}
-	if !service.Up {
-		if err := s.cloud.ChangeHost(service.Host, novasim.HostChange{Power: "off"}); err != nil {
-			return err
-		}
-	}
-	change := nova.ServiceChange{ForcedDown: &service.ForcedDown}
-	if !service.Enabled {
-		change.Status = new("disabled")
-		if service.DisabledReason != "" {
-			change.DisabledReason = &service.DisabledReason
-		}
-	}
-	return s.cloud.SetService(service.Host, change)
-}
-
 // process makes the supervisor of a controller.
 func (s *stage) process(node string) *process {
 	silent := logrus.New()
@@ -181,7 +134,7 @@ func (s *stage) process(node string) *process {
 	p.Supervisor = supervisor.New(supervisor.Options{
 		Settings: s.Settings, Owner: node, Machine: node,
 		Records: store{&s.records, p}, Members: s,
-		Nova:    wire{novasim.Direct{Cloud: s.cloud}, p, s.Latency, s.StopsEvacuated},
+		Nova:    client{s.cloud, p, s.Latency},
 		Journal: s.observer, Now: s.now, Log: logrus.NewEntry(silent),
 	})
 	return p
@@ -212,28 +165,21 @@ func (s *stage) stop() {
 	s.running.Wait()
 }
 
-// perform has the hosts die, and waits until they are evacuated or nothing changes any more.
+// perform records the hosts as fenced, and waits until they are evacuated or nothing changes any more.
 func (s *stage) perform() error {
 	ctx := context.Background()
 	for _, host := range s.Dying {
-		if err := s.cloud.ChangeHost(host, novasim.HostChange{Power: "off"}); err != nil {
-			return err
-		}
 		if _, _, err := cib.NoteFenced(ctx, &s.records, host, "",
 			record.Stamp{At: s.now(), By: s.Controllers[0]}); err != nil {
 			return err
 		}
 	}
-	all := len(s.cloud.Servers(s.Dying[0]))
+	all := s.cloud.left(s.Dying[0])
 	ownerDies := s.OwnerDies
 	died, changed, last := time.Now(), time.Now(), -1
 	for time.Since(died) < longest && time.Since(changed) < standstill {
 		time.Sleep(time.Second)
-		left := 0
-		for _, host := range s.Dying {
-			left += len(s.cloud.Servers(host))
-		}
-		if left != last {
+		if left := s.cloud.left(s.Dying...); left != last {
 			changed, last = time.Now(), left
 		}
 		records, err := s.dying(ctx)
@@ -243,7 +189,7 @@ func (s *stage) perform() error {
 		if !slices.ContainsFunc(records, record.Record.Unfinished) {
 			return nil
 		}
-		if owner := records[0].Owner; ownerDies && owner != "" && len(s.cloud.Servers(s.Dying[0])) <= all-(all+2)/3 {
+		if owner := records[0].Owner; ownerDies && owner != "" && s.cloud.left(s.Dying[0]) <= all-(all+2)/3 {
 			ownerDies = false
 			s.processes[owner].kill()
 		}
@@ -275,7 +221,7 @@ func (s *stage) tell() ([]report.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	cloud := novasim.Direct{Cloud: s.cloud}
+	cloud := client{cloud: s.cloud, from: &process{}}
 	services, err := cloud.Services(ctx)
 	if err != nil {
 		return nil, err

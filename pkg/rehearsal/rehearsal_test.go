@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -104,6 +105,36 @@ func TestTheCloudIsAsItIs(t *testing.T) {
 	for _, i := range rehearse(t, f)[0].Instances {
 		if i.On != "compute-4" {
 			t.Errorf("%s is on %s", i.Name, i.On)
+		}
+	}
+}
+
+func TestRulesSeeAllThatNovaTellsOfAnInstanceAndItsHost(t *testing.T) {
+	for _, subject := range []string{"project:shop", "flavor:large", "zone:north", "aggregate:rack", "image:windows"} {
+		t.Run(subject, func(t *testing.T) {
+			f := cloudOf(1)
+			i := &f.Instances["compute-1"][0]
+			i.Project, i.Flavor, i.Image, f.Services[0].Zone = "shop", "large", "w", "north"
+			f.Aggregates = []nova.Aggregate{{Name: "rack", Hosts: []string{"compute-1"}}}
+			f.Images = map[string]nova.Image{"w": {Tags: []string{"windows"}}}
+			var err error
+			if f.Policy.Choice.Instances, err = choice.Parse("leave " + subject); err != nil {
+				t.Fatal(err)
+			}
+			if r := rehearse(t, f)[0]; r.Instances[0].State != report.Stays {
+				t.Errorf("%+v", r.Instances[0])
+			}
+		})
+	}
+}
+
+func TestWhatWasStoppedStaysSoAndWhatWasInErrorRuns(t *testing.T) {
+	f := cloudOf(2)
+	f.Instances["compute-1"][0].VMState, f.Instances["compute-1"][1].VMState = "stopped", "error"
+	instances := rehearse(t, f)[0].Instances
+	for _, i := range instances {
+		if i.State != report.Back || i.Stopped != (i.Name == "web-0") || len(instances) != 2 {
+			t.Errorf("%+v", i)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // unfenceable is powered, with three supervisors. The BMC of compute-1 is dead.

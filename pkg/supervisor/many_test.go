@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // many makes a cloud in which so many hosts will die, and starts the supervisors.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // Operators drain a host that is about to fail. It dies while a guest is on its way, or a moment after libvirt has

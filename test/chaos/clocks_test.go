@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // novaClock is the name of Nova's clock; a controller's is that of its node.

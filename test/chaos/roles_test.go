@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 // role is what Nova silently hides from a user, by a policy that an operator has changed.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- instances that were stopped

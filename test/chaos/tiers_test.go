@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- instances that go in tiers

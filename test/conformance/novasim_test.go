@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 // The microversions are the highest of Nova in Debian 12 and 13.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 // TestConfigurationsOfTheField loads what people have for fence_compute and NovaEvacuate, as it

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim/api"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
 func TestItServesUntilItIsTold(t *testing.T) {

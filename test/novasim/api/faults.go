@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // Fault is trouble for requests. Of several faults that match a request the oldest strikes.

@@ -3,7 +3,6 @@ package novasim
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -211,7 +210,6 @@ func (c *Cloud) choose(i *instance, target string) *host {
 		case h.name == i.host, !h.enabled, !c.up(h), target != "" && h.name != target:
 		case c.groupIsOn(h, i):
 		case h.capacity > 0 && len(h.allocated) >= h.capacity && !h.allocated[i.id]:
-		case c.cfg.Fits != nil && !c.cfg.Fits(i.id, h.name, slices.Collect(maps.Keys(h.allocated))):
 		case best == nil || len(h.allocated) < len(best.allocated):
 			best = h
 		}

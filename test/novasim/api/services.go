@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // words gives Nova's words for a service's state and status.

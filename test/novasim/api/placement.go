@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func (s *Server) placementVersion(*request) (any, error) {

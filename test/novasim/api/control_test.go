@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func TestControlRefuses(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // adminProject and tenant are the projects of the administrator and of the instances. So a list without

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // listAggregates lists an aggregate of all hosts, which is their availability zone, and the aggregates of the cloud.

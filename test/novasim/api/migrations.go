@@ -3,7 +3,7 @@ package api
 import (
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // migrationQuery are the only keys that Nova accepts from 2.59 on (nova/api/openstack/compute/schemas/migrations.py),

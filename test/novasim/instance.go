@@ -57,10 +57,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 	h := c.host(batch.Host)
 	var ids []string
 	for range max(batch.Count, 1) {
-		id, name := batch.ID, batch.Name
-		if id == "" {
-			id, name = UUID(c.ids), fmt.Sprintf("%s-%d", cmp.Or(batch.Name, "vm"), len(c.instances)+1)
-		}
+		id, name := UUID(c.ids), fmt.Sprintf("%s-%d", cmp.Or(batch.Name, "vm"), len(c.instances)+1)
 		i := &instance{
 			id: id, name: name, host: h.name, group: batch.Group, vmState: cmp.Or(batch.VMState, "active"),
 			fromImage: batch.FromImage, image: cmp.Or(batch.Image, DefaultImage),

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func serverBody(r *request, i novasim.Server) object {

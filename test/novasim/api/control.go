@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // Requests is an account of the requests to the cloud.

@@ -56,9 +56,6 @@ type Config struct {
 	// ResumeGuests makes every nova-compute, at its start, start the guests that ran when
 	// its host lost its power (resume_guests_state_on_host_boot).
 	ResumeGuests bool
-	// Fits reports whether a host has room for an instance beside others. If it is nil, only
-	// HostChange.Capacity limits a host.
-	Fits func(instance, host string, others []string) bool
 	// Seed decides everything random: ids and jitter.
 	Seed uint64
 	// Now is the clock; nil is the wall clock.
@@ -74,8 +71,6 @@ type Batch struct {
 	VMState string `json:"vm_state,omitempty"`
 	// Name is the prefix of their names, by default vm.
 	Name string `json:"name,omitempty"`
-	// ID is the id of a single instance, and Name its whole name then. By default the id is random.
-	ID string `json:"id,omitempty"`
 	// Group, if not empty, is a server group that allows one of its instances per host.
 	Group string `json:"group,omitempty"`
 	// FromImage: their root disks were made from an image. Otherwise the root disks are volumes.

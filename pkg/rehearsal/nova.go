@@ -1,0 +1,187 @@
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// client answers a process from the cloud, as nova.Client would from Nova.
+type client struct {
+	*cloud
+	from    *process
+	latency time.Duration // of each request
+}
+
+// ask carries out a request after its latency, unless the controller has died.
+func ask[T any](c client, request func() (T, error)) (T, error) {
+	time.Sleep(c.latency)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return alive(c.from, request)
+}
+
+// ofHost carries out a request about a host.
+func ofHost[T any](c client, name string, request func(*host) T) (T, error) {
+	return ask(c, func() (T, error) { return request(c.host(name)), nil })
+}
+
+// ofInstance carries out a request about an instance. The error is nova.ErrNotFound if there is none.
+func ofInstance[T any](c client, id string, request func(*instance) T) (T, error) {
+	return ask(c, func() (answer T, err error) {
+		i, found := c.instances[id]
+		if !found {
+			return answer, fmt.Errorf("instance %s: %w", id, nova.ErrNotFound)
+		}
+		return request(i), nil
+	})
+}
+
+// pick returns what see makes of the items for which it returns true.
+func pick[A, B any](items []A, see func(A) (B, bool)) (picked []B) {
+	for _, item := range items {
+		if seen, ok := see(item); ok {
+			picked = append(picked, seen)
+		}
+	}
+	return picked
+}
+
+func (c client) Services(context.Context) ([]nova.Service, error) {
+	return ask(c, func() ([]nova.Service, error) {
+		return pick(c.hosts, func(h *host) (nova.Service, bool) { return c.service(h), true }), nil
+	})
+}
+
+func (c client) set(s nova.Service, to nova.ServiceChange) error {
+	_, err := ofHost(c, s.Host, func(h *host) any { c.change(h, to); return nil })
+	return err
+}
+
+func (c client) ForceDown(_ context.Context, s nova.Service, reason string) error {
+	return c.set(s, nova.Down(reason))
+}
+
+func (c client) ForceUp(_ context.Context, s nova.Service) error { return c.set(s, nova.Up()) }
+
+func (c client) Enable(_ context.Context, s nova.Service) error { return c.set(s, nova.Enabled()) }
+
+func (c client) Disown(_ context.Context, s nova.Service) error {
+	return c.set(s, nova.Disabled(nova.DisownedReason))
+}
+
+func (c client) HoldInReserve(_ context.Context, s nova.Service) error {
+	return c.set(s, nova.Disabled(nova.ReserveReason))
+}
+
+func (c client) Servers(_ context.Context, name string) ([]nova.Server, error) {
+	return ofHost(c, name, func(h *host) []nova.Server {
+		return pick(h.instances, func(i *instance) (nova.Server, bool) { return i.Server, true })
+	})
+}
+
+func (c client) Rebuilding(_ context.Context, name string) ([]string, error) {
+	return ofHost(c, name, func(h *host) []string {
+		return pick(h.instances, func(i *instance) (string, bool) { return i.ID, i.TaskState != "" })
+	})
+}
+
+func (c client) Allocated(_ context.Context, name string) ([]string, error) {
+	return ofHost(c, name, func(h *host) []string { return slices.Clone(h.placed) })
+}
+
+func (c client) Evacuations(_ context.Context, name string, since time.Time) ([]nova.Migration, error) {
+	return ofHost(c, name, func(h *host) []nova.Migration { return records(h.evacuations, since) })
+}
+
+func (c client) EvacuationsOf(_ context.Context, id string) ([]nova.Migration, error) {
+	return ofInstance(c, id, func(i *instance) []nova.Migration { return records(i.evacuations, time.Time{}) })
+}
+
+// records returns the records of the evacuations that began at since or later, the newest first.
+func records(all []*evacuation, since time.Time) []nova.Migration {
+	since = since.Truncate(time.Second)
+	found := pick(all, func(e *evacuation) (nova.Migration, bool) { return e.record, !e.record.Created.Before(since) })
+	slices.Reverse(found)
+	return found
+}
+
+func (c client) Server(_ context.Context, id string) (nova.Server, error) {
+	return ofInstance(c, id, func(i *instance) nova.Server { return i.Server })
+}
+
+func (c client) Destinations(_ context.Context, id string) ([]string, error) {
+	return ofInstance(c, id, func(*instance) []string {
+		return pick(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.placed, id) })
+	})
+}
+
+func (c client) Actions(_ context.Context, id string) ([]string, error) {
+	return ofInstance(c, id, func(i *instance) []string {
+		names := slices.Repeat([]string{"evacuate"}, len(i.evacuations))
+		if i.stopped {
+			names = append(names, "stop")
+		}
+		return names
+	})
+}
+
+// EvacuateActions returns all evacuations of an instance: the cloud has none from before the rehearsal.
+func (c client) EvacuateActions(_ context.Context, id string, _ time.Time) ([]nova.EvacuateAction, error) {
+	return ofInstance(c, id, func(i *instance) []nova.EvacuateAction {
+		return pick(i.evacuations, func(e *evacuation) (nova.EvacuateAction, bool) { return e.action, true })
+	})
+}
+
+func (c client) do(id string, change func(*instance)) error {
+	_, err := ofInstance(c, id, func(i *instance) any { change(i); return nil })
+	return err
+}
+
+func (c client) Evacuate(_ context.Context, id, dest string) error {
+	return c.do(id, func(i *instance) { c.evacuate(i, dest, false) })
+}
+
+func (c client) EvacuateStopped(_ context.Context, id, dest string) error {
+	return c.do(id, func(i *instance) { c.evacuate(i, dest, true) })
+}
+
+func (c client) Reset(_ context.Context, id, vmState string) error {
+	return c.do(id, func(i *instance) { i.VMState = vmState })
+}
+
+func (c client) Stop(ctx context.Context, id string) error { return c.Reset(ctx, id, "stopped") }
+
+func (c client) Reboot(ctx context.Context, id string) error { return c.Reset(ctx, id, "active") }
+
+// These answers are facts of today's cloud.
+
+func (c client) StopsEvacuated(context.Context) (bool, error) { return c.facts.StopsEvacuated, nil }
+
+func (c client) Aggregates(context.Context) ([]nova.Aggregate, error) { return c.facts.Aggregates, nil }
+
+func (c client) Image(_ context.Context, id string) (nova.Image, error) {
+	return c.facts.Images[id], nil
+}
+
+// These questions are about troubles, of which a rehearsal has none.
+
+func (client) Ready(context.Context) error                              { return nil }
+func (client) Skew() nova.Skew                                          { return nova.Skew{} }
+func (client) Missing(context.Context) ([]string, error)                { return nil, nil }
+func (client) Runs(context.Context, string) (bool, error)               { return true, nil }
+func (client) Unread(context.Context, string, string) ([]string, error) { return nil, nil }
+func (client) Course(context.Context, string, time.Time) (nova.Course, error) {
+	return nova.Course{}, nil
+}
+
+func (client) Hypervisor(context.Context, string) (nova.Hypervisor, error) {
+	return nova.Hypervisor{}, nil
+}
+
+func (client) LiveMigrations(context.Context, string, time.Time) (map[string]string, error) {
+	return nil, nil
+}
