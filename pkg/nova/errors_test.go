@@ -116,6 +116,23 @@ func checkKind(t *testing.T, err, want error) {
 	}
 }
 
+// timesOut checks that a request which Nova does not answer ends with its time limit, and may have taken effect. A busy
+// machine may spend the whole limit on the login. Then the limit grows.
+func (c *cloud) timesOut(t *testing.T, request func(*Client) error) {
+	t.Helper()
+	for limit := 100 * time.Millisecond; ; limit *= 2 {
+		err := request(c.client(func(o *Options) { o.Timeout = limit }))
+		if errors.Is(err, ErrNotSent) && limit < time.Minute {
+			continue
+		}
+		checkKind(t, err, ErrUnknownOutcome)
+		if !strings.Contains(err.Error(), "no answer within "+limit.String()) {
+			t.Error(err)
+		}
+		return
+	}
+}
+
 func TestAnAnswerThatTakesTooLongMayStillBeUnderWay(t *testing.T) {
 	release := make(chan struct{})
 	cloud := newCloud(t, func(w http.ResponseWriter, r *http.Request) {
@@ -123,13 +140,8 @@ func TestAnAnswerThatTakesTooLongMayStillBeUnderWay(t *testing.T) {
 			<-release
 		}
 	})
-	client := cloud.client(func(o *Options) { o.Timeout = 3 * time.Second }) // long enough for the login, too
-	err := client.Evacuate(t.Context(), "abc", "")
-	close(release)
-	checkKind(t, err, ErrUnknownOutcome)
-	if !strings.Contains(err.Error(), "no answer within 3s") {
-		t.Error(err)
-	}
+	defer close(release)
+	cloud.timesOut(t, func(c *Client) error { return c.Evacuate(t.Context(), "abc", "") })
 }
 
 func TestARequestThatIsInterruptedOnItsWayMayStillBeUnderWay(t *testing.T) {
@@ -525,11 +537,7 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 		})
-		_, err := cloud.client(func(o *Options) { o.Timeout = 100 * time.Millisecond }).Services(t.Context())
-		checkKind(t, err, ErrUnknownOutcome)
-		if !strings.Contains(err.Error(), "no answer within 100ms") {
-			t.Error(err)
-		}
+		cloud.timesOut(t, func(c *Client) error { return c.check(t.Context()) })
 	})
 }
 

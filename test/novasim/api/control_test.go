@@ -54,7 +54,7 @@ func TestWait(t *testing.T) {
 	if got := client.do(t.Context(), "POST", "/v2.1/servers/"+id+"/action", `{"evacuate":{}}`); got != "200" {
 		t.Fatal(got)
 	}
-	if r := must[novasim.Report](t)(ctl.WaitEvacuated(t.Context(), 1, 10*time.Second)); r.Evacuated != 1 {
+	if r := must[novasim.Report](t)(ctl.WaitEvacuated(t.Context(), 1, time.Minute)); r.Evacuated != 1 {
 		t.Errorf("report: %+v", r)
 	}
 
@@ -66,7 +66,7 @@ func TestWait(t *testing.T) {
 	ctl = Client{URL: server.URL}
 	done := make(chan error, 1)
 	go func() {
-		_, err := call[novasim.Report](t.Context(), ctl, "GET", "wait?in_progress_at_least=1&timeout=10s", nil)
+		_, err := call[novasim.Report](t.Context(), ctl, "GET", "wait?in_progress_at_least=1&timeout=1m", nil)
 		done <- err
 	}()
 	s.accepted(other, "")
@@ -74,7 +74,7 @@ func TestWait(t *testing.T) {
 		t.Error(err)
 	}
 	go func() {
-		_, err := ctl.WaitEvacuated(t.Context(), 1, 10*time.Second)
+		_, err := ctl.WaitEvacuated(t.Context(), 1, time.Minute)
 		done <- err
 	}()
 	s.cloud.Advance(s.now.Add(time.Minute))

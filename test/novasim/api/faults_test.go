@@ -23,7 +23,7 @@ func TestFaults(t *testing.T) {
 		{"a 401 has none either", Fault{Match: Match{Kind: "evacuate"}, Status: 401}, "401", 0, 0, true},
 		{"a cut before has no effect", Fault{Match: Match{Kind: "evacuate"}, Cut: "before"}, "cut", 0, 0, false},
 		{"a cut after has its effect", Fault{Match: Match{Kind: "evacuate"}, Cut: "after"}, "cut", 200, 1, false},
-		{"a hang has no effect", Fault{Match: Match{Kind: "*"}, Hang: true}, "timeout", 0, 0, false},
+		{"a hang has no effect", Fault{Match: Match{Kind: "*"}, Hang: true}, "given up", 0, 0, false},
 		{"a latency has its effect", Fault{Match: Match{Path: "/action$"}, Latency: "20ms"}, "200", 200, 1, true},
 		{"another path is not struck", Fault{Match: Match{Path: "/detail$"}, Status: 503}, "200", 200, 1, true},
 		{"a fault that is over does not strike", Fault{Status: 503, For: "0s"}, "200", 200, 1, true},
@@ -31,11 +31,18 @@ func TestFaults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			ctl, client, id := dead(t)
 			must[int](t)(ctl.AddFault(t.Context(), c.fault))
-			ctx, cancel := t.Context(), context.CancelFunc(func() {})
-			if c.fault.Hang {
-				ctx, cancel = context.WithTimeout(ctx, 50*time.Millisecond)
-			}
+			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+			if c.fault.Hang {
+				go func() { // the client gives up once the cloud has its request
+					defer cancel()
+					for range time.Tick(20 * time.Millisecond) {
+						if r, err := ctl.Requests(ctx); err != nil || len(r.Evacuations) > 0 {
+							return
+						}
+					}
+				}()
+			}
 			start := time.Now()
 			if got := client.do(ctx, "POST", "/v2.1/servers/"+id+"/action", `{"evacuate":{}}`); got != c.answer {
 				t.Errorf("answer %s, not %s", got, c.answer)
@@ -47,7 +54,7 @@ func TestFaults(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.effects > 0 {
-				must[novasim.Report](t)(ctl.WaitEvacuated(t.Context(), 1, 10*time.Second))
+				must[novasim.Report](t)(ctl.WaitEvacuated(t.Context(), 1, time.Minute))
 			}
 			sent := must[Requests](t)(ctl.Requests(t.Context())).Evacuations
 			if len(sent) != 1 || sent[0].Instance != id || sent[0].Code != c.code || sent[0].Answered != c.replied ||

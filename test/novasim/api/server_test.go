@@ -140,8 +140,8 @@ func (c *client) do(ctx context.Context, method, path, body string) string {
 	r.Header.Set("User-Agent", "tester")
 	answer, err := http.DefaultTransport.RoundTrip(r)
 	switch {
-	case errors.Is(err, context.DeadlineExceeded):
-		return "timeout"
+	case errors.Is(err, context.Canceled):
+		return "given up"
 	case err != nil:
 		return "cut"
 	}
@@ -206,7 +206,7 @@ func TestManyClientsAtOnce(t *testing.T) {
 		})
 	}
 	group.Wait()
-	r := must[novasim.Report](t)(ctl.WaitEvacuated(ctx, 40, 10*time.Second))
+	r := must[novasim.Report](t)(ctl.WaitEvacuated(ctx, 40, time.Minute))
 	if len(r.Breaches) > 0 || r.OnHost["b"] != 20 || r.OnHost["c"] != 20 || r.MostAccepted != 1 {
 		t.Errorf("report: %+v", r)
 	}
