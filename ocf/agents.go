@@ -98,7 +98,7 @@ var PatienceTime = config.Parameter{
 func (a Agent) Metadata() string {
 	page := struct {
 		Agent
-		Entries []entry
+		Entries []parameterXML
 	}{Agent: a}
 	for _, p := range a.Parameters {
 		page.Entries = append(page.Entries, entriesOf(p, a.template)...)
@@ -110,8 +110,8 @@ func (a Agent) Metadata() string {
 	return text.String()
 }
 
-// entry is one <parameter>, escaped for XML.
-type entry struct {
+// parameterXML is one <parameter>, escaped for XML.
+type parameterXML struct {
 	Name, Obsoletes  string
 	UniqueGroup      string // OCF 1.1's word for unique
 	Unique, Required int
@@ -123,8 +123,8 @@ type entry struct {
 }
 
 // entriesOf gives the entries of a parameter: one for each name that an agent with this template lists.
-func entriesOf(p config.Parameter, template string) []entry {
-	e := entry{Name: p.Name, Obsoletes: p.Old, Getopt: getopt(p, p.Name), Long: p.Long}
+func entriesOf(p config.Parameter, template string) []parameterXML {
+	e := parameterXML{Name: p.Name, Obsoletes: p.Old, Getopt: getopt(p, p.Name), Long: p.Long}
 	e.Short = strings.ToUpper(p.Short[:1]) + p.Short[1:]
 	e.Type, e.Default = content(p, template)
 	if p.Required {
@@ -136,11 +136,11 @@ func entriesOf(p config.Parameter, template string) []entry {
 	if template == supervisorTemplate {
 		e.Reloadable = p.Reloadable
 	}
-	entries := []entry{e}
+	entries := []parameterXML{e}
 	if p.Equal != "" {
 		equal := e
 		equal.Name, equal.Getopt = p.Equal, getopt(p, p.Equal)
-		entries = []entry{equal.sameAs(p.Name), e.sameAs(p.Equal)}
+		entries = []parameterXML{equal.sameAs(p.Name), e.sameAs(p.Equal)}
 	}
 	if p.Old != "" && template == fenceTemplate {
 		old := e
@@ -160,7 +160,7 @@ func entriesOf(p config.Parameter, template string) []entry {
 }
 
 // sameAs says that another name means the same.
-func (e entry) sameAs(name string) entry {
+func (e parameterXML) sameAs(name string) parameterXML {
 	e.Long = strings.TrimSuffix(e.Long, ".") + "; " + name + " is the same."
 	return e
 }

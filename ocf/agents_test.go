@@ -47,22 +47,22 @@ func TestAnEntryTellsOfItsOtherNames(t *testing.T) {
 		name     string
 		p        config.Parameter
 		template string
-		want     []entry
+		want     []parameterXML
 	}{
-		{"an old name is deprecated in the fence agent", user, fenceTemplate, []entry{
+		{"an old name is deprecated in the fence agent", user, fenceTemplate, []parameterXML{
 			{Name: "username", Obsoletes: "login", Getopt: "-l, --username=[name]", Type: "string", Short: "The user", Long: "The user &amp; more."},
 			{Name: "login", Deprecated: true, Getopt: "-l, --username=[name]", Type: "string", Short: "The user", Long: "The user &amp; more."},
 		}},
 		{"what a supervisor takes while it runs is reloadable in the OCF agent",
 			config.Parameter{Name: "verbose", Kind: config.YesNo, Reloadable: true, Short: "log more"},
-			supervisorTemplate, []entry{
+			supervisorTemplate, []parameterXML{
 				{Name: "verbose", Reloadable: true, Getopt: "--verbose", Type: "boolean", Default: "0", Short: "Log more"},
 			}},
 		{"and not in the fence agent, which does not stay",
-			config.Parameter{Name: "verbose", Kind: config.YesNo, Reloadable: true, Short: "log more"}, fenceTemplate, []entry{
+			config.Parameter{Name: "verbose", Kind: config.YesNo, Reloadable: true, Short: "log more"}, fenceTemplate, []parameterXML{
 				{Name: "verbose", Getopt: "--verbose", Type: "boolean", Short: "Log more"},
 			}},
-		{"an equal name stands before it in both", project, supervisorTemplate, []entry{
+		{"an equal name stands before it in both", project, supervisorTemplate, []parameterXML{
 			{Name: "tenant_name", Unique: 1, UniqueGroup: "tenant_name", Required: 1, Getopt: "--tenant-name=[name]",
 				Type: "string", Short: "The project", Long: "The project; project_name is the same."},
 			{Name: "project_name", Unique: 1, UniqueGroup: "project_name", Required: 1, Getopt: "--project-name=[name]",
@@ -75,7 +75,7 @@ func TestAnEntryTellsOfItsOtherNames(t *testing.T) {
 			}
 		})
 	}
-	if old := entriesOf(user, supervisorTemplate); slices.ContainsFunc(old, func(e entry) bool { return e.Name == "login" }) {
+	if old := entriesOf(user, supervisorTemplate); slices.ContainsFunc(old, func(e parameterXML) bool { return e.Name == "login" }) {
 		t.Error("the OCF agent lists an old name")
 	}
 }

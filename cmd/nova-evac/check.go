@@ -320,7 +320,7 @@ func askEach[T any](
 }
 
 // checked is the answer of a check.
-func checked(findings []check.Finding, facts check.Facts) answer {
+func checked(findings []check.Finding, facts check.Facts) printout {
 	told := struct {
 		Worst    check.Severity  `json:"worst"`
 		Findings []check.Finding `json:"findings"`
@@ -332,7 +332,7 @@ func checked(findings []check.Finding, facts check.Facts) answer {
 	if bears, known := check.Borne(facts); known {
 		told.Bears = &bears
 	}
-	return answer{
+	return printout{
 		value: told,
 		text:  func(terminal screen.Terminal) string { return findingsText(findings, terminal) },
 		own: func(w io.Writer) error {

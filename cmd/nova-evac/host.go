@@ -146,15 +146,15 @@ func supervised(view cluster.View) bool {
 }
 
 // fenceFirst has the cluster fence the node of a host.
-func (s session) fenceFirst(c *cli.Context, view cluster.View, host string) error {
+func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host string) error {
 	switch {
-	case s.power == nil:
+	case conn.power == nil:
 		return misuse("host: --fence needs a cluster, and the records are in a file")
 	case !view.Quorum:
 		return refused("host: this part of the cluster has no quorum, so that nothing could evacuate %s: it is not fenced. "+
 			"Run this where 'nova-evac status' works", host)
 	}
-	all, err := s.records.Query(c.Context)
+	all, err := conn.records.Query(c.Context)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (s session) fenceFirst(c *cli.Context, view cluster.View, host string) erro
 	if meant := identity.Recorded(all, host); len(meant) == 1 {
 		names = []string{meant[0].NodeName(), host}
 	}
-	node, err := s.nodeOf(c.Context, names...)
+	node, err := conn.nodeOf(c.Context, names...)
 	if err != nil {
 		return err
 	}
@@ -171,19 +171,19 @@ func (s session) fenceFirst(c *cli.Context, view cluster.View, host string) erro
 	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
 	if !supervised(view) { // supervisors would do this when the node is back
-		defer func() { _ = s.power.Rejoin(context.WithoutCancel(c.Context), node) }()
+		defer func() { _ = conn.power.Rejoin(context.WithoutCancel(c.Context), node) }()
 	}
-	_, err = supervisor.Fence(c.Context, s.power, cluster.Pacemaker{}.View, node)
+	_, err = supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node)
 	return err
 }
 
 // workHere evacuates the followed hosts in this process.
-func (s session) workHere(c *cli.Context, f follower) error {
+func (conn connections) workHere(c *cli.Context, f follower) error {
 	var lines io.Writer = os.Stderr
 	if _, shown := terminal(os.Stderr); shown && f.display != nil {
 		lines = f.display
 	}
-	here, end, err := s.superviseHere(c, f.order, lines)
+	here, end, err := conn.superviseHere(c, f.order, lines)
 	if err != nil {
 		return err
 	}
@@ -196,20 +196,20 @@ func (s session) workHere(c *cli.Context, f follower) error {
 }
 
 // superviseHere runs a supervisor in this process, for some hosts only, until end is called. Its log goes to lines.
-func (s session) superviseHere(c *cli.Context, hosts []string,
+func (conn connections) superviseHere(c *cli.Context, hosts []string,
 	lines io.Writer) (here *supervisor.Supervisor, end func() error, err error) {
-	owner, dir, presence, err := announceShell(c.Context, s.members, c.String("state-dir"))
+	owner, dir, presence, err := announceShell(c.Context, conn.members, c.String("state-dir"))
 	if err != nil {
 		return nil, nil, err
 	}
-	log, flush := newLog(lines, s.cfg.Verbose)
-	if !s.cfg.Verbose {
+	log, flush := newLog(lines, conn.cfg.Verbose)
+	if !conn.cfg.Verbose {
 		log.SetLevel(logrus.WarnLevel)
 	}
-	options := s.supervisor(owner, logrus.NewEntry(log))
+	options := conn.supervisor(owner, logrus.NewEntry(log))
 	// The other settings decide whether and when hosts are evacuated. An operator who
 	// evacuates by hand has decided that.
-	chosen := s.cfg.Supervisor
+	chosen := conn.cfg.Supervisor
 	options.Settings = supervisor.Settings{Policy: chosen.Policy, Domain: chosen.Domain, KeepOff: chosen.KeepOff,
 		Refence: chosen.Refence}
 	options.Only = func(host string) bool { return slices.Contains(hosts, host) }

@@ -22,15 +22,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// session has what a command works with that asks Nova.
-type session struct {
+// connections are what a command needs if it asks Nova.
+type connections struct {
 	cfg  config.Config
 	nova *nova.Client
 	backend
 }
 
 // begin reads a command's configuration, and opens Nova, the records and the cluster.
-func begin(c *cli.Context) (s session, err error) {
+func begin(c *cli.Context) (s connections, err error) {
 	if s.cfg, err = load(c); err != nil {
 		return s, err
 	}
@@ -42,25 +42,25 @@ func begin(c *cli.Context) (s session, err error) {
 }
 
 // operator carries out what an operator wishes.
-func (s session) operator() supervisor.Operator {
-	return supervisor.Operator{Records: s.records, Members: s.members, Nova: s.nova, Domain: s.cfg.Supervisor.Domain,
-		Node: s.nodeOf, APITime: s.cfg.Supervisor.Policy.APITime, Now: time.Now}
+func (conn connections) operator() supervisor.Operator {
+	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova, Domain: conn.cfg.Supervisor.Domain,
+		Node: conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITime, Now: time.Now}
 }
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.
-func (s session) byHand() supervisor.ByHand {
-	return supervisor.ByHand{Records: s.records, Nova: s.nova, Domain: s.cfg.Supervisor.Domain,
-		Fencings: s.fencings, Node: s.nodeOf, Now: time.Now, Machine: machine()}
+func (conn connections) byHand() supervisor.ByHand {
+	return supervisor.ByHand{Records: conn.records, Nova: conn.nova, Domain: conn.cfg.Supervisor.Domain,
+		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
 }
 
 // supervisor returns the options that every supervisor has, also one in a shell.
-func (s session) supervisor(owner string, log *logrus.Entry) supervisor.Options {
+func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.Options {
 	return supervisor.Options{
-		Owner: owner, Records: s.records, Members: s.members, Nova: s.nova,
-		Power: s.power, Reach: cluster.Reach,
+		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
+		Power: conn.power, Reach: cluster.Reach,
 		Commands: supervisor.Commands{
-			Before: supervisor.Program(s.cfg.BeforeEvacuation, s.cfg.CommandTimeout),
-			After:  supervisor.Program(s.cfg.AfterEvacuation, s.cfg.CommandTimeout),
+			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
+			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),
 		},
 		Now: time.Now, Machine: machine(), Log: log,
 	}

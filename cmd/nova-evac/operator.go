@@ -181,7 +181,7 @@ func (b backend) knowWishes(ctx context.Context, view cluster.View) error {
 
 // foundHost is a host that a command is about.
 type foundHost struct {
-	session
+	connections
 	// record counts only if recorded is true. service is the host's nova-compute.
 	record   cib.Stored
 	recorded bool
@@ -189,9 +189,9 @@ type foundHost struct {
 }
 
 // find finds the host that a name means. Its service is empty if Nova does not say which host the record is about.
-func (s session) find(ctx context.Context, name string) (h foundHost, err error) {
-	h.session = s
-	h.record, h.recorded, h.service, err = s.operator().Find(ctx, name)
+func (conn connections) find(ctx context.Context, name string) (h foundHost, err error) {
+	h.connections = conn
+	h.record, h.recorded, h.service, err = conn.operator().Find(ctx, name)
 	return h, err
 }
 

@@ -34,25 +34,25 @@ func (f formats) either() string {
 	return strings.Join(f[:last], ", ") + " or " + f[last]
 }
 
-// answer is what a command prints.
-type answer struct {
+// printout is what a command prints.
+type printout struct {
 	text  func(screen.Terminal) string
 	value any                   // for json
 	own   func(io.Writer) error // for html or prometheus
 }
 
 // print prints an answer in a format that chosen has returned.
-func (a answer) print(c *cli.Context, format string) error {
+func (p printout) print(c *cli.Context, format string) error {
 	switch format {
 	case "json":
 		encoder := json.NewEncoder(c.App.Writer)
 		encoder.SetIndent("", "  ")
-		return encoder.Encode(a.value)
+		return encoder.Encode(p.value)
 	case "html", "prometheus":
-		return a.own(c.App.Writer)
+		return p.own(c.App.Writer)
 	}
 	t, out := terminalOf(c.App.Writer)
-	_, err := io.WriteString(out, a.text(t))
+	_, err := io.WriteString(out, p.text(t))
 	return err
 }
 

@@ -37,7 +37,7 @@ func planCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return answer{value: plan, text: plan.Text}.print(c, format)
+			return printout{value: plan, text: plan.Text}.print(c, format)
 		},
 	}
 }

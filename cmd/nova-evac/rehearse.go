@@ -68,7 +68,7 @@ func rehearseCommand() *cli.Command {
 				}
 				return text
 			}
-			return answer{value: reports, text: text, own: reports[0].HTML}.print(c, format)
+			return printout{value: reports, text: text, own: reports[0].HTML}.print(c, format)
 		},
 	}
 }

@@ -40,7 +40,7 @@ func reportCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return answer{value: r, text: r.Text, own: r.HTML}.print(c, format)
+			return printout{value: r, text: r.Text, own: r.HTML}.print(c, format)
 		},
 	}
 }

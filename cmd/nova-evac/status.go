@@ -98,7 +98,7 @@ func showStatus(c *cli.Context) error {
 	hosts = status.Named(hosts, names...)
 	view, err := b.members.View(c.Context)
 	noQuorum := err == nil && !view.Quorum
-	return answer{value: hosts, text: func(terminal screen.Terminal) string {
+	return printout{value: hosts, text: func(terminal screen.Terminal) string {
 		return status.Table(hosts, status.Viewer{
 			Terminal: terminal, Now: time.Now(), Instances: c.Bool("instances"), NoQuorum: noQuorum,
 		})

@@ -113,13 +113,13 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	if err != nil {
 		return err
 	}
-	work := session{cfg, client, b}
+	work := connections{cfg, client, b}
 	options := work.supervisor(node, log)
 	var s *supervisor.Supervisor
 	seen := newEvents(cfg, node, stateDir, func(ctx context.Context) (bool, error) { return s.First(ctx) }, log)
 	defer seen.flush()
 	options.Records, seen.Sinks = numbers.records(b.records), append(seen.Sinks, numbers.event)
-	options.Settings, options.Disarmings, options.Journal = cfg.Supervisor, b.records, seen
+	options.Settings, options.Disarmings, options.Observer = cfg.Supervisor, b.records, seen
 	options.Fencings, options.Plugs = b.fencings, b.plugs
 	options.LoginRefused = client.LoginRefused
 	options.ShellGone = func() bool { return shellGone(stateDir) }

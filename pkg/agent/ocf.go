@@ -42,8 +42,8 @@ const (
 	Degraded = 190
 )
 
-// Resource is the resource agent.
-type Resource struct {
+// ResourceAgent is the resource agent.
+type ResourceAgent struct {
 	// As is the agent under whose name the program was called:
 	// agents.Supervisor, or agents.NovaEvacuate, which it replaces.
 	As agents.Agent
@@ -107,7 +107,7 @@ func notValid(err error) error {
 }
 
 // Run carries out one action and returns its exit code.
-func (a *Resource) Run(ctx context.Context, args []string) int {
+func (a *ResourceAgent) Run(ctx context.Context, args []string) int {
 	action := ""
 	if len(args) > 0 {
 		action = args[0]
@@ -138,7 +138,7 @@ func exitCode(err error, stderr io.Writer) int {
 // takesDegraded reports whether the calling Pacemaker knows that Degraded means running. An older one
 // would start the supervisor again and again, with a refused login each time. The CRM feature set,
 // which Pacemaker gives to each action, is 3.16 in 2.1.5.
-func (a *Resource) takesDegraded() bool {
+func (a *ResourceAgent) takesDegraded() bool {
 	var major, minor int
 	set := a.Given["crm_feature_set"]
 	if _, err := fmt.Sscanf(set, "%d.%d", &major, &minor); err != nil {
@@ -147,7 +147,7 @@ func (a *Resource) takesDegraded() bool {
 	return major > 3 || major == 3 && minor >= 16
 }
 
-func (a *Resource) do(ctx context.Context, action string) error {
+func (a *ResourceAgent) do(ctx context.Context, action string) error {
 	switch action {
 	case "meta-data", "metadata":
 		fmt.Fprint(a.Stdout, a.As.Metadata())
@@ -172,7 +172,7 @@ func (a *Resource) do(ctx context.Context, action string) error {
 }
 
 // timeout is the time that Pacemaker gives the action.
-func (a *Resource) timeout() time.Duration {
+func (a *ResourceAgent) timeout() time.Duration {
 	if ms, err := strconv.Atoi(a.Given["CRM_meta_timeout"]); err == nil && ms > 0 {
 		return max(time.Duration(ms)*time.Millisecond, 2*margin)
 	}
@@ -180,23 +180,23 @@ func (a *Resource) timeout() time.Duration {
 }
 
 // parameter gives a parameter that the agent itself acts on.
-func (a *Resource) parameter(name string) string {
+func (a *ResourceAgent) parameter(name string) string {
 	return cmp.Or(a.Given[name], config.Default(name))
 }
 
-func (a *Resource) stateDir() string { return a.parameter("state_dir") }
+func (a *ResourceAgent) stateDir() string { return a.parameter("state_dir") }
 
 // foreign gives an error if another user can change state_dir. Then the pid file, the socket and the lock in it may be
 // his.
-func (a *Resource) foreign() error { return safefile.CheckOwned(a.stateDir()) }
+func (a *ResourceAgent) foreign() error { return safefile.CheckOwned(a.stateDir()) }
 
-func (a *Resource) logFile() string { return a.parameter("log_file") }
+func (a *ResourceAgent) logFile() string { return a.parameter("log_file") }
 
-func (a *Resource) socket() string { return control.Socket(a.stateDir()) }
+func (a *ResourceAgent) socket() string { return control.Socket(a.stateDir()) }
 
 // sources are what the supervisor makes its configuration of. The agent's environment is Pacemaker's own, so OS_*
 // variables in it mean nothing.
-func (a *Resource) sources() config.Sources {
+func (a *ResourceAgent) sources() config.Sources {
 	given := maps.Clone(a.Given)
 	for _, p := range a.As.Parameters {
 		path := strings.TrimSpace(given[p.Name])
@@ -211,7 +211,7 @@ func (a *Resource) sources() config.Sources {
 }
 
 // validate reads the parameters and refuses a configuration that could not work.
-func (a *Resource) validate() (config.Config, error) {
+func (a *ResourceAgent) validate() (config.Config, error) {
 	from := a.sources()
 	cfg, warnings, err := config.Load(from)
 	for _, w := range append(warnings, agents.Unknown(from.Given)...) {
@@ -238,13 +238,13 @@ func (a *Resource) validate() (config.Config, error) {
 	return cfg, nil
 }
 
-func (a *Resource) monitor(ctx context.Context) error {
+func (a *ResourceAgent) monitor(ctx context.Context) error {
 	return a.well(ctx, control.Request{Op: control.OpMonitor})
 }
 
 // reload has the supervisor take the parameters that are reloadable in the metadata. A
 // supervisor of an older version refuses; Pacemaker then starts it anew.
-func (a *Resource) reload(ctx context.Context) error {
+func (a *ResourceAgent) reload(ctx context.Context) error {
 	cfg, err := a.validate()
 	if err != nil {
 		return err
@@ -253,7 +253,7 @@ func (a *Resource) reload(ctx context.Context) error {
 }
 
 // well sends a request to the supervisor, and gives an error unless the supervisor answers that all is well.
-func (a *Resource) well(ctx context.Context, request control.Request) error {
+func (a *ResourceAgent) well(ctx context.Context, request control.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, monitorTime)
 	defer cancel()
 	response, err := a.ask(ctx, request)
@@ -280,7 +280,7 @@ func (a *Resource) well(ctx context.Context, request control.Request) error {
 	return nil
 }
 
-func (a *Resource) ask(ctx context.Context, request control.Request) (control.Response, error) {
+func (a *ResourceAgent) ask(ctx context.Context, request control.Request) (control.Response, error) {
 	if err := a.foreign(); err != nil {
 		return control.Response{}, fmt.Errorf("%w: %w", control.ErrNotRunning, err)
 	}
@@ -294,7 +294,7 @@ func runs(err error) bool {
 }
 
 // start launches the supervisor and returns when it answers.
-func (a *Resource) start(ctx context.Context) error {
+func (a *ResourceAgent) start(ctx context.Context) error {
 	if _, err := a.validate(); err != nil {
 		return err
 	}
@@ -350,7 +350,7 @@ func (a *Resource) start(ctx context.Context) error {
 
 // takeTurn waits until no other start is under way. If two supervisors start at
 // once, one of them ends, and its start must not remove the other one's pid file.
-func (a *Resource) takeTurn(ctx context.Context) (*cluster.Presence, error) {
+func (a *ResourceAgent) takeTurn(ctx context.Context) (*cluster.Presence, error) {
 	for {
 		turn, err := cluster.Announce(a.stateDir(), "start")
 		if err == nil {
@@ -364,7 +364,7 @@ func (a *Resource) takeTurn(ctx context.Context) (*cluster.Presence, error) {
 
 // stop ends the supervisor: first by SIGTERM, so that it can release its claims, then, when
 // three quarters of the time are gone, by SIGKILL.
-func (a *Resource) stop(ctx context.Context) error {
+func (a *ResourceAgent) stop(ctx context.Context) error {
 	alive, err := a.processes()
 	if err != nil {
 		return err
@@ -407,14 +407,14 @@ func (a *Resource) stop(ctx context.Context) error {
 }
 
 // forgetPid removes the pid file of a process that has ended, and no other.
-func (a *Resource) forgetPid(p process) {
+func (a *ResourceAgent) forgetPid(p process) {
 	if noted, _ := a.noted(); noted == p {
 		os.Remove(a.pidFile())
 	}
 }
 
 // lastLogLine gives the end of the log, which may be long.
-func (a *Resource) lastLogLine() string {
+func (a *ResourceAgent) lastLogLine() string {
 	log, err := os.Open(a.logFile())
 	if err != nil {
 		return err.Error()

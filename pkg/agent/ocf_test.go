@@ -108,12 +108,12 @@ func newInstance(t *testing.T, temper string) *instance {
 	return i
 }
 
-func (i *instance) agent(stdout, stderr *bytes.Buffer) *Resource {
+func (i *instance) agent(stdout, stderr *bytes.Buffer) *ResourceAgent {
 	var environ []string
 	for name, value := range i.env {
 		environ = append(environ, name+"="+value)
 	}
-	return &Resource{As: agents.Supervisor, Given: Given(environ), Command: []string{os.Args[0], "supervise", i.temper},
+	return &ResourceAgent{As: agents.Supervisor, Given: Given(environ), Command: []string{os.Args[0], "supervise", i.temper},
 		CloudsDirs: []string{i.dir}, Stdout: stdout, Stderr: stderr}
 }
 

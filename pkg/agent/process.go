@@ -26,12 +26,12 @@ type process struct {
 	started string
 }
 
-func (a *Resource) pidFile() string { return filepath.Join(a.stateDir(), "supervisor.pid") }
+func (a *ResourceAgent) pidFile() string { return filepath.Join(a.stateDir(), "supervisor.pid") }
 
 // processes gives the live supervisors of this state_dir. A supervisor that holds
 // the presence is found even if the pid file or the whole directory is gone. One
 // that has just started may not hold the presence yet, but the pid file names it.
-func (a *Resource) processes() ([]process, error) {
+func (a *ResourceAgent) processes() ([]process, error) {
 	pids, err := cluster.Holders(a.stateDir(), cluster.SupervisorPresence)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (a *Resource) processes() ([]process, error) {
 
 // noted reads the pid file. alive is false if the file is missing, is
 // another user's, or names a process that is dead or not the supervisor.
-func (a *Resource) noted() (p process, alive bool) {
+func (a *ResourceAgent) noted() (p process, alive bool) {
 	if a.foreign() != nil {
 		return p, false
 	}
@@ -100,7 +100,7 @@ const LogMode = 0o640
 
 // launch starts the supervisor in a session of its own, and hands it the parameters through a pipe:
 // neither its arguments nor its environment hold a secret. exited is closed when the supervisor ends.
-func (a *Resource) launch() (p process, exited <-chan struct{}, err error) {
+func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) {
 	if err := os.MkdirAll(filepath.Dir(a.logFile()), 0o750); err != nil {
 		return p, nil, failed(ErrPerm, "log_file: %w", err)
 	}

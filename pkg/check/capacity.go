@@ -199,20 +199,20 @@ func short(left []guest, rooms []*room) []Shortage {
 }
 
 // nPlusOne says whether the cloud bears the loss of a host.
-func (r *report) nPlusOne(f Facts) {
+func (ck *checker) nPlusOne(f Facts) {
 	if f.Cloud == nil || !f.Cloud.Reached || f.Cloud.NoPlacement {
 		return
 	}
 	if err := f.Cloud.Placement.Err; err != nil {
-		r.refused(err, Warning, "It is unknown whether instances would find room elsewhere",
+		ck.refused(err, Warning, "It is unknown whether instances would find room elsewhere",
 			"placement:resource_providers:list")
 		return
 	}
 	if err := f.Cloud.Aggregates.Err; err != nil {
-		r.refused(err, Hint, "The forecast of room ignores host aggregates", "os_compute_api:os-aggregates:index")
+		ck.refused(err, Hint, "The forecast of room ignores host aggregates", "os_compute_api:os-aggregates:index")
 	}
 	if err := f.Cloud.Groups.Err; err != nil {
-		r.refused(err, Hint, "The forecast of room ignores server groups",
+		ck.refused(err, Hint, "The forecast of room ignores server groups",
 			"os_compute_api:os-server-groups:index:all_projects")
 	}
 	losses := Losses(f)
@@ -227,16 +227,16 @@ func (r *report) nPlusOne(f Facts) {
 		if loss.OtherZone > 0 {
 			found += fmt.Sprintf(". %d would fit in another zone", loss.OtherZone)
 		}
-		r.add(Warning, NPlusOne, loss.Host, found, loss.Remedy())
+		ck.add(Warning, NPlusOne, loss.Host, found, loss.Remedy())
 	}
 	if len(losses) == 0 {
-		r.add(Fine, NPlusOne, "", "No host has instances", "")
+		ck.add(Fine, NPlusOne, "", "No host has instances", "")
 		return
 	}
 	if borne < len(losses) {
 		found := fmt.Sprintf("%d of the %d hosts with instances can fail without leaving any of them down", borne,
 			len(losses))
-		r.add(Hint, NPlusOne, "", found, "")
+		ck.add(Hint, NPlusOne, "", found, "")
 		return
 	}
 	bears, _ := Borne(f)
@@ -245,5 +245,5 @@ func (r *report) nPlusOne(f Facts) {
 	if len(bears.Short) > 0 {
 		found += ". Missing after that: " + listed(bears.Short)
 	}
-	r.add(Fine, NPlusOne, "", found, "")
+	ck.add(Fine, NPlusOne, "", found, "")
 }

@@ -215,7 +215,7 @@ type Cloud struct {
 // the topics. Each method that it calls looks at one part. To add a finding, call add in the method for its
 // part.
 func Findings(f Facts) []Finding {
-	var r report
+	var r checker
 	h := computeNodes(f)
 	r.cloud(f)
 	r.cluster(f, h)
@@ -239,14 +239,15 @@ func Worst(findings []Finding) Severity {
 	return worst
 }
 
-type report struct{ findings []Finding }
+// checker collects findings.
+type checker struct{ findings []Finding }
 
 // add adds a finding: what it is about, what was found, and what to do about it.
-func (r *report) add(s Severity, t Topic, about, found, do string) {
-	r.findings = append(r.findings, Finding{s, t, about, found, do})
+func (ck *checker) add(s Severity, t Topic, about, found, do string) {
+	ck.findings = append(ck.findings, Finding{s, t, about, found, do})
 }
 
-func (r *report) disarmed(f Facts) {
+func (ck *checker) disarmed(f Facts) {
 	for _, d := range f.Disarmed {
 		about, what, arm := d.Host, "It is not evacuated if it dies", "nova-evac arm "+d.Host
 		if d.Host == record.EveryHost {
@@ -255,7 +256,7 @@ func (r *report) disarmed(f Facts) {
 		if !d.Until.IsZero() {
 			what += " before " + d.Until.UTC().Format(time.RFC3339)
 		}
-		r.add(Warning, Disarmed, about, what+". An operator has said so: "+d.Reason, "to end this now: "+arm)
+		ck.add(Warning, Disarmed, about, what+". An operator has said so: "+d.Reason, "to end this now: "+arm)
 	}
 }
 

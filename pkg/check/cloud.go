@@ -15,59 +15,59 @@ import (
 )
 
 // cloud looks at what Keystone and Nova let us do.
-func (r *report) cloud(f Facts) {
+func (ck *checker) cloud(f Facts) {
 	c := f.Cloud
 	if c == nil {
 		return
 	}
-	r.accounts(c)
+	ck.accounts(c)
 	if !c.Reached {
 		return
 	}
 	if c.MayChange != nil {
-		r.refused(c.MayChange, Broken, "It is unknown whether the user may force hosts down",
+		ck.refused(c.MayChange, Broken, "It is unknown whether the user may force hosts down",
 			"os_compute_api:os-services:update")
 	}
 	if c.Migrations != nil {
-		r.refused(c.Migrations, Broken, "Evacuation records cannot be read", "os_compute_api:os-migrations:index")
+		ck.refused(c.Migrations, Broken, "Evacuation records cannot be read", "os_compute_api:os-migrations:index")
 	}
-	r.clock(c.Skew, f.Cluster)
+	ck.clock(c.Skew, f.Cluster)
 	var minor int
 	if _, err := fmt.Sscanf(c.Microversion, "2.%d", &minor); err == nil && minor < 69 {
-		r.add(Hint, Version, "",
+		ck.add(Hint, Version, "",
 			"Nova speaks "+c.Microversion+": before 2.69 a cell that is down looks like one without hosts", "")
 	}
 	if c.NoPlacement {
-		r.add(Warning, Catalogue, "",
+		ck.add(Warning, Catalogue, "",
 			"The catalogue has no placement of this type and region: it is unknown whether instances find room, "+
 				"and some evacuations take longer",
 			"correct endpoint_type and region_name, or add the endpoint to the catalogue")
 	}
 	if err := c.Missing.Err; err != nil {
-		r.refused(err, Warning, "Nova does not list its own services", "os_compute_api:os-services:list")
+		ck.refused(err, Warning, "Nova does not list its own services", "os_compute_api:os-services:list")
 	}
 	if missing := c.Missing.Answer; len(missing) > 0 {
-		r.add(Broken, Controllers, "",
+		ck.add(Broken, Controllers, "",
 			"Nova has no "+strings.Join(missing, " and no ")+" that is up: every evacuation fails",
 			"start one; 'openstack compute service list' shows which are down")
 	}
 }
 
-func (r *report) accounts(c *Cloud) {
+func (ck *checker) accounts(c *Cloud) {
 	for _, a := range c.Accounts {
 		of := cmp.Or(a.Of, "you")
 		var e *nova.Error
 		switch {
 		case a.Err == nil && !slices.Contains(a.Roles, "admin"):
-			r.add(Warning, Policy, of,
+			ck.add(Warning, Policy, of,
 				fmt.Sprintf("The user has the roles %s; by default Nova lets only admin evacuate",
 					cmp.Or(strings.Join(a.Roles, ", "), "none")),
 				roleAdmin)
 		case a.Err == nil:
 		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden:
-			r.refused(a.Err, Broken, "Nova refuses the user of "+of, "os_compute_api:os-services:list")
+			ck.refused(a.Err, Broken, "Nova refuses the user of "+of, "os_compute_api:os-services:list")
 		default:
-			r.add(Broken, Login, of, "The login fails ("+oneLine(a.Err)+")", Advice(a.Err))
+			ck.add(Broken, Login, of, "The login fails ("+oneLine(a.Err)+")", Advice(a.Err))
 		}
 	}
 }
@@ -94,17 +94,17 @@ func Advice(err error) string {
 
 // refused adds the finding of a question that Nova did not answer. It names a
 // policy only if Nova refused the question.
-func (r *report) refused(err error, s Severity, what, policy string) {
+func (ck *checker) refused(err error, s Severity, what, policy string) {
 	e := &nova.Error{}
 	_ = errors.As(err, &e) // all errors of package nova are of this type
 	switch {
 	case e.Policy != "":
-		r.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")",
+		ck.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")",
 			"give the user's role this policy, or the user the role admin")
 	case e.Code == http.StatusForbidden:
-		r.add(s, Policy, policy, what+": "+oneLine(err), "give the user's role this policy, or the user the role admin")
+		ck.add(s, Policy, policy, what+": "+oneLine(err), "give the user's role this policy, or the user the role admin")
 	default:
-		r.add(s, NovaAnswers, "", what+": "+oneLine(err), "look into nova-api's log, then run nova-evac check again")
+		ck.add(s, NovaAnswers, "", what+": "+oneLine(err), "look into nova-api's log, then run nova-evac check again")
 	}
 }
 
@@ -116,10 +116,10 @@ const (
 )
 
 // clock compares the clocks of Nova, of this machine and of the other controllers.
-func (r *report) clock(skew nova.Skew, cluster *Cluster) {
+func (ck *checker) clock(skew nova.Skew, cluster *Cluster) {
 	const do = "have all controllers use one time server; 'chronyc tracking' shows what they do"
 	if apart := skew.Most - skew.Least; apart > clocksApart && !skew.ByHeartbeats {
-		r.add(Warning, Clock, "", fmt.Sprintf("Nova's own clocks are %v apart", apart.Round(time.Second)), do)
+		ck.add(Warning, Clock, "", fmt.Sprintf("Nova's own clocks are %v apart", apart.Round(time.Second)), do)
 		return // then no other clock can be compared with Nova's
 	}
 	compare := func(about, whose string, far time.Duration) {
@@ -128,7 +128,7 @@ func (r *report) clock(skew nova.Skew, cluster *Cluster) {
 			severity = Warning
 		}
 		if far > clocksAgree {
-			r.add(severity, Clock, about, fmt.Sprintf("%s clock and Nova's are %v apart", whose, far.Round(time.Second)), do)
+			ck.add(severity, Clock, about, fmt.Sprintf("%s clock and Nova's are %v apart", whose, far.Round(time.Second)), do)
 		}
 	}
 	compare("", "This machine's", skew.Far())

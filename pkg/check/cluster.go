@@ -13,63 +13,63 @@ import (
 )
 
 // cluster looks at all that Pacemaker tells.
-func (r *report) cluster(f Facts, h hosts) {
+func (ck *checker) cluster(f Facts, h hosts) {
 	if f.Cluster == nil {
 		return
 	}
 	c := *f.Cluster
-	r.options(c)
-	r.hooks(c)
+	ck.options(c)
+	ck.hooks(c)
 	for _, n := range h.nodes {
-		r.levels(c, n)
-		r.connection(c.Config, n.name)
+		ck.levels(c, n)
+		ck.connection(c.Config, n.name)
 	}
-	r.patience(c, h)
-	r.power(c, h, f.Supervisor)
-	r.onlyBMC(c.Config, h.nodes)
-	r.supervisors(c, f.Version)
+	ck.patience(c, h)
+	ck.power(c, h, f.Supervisor)
+	ck.onlyBMC(c.Config, h.nodes)
+	ck.supervisors(c, f.Version)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone, agents.Gate.Name: Gate} {
 		for _, p := range c.Config.OfType(kind) {
 			for _, unknown := range agents.Unknown(p.Parameters) {
-				r.add(Warning, topic, p.ID, "A parameter has no effect: "+unknown, "correct its name, or remove it")
+				ck.add(Warning, topic, p.ID, "A parameter has no effect: "+unknown, "correct its name, or remove it")
 			}
 		}
 	}
 }
 
 // hooks looks at the devices of the agent fence_nova_evac.
-func (r *report) hooks(c Cluster) {
+func (ck *checker) hooks(c Cluster) {
 	hooks := c.Config.OfType(agents.Hook.Name)
 	if len(hooks) == 0 {
-		r.add(Broken, Hook, "",
+		ck.add(Broken, Hook, "",
 			"There is no fence device "+agents.Hook.Name+": nova-evac does not learn that a host was fenced",
 			"make one: crm-examples has it, and 'nova-evac setup' prints it")
 	}
 	nodes := c.Config.NodeNames()
 	for _, hook := range hooks {
-		r.device(c, Hook, hook)
-		r.password(hook)
+		ck.device(c, Hook, hook)
+		ck.password(hook)
 		parameters := config.Parameters(hook.Parameters)
 		if only := strings.ToLower(parameters["record_only"]); only == "2" || only == "disabled" {
-			r.add(Broken, Hook, hook.ID,
+			ck.add(Broken, Hook, hook.ID,
 				"record_only="+parameters["record_only"]+" switches it off: no host is recorded, so none is evacuated",
 				"remove record_only")
 		}
 		for _, name := range hook.Targets() {
 			if !slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, name) }) {
-				r.add(Warning, Names, hook.ID,
+				ck.add(Warning, Names, hook.ID,
 					"Its pcmk_host_map or pcmk_host_list names "+name+", which is no node of the cluster",
 					"correct the name, or remove it")
 			}
 		}
-		r.limits(c.Config, hook, parameters)
+		ck.limits(c.Config, hook, parameters)
 	}
 }
 
 // password looks whether the password of a resource is in the CIB.
-func (r *report) password(p cibconfig.Primitive) {
+func (ck *checker) password(p cibconfig.Primitive) {
 	if password := p.Parameters["password"]; password != "" && password != "lrm://" {
-		r.add(Hint, Password, p.ID,
+		ck.add(Hint, Password, p.ID,
 			"Its password stands in the CIB, where every member of the group haclient reads it",
 			"put it into a file on each controller, and give password_file")
 	}
@@ -79,7 +79,7 @@ func (r *report) password(p cibconfig.Primitive) {
 const hookMargin = 5 * time.Second
 
 // limits looks whether Pacemaker gives a hook the time that the hook may need.
-func (r *report) limits(c cibconfig.Config, hook cibconfig.Primitive, parameters map[string]string) {
+func (ck *checker) limits(c cibconfig.Config, hook cibconfig.Primitive, parameters map[string]string) {
 	for _, action := range []struct{ name, limit, wait string }{
 		{"off", "pcmk_off_timeout", "nova_timeout"},
 		{"on", "pcmk_on_timeout", "on_wait"},
@@ -87,7 +87,7 @@ func (r *report) limits(c cibconfig.Config, hook cibconfig.Primitive, parameters
 		limit, known := cibconfig.Duration(cmp.Or(hook.Parameters[action.limit], c.Property("stonith-timeout")))
 		takes, err := config.Duration(action.wait, parameters[action.wait])
 		if known && err == nil && limit < takes+hookMargin {
-			r.add(Warning, Timeout, hook.ID,
+			ck.add(Warning, Timeout, hook.ID,
 				fmt.Sprintf("Its action %s may take %v (%s), but Pacemaker ends it after %v. Then the whole fencing level fails",
 					action.name, takes, action.wait, limit),
 				fmt.Sprintf("raise %s, or lower %s", action.limit, action.wait))
@@ -96,16 +96,16 @@ func (r *report) limits(c cibconfig.Config, hook cibconfig.Primitive, parameters
 }
 
 // device looks at a fence device by itself.
-func (r *report) device(c Cluster, topic Topic, device cibconfig.Primitive) {
+func (ck *checker) device(c Cluster, topic Topic, device cibconfig.Primitive) {
 	if strings.EqualFold(device.Meta["target-role"], "Stopped") {
-		r.add(Broken, topic, device.ID,
+		ck.add(Broken, topic, device.ID,
 			"It is stopped (target-role): Pacemaker does not use it",
 			"crm_resource --meta -r "+device.ID+" -p target-role -v Started")
 		return
 	}
 	for _, state := range c.Resources {
 		if state.ID == device.ID && (state.Failed || !state.Active) {
-			r.add(Warning, topic, device.ID,
+			ck.add(Warning, topic, device.ID,
 				"Its monitor fails, or it does not run: it may also fail when a host has to be fenced",
 				"crm_mon -1rf shows why; then crm_resource --cleanup -r "+device.ID)
 			return
@@ -121,31 +121,31 @@ const slowNotice = 30 * time.Second
 const defaultTimeout = "20s"
 
 // connection looks at how the cluster notices that a remote node dies.
-func (r *report) connection(c cibconfig.Config, name string) {
+func (ck *checker) connection(c cibconfig.Config, name string) {
 	connection, _ := c.Primitive(name)
 	if !connection.Connects() {
 		return
 	}
 	if interval := connection.Parameters["reconnect_interval"]; interval != "" && interval != "0" {
-		r.add(Warning, Timeout, name,
+		ck.add(Warning, Timeout, name,
 			"reconnect_interval="+interval+": Pacemaker tries to connect again first, and fences a dead host minutes later",
 			"remove reconnect_interval")
 	}
 	const do = "op monitor interval=3s timeout=10s"
 	monitor, ok := connection.Operation("monitor")
 	if !ok || monitor.Disabled {
-		r.add(Broken, Timeout, name, "Its connection has no monitor: the cluster does not notice that the host dies", do)
+		ck.add(Broken, Timeout, name, "Its connection has no monitor: the cluster does not notice that the host dies", do)
 		return
 	}
 	interval, _ := cibconfig.Duration(monitor.Interval)
 	timeout, _ := cibconfig.Duration(cmp.Or(monitor.Timeout, c.OpDefaults["timeout"], defaultTimeout))
 	if notice := interval + timeout; notice > slowNotice {
-		r.add(Hint, Timeout, name,
+		ck.add(Hint, Timeout, name,
 			fmt.Sprintf("The cluster notices its death after up to %v (monitor interval %v, timeout %v)",
 				notice, interval, timeout), do)
 	}
 	if connection.Meta["failure-timeout"] == "" && c.RscDefaults["failure-timeout"] == "" {
-		r.add(Hint, Timeout, name,
+		ck.add(Hint, Timeout, name,
 			"It has no failure-timeout: if it boots for longer than Pacemaker tries to connect, it stays out until you clean up",
 			"meta failure-timeout=120s")
 	}

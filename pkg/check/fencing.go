@@ -14,7 +14,7 @@ import (
 const watchdog = "watchdog"
 
 // levels looks at how a compute host is fenced.
-func (r *report) levels(c Cluster, n node) {
+func (ck *checker) levels(c Cluster, n node) {
 	levels := c.Config.LevelsOf(n.name)
 	hook := "a " + agents.Hook.Name
 	if hooks := c.Config.OfType(agents.Hook.Name); len(hooks) > 0 {
@@ -26,29 +26,29 @@ func (r *report) levels(c Cluster, n node) {
 			found = "It has no fencing level: Pacemaker may call the hook without cutting the power, " +
 				"and a host that runs is evacuated"
 		}
-		r.add(Broken, Level, n.name, found, "give it a level with its power device, then the hook")
+		ck.add(Broken, Level, n.name, found, "give it a level with its power device, then the hook")
 	}
 	for at, level := range levels {
-		if r.asksFirst(c, n, level, at == 0, at == len(levels)-1) {
+		if ck.asksFirst(c, n, level, at == 0, at == len(levels)-1) {
 			continue
 		}
 		where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
-		hookAt, powerAt := r.devices(c.Config, n, level, where)
+		hookAt, powerAt := ck.devices(c.Config, n, level, where)
 		switch {
 		case hookAt < 0 && powerAt < 0:
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				where+" cuts no power: Pacemaker takes the host for fenced, and its instances stay down",
 				"add its power device after it, then "+hook+": docs/configuring.md, \"Kernel dumps\"")
 		case hookAt < 0:
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				where+" has no hook: a host that it fences is not recorded, so not evacuated",
 				"add "+hook+" at its end")
 		case powerAt < 0:
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				where+" has no power device: the host is evacuated while it runs",
 				"put its power device before the hook")
 		case hookAt < powerAt:
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				where+" calls the hook before the power is off: the host may be evacuated while it runs",
 				"put the hook last")
 		}
@@ -57,7 +57,7 @@ func (r *report) levels(c Cluster, n node) {
 
 // devices looks at the devices of a level. It gives the places of the first hook and of the last device
 // that cuts the power, -1 for none.
-func (r *report) devices(c cibconfig.Config, n node, level cibconfig.Level, where string) (hook, power int) {
+func (ck *checker) devices(c cibconfig.Config, n node, level cibconfig.Level, where string) (hook, power int) {
 	hook, power = -1, -1
 	for at, id := range level.Devices {
 		device, known := c.Primitive(id)
@@ -66,12 +66,12 @@ func (r *report) devices(c cibconfig.Config, n node, level cibconfig.Level, wher
 			power = at
 			continue
 		case !known:
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				fmt.Sprintf("%s names %s, which does not exist: the level always fails", where, id),
 				"correct the name")
 			continue
 		case !covers(device, n.name):
-			r.add(Broken, Level, n.name,
+			ck.add(Broken, Level, n.name,
 				fmt.Sprintf("%s has %s, whose pcmk_host_map and pcmk_host_list do not name this node: the level always fails",
 					where, id),
 				fmt.Sprintf("add %s to pcmk_host_map of %s", n.name, id))
@@ -80,7 +80,7 @@ func (r *report) devices(c cibconfig.Config, n node, level cibconfig.Level, wher
 		case device.Type == agents.Hook.Name && hook < 0:
 			hook = at
 		case device.Type == agents.FenceCompute.Name, device.Type == agents.FenceEvacuate.Name:
-			r.add(Warning, Level, n.name,
+			ck.add(Warning, Level, n.name,
 				fmt.Sprintf("%s has the old %s as well: Nova is told of each fencing twice", where, device.Type),
 				"take "+id+" out of the level")
 		case c.CutsPower(device):
@@ -97,7 +97,7 @@ func staysOn(device cibconfig.Primitive) bool {
 
 // power looks whether fenced compute hosts stay off until their instances have left them, and whether
 // controllers can be fenced.
-func (r *report) power(c Cluster, h hosts, settings supervisor.Settings) {
+func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 	looked := map[string]bool{}
 	compute := map[string]bool{}
 	for _, n := range h.nodes {
@@ -109,9 +109,9 @@ func (r *report) power(c Cluster, h hosts, settings supervisor.Settings) {
 					continue
 				}
 				looked[id] = true
-				r.device(c, Power, device)
+				ck.device(c, Power, device)
 				if staysOn(device) {
-					r.add(Warning, Power, id,
+					ck.add(Warning, Power, id,
 						"pcmk_off_action="+device.Parameters["pcmk_off_action"]+
 							": a fenced compute host is on again before its instances have moved",
 						"remove pcmk_off_action from the devices of compute hosts")
@@ -128,38 +128,38 @@ func (r *report) power(c Cluster, h hosts, settings supervisor.Settings) {
 		switch {
 		case compute[name]:
 		case len(devices) == 0 && !c.Config.FencesItself():
-			r.add(Warning, Power, name,
+			ck.add(Warning, Power, name,
 				"No device cuts the power of this controller: if it dies, no other one continues its evacuations",
 				"make a fence device for it (fence_ipmilan or the like, with pcmk_host_list="+name+")")
 		case off && len(h.nodes) > 0 && !slices.ContainsFunc(devices, staysOn):
-			r.add(Hint, Power, name,
+			ck.add(Hint, Power, name,
 				"This controller stays off after a fencing ("+option+"="+action+")",
 				"pcmk_off_action=reboot on a power device that is for controllers alone")
 		}
 	}
 	if !off && len(h.nodes) > 0 {
-		r.onAtOnce(c, option, action, settings.Refence)
+		ck.onAtOnce(c, option, action, settings.Refence)
 	}
 }
 
 // onAtOnce is for a cluster that powers fenced hosts on at once.
-func (r *report) onAtOnce(c Cluster, option, action string, refence bool) {
+func (ck *checker) onAtOnce(c Cluster, option, action string, refence bool) {
 	gates := c.Config.OfType(agents.Gate.Name)
 	switch {
 	case len(gates) > 0:
-		r.add(Fine, Gate, gates[0].ID,
+		ck.add(Fine, Gate, gates[0].ID,
 			"It keeps nova-compute of a fenced host from starting until its instances have moved", "")
 		if refence {
-			r.add(Hint, Gate, gates[0].ID,
+			ck.add(Hint, Gate, gates[0].ID,
 				"refence=yes: a fenced host is fenced again before it reaches the gate",
 				"refence=no on "+agents.Supervisor.Name)
 		}
 	case refence:
-		r.add(Warning, Power, option,
+		ck.add(Warning, Power, option,
 			"It is "+action+": a fenced host is on again at once, and has to be fenced a second time before it is evacuated",
 			"crm_attribute --name "+option+" --update off")
 	default:
-		r.add(Warning, Gate, "",
+		ck.add(Warning, Gate, "",
 			"A fenced host is on again at once ("+option+"="+action+"), and refence=no. "+
 				"It is evacuated only behind a gate, and the cluster has none",
 			"see that each compute host has nova-compute-gate.conf (it cannot be seen from here), or set "+option+"=off")
@@ -174,7 +174,7 @@ var bmcs = strings.Fields(`
 	fence_amt fence_amt_ws external/ipmi external/riloe external/drac5`)
 
 // onlyBMC names the compute hosts whose power only their BMC can cut.
-func (r *report) onlyBMC(c cibconfig.Config, nodes []node) {
+func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
 	var names []string
 	for _, n := range nodes {
 		devices, _ := c.PowerOf(n.name)
@@ -185,7 +185,7 @@ func (r *report) onlyBMC(c cibconfig.Config, nodes []node) {
 		}
 	}
 	if len(names) > 0 {
-		r.add(Hint, Power, strings.Join(names, ", "),
+		ck.add(Hint, Power, strings.Join(names, ", "),
 			fmt.Sprintf("Nothing but a BMC cuts the power of %s. Where one dies with its host, the instances are down "+
 				"until a human has confirmed that the host is off", number(len(names), "compute host")),
 			"a second fencing level with a PDU: crm-examples/second-level.crm")

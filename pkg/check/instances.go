@@ -18,14 +18,14 @@ import (
 const amphora = "amphora-"
 
 // instances names the instances that would not come back, or not as they were.
-func (r *report) instances(f Facts) {
+func (ck *checker) instances(f Facts) {
 	c := f.Cloud
 	if c == nil || !c.Reached {
 		return
 	}
-	r.unlisted(c)
+	ck.unlisted(c)
 	if err := c.Images.Err; err != nil {
-		r.add(Warning, Instances, "images",
+		ck.add(Warning, Instances, "images",
 			"Images cannot be read: "+err.Error()+". Instances whose images rules name are not evacuated meanwhile",
 			"let nova-evac's user read images")
 	}
@@ -61,26 +61,26 @@ func (r *report) instances(f Facts) {
 	}
 	for _, state := range slices.Sorted(maps.Keys(inState)) {
 		severity, why, do := stays(state)
-		r.about(severity, Instances, state, inState[state], "would not be evacuated: "+why, do)
+		ck.about(severity, Instances, state, inState[state], "would not be evacuated: "+why, do)
 	}
 	if n := len(hidden); n > 0 {
-		r.add(Warning, Instances, "",
+		ck.add(Warning, Instances, "",
 			"Nova tells nothing about "+number(n, "instance")+": their cell does not answer",
 			"check the cell's database")
 	}
-	r.about(Hint, Instances, "rules", left[evacuate.LeftByRule], "would wait for their hosts, as instance_rules says", "")
-	r.about(Warning, Instances, "octavia", amphorae,
+	ck.about(Hint, Instances, "rules", left[evacuate.LeftByRule], "would wait for their hosts, as instance_rules says", "")
+	ck.about(Warning, Instances, "octavia", amphorae,
 		"would be evacuated without the files that Octavia has put into them, and their load balancers stay in error. "+
 			"Octavia replaces its instances itself",
 		`leave them: instance_rules="leave name:amphora-*"`)
-	r.about(Warning, Instances, "stopped", left[evacuate.CannotStop],
+	ck.about(Warning, Instances, "stopped", left[evacuate.CannotStop],
 		"would wait for their hosts: instance_rules wants them stopped after the evacuation, but this Nova starts them",
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
-	r.about(Hint, Disks, "left", left[evacuate.LocalDisk],
+	ck.about(Hint, Disks, "left", left[evacuate.LocalDisk],
 		"would wait for their hosts, which have their disks (local_disks=leave)",
 		"if the hosts share their disks: openstack aggregate set --property "+choice.SharedDisks+"=true AGGREGATE")
 	if len(losing) > 0 {
-		r.add(Hint, Disks, "",
+		ck.add(Hint, Disks, "",
 			fmt.Sprintf("The disks of %s on %s seem to be local (%s). Unless hosts share them (Ceph, NFS), an evacuation "+
 				"makes them anew from the image, and their data is lost",
 				number(len(losing), "instance"), some(losingHosts), some(losing)),
@@ -89,9 +89,9 @@ func (r *report) instances(f Facts) {
 }
 
 // about adds a finding about instances, if there are any.
-func (r *report) about(s Severity, t Topic, about string, names []string, found, do string) {
+func (ck *checker) about(s Severity, t Topic, about string, names []string, found, do string) {
 	if len(names) > 0 {
-		r.add(s, t, about, fmt.Sprintf("%s (%s) %s", number(len(names), "instance"), some(names), found), do)
+		ck.add(s, t, about, fmt.Sprintf("%s (%s) %s", number(len(names), "instance"), some(names), found), do)
 	}
 }
 
@@ -108,13 +108,13 @@ func (c *Cloud) on(host string) choice.Host {
 
 // unlisted names the hosts whose instances Nova did not list. If Nova refuses this for one host, it does
 // for all, and one finding is enough.
-func (r *report) unlisted(c *Cloud) {
+func (ck *checker) unlisted(c *Cloud) {
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		err := c.Instances[host].Err
 		if err == nil {
 			continue
 		}
-		r.refused(err, Broken, "Nova does not list the instances of "+host, "os_compute_api:servers:detail:get_all_tenants")
+		ck.refused(err, Broken, "Nova does not list the instances of "+host, "os_compute_api:servers:detail:get_all_tenants")
 		if e := (*nova.Error)(nil); errors.As(err, &e) && (e.Policy != "" || e.Code != 0) {
 			return
 		}

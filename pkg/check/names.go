@@ -73,7 +73,7 @@ func covers(device cibconfig.Primitive, node string) bool {
 }
 
 // names looks whether each compute host of the cluster is one host in Nova, and the other way round.
-func (r *report) names(f Facts, h hosts) {
+func (ck *checker) names(f Facts, h hosts) {
 	if f.Cluster == nil || h.cloud == nil || len(f.Cloud.Services.Answer) == 0 {
 		return
 	}
@@ -85,18 +85,18 @@ func (r *report) names(f Facts, h hosts) {
 		case identity.One:
 			host := n.match.Service.Host
 			if other, taken := nodes[host]; taken {
-				r.add(Broken, Names, n.name,
+				ck.add(Broken, Names, n.name,
 					fmt.Sprintf("The nodes %s and this one are the same host of Nova's, %s: when one is fenced, the other "+
 						"is evacuated",
 						other, host), hostMap)
 			}
 			nodes[host] = n.name
 		case identity.Unknown:
-			r.add(Broken, Names, n.name,
+			ck.add(Broken, Names, n.name,
 				"Nova knows no host "+n.plug+": if it dies, nothing is evacuated until you say which host it is",
 				hostMap+": "+oneLine(n.match.Err()))
 		default:
-			r.add(Broken, Names, n.name,
+			ck.add(Broken, Names, n.name,
 				"Several hosts of Nova's may be this node, so nothing is evacuated until you say which ("+
 					oneLine(n.match.Err())+")",
 				hostMap+", or delete the old service")
@@ -109,16 +109,16 @@ func (r *report) names(f Facts, h hosts) {
 		switch {
 		case nodes[s.Host] != "" || maybe[s.Host]:
 		case s.Up && s.Enabled:
-			r.add(Warning, Names, s.Host,
+			ck.add(Warning, Names, s.Host,
 				"This host of Nova's is no node of the cluster: if it dies, it is neither fenced nor evacuated",
 				"make it a remote node with a power device; then nova-evac setup --apply")
 		default:
-			r.add(Hint, Names, s.Host, "This host of Nova's is no node of the cluster, and not in use", "")
+			ck.add(Hint, Names, s.Host, "This host of Nova's is no node of the cluster, and not in use", "")
 		}
 	}
 	for _, remote := range f.Cluster.Config.Remotes() {
 		if !slices.ContainsFunc(h.nodes, func(n node) bool { return n.name == remote.Name }) {
-			r.add(Hint, Names, remote.Name,
+			ck.add(Hint, Names, remote.Name,
 				"Nova knows no such host, and no hook names it: nova-evac takes it for no compute host",
 				"if it is one, add it to pcmk_host_map of the hook")
 		}
@@ -126,39 +126,39 @@ func (r *report) names(f Facts, h hosts) {
 }
 
 // services looks at Nova's services by themselves.
-func (r *report) services(f Facts) {
+func (ck *checker) services(f Facts) {
 	c := f.Cloud
 	if c == nil || !c.Reached {
 		return
 	}
 	if c.Services.Err != nil {
-		r.refused(c.Services.Err, Broken, "Nova does not list its compute services", "os_compute_api:os-services:list")
+		ck.refused(c.Services.Err, Broken, "Nova does not list its compute services", "os_compute_api:os-services:list")
 		return
 	}
 	if len(c.Services.Answer) == 0 {
-		r.add(Broken, Names, "", "Nova has no nova-compute at all", "check region_name and endpoint_type")
+		ck.add(Broken, Names, "", "Nova has no nova-compute at all", "check region_name and endpoint_type")
 	}
 	clock := history.ClockOf(c.Skew)
 	cloud := identity.NewCloud(c.Services.Answer, f.Supervisor.Domain, clock)
 	recorded := cloud.ByHost(f.Records)
 	for _, s := range cloud.Services {
-		r.service(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
+		ck.service(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
 	}
 	reserve := f.Supervisor.Reserve
 	if reserve != "" && c.Aggregates.Err == nil &&
 		!slices.ContainsFunc(c.Aggregates.Answer,
 			func(a nova.Aggregate) bool { return a.Name == reserve && len(a.Hosts) > 0 }) {
-		r.add(Warning, Down, reserve,
+		ck.add(Warning, Down, reserve,
 			"The parameter reserve names this aggregate, but it has no hosts in Nova: no host stands by",
 			"openstack aggregate add host "+reserve+" HOST")
 	}
 	for _, record := range f.Records {
 		if record.Err != nil {
-			r.add(Warning, Down, record.Host,
+			ck.add(Warning, Down, record.Host,
 				"Its record cannot be read: "+oneLine(record.Err),
 				"nova-evac forget "+record.Host+", or correct it in the CIB, in the property set nova-evac")
 		} else if cloud.Of(record.Record).State != identity.One {
-			r.add(Warning, Down, record.Host,
+			ck.add(Warning, Down, record.Host,
 				"It is unclear which of Nova's hosts this record is about: nothing is evacuated",
 				"nova-evac status "+record.Host)
 		}
@@ -169,35 +169,35 @@ func (r *report) services(f Facts) {
 const longSilent = time.Hour
 
 // service looks at a nova-compute. silence is for how long Nova has not heard from it.
-func (r *report) service(f Facts, s nova.Service, records []cib.Stored, silence time.Duration) {
+func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silence time.Duration) {
 	silent := "Nova has not heard from it since " + s.Updated.UTC().Format(time.RFC3339)
 	switch {
 	case s.Partial:
-		r.add(Warning, NovaAnswers, s.Host,
+		ck.add(Warning, NovaAnswers, s.Host,
 			"The cell of this host does not answer Nova",
 			"check the cell's database and message queue")
 	case len(records) > 0 && records[0].OnHold():
-		r.add(Warning, Down, s.Host, "It was fenced, and its evacuation is held", "nova-evac status "+s.Host)
+		ck.add(Warning, Down, s.Host, "It was fenced, and its evacuation is held", "nova-evac status "+s.Host)
 	case len(records) > 0:
-		r.add(Hint, Down, s.Host,
+		ck.add(Hint, Down, s.Host,
 			fmt.Sprintf("It was fenced, and nova-evac is at work (%s)", records[0].Phase),
 			"nova-evac status "+s.Host)
 	case s.ForcedDown:
-		r.add(Warning, Down, s.Host,
+		ck.add(Warning, Down, s.Host,
 			"It is forced down, but nova-evac has no record of it: it takes no instances, and its own are not evacuated",
 			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it runs: 'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
 	case !s.Enabled && s.Ours():
-		r.add(Warning, Down, s.Host,
+		ck.add(Warning, Down, s.Host,
 			"nova-evac has disabled it, but has no record of it: it takes no instances",
 			"'openstack compute service set --enable "+s.Host+" nova-compute', if it runs")
 	case !s.Up && silence > longSilent:
-		r.add(Warning, Silent, s.Host, silent,
+		ck.add(Warning, Silent, s.Host, silent,
 			"if the host is gone: 'openstack compute service delete "+s.ID+"'; if it is there: start nova-compute")
 	case !s.Up:
-		r.add(Warning, Silent, s.Host, silent, "check whether nova-compute runs there")
+		ck.add(Warning, Silent, s.Host, silent, "check whether nova-compute runs there")
 	case !s.Enabled && !choice.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Answer):
 		why := cmp.Or(s.DisabledReason, "without a reason")
-		r.add(Hint, Down, s.Host, "It is disabled ("+why+"): no instances are evacuated to it", "")
+		ck.add(Hint, Down, s.Host, "It is disabled ("+why+"): no instances are evacuated to it", "")
 	}
 }

@@ -42,27 +42,27 @@ func untrue(value string) bool { return !cibconfig.Truth(value) }
 const leastFencing = 30 * time.Second
 
 // options looks at the options of the whole cluster, and at its state.
-func (r *report) options(c Cluster) {
+func (ck *checker) options(c Cluster) {
 	for _, o := range options {
 		name, value := c.Config.Option(o.name), c.Config.Property(o.name)
 		if o.wrong(value) {
-			r.add(o.severity, o.topic, name,
+			ck.add(o.severity, o.topic, name,
 				strings.Replace(o.found, "VALUE", value, 1),
 				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.want))
 		}
 	}
 	if c.View.Maintenance || cibconfig.Truth(c.Config.Property("maintenance-mode")) {
-		r.add(Broken, Stonith, "maintenance-mode",
+		ck.add(Broken, Stonith, "maintenance-mode",
 			"The cluster is in maintenance mode: no new evacuation begins",
 			"when the work is done: crm_attribute --name maintenance-mode --update false")
 	}
 	if !c.View.Quorum {
-		r.add(Broken, Quorum, "",
+		ck.add(Broken, Quorum, "",
 			"This part of the cluster has no quorum: it fences and evacuates nothing",
 			"crm_mon -1 shows which controllers are missing")
 	}
 	if c.Unwritable != nil {
-		r.add(Broken, CIB, "",
+		ck.add(Broken, CIB, "",
 			"The CIB does not take a change: "+oneLine(c.Unwritable),
 			"see pacemaker.log (pacemaker-based) on this controller")
 	}

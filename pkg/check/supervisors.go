@@ -16,39 +16,39 @@ import (
 )
 
 // supervisors looks at the resource that runs the supervisors.
-func (r *report) supervisors(c Cluster, version string) {
+func (ck *checker) supervisors(c Cluster, version string) {
 	for _, p := range c.Config.OfType(agents.NovaEvacuate.Name) {
-		r.add(Broken, Clone, p.ID,
+		ck.add(Broken, Clone, p.ID,
 			"The old NovaEvacuate is configured as well: both evacuate one host, and an instance may run twice",
 			"crm_resource --meta -r "+p.ID+" -p target-role -v Stopped, then remove it")
 	}
 	resources := c.Config.OfType(agents.Supervisor.Name)
 	if len(resources) == 0 {
-		r.add(Broken, Clone, "",
+		ck.add(Broken, Clone, "",
 			"There is no resource "+agents.Supervisor.Name+": nothing is evacuated",
 			"make one: crm-examples has it, and 'nova-evac setup' prints it")
 	}
 	for _, p := range resources {
 		clone, cloned := c.Config.Clone(p.Clone)
 		if !cloned {
-			r.add(Warning, Clone, p.ID,
+			ck.add(Warning, Clone, p.ID,
 				"It is not cloned: when its controller dies, an evacuation waits until Pacemaker has started it elsewhere",
 				"clone "+p.ID)
 		}
-		r.password(p)
-		r.operations(c.Config, p)
+		ck.password(p)
+		ck.operations(c.Config, p)
 		meta := func(name string) string {
 			return cmp.Or(p.Meta[name], clone.Meta[name], c.Config.RscDefaults[name])
 		}
 		failures, _ := strconv.Atoi(meta("migration-threshold"))
 		if failures > 0 && failures < 1000000 && meta("failure-timeout") == "" {
-			r.add(Warning, Clone, p.ID,
+			ck.add(Warning, Clone, p.ID,
 				fmt.Sprintf("migration-threshold=%d: after so many failures on a controller it is never started there again",
 					failures),
 				"crm_resource --meta -r "+p.ID+" -p migration-threshold -v INFINITY")
 		}
-		r.running(c, p, clone)
-		r.well(c, p, version)
+		ck.running(c, p, clone)
+		ck.well(c, p, version)
 	}
 }
 
@@ -57,20 +57,20 @@ func (r *report) supervisors(c Cluster, version string) {
 const leastOperation = 10 * time.Second
 
 // operations looks at the monitor and the time limits of the supervisors' resource.
-func (r *report) operations(c cibconfig.Config, p cibconfig.Primitive) {
+func (ck *checker) operations(c cibconfig.Config, p cibconfig.Primitive) {
 	const do = "op monitor interval=10s timeout=20s"
 	monitor, ok := p.Operation("monitor")
 	if !ok || monitor.Disabled {
-		r.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that dies is not started again", do)
+		ck.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that dies is not started again", do)
 	} else if interval, known := cibconfig.Duration(monitor.Interval); known && interval > slowNotice {
-		r.add(Hint, Timeout, p.ID,
+		ck.add(Hint, Timeout, p.ID,
 			fmt.Sprintf("The cluster notices after up to %v that a supervisor has died", interval), do)
 	}
 	for _, name := range []string{"start", "stop", "monitor"} {
 		operation, _ := p.Operation(name)
 		limit, known := cibconfig.Duration(cmp.Or(operation.Timeout, c.OpDefaults["timeout"]))
 		if known && limit < leastOperation {
-			r.add(Warning, Timeout, p.ID,
+			ck.add(Warning, Timeout, p.ID,
 				fmt.Sprintf("Its action %s is ended after %v: on a busy controller a healthy supervisor counts as failed",
 					name, limit),
 				fmt.Sprintf("op %s timeout=20s", name))
@@ -79,7 +79,7 @@ func (r *report) operations(c cibconfig.Config, p cibconfig.Primitive) {
 }
 
 // running looks where supervisors run.
-func (r *report) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone) {
+func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone) {
 	const why = "crm_mon -1rf shows why; then crm_resource --cleanup -r "
 	on := map[string]cluster.Resource{} // by node
 	for _, state := range c.Resources {
@@ -87,7 +87,7 @@ func (r *report) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone
 			continue
 		}
 		if !state.Managed && !c.View.Maintenance {
-			r.add(Warning, Clone, p.ID,
+			ck.add(Warning, Clone, p.ID,
 				"Pacemaker does not manage it: a supervisor that dies is not started again",
 				"crm_resource --meta -r "+p.ID+" -p is-managed -v true")
 			return
@@ -106,7 +106,7 @@ func (r *report) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone
 	for _, name := range c.Config.Members() {
 		switch {
 		case !c.View.Nodes[name].Live():
-			r.add(Warning, Clone, name,
+			ck.add(Warning, Clone, name,
 				"This controller is not in the cluster",
 				"start it: if one more dies, the cluster may lose its quorum")
 		case on[name].Failed:
@@ -123,21 +123,21 @@ func (r *report) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone
 	stopped := strings.EqualFold(cmp.Or(p.Meta["target-role"], clone.Meta["target-role"]), "Stopped")
 	switch {
 	case stopped:
-		r.add(Broken, Clone, p.ID,
+		ck.add(Broken, Clone, p.ID,
 			"It is stopped (target-role): nothing is evacuated",
 			"crm_resource --meta -r "+cmp.Or(p.Clone, p.ID)+" -p target-role -v Started")
 	case len(on) == 0:
-		r.add(Broken, Clone, p.ID, "It runs nowhere: nothing is evacuated", why+p.ID)
+		ck.add(Broken, Clone, p.ID, "It runs nowhere: nothing is evacuated", why+p.ID)
 	case p.Clone != "" && len(without) > 0:
-		r.add(Warning, Clone, p.ID,
+		ck.add(Warning, Clone, p.ID,
 			"It does not run on "+some(without),
 			why+p.ID)
 	}
 	if len(failed) > 0 {
-		r.add(Warning, Clone, p.ID, "It failed on "+some(failed), why+p.ID)
+		ck.add(Warning, Clone, p.ID, "It failed on "+some(failed), why+p.ID)
 	}
 	if len(remote) > 0 {
-		r.add(Warning, Clone, p.ID,
+		ck.add(Warning, Clone, p.ID,
 			"It runs on "+some(remote)+", which are no controllers",
 			"keep it off remote nodes: location nova-evacuate-on-controllers "+p.ID+
 				" resource-discovery=never rule -inf: #kind ne cluster")
@@ -145,7 +145,7 @@ func (r *report) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone
 }
 
 // well looks at the supervisor of each controller: whether it can evacuate, and which version it has.
-func (r *report) well(c Cluster, p cibconfig.Primitive, version string) {
+func (ck *checker) well(c Cluster, p cibconfig.Primitive, version string) {
 	var fine []string
 	for _, name := range c.Config.Members() {
 		if !c.runs(p, name) {
@@ -153,16 +153,16 @@ func (r *report) well(c Cluster, p cibconfig.Primitive, version string) {
 		}
 		last, its := c.Results[name][p.ID], c.Versions[name]
 		if last.Degraded() {
-			r.add(Warning, Clone, name,
+			ck.add(Warning, Clone, name,
 				"Its supervisor runs, but cannot evacuate: "+cmp.Or(last.Reason, "it has not said why"),
 				"check on "+name+": the password's file, clouds.yaml, certificates, the network to Keystone")
 		}
 		switch {
 		case its == "":
 			found, do := older(p, version)
-			r.add(Warning, Clone, name, found, do)
+			ck.add(Warning, Clone, name, found, do)
 		case its != version:
-			r.add(Warning, Clone, name,
+			ck.add(Warning, Clone, name,
 				"Its supervisor has version "+its+", and this program is "+version,
 				"install one version on all controllers, then 'crm_resource --restart -r "+cmp.Or(p.Clone, p.ID)+"'")
 		case !last.Degraded():
@@ -170,7 +170,7 @@ func (r *report) well(c Cluster, p cibconfig.Primitive, version string) {
 		}
 	}
 	if len(fine) > 0 {
-		r.add(Fine, Clone, p.ID, "The supervisors of "+strings.Join(fine, ", ")+" work (version "+version+")", "")
+		ck.add(Fine, Clone, p.ID, "The supervisors of "+strings.Join(fine, ", ")+" work (version "+version+")", "")
 	}
 }
 

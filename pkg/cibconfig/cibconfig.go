@@ -101,7 +101,7 @@ type Location struct {
 	Resources []string
 	Pattern   string
 	Score     string
-	Rules     []Rule
+	Rules     []ConstraintRule
 }
 
 // For reports whether the constraint is for a resource.
@@ -109,8 +109,8 @@ func (l Location) For(resource string) bool {
 	return l.Pattern != "" && matches(l.Pattern, resource) || slices.Contains(l.Resources, resource)
 }
 
-// Rule is a rule of a constraint, with its conditions about node attributes.
-type Rule struct {
+// ConstraintRule is a rule of a constraint, with its conditions about node attributes.
+type ConstraintRule struct {
 	Score string
 	// Or is true if one of the conditions is enough.
 	Or          bool

@@ -62,7 +62,7 @@ func TestItReadsTheConfigurationOfARealCluster(t *testing.T) {
 		!slices.Equal(got[0].Devices, []string{"bmc", "fence-nova"}) {
 		t.Errorf("levels: %+v", got)
 	}
-	rules := []Rule{{Score: "-INFINITY", Expressions: []Expression{{"#kind", "eq", "remote"}}}}
+	rules := []ConstraintRule{{Score: "-INFINITY", Expressions: []Expression{{"#kind", "eq", "remote"}}}}
 	if got := c.Locations; len(got) != 1 || !got[0].For("nova-evacuate-clone") || !reflect.DeepEqual(got[0].Rules, rules) {
 		t.Errorf("locations: %+v", got)
 	}

@@ -231,8 +231,8 @@ func location(x *Element) Location {
 	return l
 }
 
-func readRule(x *Element) Rule {
-	rule := Rule{Score: x.Attr("score"), Or: x.Attr("boolean-op") == "or", Other: x.Attr("id-ref") != ""}
+func readRule(x *Element) ConstraintRule {
+	rule := ConstraintRule{Score: x.Attr("score"), Or: x.Attr("boolean-op") == "or", Other: x.Attr("id-ref") != ""}
 	for _, c := range x.Children {
 		if c.Name() != "expression" {
 			rule.Other = true

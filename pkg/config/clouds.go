@@ -18,9 +18,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// entry is one cloud of clouds.yaml, secure.yaml or clouds-public.yaml. Its keys have
+// cloudEntry is one cloud of clouds.yaml, secure.yaml or clouds-public.yaml. Its keys have
 // underscores, even if the file has dashes.
-type entry struct {
+type cloudEntry struct {
 	// values has the texts by key. A key inside auth, where credentials are,
 	// begins with inAuth: openstacksdk takes credentials outside of auth, too.
 	values map[string]value
@@ -35,7 +35,7 @@ const inAuth = "auth."
 // region is one of an entry's list of regions, with the values that are its own.
 type region struct {
 	name string
-	own  entry
+	own  cloudEntry
 }
 
 // UnmarshalYAML reads a name, or a mapping with a name and values. It ignores anything else.
@@ -44,8 +44,8 @@ func (r *region) UnmarshalYAML(unmarshal func(any) error) error {
 		return nil
 	}
 	var shape struct {
-		Name   string `yaml:"name"`
-		Values entry  `yaml:"values"`
+		Name   string     `yaml:"name"`
+		Values cloudEntry `yaml:"values"`
 	}
 	if unmarshal(&shape) == nil {
 		r.name, r.own = shape.Name, shape.Values
@@ -55,7 +55,7 @@ func (r *region) UnmarshalYAML(unmarshal func(any) error) error {
 
 // ofRegion gives the entry with the region's values over its own. The region is the first name that is not empty, or
 // else the first of the entry, as in openstacksdk (_get_region in openstack/config/loader.py).
-func (e entry) ofRegion(names ...string) (entry, error) {
+func (e cloudEntry) ofRegion(names ...string) (cloudEntry, error) {
 	if len(e.regions) == 0 {
 		return e, nil
 	}
@@ -92,7 +92,7 @@ func (v *value) UnmarshalYAML(unmarshal func(any) error) error {
 }
 
 // UnmarshalYAML keeps the error with the entry. Regions that are no list are ignored.
-func (e *entry) UnmarshalYAML(unmarshal func(any) error) error {
+func (e *cloudEntry) UnmarshalYAML(unmarshal func(any) error) error {
 	var shape struct {
 		Auth map[string]value `yaml:"auth"`
 		Rest map[string]value `yaml:",inline"`
@@ -115,7 +115,7 @@ func (e *entry) UnmarshalYAML(unmarshal func(any) error) error {
 func underscored(key string) string { return strings.ReplaceAll(key, "-", "_") }
 
 // over lays an entry over a weaker one.
-func (e entry) over(weaker entry) entry {
+func (e cloudEntry) over(weaker cloudEntry) cloudEntry {
 	values := map[string]value{}
 	maps.Copy(values, weaker.values)
 	maps.Copy(values, e.values)
@@ -123,11 +123,11 @@ func (e entry) over(weaker entry) entry {
 	if regions == nil {
 		regions = weaker.regions
 	}
-	return entry{values, regions, cmp.Or(e.err, weaker.err)}
+	return cloudEntry{values, regions, cmp.Or(e.err, weaker.err)}
 }
 
 // get gives the text of the first key that is there. It looks into auth first.
-func (e entry) get(keys ...string) (string, error) {
+func (e cloudEntry) get(keys ...string) (string, error) {
 	for _, in := range []string{inAuth, ""} {
 		for _, key := range keys {
 			switch v := e.values[in+key]; {
@@ -142,7 +142,7 @@ func (e entry) get(keys ...string) (string, error) {
 }
 
 // parameters gives the values of an entry by the names of the parameters.
-func (e entry) parameters() (map[string]string, error) {
+func (e cloudEntry) parameters() (map[string]string, error) {
 	var problems []error
 	get := func(keys ...string) string {
 		text, err := e.get(keys...)
@@ -242,7 +242,7 @@ func fromClouds(name, region string, from Sources) (found map[string]string, war
 
 // readClouds finds a file by its name without the suffix, and reads its entries. variable is the environment variable
 // that may name the file. beside is a directory to look in first. With it, the file need not be there.
-func (s Sources) readClouds(name, variable, beside string) (path string, entries map[string]entry, err error) {
+func (s Sources) readClouds(name, variable, beside string) (path string, entries map[string]cloudEntry, err error) {
 	switch path, err = s.findClouds(name, variable, beside); {
 	case err != nil && beside != "":
 		return "", nil, nil
@@ -254,8 +254,8 @@ func (s Sources) readClouds(name, variable, beside string) (path string, entries
 		return path, nil, err
 	}
 	var file struct {
-		Clouds map[string]entry `yaml:"clouds"`
-		Public map[string]entry `yaml:"public-clouds"`
+		Clouds map[string]cloudEntry `yaml:"clouds"`
+		Public map[string]cloudEntry `yaml:"public-clouds"`
 	}
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		return path, nil, fmt.Errorf("%s: %w", path, masked(err))

@@ -67,15 +67,6 @@ func keepsAll(s Situation) bool {
 	return !s.History.Evacuated && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
 }
 
-// mayStay reports whether an instance that would be sent can run on its host again instead. It
-// must have no guest elsewhere, except one that a live migration may have left. And it must have
-// no evacuation record for which the host's nova-compute destroys its disk at the next start.
-func mayStay(i Verdict, of history.Instance, s Situation) bool {
-	guest := s.guest(of)
-	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold) &&
-		(guest.State == history.NoGuest || guest.Moving) && !of.DiskLost()
-}
-
 // slotTime is the longest time for which a rebuild holds its slot.
 // A longer one goes on, and another instance is sent beside it.
 const slotTime = 10 * time.Minute
@@ -114,13 +105,6 @@ func send(plan *Plan, s Situation, slots int) int {
 		}
 	}
 	return len(plan.Send)
-}
-
-// mayHaveBeenStopped reports whether an instance that Nova would start may have been stopped before its last
-// evacuation. If so, its actions have to tell. A rebuild makes a stopped instance active for a moment, and stops
-// it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between.
-func mayHaveBeenStopped(of history.Instance) bool {
-	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore)
 }
 
 // until returns when the plan changes by itself at the earliest; zero: never.

@@ -1313,7 +1313,7 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		neverOff bool
-		source   Source
+		source   SourceState
 		keep     int
 		settled  bool
 	}{

@@ -52,7 +52,7 @@ type Progress struct {
 	// Held counts the instances that are not sent because they may run on the host, and
 	// Source says why. Begun is true if other instances were sent in this generation.
 	Held   int
-	Source Source
+	Source SourceState
 	Begun  bool
 	// NoRoom counts the instances that still wait after the scheduler has found no host for them.
 	NoRoom int
@@ -92,7 +92,7 @@ type Engine struct {
 	First func()
 	// Source returns what is known of the host's power, given what the heartbeats of its nova-compute say. It
 	// is asked at every look and before every request, so it must not wait. nil: only the heartbeats tell.
-	Source func(history.Sign) Source
+	Source func(history.Sign) SourceState
 	// Slots returns how many instances of the host may be under way now, if so many
 	// hosts take instances. A lower number than before ends nothing that is under
 	// way. Policy.MaxInFlight is the upper bound, and the number if Slots is nil.
@@ -129,7 +129,7 @@ type Engine struct {
 	roomSince  time.Time // when a compute host last became usable
 	told       bool      // Nova was told that the host is down, and our claim
 	wasDown    bool      // both were read back
-	heartbeats history.Watch
+	heartbeats history.Heartbeats
 	heartbeat  history.Sign
 	tiersBegun map[int]bool
 	closeUntil time.Time // until then Run waits for Nova to mark all evacuations done
@@ -231,7 +231,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.Ledger.begin()
 	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
 	defer e.abandon()
-	e.heartbeats, e.arrived, e.noAnswer = history.Watch{}, map[string]bool{}, map[question]noAnswer{}
+	e.heartbeats, e.arrived, e.noAnswer = history.Heartbeats{}, map[string]bool{}, map[question]noAnswer{}
 	e.tiersBegun, e.stopKnown = map[int]bool{}, map[string]bool{}
 	if e.writes, e.late = (history.Writes{}), (history.Late{}); e.Doubt {
 		e.late.Since = e.Now()
@@ -278,7 +278,7 @@ func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, e
 	}
 	if !e.wasDown && plan.Service.ForcedDown && !plan.ForceDown {
 		e.wasDown = true
-		e.heartbeats = history.Watch{} // telling Nova may have moved updated_at until now
+		e.heartbeats = history.Heartbeats{} // telling Nova may have moved updated_at until now
 	}
 	if plan.Sending && plan.Count(Waiting) > 0 && e.First != nil {
 		e.First()
@@ -414,7 +414,7 @@ func (e *Engine) wait(ctx context.Context, pause time.Duration) bool {
 }
 
 // answered notes and logs the answer to a request.
-func (e *Engine) answered(got answer) {
+func (e *Engine) answered(got reply) {
 	e.Ledger.answered(got, e.Policy, e.Now())
 	log := e.Log.WithField("instance", got.id)
 	if got.request != "" {

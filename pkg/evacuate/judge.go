@@ -2,7 +2,6 @@ package evacuate
 
 import (
 	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -78,15 +77,6 @@ func mayForgetError(of history.Instance, s Situation) bool {
 		})
 }
 
-// unseen reports whether a look that began at the given time cannot show
-// what came of the request: the answer came later, or has not come yet.
-func (a Attempt) unseen(began time.Time) bool { return a.Pending || !a.Answered.Before(began) }
-
-// lost reports whether the request may still be under way: its answer was lost, and Nova shows no record of it.
-func (a Attempt) lost(of history.Instance) bool {
-	return a.Lost.Possible() && !of.Shows(a.LastRecord)
-}
-
 // Stays returns the reason to leave an instance on its host if the host died now, or NoReason if it
 // would be evacuated. If the aggregates of the host are not known, the host counts as being in none.
 func Stays(server nova.Server, on choice.Host, p Policy) Reason {
@@ -154,98 +144,93 @@ func lastFailure(of history.Instance, a Attempt) Reason {
 	return NoReason
 }
 
-// Learn returns the attempts, completed by what a new look at Nova shows of them. If an instance is
-// still on the host with nothing under way, its attempt has failed, and the next one has to wait for
-// a pause. If only the destination has died, the attempt counts as no failure, and there is no pause.
-func Learn(s Situation, p Policy) map[string]Attempt {
-	learned := map[string]Attempt{}
-	for _, i := range s.History.Instances {
-		if a, tried := s.Attempts[i.Server.ID]; tried {
-			learned[i.Server.ID] = a.learn(i, s, p)
-		}
-	}
-	for id, a := range s.Attempts {
-		if !s.History.Lists(id) && a.unseen(s.History.Began) {
-			learned[id] = a
-		}
-	}
-	return learned
+// mayStay reports whether an instance that would be sent can run on its host again instead. It
+// must have no guest elsewhere, except one that a live migration may have left. And it must have
+// no evacuation record for which the host's nova-compute destroys its disk at the next start.
+func mayStay(i Verdict, of history.Instance, s Situation) bool {
+	guest := s.guest(of)
+	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold) &&
+		(guest.State == history.NoGuest || guest.Moving) && !of.DiskLost()
 }
 
-// learn returns the attempt, completed by what a look shows of its instance.
-func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
-	if a.unseen(s.History.Began) || a.Over || i.Server.Partial {
-		return a
+// guest returns where an instance may have a guest that Nova does not know of. What
+// Nova shows now counts first, then what it has shown of this process's attempts.
+func (s Situation) guest(of history.Instance) history.Guest {
+	a, guest := s.Attempts[of.Server.ID], of.Guest
+	if !guest.Exists && guest.Host == a.NoGuest.Dest && !guest.Written.After(a.NoGuest.Updated) {
+		guest = history.Guest{}
 	}
-	a.Lost = a.Lost.Look(s.Writes, s.Now, p.APITime)
-	if i.UnderWay || a.lost(i) {
-		return a
+	on := a.GuestOn
+	if guest.State != history.NoGuest || on == "" {
+		return guest
 	}
-	a.Over, a.Lost = true, history.Late{}
-	a.GuestOn = a.guestOn(i)
-	if none := i.FoundNone(); none != nil && none.Dest == i.Guest.Host && i.Shows(a.LastRecord) {
-		a.NoGuest = *none
+	g := history.Guest{State: history.GuestOutOfReach, Host: on, Exists: true}
+	switch service, listed := s.History.ServiceOf(on); {
+	case !listed, service.ForcedDown:
+		g.State = history.GuestDead
+	case history.Usable(service):
+		g.State = history.GuestInReach
 	}
-	if i.Shows(a.LastRecord) && i.Unfit() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
-		return a // nova-evac has chosen an unfit host: that is no failure of the instance
-	}
-	if !i.Shows(a.LastRecord) || i.Failed || i.Last.Course.Err != "" {
-		a.Failures++
-		a.NotBefore = s.Now.Add(p.Pause(a.Failures))
-	}
-	return a
+	return g
 }
 
-// guestOn returns the host on which a hypervisor has found a guest of the instance, or nothing.
-func (a Attempt) guestOn(i history.Instance) string {
-	none := i.FoundNone()
-	switch {
-	case i.Guest.Exists && i.Guest.Host != "":
-		return i.Guest.Host
-	case none != nil && none.Dest == a.GuestOn && i.Shows(a.LastRecord):
+// mayHaveBeenStopped reports whether an instance that Nova would start may have been stopped before its last
+// evacuation. If so, its actions have to tell. A rebuild makes a stopped instance active for a moment, and stops
+// it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between.
+func mayHaveBeenStopped(of history.Instance) bool {
+	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore)
+}
+
+// destination returns the host to send an instance to, or nothing if the scheduler chooses. An instance that
+// may have a guest which Nova does not know of goes to that guest's host: anywhere else it would run twice.
+func destination(of history.Instance, plan Plan, s Situation) string {
+	if g := s.guest(of); g.State == history.GuestInReach {
+		return g.Host
+	}
+	return elsewhere(of, plan, s)
+}
+
+// former returns the hosts for Send.Former. If a cell's database is restored, or fails over to a replica that lagged,
+// it has instances on the dead host that run elsewhere, and no record of that. Placement has a database of its own.
+// Its room may also be left over from something else. So a host that has failed or refused the instance does not count.
+func former(of history.Instance, s Situation, usable []string) []string {
+	if !s.Continued && !s.Sent[of.Server.ID] {
+		return nil
+	}
+	tried, unfit := of.Tried(), s.Attempts[of.Server.ID].Unfit
+	if len(tried)+len(unfit) == 0 {
+		return usable // all instances share one list
+	}
+	return slices.DeleteFunc(slices.Clone(usable), func(host string) bool { return tried[host] || slices.Contains(unfit, host) })
+}
+
+// elsewhere returns another destination for an instance whose last rebuild failed on a host. The
+// scheduler would choose the emptiest host, and that is the one on which every rebuild fails.
+// From 2.29 on, Nova still asks the scheduler whether the named host will do. If not, that costs
+// nothing, and the scheduler chooses the next time. It also chooses once every host was tried.
+//
+// elsewhere names only hosts in the zone of the host that failed. An instance may have been
+// asked for in a zone, which Nova does not show; then no host of another zone will do.
+func elsewhere(of history.Instance, plan Plan, s Situation) string {
+	tried := of.Tried()
+	if of.Last == nil || of.Last.Dest == "" || !tried[of.Last.Dest] || of.Unfit() {
 		return ""
 	}
-	return a.GuestOn
-}
-
-// Questions are what has to be asked before Decide.
-type Questions struct {
-	// Headed holds the instances whose destination only placement can tell.
-	Headed []string
-	// Everywhere holds the instances of which all evacuation records are needed, whatever their hosts.
-	Everywhere []string
-	// Trace holds the evacuations of which only the events tell why they have not ended.
-	Trace []nova.Migration
-}
-
-// Ask returns what has to be asked, in the order of sending. Of the
-// instances that wait, it asks only about those that are sent next.
-func Ask(s Situation, p Policy) Questions {
-	var all Questions
-	waiting := 0
-	for _, of := range s.History.Instances {
-		i, turn := judge(of, s, p), history.NotNow
-		switch {
-		case i.State == Waiting:
-			if waiting++; waiting > p.MaxInFlight && !s.WantedBack {
-				continue
-			}
-			turn = history.ToSend
-		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
-			turn = history.ToSend // it is sent as soon as the host of its guest is usable
-		case i.State == Skipped && i.Choice.Left != choice.NotLeft:
-			turn = history.ToSend // it is sent after all if it has a guest elsewhere by now
-		case i.State == Rebuilding:
-			turn = history.UnderWay
-		}
-		q := of.Questions(turn)
-		all.Trace = append(all.Trace, q.Trace...)
-		if q.Everywhere {
-			all.Everywhere = append(all.Everywhere, i.ID)
-		}
-		if q.Headed {
-			all.Headed = append(all.Headed, i.ID)
+	failed, _ := s.History.ServiceOf(of.Last.Dest)
+	load := map[string]int{}
+	for _, i := range plan.Instances {
+		load[i.Dest]++
+	}
+	for _, send := range plan.Send {
+		load[send.Dest]++
+	}
+	best := ""
+	for _, host := range s.History.Destinations() {
+		service, _ := s.History.ServiceOf(host)
+		if service.Zone == failed.Zone && !tried[host] && !slices.Contains(s.Attempts[of.Server.ID].Unfit, host) &&
+			(best == "" || load[host] < load[best]) {
+			best = host
 		}
 	}
-	return all
+	return best
 }

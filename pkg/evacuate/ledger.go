@@ -23,15 +23,15 @@ type Ledger struct {
 	limit    int                  // how many slots there were at the last look
 	newest   map[string]int       // the newest evacuation record of each instance at the last look
 	queue    []Send               // what may be sent before the next look, in order
-	answers  chan answer
+	answers  chan reply
 	out      int  // requests without an answer
 	refused  bool // since the last look, an answer was not a yes
 	// typical is how long an instance stays in its slot, smoothed.
 	typical time.Duration
 }
 
-// answer is what came of a request.
-type answer struct {
+// reply is what came of a request.
+type reply struct {
 	id      string
 	dest    string // the host that the request named; empty: none
 	request string // Nova's id of the request; empty: there was no answer
@@ -41,7 +41,7 @@ type answer struct {
 // NewLedger returns an empty ledger for evacuations by a policy.
 func NewLedger(p Policy) *Ledger {
 	return &Ledger{attempts: map[string]Attempt{}, sent: map[string]bool{}, slots: map[string]time.Time{},
-		answers: make(chan answer, p.MaxInFlight)}
+		answers: make(chan reply, p.MaxInFlight)}
 }
 
 // Open reports whether a request may still be under way.
@@ -140,7 +140,7 @@ func (l *Ledger) send(id string, stop bool, now time.Time) {
 }
 
 // answered notes the answer to a request, and now as the time at which it was noticed.
-func (l *Ledger) answered(got answer, p Policy, now time.Time) {
+func (l *Ledger) answered(got reply, p Policy, now time.Time) {
 	l.out--
 	a := l.attempts[got.id]
 	a.Pending, a.Answered = false, now

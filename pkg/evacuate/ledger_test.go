@@ -53,8 +53,8 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	if _, found := l.next(nil); found || l.maySend("a") || !l.Open() {
 		t.Error("sent beyond the slots, or beside a request that is out")
 	}
-	l.answered(answer{id: "a"}, policy, s.Now)
-	l.answered(answer{id: "b", err: &nova.Error{Kind: nova.ErrUnknownOutcome}}, policy, s.Now)
+	l.answered(reply{id: "a"}, policy, s.Now)
+	l.answered(reply{id: "b", err: &nova.Error{Kind: nova.ErrUnknownOutcome}}, policy, s.Now)
 	later := s.Now.Add(10 * time.Second)
 	l.glanced([]string{"a"}, later)
 	if send, found := l.next(nil); found {

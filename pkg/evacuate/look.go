@@ -90,7 +90,7 @@ func (e *Engine) clock() history.Clock { return history.ClockOf(e.Nova.Skew()) }
 func (e *Engine) noteHeartbeats(service nova.Service) {
 	late := e.Now().Before(e.lateUntil)
 	if !late && !e.lateUntil.IsZero() {
-		e.heartbeats, e.lateUntil = history.Watch{}, time.Time{} // what was seen until now may have been our requests
+		e.heartbeats, e.lateUntil = history.Heartbeats{}, time.Time{} // what was seen until now may have been our requests
 	}
 	e.heartbeat = e.heartbeats.Look(service, e.Witness.Since, e.Now())
 	if late {
@@ -118,7 +118,7 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 }
 
 // source returns what is known of the host's power now.
-func (e *Engine) source() Source {
+func (e *Engine) source() SourceState {
 	switch {
 	case e.Source != nil:
 		return e.Source(e.heartbeat)

@@ -66,7 +66,7 @@ func (e *Engine) send(send Send, stop bool) {
 		if send.Dest == "" && len(send.Former) > 0 {
 			send.Dest = e.sentBefore(ctx, send)
 		}
-		got := answer{id: send.ID, dest: send.Dest}
+		got := reply{id: send.ID, dest: send.Dest}
 		got.err = e.post(ctx, send, &got.request)
 		answers <- got
 	}()

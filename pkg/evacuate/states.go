@@ -40,17 +40,6 @@ var states = map[State]meaning{
 	Skipped:    {},
 }
 
-// count returns how many instances are in a state with the given meaning.
-func (p Plan) count(such func(meaning) bool) int {
-	n := 0
-	for _, i := range p.Instances {
-		if such(states[i.State]) {
-			n++
-		}
-	}
-	return n
-}
-
 // Reason is why an instance is in its state, if there is something to say.
 type Reason string
 

@@ -58,19 +58,3 @@ func awaited(i Verdict, of history.Instance, s Situation) bool {
 	}
 	return true
 }
-
-// later counts the waiting instances whose tier has not had its turn yet.
-func (p Plan) later() int {
-	n := 0
-	for _, i := range p.Instances {
-		if i.State == Waiting && !p.hasTurn(i) {
-			n++
-		}
-	}
-	return n
-}
-
-// hasTurn reports whether an instance's tier lets it be sent now.
-func (p Plan) hasTurn(i Verdict) bool {
-	return i.Tier < p.Tier || i.Tier == p.Tier && p.TierBegins.IsZero()
-}

@@ -33,8 +33,8 @@ const (
 	Alive
 )
 
-// Watch has what was seen of the heartbeats of nova-computes, by host.
-type Watch map[string]seen
+// Heartbeats has what was seen of the heartbeats of nova-computes, by host.
+type Heartbeats map[string]seen
 
 // seen is what was seen of a nova-compute's heartbeats since a fencing of its host.
 type seen struct {
@@ -48,7 +48,7 @@ type seen struct {
 // Look takes in how Nova shows a service now, and returns what its heartbeats say. With a look every few
 // seconds, half a minute shows whether the nova-compute is alive. A request that changes a service moves its
 // updated_at, too. So a single move proves nothing, and a move together with a visible change does not count.
-func (w Watch) Look(service nova.Service, fencing, now time.Time) Sign {
+func (w Heartbeats) Look(service nova.Service, fencing, now time.Time) Sign {
 	b, known := w[service.Host]
 	if !known || !b.fencing.Equal(fencing) || now.Sub(b.lastSeen) > 2*longestInterval {
 		b = seen{fencing: fencing, first: service.Updated, last: service, lastSeen: now}

@@ -24,7 +24,7 @@ func TestHeartbeatsAreMoreThanOurOwnRequests(t *testing.T) {
 		{"two that are a minute apart", []int{10, 70}, Moved},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w, service, got := Watch{}, nova.Service{Host: "compute-1", Updated: t0}, Silent
+			w, service, got := Heartbeats{}, nova.Service{Host: "compute-1", Updated: t0}, Silent
 			end := 35
 			if n := len(c.moves); n > 0 {
 				end = max(end, c.moves[n-1]+50)
@@ -52,7 +52,7 @@ func TestHeartbeatsAreMoreThanOurOwnRequests(t *testing.T) {
 
 func TestWhatNovaWasToldIsNoHeartbeat(t *testing.T) {
 	t0 := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	w, s := Watch{}, nova.Service{Host: "compute-1", Updated: t0, Enabled: true}
+	w, s := Heartbeats{}, nova.Service{Host: "compute-1", Updated: t0, Enabled: true}
 	w.Look(s, t0, t0)
 	for n, change := range []func(){
 		func() { s.ForcedDown = true }, func() { s.Enabled = false }, func() { s.DisabledReason = "nova-evac gen=1" },

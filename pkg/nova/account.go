@@ -179,16 +179,16 @@ func (a Account) Unread(host string) ([]string, error) {
 
 // action is an action in Nova's JSON. It has events only in the answer to a request for this one action.
 type action struct {
-	Name    string `json:"action"`
-	Request string `json:"request_id"`
-	Start   stamp  `json:"start_time"`
+	Name    string    `json:"action"`
+	Request string    `json:"request_id"`
+	Start   timestamp `json:"start_time"`
 	Events  []struct {
-		Name    string `json:"event"`
-		Host    string `json:"host"`
-		Start   stamp  `json:"start_time"`
-		Finish  stamp  `json:"finish_time"`
-		Result  string `json:"result"`
-		Details string `json:"details"`
+		Name    string    `json:"event"`
+		Host    string    `json:"host"`
+		Start   timestamp `json:"start_time"`
+		Finish  timestamp `json:"finish_time"`
+		Result  string    `json:"result"`
+		Details string    `json:"details"`
 	} `json:"events"`
 }
 

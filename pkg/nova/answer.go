@@ -178,10 +178,10 @@ func isTooLong(err error) bool {
 	return errors.As(err, &tooLong) || errors.As(details(err).cause, &tooLong)
 }
 
-// stamp is a time as Nova writes it: in UTC, mostly without a time zone.
-type stamp struct{ time.Time }
+// timestamp is a time as Nova writes it: in UTC, mostly without a time zone.
+type timestamp struct{ time.Time }
 
-func (t *stamp) UnmarshalJSON(raw []byte) error {
+func (t *timestamp) UnmarshalJSON(raw []byte) error {
 	if string(raw) == "null" {
 		return nil
 	}

@@ -862,12 +862,12 @@ func TestATimeMayBeWrittenInEveryWayOfNova(t *testing.T) {
 	want := time.Date(2026, 11, 20, 10, 11, 12, 0, time.UTC)
 	for _, text := range []string{"2026-11-20T10:11:12", "2026-11-20T10:11:12.000000", "2026-11-20T10:11:12Z",
 		"2026-11-20T11:11:12+01:00", "2026-11-20 10:11:12"} {
-		var got stamp
+		var got timestamp
 		if err := json.Unmarshal([]byte(strconv.Quote(text)), &got); err != nil || !got.Equal(want) {
 			t.Errorf("%s is %v (%v)", text, got, err)
 		}
 	}
-	var got stamp
+	var got timestamp
 	if err := json.Unmarshal([]byte(`"yesterday"`), &got); err == nil {
 		t.Error("yesterday is a time")
 	}

@@ -50,14 +50,14 @@ func (m Migration) Open() bool {
 
 // migration is a record in Nova's JSON.
 type migration struct {
-	ID       int    `json:"id"`
-	Instance string `json:"instance_uuid"`
-	Type     string `json:"migration_type"`
-	Source   string `json:"source_compute"` // null if a policy hides it
-	Dest     string `json:"dest_compute"`
-	Status   Status `json:"status"`
-	Created  stamp  `json:"created_at"`
-	Updated  stamp  `json:"updated_at"`
+	ID       int       `json:"id"`
+	Instance string    `json:"instance_uuid"`
+	Type     string    `json:"migration_type"`
+	Source   string    `json:"source_compute"` // null if a policy hides it
+	Dest     string    `json:"dest_compute"`
+	Status   Status    `json:"status"`
+	Created  timestamp `json:"created_at"`
+	Updated  timestamp `json:"updated_at"`
 }
 
 func (m migration) id() string {

@@ -14,11 +14,11 @@ const mostQuiet = time.Minute
 // quiet remembers the services that have asked to be left alone for a while, by the header Retry-After.
 type quiet struct {
 	mu    sync.Mutex
-	until map[string]asked // by the service's address
+	until map[string]pauseWanted // by the service's address
 }
 
-// asked is the answer in which a service asked to be left alone.
-type asked struct {
+// pauseWanted is the answer in which a service asked to be left alone.
+type pauseWanted struct {
 	code    int
 	message string
 	until   time.Time
@@ -45,14 +45,14 @@ func (c *Client) noteQuiet(service string, code int, header http.Header, message
 	message += "; it asks to be left alone for a while (Retry-After)"
 	c.quiet.mu.Lock()
 	if c.quiet.until == nil {
-		c.quiet.until = map[string]asked{}
+		c.quiet.until = map[string]pauseWanted{}
 	}
 	logged := c.quiet.until[service].logged
 	say := now.Sub(logged) >= mostQuiet
 	if say {
 		logged = now
 	}
-	c.quiet.until[service] = asked{code: code, message: message, until: now.Add(pause), logged: logged}
+	c.quiet.until[service] = pauseWanted{code: code, message: message, until: now.Add(pause), logged: logged}
 	c.quiet.mu.Unlock()
 	if say { // a log may block
 		c.log.Warnf("%s: HTTP %d: %s; nothing is sent to it for %s", service, code, message, pause)

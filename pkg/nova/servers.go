@@ -56,14 +56,14 @@ func (s Server) Evacuable() bool {
 
 // server is an instance in Nova's JSON.
 type server struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	Host      shown  `json:"OS-EXT-SRV-ATTR:host"` // null for an instance without a host
-	VMState   string `json:"OS-EXT-STS:vm_state"`
-	TaskState string `json:"OS-EXT-STS:task_state"`
-	Updated   stamp  `json:"updated"`
-	Launched  stamp  `json:"OS-SRV-USG:launched_at"`
-	Project   string `json:"tenant_id"`
+	ID        string    `json:"id"`
+	Name      string    `json:"name"`
+	Host      shown     `json:"OS-EXT-SRV-ATTR:host"` // null for an instance without a host
+	VMState   string    `json:"OS-EXT-STS:vm_state"`
+	TaskState string    `json:"OS-EXT-STS:task_state"`
+	Updated   timestamp `json:"updated"`
+	Launched  timestamp `json:"OS-SRV-USG:launched_at"`
+	Project   string    `json:"tenant_id"`
 	Metadata  map[string]string
 	Tags      []string // since 2.26
 	Fault     struct{ Message string }

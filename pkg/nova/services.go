@@ -40,15 +40,15 @@ func (s Service) Ours() bool { return strings.HasPrefix(s.DisabledReason, record
 
 // service is a service in Nova's JSON.
 type service struct {
-	ID             string `json:"id"`
-	Binary         string `json:"binary"`
-	Host           string `json:"host"`
-	Zone           string `json:"zone"`
-	State          string `json:"state"`
-	Status         string `json:"status"`
-	ForcedDown     bool   `json:"forced_down"`
-	DisabledReason string `json:"disabled_reason"`
-	Updated        stamp  `json:"updated_at"`
+	ID             string    `json:"id"`
+	Binary         string    `json:"binary"`
+	Host           string    `json:"host"`
+	Zone           string    `json:"zone"`
+	State          string    `json:"state"`
+	Status         string    `json:"status"`
+	ForcedDown     bool      `json:"forced_down"`
+	DisabledReason string    `json:"disabled_reason"`
+	Updated        timestamp `json:"updated_at"`
 }
 
 func (s service) id() string {

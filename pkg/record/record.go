@@ -204,13 +204,13 @@ func (r Record) Encode() string {
 	return strings.Join(fields, " ")
 }
 
-type count struct {
+type countField struct {
 	key   string
 	value *int
 }
 
-func (r *Record) counts() []count {
-	return []count{{"total", &r.Total}, {"done", &r.Done}, {"failed", &r.Failed}, {"skipped", &r.Skipped}}
+func (r *Record) counts() []countField {
+	return []countField{{"total", &r.Total}, {"done", &r.Done}, {"failed", &r.Failed}, {"skipped", &r.Skipped}}
 }
 
 const (

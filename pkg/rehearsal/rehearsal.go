@@ -134,8 +134,8 @@ func (s *stage) process(node string) *process {
 	p.Supervisor = supervisor.New(supervisor.Options{
 		Settings: s.Settings, Owner: node, Machine: node,
 		Records: store{&s.records, p}, Members: s,
-		Nova:    client{s.cloud, p, s.Latency},
-		Journal: s.observer, Now: s.now, Log: logrus.NewEntry(silent),
+		Nova:     client{s.cloud, p, s.Latency},
+		Observer: s.observer, Now: s.now, Log: logrus.NewEntry(silent),
 	})
 	return p
 }

@@ -26,14 +26,14 @@ func (r Report) HTML(out io.Writer) error {
 	return nil
 }
 
-// view is what the page shows.
-type view struct {
+// pageData is what the page shows.
+type pageData struct {
 	Title, Summary, Troubles, Made string
 
 	Bars  []bar
 	Marks []mark
 	Ticks []tick
-	Steps []step
+	Steps []timelineRow
 	Lacks []string
 }
 
@@ -64,8 +64,8 @@ type tick struct {
 	Text string
 }
 
-// step is a line of the timeline.
-type step struct{ Time, After, Kind, What string }
+// timelineRow is a line of the timeline.
+type timelineRow struct{ Time, After, Kind, What string }
 
 // marks are the events that are drawn through all bars.
 var marks = map[event.Name]string{
@@ -79,8 +79,8 @@ var results = map[Ending]string{Done: "rebuilding", UnderWay: "rebuilding", InVa
 // html/template makes it harmless in the page.
 func outside(text string) string { return screen.Clean(screen.OneLine(text)) }
 
-func (r Report) view() view {
-	v := view{Title: outside(r.title()), Summary: outside(r.summary()), Troubles: r.troubles(),
+func (r Report) view() pageData {
+	v := pageData{Title: outside(r.title()), Summary: outside(r.summary()), Troubles: r.troubles(),
 		Made: r.Made.Format(time.RFC3339)}
 	end := r.end()
 	scale := func(t time.Time) float64 {
@@ -125,7 +125,7 @@ func (r Report) view() view {
 		v.Bars = append(v.Bars, one)
 	}
 	for _, e := range r.Events {
-		v.Steps = append(v.Steps, step{clockTime(e.Time), r.after(e.Time), string(e.Name), outside(e.What)})
+		v.Steps = append(v.Steps, timelineRow{clockTime(e.Time), r.after(e.Time), string(e.Name), outside(e.What)})
 		if kind := marks[e.Name]; kind != "" {
 			v.Marks = append(v.Marks, mark{kind, scale(e.Time), outside(fmt.Sprintf("%s: %s", r.after(e.Time), e.What))})
 		}

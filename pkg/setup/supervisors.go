@@ -96,22 +96,22 @@ func (b *builder) optIn(id string, resources ...string) {
 
 // located reports whether accepts is true for a location constraint of a resource, or for one of its rules.
 // The resource may have several names.
-func (b *builder) located(accepts func(cibconfig.Location, cibconfig.Rule) bool, resources ...string) bool {
+func (b *builder) located(accepts func(cibconfig.Location, cibconfig.ConstraintRule) bool, resources ...string) bool {
 	return slices.ContainsFunc(b.c.Locations, func(l cibconfig.Location) bool {
 		if !slices.ContainsFunc(resources, l.For) {
 			return false
 		}
 		if len(l.Rules) == 0 {
-			return accepts(l, cibconfig.Rule{})
+			return accepts(l, cibconfig.ConstraintRule{})
 		}
-		return slices.ContainsFunc(l.Rules, func(r cibconfig.Rule) bool { return !r.Other && accepts(l, r) })
+		return slices.ContainsFunc(l.Rules, func(r cibconfig.ConstraintRule) bool { return !r.Other && accepts(l, r) })
 	})
 }
 
 // excludes finds constraints that keep a resource off all nodes of a kind. The kind alone has to be enough: it is the
 // rule's only condition, or the conditions are joined by or.
-func excludes(kind string) func(cibconfig.Location, cibconfig.Rule) bool {
-	return func(_ cibconfig.Location, r cibconfig.Rule) bool {
+func excludes(kind string) func(cibconfig.Location, cibconfig.ConstraintRule) bool {
+	return func(_ cibconfig.Location, r cibconfig.ConstraintRule) bool {
 		if r.Score != "-INFINITY" || !r.Or && len(r.Expressions) != 1 {
 			return false
 		}
@@ -123,7 +123,7 @@ func excludes(kind string) func(cibconfig.Location, cibconfig.Rule) bool {
 }
 
 // includes finds constraints that let a resource run somewhere. An operator chooses the nodes.
-func includes(l cibconfig.Location, r cibconfig.Rule) bool {
+func includes(l cibconfig.Location, r cibconfig.ConstraintRule) bool {
 	return !strings.HasPrefix(cmp.Or(r.Score, l.Score), "-")
 }
 

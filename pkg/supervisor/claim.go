@@ -42,8 +42,8 @@ type claim struct {
 	deleting bool       // the work deletes the record: if it is gone, it was not lost
 	// releasing is true while the work takes its owner off the record: if there is none, it was not lost.
 	releasing bool
-	// evacuation is the work, if that is an evacuation; nil: it is another kind of work.
-	evacuation *evacuation
+	// evacuator is the work, if that is an evacuation; nil: it is another kind of work.
+	evacuator *evacuator
 }
 
 func newClaim(s *Supervisor, claimed cib.Stored, prior string) *claim {
@@ -91,20 +91,20 @@ func (c *claim) node() string { return c.stored().NodeName() }
 func (c *claim) current() record.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.evacuation == nil {
+	if c.evacuator == nil {
 		return c.record.Record
 	}
-	return c.evacuation.newestOf(c.record.Record)
+	return c.evacuator.newestOf(c.record.Record)
 }
 
 // listed returns the instances that are still on the host, if the work knows them.
 func (c *claim) listed() []status.Instance {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.evacuation == nil {
+	if c.evacuator == nil {
 		return nil
 	}
-	return listed(c.evacuation.progress.Instances, c.evacuation.progress.Why)
+	return listed(c.evacuator.progress.Instances, c.evacuator.progress.Why)
 }
 
 func (c *claim) mine() mine {

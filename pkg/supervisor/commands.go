@@ -15,10 +15,10 @@ type Commands struct {
 }
 
 // Command runs a command, and ends it when ctx ends.
-type Command func(ctx context.Context, about Subject) error
+type Command func(ctx context.Context, about CommandHost) error
 
-// Subject tells a command which host it is called for.
-type Subject struct {
+// CommandHost tells a command which host it is called for.
+type CommandHost struct {
 	// Host is Nova's name of the host, and Node the cluster's.
 	Host, Node string
 	// Again is true if the command may have run already, whole or in part, since the host was last let in. It has
@@ -32,7 +32,7 @@ func Program(line pacemaker.Line, limit time.Duration) Command {
 	if len(line) == 0 {
 		return nil
 	}
-	return func(ctx context.Context, about Subject) error {
+	return func(ctx context.Context, about CommandHost) error {
 		again := "no"
 		if about.Again {
 			again = "yes"
@@ -47,7 +47,7 @@ const commandMin, commandMax = 5 * time.Second, time.Minute
 
 // succeeds runs a command until it succeeds. It returns false if the work ends before that. parameter is the name of
 // the parameter that has the command.
-func (e *evacuation) succeeds(parameter string, run Command, host string) bool {
+func (e *evacuator) succeeds(parameter string, run Command, host string) bool {
 	if run == nil {
 		return true
 	}
@@ -57,7 +57,7 @@ func (e *evacuation) succeeds(parameter string, run Command, host string) bool {
 	for pause := commandMin; e.ctx.Err() == nil; pause = min(2*pause, commandMax) {
 		began, err := e.s.Now(), e.s.May()
 		if err == nil {
-			err, again = run(e.ctx, Subject{Host: host, Node: e.node(), Again: again}), true
+			err, again = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again}), true
 		}
 		if e.ctx.Err() != nil {
 			break
@@ -77,7 +77,7 @@ func (e *evacuation) succeeds(parameter string, run Command, host string) bool {
 
 // waitFor has the record say what the evacuation waits for, in place of what its instances wait for.
 // The zero obstacle ends that.
-func (e *evacuation) waitFor(what obstacle) {
+func (e *evacuator) waitFor(what obstacle) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.waits = what

@@ -22,7 +22,7 @@ type noted struct {
 }
 
 func (n *noted) command(name string) supervisor.Command {
-	return func(ctx context.Context, about supervisor.Subject) error {
+	return func(ctx context.Context, about supervisor.CommandHost) error {
 		n.calls = append(n.calls, fmt.Sprintf("%s %s/%s again=%v with %d sent", name, about.Host, about.Node, about.Again, n.w.accepted()))
 		time.Sleep(time.Second)
 		return n.do()

@@ -300,7 +300,7 @@ type host struct {
 	// goesFirst is the name of another record of the same host, which has to be finished before this one; empty:
 	// there is none.
 	goesFirst string
-	memory
+	hostMemory
 	now time.Time
 	// claimed is true if this supervisor works on the host. owner says whether another one does.
 	claimed bool
@@ -314,8 +314,8 @@ type host struct {
 	unanswered question
 }
 
-// memory is what the watch remembers of a host from one look to the next.
-type memory struct {
+// hostMemory is what the watch remembers of a host from one look to the next.
+type hostMemory struct {
 	// tried is when this supervisor last tried to power the host on. retried is the fencing after which it has done so
 	// although the host was on by its record.
 	tried   time.Time
@@ -335,7 +335,7 @@ type memory struct {
 
 // lasts returns for how long every look has asked a question. decide asks some questions only while a condition
 // holds. For these, lasts tells how long the condition has held without a break.
-func (m *memory) lasts(q question, now time.Time) time.Duration {
+func (m *hostMemory) lasts(q question, now time.Time) time.Duration {
 	if m.since[q].IsZero() {
 		m.since[q] = now
 	}

@@ -160,7 +160,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 // passes waits until nothing speaks against the evacuation any more, and returns true. If an operator or the guard is
 // against it, the record is held, the claim is given back, and passes returns false. host is Nova's name of the host.
 // advised gives the advice that was asked for while the host was looked up in Nova.
-func (e *evacuation) passes(host string, advised <-chan advice) bool {
+func (e *evacuator) passes(host string, advised <-chan advice) bool {
 	fenced := e.s.fencedBy(e.stored().Record)
 	if now := e.s.Now(); fenced.After(now) { // the clock of the hook's controller is ahead
 		fenced = now
@@ -197,7 +197,7 @@ func (e *evacuation) passes(host string, advised <-chan advice) bool {
 }
 
 // hold has the record held, and gives the claim back. It is no error if the claim is lost.
-func (e *evacuation) hold(by record.Hold, because obstacle) error {
+func (e *evacuator) hold(by record.Hold, because obstacle) error {
 	e.setReleasing(true)
 	err := e.update(sameGeneration, func(r *record.Record) {
 		*r = held(*r, by, because, e.s.Now())

@@ -39,15 +39,15 @@ type lossWatch struct {
 	// plugs are the hook's names of nodes, as they were at plugged.
 	plugs   map[string]string
 	plugged time.Time
-	counts  map[string]count
+	counts  map[string]headcount
 	// away is true while a host whose fencing has failed is not back.
 	away bool
 	// states are the states of the nodes at the last look; nil: there was none.
 	states map[string]unfenced
 }
 
-// count is how many instances Nova had on a host at a moment.
-type count struct {
+// headcount is how many instances Nova had on a host at a moment.
+type headcount struct {
 	n  int
 	at time.Time
 }
@@ -55,7 +55,7 @@ type count struct {
 // watchUnfenced looks after the hosts that could not be fenced until ctx ends: when an alert says that a fencing
 // is over, and now and then.
 func (s *Supervisor) watchUnfenced(ctx context.Context) {
-	w := &lossWatch{s: s, alive: map[string]time.Time{}, counts: map[string]count{}}
+	w := &lossWatch{s: s, alive: map[string]time.Time{}, counts: map[string]headcount{}}
 	var failing trouble
 	for told := (time.Time{}); ; {
 		looked := s.Now()
@@ -122,36 +122,36 @@ func (w *lossWatch) tell(node string, state unfenced, h status.Host) {
 		return
 	}
 	w.s.Log.WithField("host", h.Host).Warn(h.WaitingFor)
-	if w.s.Journal != nil {
-		w.s.Journal.Unfenced(h, w.states == nil)
+	if w.s.Observer != nil {
+		w.s.Observer.Unfenced(h, w.states == nil)
 	}
 }
 
 // lost returns the nodes whose fencing has failed since they were last seen alive, with their fencings since then.
-func (w *lossWatch) lost(history []cluster.Fencing) []loss {
-	var all []loss
+func (w *lossWatch) lost(history []cluster.Fencing) []unfencedHost {
+	var all []unfencedHost
 	for _, f := range history {
 		if !f.Completed.After(w.alive[f.Target]) {
 			continue
 		}
-		n := slices.IndexFunc(all, func(l loss) bool { return l.name == f.Target })
+		n := slices.IndexFunc(all, func(l unfencedHost) bool { return l.name == f.Target })
 		if n < 0 {
-			n, all = len(all), append(all, loss{name: f.Target})
+			n, all = len(all), append(all, unfencedHost{name: f.Target})
 		}
 		all[n].fencings = append(all[n].fencings, f)
 	}
-	return slices.DeleteFunc(all, func(l loss) bool { return l.failed().IsZero() })
+	return slices.DeleteFunc(all, func(l unfencedHost) bool { return l.failed().IsZero() })
 }
 
 // gather asks for all that is known of the nodes whose fencing has failed. If only names a node, gather asks about
 // that node alone, and uses no older answer of the cluster.
-func (w *lossWatch) gather(ctx context.Context, only string) ([]loss, error) {
+func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, error) {
 	history, err := w.s.Fencings(ctx)
 	if err != nil {
 		return nil, err
 	}
 	fresh := only != ""
-	all := slices.DeleteFunc(w.lost(history), func(l loss) bool { return fresh && l.name != only })
+	all := slices.DeleteFunc(w.lost(history), func(l unfencedHost) bool { return fresh && l.name != only })
 	if len(all) == 0 {
 		return nil, nil
 	}
@@ -174,7 +174,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]loss, error) {
 	if err := first.Wait(); err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(l loss) bool { return w.plugs[l.name] == "" })
+	all = slices.DeleteFunc(all, func(l unfencedHost) bool { return w.plugs[l.name] == "" })
 	cloud, nodes := w.s.cloud(services), map[string]string{}
 	for n := range all {
 		l := &all[n]
@@ -203,14 +203,14 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]loss, error) {
 	return all, nil
 }
 
-func (w *lossWatch) status(ctx context.Context, l loss, state unfenced) status.Host {
+func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) status.Host {
 	host, instances := l.plug, -1
 	if l.asked && l.nova.State == identity.One {
 		host = l.nova.Service.Host
 		known := w.counts[host]
 		if w.s.Now().Sub(known.at) >= countLife {
 			if there, err := w.s.Nova.Servers(ctx, host); err == nil {
-				known = count{len(there), w.s.Now()}
+				known = headcount{len(there), w.s.Now()}
 				w.counts[host] = known
 			}
 		}

@@ -65,7 +65,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 }
 
 func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
-	e := &evacuation{claim: &claim{s: &Supervisor{Options: Options{Power: struct{ Power }{}}}}}
+	e := &evacuator{claim: &claim{s: &Supervisor{Options: Options{Power: struct{ Power }{}}}}}
 	if !e.neverOff() {
 		t.Error("nobody has seen it off")
 	}

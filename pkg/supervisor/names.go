@@ -108,7 +108,7 @@ func (s *Supervisor) unclear(ctx context.Context, r record.Record, n snapshot) (
 // identify finds out which host in Nova is to be evacuated, and takes the host's ledger into use. It asks until Nova
 // has answered. If the host cannot be evacuated under this record now, identify has the record held, and returns no
 // ledger. Nothing has been sent by then.
-func (e *evacuation) identify() (host string, ledger *evacuate.Ledger) {
+func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 	for range every(e.ctx, time.Second, atOnce) {
 		host, err := e.identifyNow()
 		switch {
@@ -126,7 +126,7 @@ func (e *evacuation) identify() (host string, ledger *evacuate.Ledger) {
 }
 
 // identifyNow asks once. The host is empty if the record is held now.
-func (e *evacuation) identifyNow() (host string, err error) {
+func (e *evacuator) identifyNow() (host string, err error) {
 	// The records are read after the claim was written. So if two supervisors claim two records of one host, at
 	// least one of them sees the other's claim.
 	now, err := e.s.snapshot(e.ctx, workingTick)
@@ -159,7 +159,7 @@ func (e *evacuation) identifyNow() (host string, err error) {
 
 // heedOthers takes in that another record of the host says that the host is on, and did not say so when the work
 // began. A fence hook of an older version notes that in one record only.
-func (e *evacuation) heedOthers(cloud identity.Directory, host string) {
+func (e *evacuator) heedOthers(cloud identity.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range cloud.ByHost(e.s.known.all())[host] {

@@ -10,7 +10,7 @@ import (
 
 // ownership says whether a supervisor may claim a record on which it has no claim.
 type ownership struct {
-	state ownerState
+	state claimState
 	// doubt is true if the previous owner may have sent instances of which Nova shows nothing yet.
 	doubt bool
 	// owner is what the cluster says of the record's owner.
@@ -19,10 +19,10 @@ type ownership struct {
 	why string
 }
 
-type ownerState int
+type claimState int
 
 const (
-	busy      ownerState = iota // the record's owner works on the host, or may
+	busy      claimState = iota // the record's owner works on the host, or may
 	onHold                      // nobody works on the host, because its evacuation is held
 	orphaned                    // its evacuation is held, and the record still names an owner that is dead
 	claimable                   // nobody works on the host

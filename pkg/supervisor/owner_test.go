@@ -140,7 +140,7 @@ func TestWhoMayClaimARecord(t *testing.T) {
 		phase     record.Phase
 		hold      record.Hold
 		ctl2      cluster.OwnerState
-		want      ownerState
+		want      claimState
 		doubt     bool
 	}{
 		{"no controller evacuates it", false, "", fenced, "", runs, claimable, false},

@@ -19,7 +19,7 @@ const (
 
 // callReserve enables a host of the reserve when instances of the dead host find no room, and the next one if that was
 // not enough. It also enables a host of the reserve on which a guest may run that Nova does not know of.
-func (e *evacuation) callReserve(ctx context.Context, host string) {
+func (e *evacuator) callReserve(ctx context.Context, host string) {
 	if e.s.Reserve == "" {
 		return
 	}

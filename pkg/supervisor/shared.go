@@ -17,10 +17,10 @@ type shared[T any] struct {
 	ask func(ctx context.Context) (T, error)
 
 	mu   sync.Mutex
-	last *answer[T] // to the latest question, perhaps still awaited
+	last *sharedAnswer[T] // to the latest question, perhaps still awaited
 }
 
-type answer[T any] struct {
+type sharedAnswer[T any] struct {
 	asked time.Time
 	come  chan struct{} // closed when value and err are set
 	value T
@@ -52,7 +52,7 @@ func (q *shared[T]) get(ctx context.Context) (T, error) {
 }
 
 // answer returns the answer that is awaited. If none is, it asks.
-func (q *shared[T]) answer(ctx context.Context) *answer[T] {
+func (q *shared[T]) answer(ctx context.Context) *sharedAnswer[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.last != nil {
@@ -62,7 +62,7 @@ func (q *shared[T]) answer(ctx context.Context) *answer[T] {
 			return q.last
 		}
 	}
-	a := &answer[T]{asked: q.s.Now(), come: make(chan struct{})}
+	a := &sharedAnswer[T]{asked: q.s.Now(), come: make(chan struct{})}
 	q.last = a
 	q.s.questions.Go(func() {
 		defer close(a.come)

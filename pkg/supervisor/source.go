@@ -72,7 +72,7 @@ type sourcePower struct {
 
 // source returns what is known of the host's power. The engine calls it at each look and before it sends anything.
 // sign is what the host's heartbeats say.
-func (e *evacuation) source(sign history.Sign) evacuate.Source {
+func (e *evacuator) source(sign history.Sign) evacuate.SourceState {
 	if e.ctx.Err() != nil {
 		return evacuate.SourceUnsure // the work ends: nothing is sent
 	}
@@ -85,7 +85,7 @@ func (e *evacuation) source(sign history.Sign) evacuate.Source {
 }
 
 // machineOff returns whether the host's machine was asked often enough, and nothing says that the host is on.
-func (e *evacuation) machineOff() bool {
+func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.s.Power != nil && !e.seen.mute && e.seen.looks >= firstLooks && e.seen.back == record.NotBack &&
@@ -93,7 +93,7 @@ func (e *evacuation) machineOff() bool {
 }
 
 // source judges the power of a record's host. asks is true if the machine and its gate can be asked.
-func (p sourcePower) source(r record.Record, asks bool) evacuate.Source {
+func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 	back := r.Back
 	if p.back.Beyond(back) {
 		back = p.back
@@ -125,7 +125,7 @@ func (p sourcePower) off() bool { return p.silences >= firstLooks }
 
 // noteOff notes in the record that the host is off now. An operator has had instances sent although the host was on.
 // If the host is seen on again, it has booted, and the operator has not spoken about that.
-func (e *evacuation) noteOff() {
+func (e *evacuator) noteOff() {
 	err := e.update(sameGeneration, func(r *record.Record) {
 		if r.Overruled() {
 			*r = r.WentOff(e.s.Now())
@@ -143,7 +143,7 @@ func (e *evacuation) noteOff() {
 // watchSource looks at the host's machine until the evacuation ends. It notes in the record what it sees, and
 // has the host fenced again if mayRefence allows that. It closes looked when the machine was asked often
 // enough for a first answer.
-func (e *evacuation) watchSource(ctx context.Context, looked chan<- struct{}) {
+func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 	if e.s.Power == nil {
 		close(looked)
 		return
@@ -196,7 +196,7 @@ func (s *Supervisor) cannotBeBack(r record.Record) bool {
 
 // askSource asks the machine, several times at once, and then the cluster and the gate. It notes
 // in the record what is new.
-func (e *evacuation) askSource(ctx context.Context, times int) {
+func (e *evacuator) askSource(ctx context.Context, times int) {
 	r := e.stored().Record
 	node, host := r.NodeName(), e.claim.host
 	if e.s.isMember(node) { // the cluster knows whether a full member is on
@@ -239,7 +239,7 @@ type sourceLook struct {
 }
 
 // learn takes in a look. It returns the strongest sign that the host is on, and whether that is news for the record.
-func (e *evacuation) learn(l sourceLook) (back record.Back, news bool) {
+func (e *evacuator) learn(l sourceLook) (back record.Back, news bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, p := e.record.Record, &e.seen
@@ -274,7 +274,7 @@ func (e *evacuation) learn(l sourceLook) (back record.Back, news bool) {
 	return p.back, p.back.Beyond(r.Back)
 }
 
-func (e *evacuation) noteBack(back record.Back) {
+func (e *evacuator) noteBack(back record.Back) {
 	if e.warned != back {
 		e.warned = back
 		e.log.Warnf("the host is on again before its instances have left (%s)",
@@ -304,7 +304,7 @@ func (s *Supervisor) memberOnline(ctx context.Context, node string) bool {
 }
 
 // mayRefence returns whether this supervisor is to have the host fenced again.
-func (e *evacuation) mayRefence() bool {
+func (e *evacuator) mayRefence() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
@@ -340,7 +340,7 @@ func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, qui
 
 // refence has the host fenced again. First the record says so. So it happens once, even if this supervisor dies
 // meanwhile, and an attempt that fails can be repeated. The hook then begins a new generation of the record.
-func (e *evacuation) refence(ctx context.Context) {
+func (e *evacuator) refence(ctx context.Context) {
 	decided := false
 	decide := func(r *record.Record) {
 		e.mu.Lock()

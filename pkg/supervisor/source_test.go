@@ -19,7 +19,7 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		seen   sourcePower
 		sign   history.Sign
 		alone  bool // nobody can ask the machine
-		want   evacuate.Source
+		want   evacuate.SourceState
 	}{
 		{"it is silent", record.Record{}, asked, history.Silent, false, evacuate.SourceOff},
 		{"it was not asked often enough", record.Record{}, sourcePower{looks: firstLooks - 1}, history.Silent, false, evacuate.SourceUnsure},

@@ -46,8 +46,8 @@ type Nova interface {
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 
-// Journal keeps an account of evacuations for people. Its methods must not wait.
-type Journal interface {
+// Observer keeps an account of evacuations for people. Its methods must not wait.
+type Observer interface {
 	// Saw is given all records each time they are read.
 	Saw(records []cib.Stored)
 	// Looked is given the evacuation's progress after each look at Nova.
@@ -110,10 +110,10 @@ type Options struct {
 	// Plugs returns the nodes whose fencing levels have the hook, with the name under which the hook records each.
 	// Optional: without Plugs, the supervisor does not look after hosts whose fencing fails.
 	Plugs func(ctx context.Context) (map[string]string, error)
-	// Journal is optional.
-	Journal Journal
-	Now     func() time.Time
-	Log     *logrus.Entry
+	// Observer is optional.
+	Observer Observer
+	Now      func() time.Time
+	Log      *logrus.Entry
 }
 
 const (
@@ -146,7 +146,7 @@ type Supervisor struct {
 	running context.Context
 	quit    context.CancelFunc
 	// wake begins the next round of the loop at once.
-	wake notice
+	wake wakeup
 	// beaten is when the loop last showed that it is alive, in nanoseconds since 1970.
 	beaten atomic.Int64
 
@@ -164,7 +164,7 @@ type Supervisor struct {
 	// unfenced are the hosts whose fencing has failed, as status shows them.
 	unfenced atomic.Pointer[[]status.Host]
 	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
-	fencingEnded notice
+	fencingEnded wakeup
 
 	quorum *shared[bool]
 	views  *shared[cluster.View]
@@ -180,8 +180,8 @@ func New(o Options) *Supervisor {
 	s := &Supervisor{
 		Options:      o,
 		began:        o.Now(),
-		wake:         make(notice, 1),
-		fencingEnded: make(notice, 1),
+		wake:         make(wakeup, 1),
+		fencingEnded: make(wakeup, 1),
 		permit:       permit{refusal: errNotSeenYet},
 		machines:     machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
 		known:        knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{}},
@@ -250,8 +250,8 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 		return retryTick
 	}
 	records = s.known.take(records, asked, s.Now())
-	if s.Journal != nil {
-		s.Journal.Saw(records)
+	if s.Observer != nil {
+		s.Observer.Saw(records)
 	}
 	for _, c := range s.claims.all() {
 		c.follow(cib.Find(records, c.host))

@@ -149,7 +149,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	}
 	s.Log.WithField("host", r.Host).Info(f.step.log)
 	t.compareClocks(r)
-	e := newEvacuation(c, newSteps(read, f.since, s.Now()))
+	e := newEvacuator(c, newSteps(read, f.since, s.Now()))
 	e.fresh = f.step.do == begin
 	go c.work(e.run) // Supervisor.stop ends the work, and not ctx: the work waits for answers, and releases its claim
 	return nil

@@ -42,12 +42,12 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// notice tells one goroutine that something has happened. Several notices before it looks are one.
-type notice chan struct{}
+// wakeup tells one goroutine that something has happened. Several wakeups before it looks are one.
+type wakeup chan struct{}
 
-func (n notice) give() {
+func (w wakeup) give() {
 	select {
-	case n <- struct{}{}:
+	case w <- struct{}{}:
 	default:
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// loss is what is known of a compute host whose fencing has failed.
-type loss struct {
+// unfencedHost is what is known of a compute host whose fencing has failed.
+type unfencedHost struct {
 	// name is the cluster's name of the host, and plug the one under which the hook records it.
 	name, plug string
 	// fencings are the fencings of its node since the node was last seen alive, the last one first.
@@ -58,49 +58,49 @@ const (
 // fencing history proves that it is off: see cluster.Fencing. So everything has to agree. After its fencing failed, an
 // operator has confirmed that it is off. Its machine is silent, and Nova has heard nothing from it since before the
 // failure.
-func (l loss) judge() unfenced {
-	told := l.asked && l.nova.State == identity.One && !l.nova.Service.Partial
-	heard := history.Stamp(l.nova.Service.Updated)
-	_, confirmed := l.course(l.fencings)
-	failedSince, confirmedSince := l.course(slices.DeleteFunc(slices.Clone(l.fencings), func(f cluster.Fencing) bool {
-		return !told || l.clock.Fenced(f.Completed).MayBeOver(heard)
+func (u unfencedHost) judge() unfenced {
+	told := u.asked && u.nova.State == identity.One && !u.nova.Service.Partial
+	heard := history.Stamp(u.nova.Service.Updated)
+	_, confirmed := u.course(u.fencings)
+	failedSince, confirmedSince := u.course(slices.DeleteFunc(slices.Clone(u.fencings), func(f cluster.Fencing) bool {
+		return !told || u.clock.Fenced(f.Completed).MayBeOver(heard)
 	}))
 	if !failedSince.IsZero() { // it has failed again since Nova heard from the host: older confirmations do not count
 		confirmed = confirmedSince
 	}
 	switch {
-	case l.failed().IsZero(), l.back(), l.recorded():
+	case u.failed().IsZero(), u.back(), u.recorded():
 		return notUnfenced
-	case confirmed.IsZero() && l.answer.On():
+	case confirmed.IsZero() && u.answer.On():
 		return unconfirmedAnswers
 	case confirmed.IsZero():
 		return unconfirmed
-	case l.answer.On():
+	case u.answer.On():
 		return confirmedAnswers
-	case l.answer == cluster.Unasked:
+	case u.answer == cluster.Unasked:
 		return confirmedMute
 	case !told:
 		return confirmedUntold
 	case confirmedSince.IsZero():
 		return confirmedHeard
-	case !l.silent, l.nova.Service.Up, l.clock.Time(l.now).Sub(heard) < history.Life:
+	case !u.silent, u.nova.Service.Up, u.clock.Time(u.now).Sub(heard) < history.Life:
 		return confirmedEarly
 	}
 	return confirmedOff
 }
 
 // failed returns when a fencing first failed after the last success of a device; zero: none has.
-func (l loss) failed() time.Time {
-	failed, _ := l.course(l.fencings)
+func (u unfencedHost) failed() time.Time {
+	failed, _ := u.course(u.fencings)
 	return failed
 }
 
 // course returns what came after the last success of a device. failed is when a fencing first failed. confirmed is when
 // an operator last confirmed after that failure that the host is off.
-func (l loss) course(fencings []cluster.Fencing) (failed, confirmed time.Time) {
+func (u unfencedHost) course(fencings []cluster.Fencing) (failed, confirmed time.Time) {
 	for _, f := range slices.Backward(fencings) { // the last one stands first
 		switch {
-		case l.record != nil && f.Completed.Before(l.record.Updated): // the record tells of this fencing
+		case u.record != nil && f.Completed.Before(u.record.Updated): // the record tells of this fencing
 		case f.Failed && failed.IsZero():
 			failed = f.Completed
 		case f.Failed:
@@ -115,12 +115,12 @@ func (l loss) course(fencings []cluster.Fencing) (failed, confirmed time.Time) {
 
 // back reports whether the host is a live member again. A remote node has to answer, too: Pacemaker shows even a dead
 // one as online while it tries to connect to it.
-func (l loss) back() bool { return l.node.Live() && (!l.node.Remote || l.answer.On()) }
+func (u unfencedHost) back() bool { return u.node.Live() && (!u.node.Remote || u.answer.On()) }
 
 // recorded reports whether the host's record tells of its death already. While the record says that the host is off,
 // another fencing is only Pacemaker's next try.
-func (l loss) recorded() bool {
-	return l.record != nil && (l.record.Err != nil || l.record.Unfinished() || l.record.Back == record.NotBack)
+func (u unfencedHost) recorded() bool {
+	return u.record != nil && (u.record.Err != nil || u.record.Unfinished() || u.record.Back == record.NotBack)
 }
 
 // words says what is wrong with a host, what becomes of it, and what an operator can do. node is the cluster's name of

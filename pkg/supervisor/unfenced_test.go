@@ -41,54 +41,56 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		change func(l *loss)
+		change func(l *unfencedHost)
 		want   unfenced
 	}{
-		{"all agrees", func(*loss) {}, confirmedOff},
-		{"nobody has confirmed", func(l *loss) { l.fencings = tried(t, "F30") }, unconfirmed},
-		{"nobody has confirmed, and it answers", func(l *loss) { l.fencings, l.answer = tried(t, "F30"), cluster.Answers }, unconfirmedAnswers},
-		{"no fencing has failed", func(l *loss) { l.fencings = tried(t, "H300") }, notUnfenced},
-		{"a human has confirmed before it failed", func(l *loss) { l.fencings = tried(t, "H20 F30") }, unconfirmed},
-		{"the cluster has tried again since", func(l *loss) { l.fencings = tried(t, "F30 H300 F310") }, confirmedOff},
-		{"a second try has succeeded", func(l *loss) { l.fencings = tried(t, "F30 S90") }, notUnfenced},
-		{"a device has succeeded before a human has confirmed", func(l *loss) { l.fencings = tried(t, "F30 S90 H300") }, notUnfenced},
-		{"a device has succeeded, and then it failed", func(l *loss) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
-		{"its machine answers", func(l *loss) { l.answer = cluster.Connectable }, confirmedAnswers},
-		{"its kernel alone answers", func(l *loss) { l.answer = cluster.Answers }, confirmedAnswers},
-		{"its machine was asked once", func(l *loss) { l.silent = false }, confirmedEarly},
-		{"nobody knows its address", func(l *loss) { l.answer = cluster.Unasked }, confirmedMute},
-		{"Nova does not answer", func(l *loss) { l.asked = false }, confirmedUntold},
-		{"Nova does not know it", func(l *loss) { l.nova = identity.Match{} }, confirmedUntold},
-		{"its cell does not answer", func(l *loss) { l.nova.Service.Partial = true }, confirmedUntold},
-		{"Nova has it up", func(l *loss) { l.nova.Service.Up = true }, confirmedEarly},
-		{"Nova has heard from it after the failure", func(l *loss) { l.nova.Service.Updated = after(60) }, confirmedHeard},
-		{"it has failed and was confirmed since Nova has heard from it", func(l *loss) {
+		{"all agrees", func(*unfencedHost) {}, confirmedOff},
+		{"nobody has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30") }, unconfirmed},
+		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.answer = tried(t, "F30"), cluster.Answers }, unconfirmedAnswers},
+		{"no fencing has failed", func(l *unfencedHost) { l.fencings = tried(t, "H300") }, notUnfenced},
+		{"a human has confirmed before it failed", func(l *unfencedHost) { l.fencings = tried(t, "H20 F30") }, unconfirmed},
+		{"the cluster has tried again since", func(l *unfencedHost) { l.fencings = tried(t, "F30 H300 F310") }, confirmedOff},
+		{"a second try has succeeded", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90") }, notUnfenced},
+		{"a device has succeeded before a human has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90 H300") }, notUnfenced},
+		{"a device has succeeded, and then it failed", func(l *unfencedHost) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
+		{"its machine answers", func(l *unfencedHost) { l.answer = cluster.Connectable }, confirmedAnswers},
+		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Answers }, confirmedAnswers},
+		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, confirmedEarly},
+		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.Unasked }, confirmedMute},
+		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, confirmedUntold},
+		{"Nova does not know it", func(l *unfencedHost) { l.nova = identity.Match{} }, confirmedUntold},
+		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedUntold},
+		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, confirmedEarly},
+		{"Nova has heard from it after the failure", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, confirmedHeard},
+		{"it has failed and was confirmed since Nova has heard from it", func(l *unfencedHost) {
 			l.nova.Service.Updated, l.fencings = after(60), tried(t, "F30 F140 H300")
 		}, confirmedOff},
-		{"it was confirmed, and then Nova has heard from it and it has failed again", func(l *loss) {
+		{"it was confirmed, and then Nova has heard from it and it has failed again", func(l *unfencedHost) {
 			l.nova.Service.Updated, l.fencings = after(60), tried(t, "F30 H50 F140")
 		}, unconfirmed},
-		{"it is forced down, and Nova has heard from it a moment ago", func(l *loss) {
+		{"it is forced down, and Nova has heard from it a moment ago", func(l *unfencedHost) {
 			l.now, l.nova.Service.Updated, l.fencings = after(150), after(138), tried(t, "F140 H145")
 		}, confirmedEarly},
-		{"Nova's clock may be a minute behind", func(l *loss) { l.clock = history.Clock{Ahead: -time.Minute} }, confirmedHeard},
-		{"the cluster is connected to it", func(l *loss) { l.node, l.answer = cluster.Node{Remote: true, Online: true}, cluster.Connectable }, notUnfenced},
-		{"the cluster tries to connect to it, and shows it as online", func(l *loss) { l.node = cluster.Node{Remote: true, Online: true} }, confirmedOff},
-		{"it is a full member that is online", func(l *loss) { l.node = cluster.Node{Online: true} }, notUnfenced},
-		{"it is recorded as off", func(l *loss) { l.record = stored(record.Evacuated, record.NotBack, 0) }, notUnfenced},
-		{"it is being evacuated", func(l *loss) { l.record = stored(record.Evacuating, record.BackOn, 0) }, notUnfenced},
-		{"its record cannot be read", func(l *loss) {
+		{"Nova's clock may be a minute behind", func(l *unfencedHost) { l.clock = history.Clock{Ahead: -time.Minute} }, confirmedHeard},
+		{"the cluster is connected to it", func(l *unfencedHost) {
+			l.node, l.answer = cluster.Node{Remote: true, Online: true}, cluster.Connectable
+		}, notUnfenced},
+		{"the cluster tries to connect to it, and shows it as online", func(l *unfencedHost) { l.node = cluster.Node{Remote: true, Online: true} }, confirmedOff},
+		{"it is a full member that is online", func(l *unfencedHost) { l.node = cluster.Node{Online: true} }, notUnfenced},
+		{"it is recorded as off", func(l *unfencedHost) { l.record = stored(record.Evacuated, record.NotBack, 0) }, notUnfenced},
+		{"it is being evacuated", func(l *unfencedHost) { l.record = stored(record.Evacuating, record.BackOn, 0) }, notUnfenced},
+		{"its record cannot be read", func(l *unfencedHost) {
 			l.record = stored(record.Returning, record.BackOn, 0)
 			l.record.Err = record.ErrMalformed
 		}, notUnfenced},
-		{"it was on the way back, and has died again", func(l *loss) { l.record = stored(record.Returning, record.BackOn, 0) }, confirmedOff},
-		{"it was on the way back after all that", func(l *loss) { l.record = stored(record.Returning, record.BackOn, 400) }, notUnfenced},
-		{"it was confirmed before it was on the way back", func(l *loss) {
+		{"it was on the way back, and has died again", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 0) }, confirmedOff},
+		{"it was on the way back after all that", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 400) }, notUnfenced},
+		{"it was confirmed before it was on the way back", func(l *unfencedHost) {
 			l.record, l.fencings = stored(record.Returning, record.BackOn, 400), tried(t, "F30 H300 F430")
 		}, unconfirmed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := loss{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
+			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
 				answer: cluster.NoAnswer, silent: true, asked: true, now: after(500),
 				nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)

@@ -20,18 +20,18 @@ const watchEvery = 5 * time.Second
 // watch looks after the hosts on which nobody works: their evacuation is held, or they are evacuated.
 type watch struct {
 	s             *Supervisor
-	heartbeats    history.Watch
+	heartbeats    history.Heartbeats
 	turns         turns
-	services      []nova.Service     // as Nova listed them last
-	memories      map[string]*memory // by the names under which the hosts are recorded
+	services      []nova.Service         // as Nova listed them last
+	memories      map[string]*hostMemory // by the names under which the hosts are recorded
 	configuration configuration
 	// unconnected is the trouble with the connections to fenced hosts, unended the trouble with the end of maintenance.
 	unconnected, unended trouble
 }
 
-func (w *watch) remembers(host string) *memory {
+func (w *watch) remembers(host string) *hostMemory {
 	if w.memories[host] == nil {
-		w.memories[host] = &memory{since: map[question]time.Time{}}
+		w.memories[host] = &hostMemory{since: map[question]time.Time{}}
 	}
 	return w.memories[host]
 }
@@ -39,9 +39,9 @@ func (w *watch) remembers(host string) *memory {
 func (s *Supervisor) watchHosts(ctx context.Context) {
 	w := &watch{
 		s:             s,
-		heartbeats:    history.Watch{},
+		heartbeats:    history.Heartbeats{},
 		turns:         turns{due: map[string]due{}},
-		memories:      map[string]*memory{},
+		memories:      map[string]*hostMemory{},
 		configuration: configuration{reads: -1},
 	}
 	var failing trouble
@@ -193,17 +193,17 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 
 func (w *watch) known(r cib.Stored, now snapshot) host {
 	h := host{
-		Record:   r.Record,
-		options:  &w.s.Options,
-		snapshot: now,
-		match:    now.cloud.Of(r.Record),
-		memory:   *w.remembers(r.Host),
-		now:      w.s.Now(),
-		claimed:  w.s.claims.of(r.Host) != nil,
-		silent:   w.s.machines.silentSince(r.NodeName(), w.s.Now()),
-		owner:    w.s.ownership(r.Record, now.view),
-		fenced:   w.s.fencedAt(r.Record),
-		facts:    map[question]fact{},
+		Record:     r.Record,
+		options:    &w.s.Options,
+		snapshot:   now,
+		match:      now.cloud.Of(r.Record),
+		hostMemory: *w.remembers(r.Host),
+		now:        w.s.Now(),
+		claimed:    w.s.claims.of(r.Host) != nil,
+		silent:     w.s.machines.silentSince(r.NodeName(), w.s.Now()),
+		owner:      w.s.ownership(r.Record, now.view),
+		fenced:     w.s.fencedAt(r.Record),
+		facts:      map[question]fact{},
 	}
 	other, waits := now.otherFirst(r.Record, h.match.Service.Host)
 	if waits {

@@ -32,7 +32,7 @@ func (p *process) commands() (c supervisor.Commands) {
 	}
 	p.errands = errands{map[string]bool{}, map[string]bool{}, map[string]string{}}
 	command := func(name string, done map[string]bool) supervisor.Command {
-		return func(ctx context.Context, about supervisor.Subject) error {
+		return func(ctx context.Context, about supervisor.CommandHost) error {
 			w.count("an operator's command runs")
 			id := w.nth(p.id + " " + name + " " + about.Host)
 			select {

@@ -15,8 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// evacuation evacuates one claimed host, and writes its record.
-type evacuation struct {
+// evacuator evacuates one claimed host, and writes its record.
+type evacuator struct {
 	*claim
 	fresh   bool          // the evacuation has not begun before, so the guard is asked
 	claimed record.Record // the record as it was claimed
@@ -38,16 +38,16 @@ type evacuation struct {
 	waits    obstacle // the operator's command for which the evacuation waits
 }
 
-func newEvacuation(c *claim, steps *steps) *evacuation {
-	e := &evacuation{claim: c, steps: steps}
+func newEvacuator(c *claim, steps *steps) *evacuator {
+	e := &evacuator{claim: c, steps: steps}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.claimed, c.evacuation = c.record.Record, e
+	e.claimed, c.evacuator = c.record.Record, e
 	return e
 }
 
 // run evacuates the host, until nothing is left to do or the claim ends.
-func (e *evacuation) run() {
+func (e *evacuator) run() {
 	working, done := context.WithCancel(e.ctx)
 	defer done()
 	looked := make(chan struct{})
@@ -103,7 +103,7 @@ func (e *evacuation) run() {
 	e.end(err, cause, engine.Doubt && engine.DoubtOver())
 }
 
-func (e *evacuation) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
+func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
 	claimed := e.stored()
 	forgets := claimed.Wish == record.WishForget
 	var engine *evacuate.Engine
@@ -139,14 +139,14 @@ func (e *evacuation) engine(host string, ledger *evacuate.Ledger) *evacuate.Engi
 }
 
 // neverOff returns whether the host seems to have run on since its fencing. A gate that holds proves that it has booted.
-func (e *evacuation) neverOff() bool {
+func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.s.Power != nil && e.seen.gate != cluster.GateHolds && e.s.machines.neverOff(e.record.Record)
 }
 
 // goesHome returns whether the host is powered on and returns to service after its evacuation.
-func (e *evacuation) goesHome() bool {
+func (e *evacuator) goesHome() bool {
 	view := e.s.cluster.last()
 	_, member := view.Nodes[e.node()]
 	return member && e.s.Power != nil && !e.s.KeepOff && !view.Maintenance
@@ -160,7 +160,7 @@ func (c *claim) fenced(clock history.Clock, told record.Witness) history.Fencing
 
 // end writes into the record how the work has ended. err is the engine's, and cause is why the claim ended, if it did.
 // doubtOver is true if the doubt with which the engine began is over.
-func (e *evacuation) end(err, cause error, doubtOver bool) {
+func (e *evacuator) end(err, cause error, doubtOver bool) {
 	unanswered := errors.Is(err, evacuate.ErrUnanswered)
 	var superseded *evacuate.SupersededError
 	switch {
@@ -189,7 +189,7 @@ func (e *evacuation) end(err, cause error, doubtOver bool) {
 	}
 }
 
-func (e *evacuation) report(p evacuate.Progress) {
+func (e *evacuator) report(p evacuate.Progress) {
 	e.steps.looked(p, e.log, e.s.Now())
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -200,17 +200,17 @@ func (e *evacuation) report(p evacuate.Progress) {
 		p.Wait = append(p.Wait, neverOff(e.record.NodeName()))
 	}
 	e.progress, e.reported = p, true
-	if e.s.Journal != nil {
-		e.s.Journal.Looked(e.record.Record, p)
+	if e.s.Observer != nil {
+		e.s.Observer.Looked(e.record.Record, p)
 	}
 }
 
 // says has the record say what the evacuation waits for.
-func (e *evacuation) says(m record.Message) { e.report(evacuate.Progress{Wait: []record.Message{m}}) }
+func (e *evacuator) says(m record.Message) { e.report(evacuate.Progress{Wait: []record.Message{m}}) }
 
 // newestOf returns the record with the latest progress, and with what was seen of the host's power. The
 // caller holds the claim's mutex.
-func (e *evacuation) newestOf(r record.Record) record.Record {
+func (e *evacuator) newestOf(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
 		r.Counts, r.Wait = p.Counts, record.Say(p.Wait...)
@@ -239,12 +239,12 @@ func listed(instances []evacuate.Verdict, why map[string]record.Message) []statu
 }
 
 // noteDoubt notes in the record that another owner may have sent instances.
-func (e *evacuation) noteDoubt(context.Context) error {
+func (e *evacuator) noteDoubt(context.Context) error {
 	return e.update(sameGeneration, func(r *record.Record) { r.Doubt = true })
 }
 
 // writeProgress writes the record every few seconds while it changes, and less often with many hosts.
-func (e *evacuation) writeProgress(ctx context.Context) {
+func (e *evacuator) writeProgress(ctx context.Context) {
 	written := e.s.Now()
 	var unwritten trouble
 	for range every(ctx, writeEvery, later) {
@@ -274,7 +274,7 @@ func (e *evacuation) writeProgress(ctx context.Context) {
 
 // settle writes that the host is evacuated. It tries until it succeeds, the record has another owner, or the supervisor
 // stops.
-func (e *evacuation) settle() {
+func (e *evacuator) settle() {
 	final := e.current()
 	var unwritten trouble
 	for {
@@ -302,7 +302,7 @@ func (e *evacuation) settle() {
 }
 
 // release gives the claim back. doubtOver does not count if the host was fenced again since.
-func (e *evacuation) release(which generation, doubtOver bool) {
+func (e *evacuator) release(which generation, doubtOver bool) {
 	now := e.current()
 	if e.giveBack(which, func(r *record.Record) {
 		r.Counts = now.Counts

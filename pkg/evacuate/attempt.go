@@ -1,0 +1,104 @@
+package evacuate
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+)
+
+// Attempt is what this process knows of its requests for one instance. If the
+// process dies that is lost, and the next owner waits (see Situation.Doubt).
+type Attempt struct {
+	// Pending is true while the request has no answer.
+	Pending bool
+	// Answered is when this process noticed the last answer, or its loss.
+	Answered time.Time
+	// Lost is not zero if the answer was lost and the request may still take effect.
+	Lost history.Late
+	// LastRecord is the highest id among the instance's evacuation records when
+	// the request was sent. A record with a higher id belongs to the request.
+	LastRecord int
+	// GuestOn is the host on which a hypervisor has found a guest of the instance that Nova does not know
+	// of. Nova may forget that: a host that takes up an old message overwrites the instance's fault.
+	GuestOn string
+	// NoGuest is the evacuation whose destination has looked for a guest of the instance,
+	// and has found none. Nor is there one of an earlier evacuation to that host.
+	NoGuest history.Evacuation
+	// Stop is true if the instance has to be stopped once it has arrived.
+	Stop bool
+	// Over is true once what came of the request is known.
+	Over bool
+	// Failures counts failed attempts that are over.
+	Failures int
+	// NotBefore is when the instance may be sent again.
+	NotBefore time.Time
+	// Refused is true if the last answer was anything but a yes, and Err is that answer,
+	// in Nova's words. Declined is true if Nova has understood the request and said no.
+	Refused, Declined bool
+	Err               string
+	// Unfit are the hosts that requests have named as the destination and that Nova did not take.
+	Unfit []string
+}
+
+// unseen reports whether a look that began at the given time cannot show
+// what came of the request: the answer came later, or has not come yet.
+func (a Attempt) unseen(began time.Time) bool { return a.Pending || !a.Answered.Before(began) }
+
+// lost reports whether the request may still be under way: its answer was lost, and Nova shows no record of it.
+func (a Attempt) lost(of history.Instance) bool {
+	return a.Lost.Possible() && !of.Shows(a.LastRecord)
+}
+
+// Learn returns the attempts, completed by what a new look at Nova shows of them. If an instance is
+// still on the host with nothing under way, its attempt has failed, and the next one has to wait for
+// a pause. If only the destination has died, the attempt counts as no failure, and there is no pause.
+func Learn(s Situation, p Policy) map[string]Attempt {
+	learned := map[string]Attempt{}
+	for _, i := range s.History.Instances {
+		if a, tried := s.Attempts[i.Server.ID]; tried {
+			learned[i.Server.ID] = a.learn(i, s, p)
+		}
+	}
+	for id, a := range s.Attempts {
+		if !s.History.Lists(id) && a.unseen(s.History.Began) {
+			learned[id] = a
+		}
+	}
+	return learned
+}
+
+// learn returns the attempt, completed by what a look shows of its instance.
+func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
+	if a.unseen(s.History.Began) || a.Over || i.Server.Partial {
+		return a
+	}
+	a.Lost = a.Lost.Look(s.Writes, s.Now, p.APITime)
+	if i.UnderWay || a.lost(i) {
+		return a
+	}
+	a.Over, a.Lost = true, history.Late{}
+	a.GuestOn = a.guestOn(i)
+	if none := i.FoundNone(); none != nil && none.Dest == i.Guest.Host && i.Shows(a.LastRecord) {
+		a.NoGuest = *none
+	}
+	if i.Shows(a.LastRecord) && i.Unfit() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
+		return a // nova-evac has chosen an unfit host: that is no failure of the instance
+	}
+	if !i.Shows(a.LastRecord) || i.Failed || i.Last.Course.Err != "" {
+		a.Failures++
+		a.NotBefore = s.Now.Add(p.Pause(a.Failures))
+	}
+	return a
+}
+
+// guestOn returns the host on which a hypervisor has found a guest of the instance, or nothing.
+func (a Attempt) guestOn(i history.Instance) string {
+	none := i.FoundNone()
+	switch {
+	case i.Guest.Exists && i.Guest.Host != "":
+		return i.Guest.Host
+	case none != nil && none.Dest == a.GuestOn && i.Shows(a.LastRecord):
+		return ""
+	}
+	return a.GuestOn
+}

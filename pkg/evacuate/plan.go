@@ -1,0 +1,138 @@
+package evacuate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// Verdict says what is to become of one instance.
+type Verdict struct {
+	ID, Name string
+	State    State
+	Reason   Reason
+	// Tier is the instance's tier. Awaited is true if later tiers wait for the instance.
+	Tier    int
+	Awaited bool
+	// GuestAt is an unusable host on which a guest of the instance may run. The instance is Failed for that reason.
+	GuestAt string
+	// Dest is the host on which Nova rebuilds the instance, if known.
+	Dest string
+	// Reset is true if the vm_state has to be reset before the instance is sent.
+	Reset bool
+	// Choice is what the operator has chosen for the instance.
+	Choice choice.Choice
+	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
+	Began history.Time
+}
+
+// Plan is what to do now. It holds no sentence: Words puts it in words.
+type Plan struct {
+	// ForceDown is true if Nova has to be told first that the host
+	// is down. Nothing is sent until that was read back.
+	ForceDown bool
+	// Disable is the disabled_reason to set at the same time; empty: an operator has disabled the service.
+	Disable string
+	// Service is the host's nova-compute, as read.
+	Service nova.Service
+	// Sending is true if more may be sent as slots become free.
+	Sending bool
+	// Slots is how many instances of the host may be under way at once now.
+	Slots int
+	// Send holds the evacuations to send now, in order.
+	Send []Send
+	// Keep names the instances that stay on the host although a live migration may have switched their guests over
+	// to another one. nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the
+	// host starts them a second time (nova/compute/manager.py, _init_instance).
+	Keep []string
+	// Unseen is true until it is known whether the host was off, and so whether there is anything to Keep.
+	Unseen bool
+	// Tier is the tier whose turn it is: later ones wait.
+	// TierBegins is when its first instance may be sent; zero: now.
+	Tier       int
+	TierBegins time.Time
+	// Instances are the verdicts on the instances of the history, in the same order.
+	Instances []Verdict
+	// Settled is true when nothing is left to do.
+	Settled bool
+	// Returned is true if the host was on again before Nova was told that it is down, or
+	// if somebody has let it in. Nova has it as not forced down, and nothing is sent.
+	Returned bool
+	// LetIn is true if a returned host only has to be enabled.
+	LetIn bool
+	// Held counts the instances that are not sent because they may run on the host.
+	Held int
+	// Until is when the plan changes by itself at the earliest; zero: only Nova can change it.
+	Until time.Time
+}
+
+// Send is one evacuation to be sent.
+type Send struct {
+	ID string
+	// Dest is the host to send the instance to; empty: the scheduler chooses.
+	Dest string
+	// Former are the hosts to which the instance may have been sent before, whatever Nova's records say. If Dest is
+	// empty, and placement has set room aside for the instance on one of them, the instance is sent there.
+	Former []string
+	// Again is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
+	// Nova would start it: if its actions say that it was stopped, it is stopped after its arrival.
+	Again bool
+	// Reset is true if the vm_state has to be reset first: to
+	// active if the instance is to be Stopped, otherwise to error.
+	Reset bool
+	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
+	// if nova-evac has to do that after the arrival, because Nova would start it.
+	Stopped, Stop bool
+}
+
+// Count returns how many instances are in one of the given states.
+func (p Plan) Count(states ...State) int {
+	n := 0
+	for _, i := range p.Instances {
+		if slices.Contains(states, i.State) {
+			n++
+		}
+	}
+	return n
+}
+
+// count returns how many instances are in a state with the given meaning.
+func (p Plan) count(such func(meaning) bool) int {
+	n := 0
+	for _, i := range p.Instances {
+		if such(states[i.State]) {
+			n++
+		}
+	}
+	return n
+}
+
+// later counts the waiting instances whose tier has not had its turn yet.
+func (p Plan) later() int {
+	n := 0
+	for _, i := range p.Instances {
+		if i.State == Waiting && !p.hasTurn(i) {
+			n++
+		}
+	}
+	return n
+}
+
+// hasTurn reports whether an instance's tier lets it be sent now.
+func (p Plan) hasTurn(i Verdict) bool {
+	return i.Tier < p.Tier || i.Tier == p.Tier && p.TierBegins.IsZero()
+}
+
+// noRoom counts the instances that are still to be sent and for which the scheduler found no host the last time.
+func noRoom(plan Plan, h history.History) int {
+	n := 0
+	for at, i := range plan.Instances {
+		if (i.State == Waiting || i.State == Failed) && h.Instances[at].FoundNoHost() {
+			n++
+		}
+	}
+	return n
+}
