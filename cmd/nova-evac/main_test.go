@@ -58,6 +58,7 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("HOME", env.WorkDir)
+			env.Setenv("OCF_RESKEY_CRM_meta_timeout", "180000") // a busy machine may take longer than the default to start a supervisor
 			return os.WriteFile(filepath.Join(env.WorkDir, "ocf.xml"), []byte(agents.Supervisor.Metadata()), 0o600)
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

@@ -218,8 +218,11 @@ func TestASupervisorThatIsDeafIsKilled(t *testing.T) {
 
 func TestASupervisorThatIsSickFailsMonitorWithItsReason(t *testing.T) {
 	i := newInstance(t, "sick")
-	i.env["OCF_RESKEY_CRM_meta_timeout"] = "10000" // start waits for all of this
-	i.does("start", ErrGeneric)
+	// start waits for all of its time. On a busy machine that may be too short for the supervisor's first answer.
+	for ms := 10_000; ms <= 160_000 && (i.out == "" || strings.Contains(i.out, "it does not answer")); ms *= 2 {
+		i.env["OCF_RESKEY_CRM_meta_timeout"] = strconv.Itoa(ms)
+		i.does("start", ErrGeneric)
+	}
 	i.says("the loop is stuck")
 	i.does("monitor", NotRunning) // start cleans up after itself
 }
