@@ -149,8 +149,17 @@ func recordIsRestored(c *cluster) {
 	c.parameter("max_in_flight", "8") // supervisors that start anew do not remember that the host has returned
 	_, err = c.alive("cibadmin", "--modify", "--allow-create", "--scope", "crm_config", "--xml-text", records)
 	c.must(err)
-	c.says(host, "To keep them there: nova-evac admit "+host)
-	c.admits(host)
+	// The controller that has stamped the record knows that the host was evacuated and let in since, and deletes the
+	// record. Another one trusts no clock but its own, takes the fencing for a new one, and asks an operator.
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "the record to go, or to ask for admit", func(context.Context) error {
+		err := c.statusWithout(host + " ")
+		if err != nil && strings.Contains(err.Error(), "nova-evac admit "+host) {
+			c.admits(host)
+			return nil
+		}
+		return err
+	}))
+	c.back(host)
 	c.stillThere(ids, host)
 	c.is("power cuts", c.powerCuts(host)-before, 1)
 }
