@@ -57,6 +57,10 @@ type Gate struct {
 	Say func(string)
 }
 
+// lostTime is how long a gate stays closed after the record that held it has vanished. An operator may have had the host
+// forgotten, or the CIB has lost the record. Supervisors look for lost records every 30 s, and write them again.
+const lostTime = time.Minute
+
 // Wait returns nil when nova-compute may start.
 func (g Gate) Wait(ctx context.Context) error {
 	tick := time.NewTicker(g.Poll)
@@ -64,16 +68,15 @@ func (g Gate) Wait(ctx context.Context) error {
 	said, began := "", time.Now()
 	untold := ""
 	var last error
+	var heldBy *cib.Stored // the record that has held the gate last, at heldAt
+	var heldAt time.Time
 	for {
-		held, err := g.Look(ctx)
-		if err == nil && held == "" && errors.Is(last, ErrHeld) {
-			// The CIB may just have lost the record. Its owner writes it again within a second.
-			select {
-			case <-ctx.Done():
-				return last
-			case <-tick.C:
-				held, err = g.Look(ctx)
-			}
+		found, err := g.look(ctx)
+		held := found.why
+		if found.record != nil {
+			heldBy, heldAt = found.record, time.Now()
+		} else if err == nil && held == "" && time.Since(heldAt) < lostTime && g.lost(ctx, heldBy) {
+			held = "its record is gone, and may be written again within a minute"
 		}
 		switch {
 		case err != nil && ctx.Err() != nil && last != nil:
@@ -109,6 +112,14 @@ func (g Gate) Wait(ctx context.Context) error {
 	}
 }
 
+// lost reports whether a record has vanished, or has gone back to an earlier fencing. The record of an evacuated host
+// stays until its nova-compute runs.
+func (g Gate) lost(ctx context.Context, was *cib.Stored) bool {
+	all, err := g.Records.Query(ctx)
+	r, found := cib.Find(all, was.Host)
+	return err == nil && (!found || r.ID != was.ID || r.Gen < was.Gen)
+}
+
 // attest calls Attest, and gives its error as a text. Until the cluster is told, the evacuation waits.
 func (g Gate) attest(ctx context.Context, holds bool) string {
 	if g.Attest == nil {
@@ -123,29 +134,40 @@ func (g Gate) attest(ctx context.Context, holds bool) string {
 // Look returns the reason why nova-compute may not start; held is empty if
 // it may. An error says that neither the records nor Nova could be asked.
 func (g Gate) Look(ctx context.Context) (held string, err error) {
-	held, err = g.records(ctx)
-	if err == nil || g.Nova == nil {
-		return held, err
-	}
-	held, other := g.nova(ctx)
-	if other != nil {
-		return "", errors.Join(err, other)
-	}
-	return held, nil
+	found, err := g.look(ctx)
+	return found.why, err
 }
 
-func (g Gate) records(ctx context.Context) (string, error) {
+// closure is why a gate is closed. The zero closure is an open gate.
+type closure struct {
+	why    string
+	record *cib.Stored // nil if Nova has told why
+}
+
+func (g Gate) look(ctx context.Context) (closure, error) {
+	found, err := g.records(ctx)
+	if err == nil || g.Nova == nil {
+		return found, err
+	}
+	why, other := g.nova(ctx)
+	if other != nil {
+		return closure{}, errors.Join(err, other)
+	}
+	return closure{why: why}, nil
+}
+
+func (g Gate) records(ctx context.Context) (closure, error) {
 	view, err := g.Members.View(ctx)
 	if err != nil {
-		return "", err
+		return closure{}, err
 	}
 	if !view.Quorum {
-		return "", fmt.Errorf("%w: this node's partition has no quorum, its records may be of the past",
+		return closure{}, fmt.Errorf("%w: this node's partition has no quorum, its records may be of the past",
 			cib.ErrUnavailable)
 	}
 	all, err := g.Records.Query(ctx)
 	if err != nil {
-		return "", err
+		return closure{}, err
 	}
 	names, nodes := []string{g.Host}, slices.Collect(maps.Keys(view.Nodes))
 	if g.Node != nil {
@@ -166,7 +188,7 @@ func (g Gate) records(ctx context.Context) (string, error) {
 		unfinished, elsewhere = append(unfinished, r), elsewhere && on != ""
 	}
 	if len(unfinished) == 0 {
-		return "", nil // there is no record that could be this host's
+		return closure{}, nil // there is no record that could be this host's
 	}
 	// No unfinished record has a name of this host. That is enough only if it is known which host this is.
 	if g.Nova != nil {
@@ -175,29 +197,29 @@ func (g Gate) records(ctx context.Context) (string, error) {
 		}
 	}
 	if node != "" && elsewhere {
-		return "", nil // this host is a known node, and all the records are of other nodes
+		return closure{}, nil // this host is a known node, and all the records are of other nodes
 	}
-	return "", fmt.Errorf("neither a record nor the cluster knows %s, and %s is being evacuated, "+
+	return closure{}, fmt.Errorf("neither a record nor the cluster knows %s, and %s is being evacuated, "+
 		"which may be this host: give the gate its name in Nova (host)",
 		strings.Join(names, ", "), identity.Hosts(unfinished))
 }
 
 // holds says why a record keeps nova-compute from starting.
-func holds(r cib.Stored) string {
+func holds(r cib.Stored) closure {
 	if r.Err != nil {
-		return r.Err.Error()
+		return closure{r.Err.Error(), &r}
 	}
-	return fmt.Sprintf("%d of %d instances have left %s; %s", r.Done, r.Total, r.Host,
-		cmp.Or(r.Wait.String(), "its record is "+string(r.Phase)))
+	return closure{fmt.Sprintf("%d of %d instances have left %s; %s", r.Done, r.Total, r.Host,
+		cmp.Or(r.Wait.String(), "its record is "+string(r.Phase))), &r}
 }
 
 // sameInNova asks Nova whether one of the records is of this host. known
 // is false if Nova does not know this host, or the host of a record.
 func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stored) (
-	held string, known bool, err error) {
+	held closure, known bool, err error) {
 	services, err := g.Nova.Services(ctx)
 	if err != nil {
-		return "", false, nil // the cluster may know
+		return closure{}, false, nil // the cluster may know
 	}
 	cloud := identity.NewCloud(services, "", history.Clock{})
 	for _, name := range names {
@@ -216,7 +238,7 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 			}
 		}
 	}
-	return "", known, nil
+	return closure{}, known, nil
 }
 
 // fenced reports whether nova-evac has told Nova that a host is fenced.

@@ -196,7 +196,11 @@ func (g *ticket) passes(t *testing.T, steps ...func()) error {
 	return g.Wait(ctx)
 }
 
-func (g *ticket) evacuated() { g.records.Restore(nil) }
+func (g *ticket) evacuated() {
+	_, _, _ = cib.Modify(context.Background(), g.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+		return r.Settled(time.Now()), true
+	})
+}
 
 func TestTheGateAttestsThatItHoldsUntilItOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -277,18 +281,31 @@ func TestAClusterThatCannotBeToldIsNamedOnceAndChangesNothing(t *testing.T) {
 	})
 }
 
-func TestTheGateStaysClosedIfTheCIBLosesTheRecordForAMoment(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := waiting()
-		err := g.passes(t, func() {
-			before := g.records.Copy()
-			g.records.Restore(nil)
-			time.AfterFunc(g.Poll/2, func() { g.records.Restore(before) })
+func TestAGateWhoseRecordVanishesStaysClosedForAMinute(t *testing.T) {
+	earlier := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Unix(1e9, 0)}).Settled(time.Unix(1e9, 0))
+	for name, c := range map[string]struct {
+		instead map[string]string
+		again   time.Duration // when the record is written again
+		want    error
+	}{
+		"a supervisor writes it again":                   {nil, lostTime - 5*time.Second, ErrHeld},
+		"an older CIB has the end of another evacuation": {map[string]string{"compute-1": earlier.Encode()}, lostTime / 2, ErrHeld},
+		"the host was forgotten":                         {nil, time.Hour, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := waiting()
+				err := g.passes(t, func() {
+					before := g.records.Copy()
+					g.records.Restore(c.instead)
+					time.AfterFunc(c.again, func() { g.records.Restore(before) })
+				})
+				if !errors.Is(err, c.want) || slices.Contains(g.attested, false) != (c.want == nil) {
+					t.Errorf("%v, attested: %v", err, g.attested)
+				}
+			})
 		})
-		if !errors.Is(err, ErrHeld) {
-			t.Error(err)
-		}
-	})
+	}
 }
 
 func TestAGateThatIsStoppedIsStillHeld(t *testing.T) {
