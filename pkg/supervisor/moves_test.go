@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -172,6 +173,26 @@ func TestAdmitRefusesAHostWithoutARecordThatDiedDuringALiveMigration(t *testing.
 		err := w.operator().Admit(w.Context(), "compute-1")
 		if err == nil || !strings.Contains(err.Error(), "nova-evac host --fence compute-1") {
 			w.Errorf("it is admitted: %v", err)
+		}
+	})
+}
+
+// If the host's nova-compute started, it would destroy the disk of an instance that has not arrived yet.
+func TestAnAdmittedHostStaysOffWhileSomebodyEvacuatesAnInstanceFromIt(t *testing.T) {
+	powered(t, 1, func(w *world, h *hand) {
+		w.must(h.cut("compute-1"))
+		w.must(w.cloud.SetService("compute-1", nova.Down("")))
+		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(true)}))
+		w.must(w.cloud.Evacuate(w.cloud.State().Instances[0].ID, "compute-2", false, "req-somebody"))
+		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+			r.Phase, r.Wish = record.Returning, record.WishAdmit
+			return r.Record, true
+		})
+		w.must(err)
+		w.start("ctl1")
+		w.waits("1 of its instances are on their way from compute-1")
+		if host := w.cloud.State().Hosts[0]; host.Power != "off" {
+			w.Errorf("%+v", host)
 		}
 	})
 }
