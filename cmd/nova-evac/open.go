@@ -43,13 +43,15 @@ func begin(c *cli.Context) (s connections, err error) {
 
 // operator carries out what an operator wishes.
 func (conn connections) operator() supervisor.Operator {
-	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova, Domain: conn.cfg.Supervisor.Domain,
-		Node: conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITime, Now: time.Now}
+	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova,
+		Domain: conn.cfg.Supervisor.Domain,
+		Node:   conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITime, Now: time.Now}
 }
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.
 func (conn connections) byHand() supervisor.ByHand {
-	return supervisor.ByHand{Records: conn.records, Nova: conn.nova, Domain: conn.cfg.Supervisor.Domain,
+	return supervisor.ByHand{Records: conn.records, Nova: conn.nova,
+		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
 }
 

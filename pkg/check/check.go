@@ -215,20 +215,20 @@ type Cloud struct {
 // the topics. Each method that it calls looks at one part. To add a finding, call add in the method for its
 // part.
 func Findings(f Facts) []Finding {
-	var r checker
+	var ck checker
 	h := computeNodes(f)
-	r.cloud(f)
-	r.cluster(f, h)
-	r.disarmed(f)
-	r.names(f, h)
-	r.services(f)
-	r.instances(f)
-	r.nPlusOne(f)
-	slices.SortStableFunc(r.findings, func(a, b Finding) int {
+	ck.cloud(f)
+	ck.cluster(f, h)
+	ck.disarmed(f)
+	ck.names(f, h)
+	ck.services(f)
+	ck.instances(f)
+	ck.nPlusOne(f)
+	slices.SortStableFunc(ck.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity),
 			cmp.Compare(slices.Index(topics, a.Topic), slices.Index(topics, b.Topic)))
 	})
-	return r.findings
+	return ck.findings
 }
 
 func Worst(findings []Finding) Severity {

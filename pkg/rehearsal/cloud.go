@@ -60,7 +60,8 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 			continue // its cell does not answer, and nothing goes there
 		}
 		h := &host{Service: service}
-		switch h.Updated = (time.Time{}); {
+		h.Updated = time.Time{} // it is by the real Nova's clock
+		switch {
 		case !service.Up:
 			h.died = now()
 		case slices.Contains(f.Dying, h.Host):
