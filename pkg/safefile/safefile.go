@@ -32,14 +32,15 @@ func CheckOwned(dir string) error {
 
 // resolve gives a directory's path without links; empty if there is no such directory.
 func resolve(dir string) (string, error) {
-	resolved, err := filepath.EvalSymlinks(dir)
-	if !errors.Is(err, fs.ErrNotExist) {
-		return resolved, err
+	// This look comes first: another process may make the directory between the two.
+	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
 	}
-	if _, err := os.Lstat(dir); err == nil {
+	resolved, err := filepath.EvalSymlinks(dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("%s is a link to nowhere", dir)
 	}
-	return "", nil
+	return resolved, err
 }
 
 // MakeOwned makes a directory that passes CheckOwned, unless it exists.

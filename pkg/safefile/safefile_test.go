@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -172,4 +174,19 @@ func TestAFileOfOursIsOursAlone(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// Pacemaker and an operator can start the agent at the same moment.
+func TestManyMayMakeADirectoryAtOnce(t *testing.T) {
+	for i, parent := 0, t.TempDir(); i < 200 && !t.Failed(); i++ {
+		var makers sync.WaitGroup
+		for range 8 {
+			makers.Go(func() {
+				if err := MakeOwned(filepath.Join(parent, strconv.Itoa(i))); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		makers.Wait()
+	}
 }
