@@ -57,11 +57,17 @@ main='TestClusterWithRealNova/^(agents|a_host_loses_its_power|the_owner.s_contro
 race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 40m -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait
 plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
+nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^TestBadDays$'
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
-# The lab, which mostly waits, and the tests of the packages run while all else does.
+# The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
-[ -n "$all" ] || [ -z "$root" ] || begin main "${e2e[@]}" -run "$main"
+if [ -n "$root" ] && [ -n "$all" ]; then
+    lab nova "${e2e[@]}" -run "$nova"
+    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
+elif [ -n "$root" ]; then
+    lab main "${e2e[@]}" -run "$main"
+fi
 command -v chromium >/dev/null || leave "the report's page in a browser: there is no chromium"
 if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc"; race=("${plain[@]}"); fi
 if [ -n "$all" ]; then begin units "${race[@]}" $units
@@ -99,13 +105,10 @@ else
     fi
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
-    nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^TestBadDays$'
     # The longest ones come first.
-    lab nova "${e2e[@]}" -run "$nova"
-    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
+    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
     lab simulated "${e2e[@]}" -run "$simulated"
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
-    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
     lab conformance "${e2e[@]}" -run "$conformance"
     lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/^pcs_makes"
     part "the conformance suite on the real Nova" outcome conformance
