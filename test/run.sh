@@ -64,7 +64,7 @@ meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's te
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
 if [ -n "$root" ] && [ -n "$all" ]; then
     lab nova "${e2e[@]}" -run "$nova"
-    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
+    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
 elif [ -n "$root" ]; then
     lab main "${e2e[@]}" -run "$main"
 fi
@@ -106,7 +106,7 @@ else
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
     # The longest ones come first.
-    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
+    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
     lab simulated "${e2e[@]}" -run "$simulated"
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
     lab conformance "${e2e[@]}" -run "$conformance"
