@@ -281,15 +281,20 @@ func each[Answer any](ctx context.Context, e *Engine, kind questionKind, ids []s
 }
 
 // trace returns what the events of evacuations say, and when Nova
-// was asked for them. It asks for each at most every traceEvery.
+// was asked for them. It asks for each at most every traceEvery, and not again once it has failed.
 func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) (map[int]nova.Course, map[int]time.Time) {
 	was := e.courses
 	e.courses = map[int]traced{}
+	for id, known := range was {
+		if known.course.Failed {
+			e.courses[id] = known
+		}
+	}
 	courses, asked := map[int]nova.Course{}, map[int]time.Time{}
 	var away error
 	for _, m := range evacuations {
 		known, is := was[m.ID]
-		if !is || e.Now().Sub(known.at) > traceEvery {
+		if !is || !known.course.Failed && e.Now().Sub(known.at) > traceEvery {
 			e.ask(question{m.Instance, askEvents}, &away, func() error {
 				at := e.Now() // the answer may lack what begins while Nova makes it
 				course, err := e.Nova.Course(ctx, m.Instance, m.Created)

@@ -9,9 +9,9 @@ import (
 
 // Guest is a guest of an instance that Nova may not know of.
 //
-// If the cell's database is away when a rebuild ends, Nova misses the end. The guest runs on the
-// destination, and Nova still has the instance on the source. Sent to another host, the instance would
-// run twice. Sent to the destination again, it does not, because the hypervisor finds the guest.
+// If the cell's database is away when a rebuild ends, Nova misses the end, or records a failure. The guest
+// runs on the destination, and Nova still has the instance on the source. Sent to another host, the instance
+// would run twice. Sent to the destination again, it does not, because the hypervisor finds the guest.
 type Guest struct {
 	State GuestState
 	// Host is where the guest may be; empty: there is none. Written is when Nova
@@ -48,7 +48,7 @@ func (r *reader) guest(i Instance) Guest {
 	var last Evacuation
 	for _, e := range i.Evacuations {
 		may := (e.Source == r.Host || r.claimedForAnother(e, i)) && e.Dest != "" &&
-			r.mayHaveGuest(e, i, g.Exists || overtaken(i.Server.Fault))
+			r.mayHaveGuest(e, i, leavesGuest(i.Server.Fault))
 		if may && (last.ID == 0 || e.Updated.After(last.Updated)) {
 			last = e
 		}
@@ -78,7 +78,7 @@ func GuestElsewhere(host string, account []nova.EvacuateAction) string {
 			at = a.Dest
 		case n == len(account)-1 && a.Dest != "" && a.Finished.IsZero():
 			at = a.Dest
-		case a.Failed && (exists(a.Err) || overtaken(a.Err)):
+		case a.Failed && leavesGuest(a.Err):
 			at = a.Dest
 		case a.Dest == at && done:
 			at = "" // the instance was sent there again, after somebody had destroyed that guest
@@ -94,13 +94,9 @@ func overlaps(a, next nova.EvacuateAction) bool {
 }
 
 // FoundNone returns the last evacuation whose destination has no guest of the instance; nil: no hypervisor
-// has looked. The hypervisor has looked for one, and the evacuation failed for another reason. Nova looks
-// before it rebuilds (nova/compute/manager.py, _check_instance_exists). It does not get there if the host
-// has no room, or if Nova gives up for another reason of its own (exception.BuildAbortException).
+// has looked.
 func (i Instance) FoundNone() *Evacuation {
-	fault := i.Server.Fault
-	if i.Last == nil || !inError(i.Server) || fault == "" || exists(fault) || overtaken(fault) ||
-		strings.HasPrefix(fault, "Build of instance ") {
+	if i.Last == nil || !inError(i.Server) || !foundNone(i.Server.Fault) {
 		return nil
 	}
 	if i.Last.Status == nova.StatusFailed {
@@ -116,6 +112,29 @@ func (i Instance) FoundNone() *Evacuation {
 		return nil
 	}
 	return &i.Evacuations[at]
+}
+
+// foundNone reports whether the fault of a rebuild says that the hypervisor has looked for a guest,
+// and that the rebuild has failed for another reason. Nova looks before it rebuilds
+// (nova/compute/manager.py, _check_instance_exists). It does not get there if the host has
+// no room, or if Nova gives up for another reason of its own (exception.BuildAbortException).
+func foundNone(fault string) bool {
+	return fault != "" && !leavesGuest(fault) && !strings.HasPrefix(fault, "Build of instance ")
+}
+
+// leavesGuest reports whether a rebuild that has failed with this fault may have left a guest.
+// Nova destroys none when a rebuild fails (nova/compute/manager.py, rebuild_instance).
+func leavesGuest(fault string) bool { return exists(fault) || overtaken(fault) || cutOff(fault) }
+
+// cutOff reports whether a fault says that nova-compute could not write to the database, by way of the broker
+// and the conductor. That may have been its last write, after the guest was started (seen on Nova 26.2). Of an
+// error that is not its own, Nova tells only the class (nova/compute/utils.py, exception_to_dict).
+func cutOff(fault string) bool {
+	switch fault {
+	case "RemoteError", "MessagingTimeout", "MessageDeliveryFailure", "MessageUndeliverable", "MessagingException":
+		return true
+	}
+	return strings.HasSuffix(fault, "_Remote") // one of Python's own errors, in the conductor
 }
 
 // exists reports whether a fault says that a hypervisor has refused a rebuild because the guest is there.
@@ -151,7 +170,7 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 	over := left || i.Server.VMState == vmError
 	switch e.Status {
 	case nova.StatusFailed:
-		return left
+		return left || i.failedWithGuest(e)
 	case nova.StatusPreMigrating:
 		// There need not be an error: the database may go away after
 		// the task was cleared, and before the host is changed.
@@ -164,6 +183,16 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 		return over && !e.Course.Over() && (i.Last != nil || !e.Course.Taken.IsZero() || r.crossed(i))
 	}
 	return false
+}
+
+// failedWithGuest reports whether the events of a failed evacuation say that it may have left a guest, and no later
+// one has found none there. The instance's fault is not enough: the destination writes it after the record,
+// and the next failure replaces it. An event without an end does not say yet why the evacuation has failed.
+func (i Instance) failedWithGuest(e Evacuation) bool {
+	untold := !e.Course.Taken.IsZero() && !e.Course.Over()
+	return (untold || leavesGuest(e.Course.Failure)) && !slices.ContainsFunc(i.Evacuations, func(later Evacuation) bool {
+		return later.ID > e.ID && later.Dest == e.Dest && foundNone(later.Course.Failure)
+	})
 }
 
 // claimedForAnother reports whether an evacuation from this host was given the

@@ -157,8 +157,9 @@ type Course struct {
 	// Sent is when the conductor sent the evacuation to a destination, Taken is when a destination
 	// began, and Ended is when that destination finished with success. Each is zero before.
 	Sent, Taken, Ended Time
-	// Failed is true if the destination finished without success.
-	Failed bool
+	// Failed is true if the destination finished without success. Failure is why, if Nova tells it.
+	Failed  bool
+	Failure string
 	// Err is why the conductor gave the evacuation up, in Nova's words; empty: it did not.
 	Err string
 }

@@ -100,7 +100,7 @@ func (s *scene) facts(words []string) map[string]string {
 		switch words[0] {
 		case "disabled", "failed", "forgotten", "partial":
 			facts[words[0]], words = "yes", words[1:]
-		case "fault", "given-up":
+		case "fault", "failure", "given-up":
 			facts[words[0]], words = strings.Join(words[1:], " "), nil
 		default:
 			if len(words) < 2 {
@@ -213,7 +213,7 @@ func (s *scene) events(id string, facts map[string]string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	c := nova.Course{Failed: facts["failed"] != "", Err: facts["given-up"]}
+	c := nova.Course{Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
 	for name, at := range map[string]*time.Time{"sent": &c.Sent, "taken": &c.Taken, "ended": &c.Ended} {
 		if text := facts[name]; text != "" {
 			*at = s.moment(text)

@@ -55,6 +55,8 @@ func (i Instance) toTrace(e Evacuation, turn Turn) bool {
 		return true
 	case e.Source != i.look.Host:
 		return false
+	case turn == ToSend && e.Status == nova.StatusFailed:
+		return e.Dest != ""
 	case turn == ToSend:
 		return completed && (i.Server.VMState == vmError || i.lately(e))
 	case turn == UnderWay && inError(i.Server):

@@ -72,8 +72,9 @@ type Course struct {
 	Taken time.Time
 	// Ended is when the destination finished with success. It is zero before.
 	Ended time.Time
-	// Failed is true if the destination has failed.
-	Failed bool
+	// Failed is true if the destination has failed. Failure says why, in Nova's words; it is empty below 2.84.
+	Failed  bool
+	Failure string
 }
 
 // Course gives the course of the evacuation whose record has this time of creation. It is empty if Nova knows of no
@@ -91,7 +92,7 @@ func (a Account) Course(created time.Time) (Course, error) {
 	for _, e := range events {
 		switch {
 		case e.Name == rebuilt:
-			c.Taken, c.Failed = e.Started, c.Failed || e.failed()
+			c.Taken, c.Failed, c.Failure = e.Started, c.Failed || e.failed(), cmp.Or(e.Details, c.Failure)
 			if e.Result == "Success" {
 				c.Ended = e.Finished
 			}

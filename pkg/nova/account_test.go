@@ -59,6 +59,10 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 		{"failed", at(32, 37), strings.ReplaceAll(rebuiltAnswer, `"2026-11-24T01:32:40.000000", "result": "Success"`,
 			`"2026-11-24T01:32:40.000000", "result": "Error"`), "req-c6aa44b1",
 			Course{Sent: at(32, 38), Taken: at(32, 38), Failed: true}},
+		{"failed, and Nova says why", at(32, 37), strings.NewReplacer(
+			`"2026-11-24T01:32:40.000000", "result": "Success"`, `"2026-11-24T01:32:40.000000", "result": "Error"`,
+			`"hostId": "af36", "details": null`, `"details": "RemoteError"`).Replace(rebuiltAnswer), "req-c6aa44b1",
+			Course{Sent: at(32, 38), Taken: at(32, 38), Failed: true, Failure: "RemoteError"}},
 		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1", Course{}},
 		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42", Course{Err: "MessagingTimeout"}},
 		{"given up, below 2.84", at(30, 0), strings.ReplaceAll(givenUpAnswer, `"details": "MessagingTimeout"`,

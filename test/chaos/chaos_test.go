@@ -310,6 +310,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 3},
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 1},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
+		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 60},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -13,15 +13,49 @@ import (
 // The guests run then, and Nova shows them rebuilding for ever: no nova-compute repeats a write that failed.
 func (w *world) databaseFails(some some) {
 	some("database", 0.25, 1, 2, func(about string) {
-		for !slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool { return i.TaskState == "rebuild_spawning" }) {
-			if time.Since(w.began) > chaosTime*2/3 {
-				return
-			}
-			time.Sleep(time.Second + 43*time.Nanosecond)
+		if w.awaitSpawn() {
+			w.count("the database is away while instances arrive")
+			w.databaseAway(about, 40*time.Second, 80*time.Second)
 		}
-		w.count("the database is away while instances arrive")
-		w.databaseAway(about, 40*time.Second, 80*time.Second)
 	})
+}
+
+// resultsAreCutOff has the database come back so soon that nova-computes can write that they
+// have failed to write their results. The guests run then, and Nova has their evacuations as failed.
+func (w *world) resultsAreCutOff(some some) {
+	cut := func(on bool) {
+		for _, h := range w.cloud.State().Hosts {
+			_ = w.cloud.ChangeHost(h.Name, novasim.HostChange{CutOff: &on})
+		}
+	}
+	some("results", 0.15, 1, 1, func(about string) {
+		if w.awaitSpawn() {
+			w.count("rebuilds fail after their guests were started")
+			w.log("results of rebuilds are cut off")
+			cut(true)
+			w.pause("cut off "+about, 5*time.Second, time.Minute)
+			cut(false)
+		}
+	})
+}
+
+// failure returns the error of a rebuild as a supervisor sees it.
+func (g guards) failure(err string) string {
+	if g.noCutOff && err == "RemoteError" {
+		return "libvirtError"
+	}
+	return err
+}
+
+// awaitSpawn waits until an evacuation has only its guest left to start. It reports whether that was in time for a fault.
+func (w *world) awaitSpawn() bool {
+	for !slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool { return i.TaskState == "rebuild_spawning" }) {
+		if time.Since(w.began) > chaosTime*2/3 {
+			return false
+		}
+		time.Sleep(time.Second + 43*time.Nanosecond)
+	}
+	return true
 }
 
 // databaseAway has Nova's API fail for a time. Meanwhile no nova-compute can write what it has done.

@@ -19,6 +19,7 @@ var ordinary = []*struct {
 	{"moves", true, (*world).instancesMove},
 	{"users", true, (*world).usersAct},
 	{"database", true, (*world).databaseFails},
+	{"results", true, (*world).resultsAreCutOff},
 	{"fences", true, (*world).fencesLie},
 	{"devices", true, (*world).devicesDie},
 	{"queue", true, (*world).destinationReboots},
@@ -61,6 +62,8 @@ func (g guards) against() string {
 		return "fences"
 	case g.noDisconnect:
 		return "eager"
+	case g.noCutOff:
+		return "results"
 	case g.noQueue:
 		return "queue"
 	case g.noPlacement:

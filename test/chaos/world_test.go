@@ -82,6 +82,7 @@ type guards struct {
 	noProof      bool // a supervisor takes each list from Nova for complete
 	noReset      bool // a supervisor does not reset an instance to active that runs and is in error
 	noPlacement  bool // a supervisor does not ask placement where an instance was sent before
+	noCutOff     bool // a supervisor does not see that a rebuild has failed for want of Nova's database
 	noArrived    bool // a supervisor does not see which instances have left a host that an operator wants back
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
@@ -585,6 +586,9 @@ func (p *process) Missing(context.Context) ([]string, error) { return nil, nil }
 func (p *process) Servers(ctx context.Context, host string) (servers []nova.Server, err error) {
 	p.meddleBetween(ctx, host, "early")
 	err = p.ask(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
+	for n := range servers {
+		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
+	}
 	if r, found := p.w.recordOf(host); p.w.guards.noOthers && found && !r.Unfinished() {
 		for n := range servers {
 			servers[n].TaskState = ""
@@ -635,6 +639,7 @@ func (p *process) Course(ctx context.Context, id string, created time.Time) (cou
 	if p.w.guards.noQueue && !course.Sent.IsZero() {
 		course.Sent = course.Sent.Add(-time.Hour)
 	}
+	course.Failure = p.w.guards.failure(course.Failure)
 	return course, err
 }
 

@@ -86,6 +86,8 @@ func simulated(t *testing.T, microversion string) {
 				return change(host, novasim.HostChange{Fail: &value})
 			case "spawn_hang":
 				return change(host, novasim.HostChange{Hang: &on})
+			case "cut_off":
+				return change(host, novasim.HostChange{CutOff: &on})
 			case "resume_guests":
 				return change(host, novasim.HostChange{ResumeGuests: &on})
 			case "volumes": // every second instance has one in any case

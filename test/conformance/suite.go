@@ -46,7 +46,7 @@ type Cloud struct {
 	// Volume sets the status that Cinder has for the volume from which a server was booted.
 	Volume func(server, status string) error
 	// Knob changes how the hypervisor of a host carries out a rebuild: spawn_delay,
-	// spawn_fail, spawn_hang; an empty value resets the knob. With resume_guests its
+	// spawn_fail, spawn_hang, cut_off; an empty value resets the knob. With resume_guests its
 	// nova-compute starts the guests that ran when the host lost its power.
 	Knob func(host, knob, value string) error
 	// Guests tells which servers' guests a host runs.
@@ -108,6 +108,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"an evacuation accepted while the scheduler is frozen is lost without a word", (*suite).frozenScheduler},
 		{"a rebuild that ends while the cell's database is away never ends in Nova, and its guest is there",
 			(*suite).databaseAway},
+		{"a rebuild that cannot write its result may end as failed, and its guest is there", (*suite).cutOff},
 		{"what is sent while a backup has the database locked hangs, and takes effect after that", (*suite).writesFrozen},
 		{"a destination that was dead when it was chosen replays the message", (*suite).replayed},
 		{"the source's start makes a record completed whose rebuild goes on, and the rebuild ends done after that",
@@ -940,8 +941,10 @@ func (s *suite) databaseAway() {
 	s.until("its guest", dest, func() string { return s.on(id) })
 	s.is("the list of servers", s.ask("GET", "/servers/detail?all_tenants=1", "2.90", "").code,
 		http.StatusInternalServerError)
-	pass(2 * time.Second) // nothing shows when the destination has tried to write its result
+	s.must(s.Stop(dest)) // it ends only when it has tried all its writes
 	s.must(thaw())
+	s.must(s.Start(dest))
+	s.up(dest)
 	still := "REBUILD active rebuild_spawning " + source + ", pre-migrating " + dest
 	s.until("the database is back", "200",
 		func() string { return fmt.Sprint(s.ask("GET", "/servers/detail?all_tenants=1", "2.90", "").code) })
@@ -962,6 +965,18 @@ func (s *suite) databaseAway() {
 	s.up(dest)
 	s.evacuate(id, dest)
 	s.until("without the guest", "ACTIVE active - "+dest, func() string { return s.looks(id) })
+	s.is("delete", s.ask("DELETE", "/servers/"+id, "2.90", "").code, http.StatusNoContent)
+}
+
+func (s *suite) cutOff() {
+	id := s.bootOnDead(1)[0]
+	s.must(s.Knob(dest, "cut_off", "yes"))
+	defer func() { s.must(s.Knob(dest, "cut_off", "")) }()
+	s.evacuate(id, dest)
+	s.until("its events", "RemoteError", func() string { return s.traced(id).Failure })
+	s.is("its end", s.looks(id)+", "+s.records(id), "ERROR error - "+source+", failed "+dest)
+	s.is("its fault", s.fault(id), "RemoteError")
+	s.is("its guest", s.on(id), dest)
 	s.is("delete", s.ask("DELETE", "/servers/"+id, "2.90", "").code, http.StatusNoContent)
 }
 

@@ -23,6 +23,7 @@ func TestBadDays(t *testing.T) {
 	}
 	c.scenario("lists are empty before the first request, during the rebuilds and after the owner's death", listsAreEmpty)
 	c.scenario("the source dies at the end of a live migration", diesMigrating)
+	c.scenario("the database is away when a guest has started, and back in time to record a failure", resultIsCutOff)
 	c.scenario("a user starts an instance whose host is dead", userStarts)
 	c.scenario("a restored database has an instance on the host that it has left", databaseIsRestored)
 	c.scenario("host --fence fences once, and its record comes back with an older CIB", recordIsRestored)
@@ -77,6 +78,29 @@ func diesMigrating(c *cluster) {
 	c.removesGuest(source, dest, ids[0])
 	c.back(source)
 	c.stillThere(ids, dest)
+}
+
+func resultIsCutOff(c *cluster) {
+	const host = "compute-1"
+	ids := c.boot(1, host)
+	c.onceAtAnyMoment(ids)
+	cut := func(value string) {
+		for _, dest := range computes {
+			c.must(c.Knob(dest, "cut_off", value))
+		}
+	}
+	cut("yes")
+	c.Cleanup(func() { cut("") })
+	c.must(c.Kill(c.Context(), host, "power"))
+	c.says(host, "remove the guest that it has already")
+	cut("")
+	on := c.guests()[ids[0]]
+	if len(on) != 1 {
+		c.Fatalf("its guest is on %v", on)
+	}
+	c.removesGuest(host, on[0], ids[0])
+	c.back(host)
+	c.stillThere(ids, on[0])
 }
 
 func userStarts(c *cluster) {

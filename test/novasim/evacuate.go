@@ -374,6 +374,11 @@ func (c *Cloud) spawn(a *attempt) {
 		return
 	}
 	c.run(i, h)
+	if h.cutOff {
+		c.fail(a, "RemoteError")
+		i.err(c, "", "RemoteError")
+		return
+	}
 	if !c.save(a, "rebuild_spawning", "", "") {
 		return
 	}

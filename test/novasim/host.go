@@ -38,7 +38,7 @@ type host struct {
 	rebuildTime, claimDelay time.Duration
 	fail                    string
 	failLeft                int // how many rebuilds are still to fail; negative: all
-	hang                    bool
+	hang, cutOff            bool
 	capacity                int
 }
 
@@ -105,6 +105,9 @@ type HostChange struct {
 	FailCount int     `json:"fail_count,omitempty"`
 	// Hang makes rebuilds wait at their end for as long as it is true.
 	Hang *bool `json:"hang,omitempty"`
+	// CutOff makes rebuilds fail after their guests were started, for as long as it is true: the database
+	// is away for the write of their result, and back for that of their failure (seen on Nova 26.2).
+	CutOff *bool `json:"cut_off,omitempty"`
 	// ResumeGuests is resume_guests_state_on_host_boot of the host's nova.conf, read when
 	// nova-compute starts.
 	ResumeGuests *bool `json:"resume_guests,omitempty"`
@@ -144,6 +147,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.ResumeGuests != nil {
 		h.resume = *change.ResumeGuests
+	}
+	if change.CutOff != nil {
+		h.cutOff = *change.CutOff
 	}
 	if change.Hang != nil {
 		h.setHang(*change.Hang)
