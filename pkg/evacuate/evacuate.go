@@ -120,7 +120,7 @@ type Engine struct {
 	writes     history.Writes    // to Nova's database
 	late       history.Late      // what an earlier owner may have sent
 	moving     map[string]string // where instances were being live-migrated to; nil: not asked yet
-	courses    map[int]traced    // by the ids of evacuation records
+	traces     map[int]traced    // by the ids of evacuation records
 	noAnswer   map[question]noAnswer
 	aggregates []nova.Aggregate      // of the host
 	toldAt     time.Time             // when Nova has told the aggregates; zero: it has not
@@ -153,6 +153,7 @@ type Engine struct {
 type traced struct {
 	course nova.Course
 	at     time.Time
+	failed bool // its record says so
 }
 
 // question is a question about one instance, or about the host.

@@ -334,6 +334,28 @@ func TestARebuildThatFailsOnOneDestinationWorksOnAnother(t *testing.T) {
 	})
 }
 
+// The scheduler's refusal replaces the fault that told of the guest.
+func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		w.change("d1", novasim.HostChange{CutOff: new(true)})
+		seen := w.listen("Make room on d1")
+		w.run(func() {
+			for w.cloud.State().Instances[0].VMState != "error" {
+				time.Sleep(100 * time.Millisecond)
+			}
+			_, err := w.cloud.AddInstances(novasim.Batch{Count: 1, Host: "d1"})
+			w.must(err)
+			w.change("d1", novasim.HostChange{CutOff: new(false), Capacity: new(1)})
+			time.Sleep(10 * time.Minute)
+			w.cloud.DestroyGuest(w.cloud.State().Instances[0].Name, "d1")
+			w.change("d1", novasim.HostChange{Capacity: new(0)})
+		})
+		if r := w.cloud.Report(); len(r.Breaches) > 0 || r.OnHost["d1"] != 2 || r.MostAccepted > 20 || *seen == "" {
+			w.Errorf("%+v; nova-evac said %q", r, *seen)
+		}
+	})
+}
+
 func TestWhatAFrozenSchedulerNeverAnsweredIsSentAgain(t *testing.T) {
 	simulate(t, 6, func(w *world) {
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "freeze"}))

@@ -30,6 +30,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	if e.Others != nil {
 		look.Back, look.Living = e.Others(look.Services)
 	}
+	look.Courses, look.Asked = courses(e.failedTraces())
 	source := e.source()
 	look.Now, look.Clock, look.SeenOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
@@ -72,7 +73,8 @@ func (e *Engine) answer(ctx context.Context, look history.Look, s Situation) (_ 
 	}
 	look.Headed = each(ctx, e, askRoom, questions.Headed, e.Nova.Destinations)
 	look.Everywhere = each(ctx, e, askRecords, questions.Everywhere, e.Nova.EvacuationsOf)
-	look.Courses, look.Asked = e.trace(ctx, questions.Trace)
+	e.trace(ctx, questions.Trace)
+	look.Courses, look.Asked = courses(e.traces)
 	if err := ctx.Err(); err != nil {
 		return s, err
 	}
@@ -280,17 +282,11 @@ func each[Answer any](ctx context.Context, e *Engine, kind questionKind, ids []s
 	return answers
 }
 
-// trace returns what the events of evacuations say, and when Nova
-// was asked for them. It asks for each at most every traceEvery, and not again once it has failed.
-func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) (map[int]nova.Course, map[int]time.Time) {
-	was := e.courses
-	e.courses = map[int]traced{}
-	for id, known := range was {
-		if known.course.Failed {
-			e.courses[id] = known
-		}
-	}
-	courses, asked := map[int]nova.Course{}, map[int]time.Time{}
+// trace asks for the events of evacuations: for each at most every traceEvery, and not again once they say
+// why it has failed. It forgets the events of other evacuations, but for failed ones.
+func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) {
+	was := e.traces
+	e.traces = e.failedTraces()
 	var away error
 	for _, m := range evacuations {
 		known, is := was[m.ID]
@@ -299,16 +295,37 @@ func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) (map[i
 				at := e.Now() // the answer may lack what begins while Nova makes it
 				course, err := e.Nova.Course(ctx, m.Instance, m.Created)
 				if err == nil || errors.Is(err, nova.ErrNotFound) {
-					known, is = traced{course, at}, true
+					known, is = traced{course: course, at: at}, true
 				}
 				return err
 			})
 		}
 		if is {
-			e.courses[m.ID], courses[m.ID], asked[m.ID] = known, known.course, known.at
+			known.failed = m.Status == nova.StatusFailed
+			e.traces[m.ID] = known
 		}
 	}
-	return courses, asked
+}
+
+// failedTraces returns what is known of the events of failed evacuations. Every look
+// begins with that: it tells where an instance may have a guest, long after the failure.
+func (e *Engine) failedTraces() map[int]traced {
+	failed := map[int]traced{}
+	for id, known := range e.traces {
+		if known.failed {
+			failed[id] = known
+		}
+	}
+	return failed
+}
+
+// courses returns traces as a look has them.
+func courses(traces map[int]traced) (map[int]nova.Course, map[int]time.Time) {
+	all, asked := map[int]nova.Course{}, map[int]time.Time{}
+	for id, known := range traces {
+		all[id], asked[id] = known.course, known.at
+	}
+	return all, asked
 }
 
 // ask asks a question and notes a failure. It does nothing if the question
