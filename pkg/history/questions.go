@@ -55,8 +55,8 @@ func (i Instance) toTrace(e Evacuation, turn Turn) bool {
 		return true
 	case e.Source != i.look.Host:
 		return false
-	case turn == ToSend && e.Status == nova.StatusFailed:
-		return e.Dest != ""
+	case turn != NotNow && e.Status == nova.StatusFailed:
+		return e.Dest != "" // if the evacuation that is under way turns out to be over, the instance is sent at once
 	case turn == ToSend:
 		return completed && (i.Server.VMState == vmError || i.lately(e))
 	case turn == UnderWay && inError(i.Server):
