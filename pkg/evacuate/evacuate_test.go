@@ -340,13 +340,16 @@ func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *test
 		w.change("d1", novasim.HostChange{CutOff: new(true)})
 		seen := w.listen("Make room on d1")
 		w.run(func() {
-			for w.cloud.State().Instances[0].VMState != "error" {
-				time.Sleep(100 * time.Millisecond)
+			for began := time.Now(); w.cloud.State().Instances[0].VMState != "error"; time.Sleep(100 * time.Millisecond) {
+				if time.Since(began) > 10*time.Minute {
+					w.Error("no rebuild has failed")
+					return
+				}
 			}
 			_, err := w.cloud.AddInstances(novasim.Batch{Count: 1, Host: "d1"})
 			w.must(err)
 			w.change("d1", novasim.HostChange{CutOff: new(false), Capacity: new(1)})
-			time.Sleep(10 * time.Minute)
+			time.Sleep(10 * time.Minute) // of the simulated clock: so long the host is full, and the tries are counted
 			w.cloud.DestroyGuest(w.cloud.State().Instances[0].Name, "d1")
 			w.change("d1", novasim.HostChange{Capacity: new(0)})
 		})
