@@ -986,6 +986,24 @@ func TestOfThoseInErrorThoseAreTracedWhoseTurnIsNextAndThoseThatWaitForAHost(t *
 	}
 }
 
+// An answer may hold up the first instance. Then the second one is sent in the same look.
+func TestWhyARebuildHasFailedIsAskedWhateverTheTurnOfItsInstance(t *testing.T) {
+	s := at(func(s *scene) {
+		s.Snapshot.Servers = []nova.Server{inError("a"), inError("b"), inError("c")}
+		s.Snapshot.Evacuations = []nova.Migration{
+			evacuation(1, "a", "failed", "d1"), evacuation(2, "b", "failed", "d1"), evacuation(3, "c", "error", ""),
+		}
+		s.Now = t0.Add(2 * time.Minute)
+	})
+	var traced []string
+	for _, m := range Ask(s.situation(), Policy{MaxInFlight: 1}).Trace {
+		traced = append(traced, m.Instance)
+	}
+	if diff := cmp.Diff([]string{"a", "b"}, traced); diff != "" {
+		t.Error(diff)
+	}
+}
+
 // Two hosts are in one zone, and the other 38 in another. A rebuild has failed on one of the two.
 func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 	for _, c := range []struct {

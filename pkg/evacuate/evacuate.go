@@ -153,7 +153,12 @@ type Engine struct {
 type traced struct {
 	course nova.Course
 	at     time.Time
-	failed bool // its record says so
+	failed bool // its record or its events say so
+}
+
+// final reports whether the events say how the evacuation has ended, so that they do not change any more.
+func (t traced) final() bool {
+	return t.course.Failed || !t.course.Ended.IsZero() || t.failed && t.course.Err != ""
 }
 
 // question is a question about one instance, or about the host.

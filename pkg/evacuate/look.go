@@ -283,14 +283,14 @@ func each[Answer any](ctx context.Context, e *Engine, kind questionKind, ids []s
 }
 
 // trace asks for the events of evacuations: for each at most every traceEvery, and not again once they say
-// why it has failed. It forgets the events of other evacuations, but for failed ones.
+// how it has ended. It forgets the events of other evacuations, but for failed ones.
 func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) {
 	was := e.traces
 	e.traces = e.failedTraces()
 	var away error
 	for _, m := range evacuations {
 		known, is := was[m.ID]
-		if !is || !known.course.Failed && e.Now().Sub(known.at) > traceEvery {
+		if !is || !known.final() && e.Now().Sub(known.at) > traceEvery {
 			e.ask(question{m.Instance, askEvents}, &away, func() error {
 				at := e.Now() // the answer may lack what begins while Nova makes it
 				course, err := e.Nova.Course(ctx, m.Instance, m.Created)
@@ -301,7 +301,7 @@ func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) {
 			})
 		}
 		if is {
-			known.failed = m.Status == nova.StatusFailed
+			known.failed = known.course.Failed || m.Status == nova.StatusFailed || m.Status == nova.StatusError
 			e.traces[m.ID] = known
 		}
 	}

@@ -17,7 +17,7 @@ type Questions struct {
 }
 
 // Ask returns what has to be asked, in the order of sending. Of the
-// instances that wait, it asks only about those that are sent next.
+// instances that wait, only the first max_in_flight have their turn.
 func Ask(s Situation, p Policy) Questions {
 	var all Questions
 	waiting := 0
@@ -25,14 +25,12 @@ func Ask(s Situation, p Policy) Questions {
 		i, turn := judge(of, s, p), history.NotNow
 		switch {
 		case i.State == Waiting:
-			if waiting++; waiting > p.MaxInFlight && !s.WantedBack {
-				continue
+			if waiting++; waiting <= p.MaxInFlight || s.WantedBack {
+				turn = history.ToSend
 			}
-			turn = history.ToSend
 		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
 			turn = history.ToSend // it is sent as soon as the host of its guest is usable
-		case i.State == Skipped && i.Choice.Left != choice.NotLeft, i.State == Failed && s.WantedBack,
-			i.Reason == NoRoom, i.Reason == RefusedForGood:
+		case i.State == Skipped && i.Choice.Left != choice.NotLeft:
 			turn = history.ToSend // it is sent after all if it has a guest elsewhere by now
 		case i.State == Rebuilding:
 			turn = history.UnderWay

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -170,7 +171,7 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 	over := left || i.Server.VMState == vmError
 	switch e.Status {
 	case nova.StatusFailed:
-		return left || i.failedWithGuest(e)
+		return left || i.failedWithGuest(e.Dest)
 	case nova.StatusPreMigrating:
 		// There need not be an error: the database may go away after
 		// the task was cleared, and before the host is changed.
@@ -178,20 +179,24 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 	case nova.StatusCompleted:
 		// The start of the source's nova-compute has set this status, whatever had become of the evacuation.
 		if !over && i.lately(e) {
-			return !e.Course.Taken.IsZero() && !e.Course.Over()
+			return e.Course.unfinished()
 		}
 		return over && !e.Course.Over() && (i.Last != nil || !e.Course.Taken.IsZero() || r.crossed(i))
 	}
 	return false
 }
 
-// failedWithGuest reports whether the events of a failed evacuation say that it may have left a guest, and no later
-// one has found none there. The instance's fault is not enough: the destination writes it after the record,
-// and the next failure replaces it. An event without an end does not say yet why the evacuation has failed.
-func (i Instance) failedWithGuest(e Evacuation) bool {
-	untold := !e.Course.Taken.IsZero() && !e.Course.Over()
-	return (untold || leavesGuest(e.Course.Failure)) && !slices.ContainsFunc(i.Evacuations, func(later Evacuation) bool {
-		return later.ID > e.ID && later.Dest == e.Dest && foundNone(later.Course.Failure)
+// failedWithGuest reports whether the events say that a rebuild on a host may have left a guest, and that no later
+// one has found none there. The instance's fault is not enough: the destination writes it after the record, and the
+// next failure replaces it. Nor are the events of the failed record's own request enough, because records cross.
+func (i Instance) failedWithGuest(host string) bool {
+	there := func(e Evacuation) bool { return cmp.Or(e.Course.On, e.Dest) == host }
+	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		disproves := func(later Evacuation) bool {
+			return there(later) && later.Course.Taken.After(e.Course.Taken) && foundNone(later.Course.Failure)
+		}
+		return there(e) && (e.Course.unfinished() || leavesGuest(e.Course.Failure)) &&
+			!slices.ContainsFunc(i.Evacuations, disproves)
 	})
 }
 
@@ -213,6 +218,6 @@ func (i Instance) lately(e Evacuation) bool {
 // no end, while the evacuation's own record names no destination: another record does.
 func (r *reader) crossed(i Instance) bool {
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
-		return e.Source == r.Host && e.Dest == "" && !e.Course.Taken.IsZero() && !e.Course.Over()
+		return e.Source == r.Host && e.Dest == "" && e.Course.unfinished()
 	})
 }

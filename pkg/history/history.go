@@ -157,6 +157,8 @@ type Course struct {
 	// Sent is when the conductor sent the evacuation to a destination, Taken is when a destination
 	// began, and Ended is when that destination finished with success. Each is zero before.
 	Sent, Taken, Ended Time
+	// On is the destination that began, if Nova tells it.
+	On string
 	// Failed is true if the destination finished without success. Failure is why, if Nova tells it.
 	Failed  bool
 	Failure string
@@ -166,6 +168,9 @@ type Course struct {
 
 // Over reports whether the destination has finished, with or without success.
 func (c Course) Over() bool { return !c.Ended.IsZero() || c.Failed }
+
+// unfinished reports whether a destination has begun, and has not said how it ended.
+func (c Course) unfinished() bool { return !c.Taken.IsZero() && !c.Over() }
 
 // Read says what a look at Nova means.
 func Read(look Look) History {

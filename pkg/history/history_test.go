@@ -213,7 +213,7 @@ func (s *scene) events(id string, facts map[string]string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	c := nova.Course{Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
+	c := nova.Course{On: facts["on"], Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
 	for name, at := range map[string]*time.Time{"sent": &c.Sent, "taken": &c.Taken, "ended": &c.Ended} {
 		if text := facts[name]; text != "" {
 			*at = s.moment(text)

@@ -55,8 +55,8 @@ func (i Instance) toTrace(e Evacuation, turn Turn) bool {
 		return true
 	case e.Source != i.look.Host:
 		return false
-	case turn != NotNow && e.Status == nova.StatusFailed:
-		return e.Dest != "" // if the evacuation that is under way turns out to be over, the instance is sent at once
+	case i.mayHaveFailed(e):
+		return true // whatever the turn: any answer may make the instance the next one to be sent
 	case turn == ToSend:
 		return completed && (i.Server.VMState == vmError || i.lately(e))
 	case turn == UnderWay && inError(i.Server):
@@ -65,6 +65,15 @@ func (i Instance) toTrace(e Evacuation, turn Turn) bool {
 		return completed || e.Status == nova.StatusAccepted && i.look.age(e) > answerTime
 	}
 	return false
+}
+
+// mayHaveFailed reports whether the events of an evacuation may tell why a rebuild of the instance has failed.
+// Records cross, so that is true of each evacuation that was requested before a record was marked as failed.
+func (i Instance) mayHaveFailed(e Evacuation) bool {
+	return slices.ContainsFunc(i.Evacuations, func(failed Evacuation) bool {
+		return failed.Source == i.look.Host && failed.Status == nova.StatusFailed && failed.Dest != "" &&
+			(e.ID == failed.ID || !e.Created.After(failed.Updated))
+	})
 }
 
 // undated reports whether a completed record does not tell when the evacuation brought the instance to the host.

@@ -68,8 +68,9 @@ type Course struct {
 	// Err says in Nova's words why the conductor gave up, for example because the scheduler did not answer for a
 	// minute. The instance stays in rebuilding then, and the evacuation record stays accepted (seen on Nova 26.2).
 	Err string
-	// Taken is when the destination began. It is zero before.
+	// Taken is when the destination began. It is zero before. On is that destination; it is empty below 2.62.
 	Taken time.Time
+	On    string
 	// Ended is when the destination finished with success. It is zero before.
 	Ended time.Time
 	// Failed is true if the destination has failed. Failure says why, in Nova's words; it is empty below 2.84.
@@ -92,7 +93,8 @@ func (a Account) Course(created time.Time) (Course, error) {
 	for _, e := range events {
 		switch {
 		case e.Name == rebuilt:
-			c.Taken, c.Failed, c.Failure = e.Started, c.Failed || e.failed(), cmp.Or(e.Details, c.Failure)
+			c.Taken, c.On = e.Started, e.Host
+			c.Failed, c.Failure = c.Failed || e.failed(), cmp.Or(e.Details, c.Failure)
 			if e.Result == "Success" {
 				c.Ended = e.Finished
 			}
