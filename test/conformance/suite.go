@@ -974,7 +974,8 @@ func (s *suite) cutOff() {
 	defer func() { s.must(s.Knob(dest, "cut_off", "")) }()
 	s.evacuate(id, dest)
 	s.until("its events", "RemoteError", func() string { return s.traced(id).Failure })
-	s.is("its end", s.looks(id)+", "+s.records(id), "ERROR error - "+source+", failed "+dest)
+	// Nova ends the event before it clears the task (nova/compute/manager.py, reverts_task_state).
+	s.until("its end", "ERROR error - "+source+", failed "+dest, func() string { return s.looks(id) + ", " + s.records(id) })
 	s.is("its fault", s.fault(id), "RemoteError")
 	s.is("its guest", s.on(id), dest)
 	s.is("delete", s.ask("DELETE", "/servers/"+id, "2.90", "").code, http.StatusNoContent)
