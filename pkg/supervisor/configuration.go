@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/identity"
@@ -15,6 +16,8 @@ type configuration struct {
 	reads int
 	// apart are the nodes that are kept apart from the cluster.
 	apart []string
+	// unrecorded has those of them that have had no record since, and when this process first saw each kept apart.
+	unrecorded map[string]time.Time
 	// disarmed are the maintenance windows, and appeared is when this process saw each of them appear, by host and
 	// value; zero: before its first look.
 	disarmed []record.Disarmed
@@ -22,7 +25,7 @@ type configuration struct {
 }
 
 func (w *watch) readConfiguration(ctx context.Context) error {
-	c := configuration{appeared: map[[2]string]time.Time{}}
+	c := configuration{unrecorded: map[string]time.Time{}, appeared: map[[2]string]time.Time{}}
 	if _, c.reads = w.s.known.lastRead(); c.reads == w.configuration.reads {
 		return nil
 	}
@@ -30,6 +33,13 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 	if w.s.Power != nil && w.s.Only == nil {
 		if c.apart, err = w.s.Power.Apart(ctx); err != nil {
 			return err
+		}
+	}
+	for _, node := range c.apart {
+		if !slices.Contains(w.configuration.apart, node) {
+			c.unrecorded[node] = w.s.Now()
+		} else if since, still := w.configuration.unrecorded[node]; still {
+			c.unrecorded[node] = since
 		}
 	}
 	if w.s.Disarmings != nil {

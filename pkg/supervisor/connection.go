@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -20,6 +21,7 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 	}
 	for _, r := range records {
 		nodes[r.NodeName()] = ""
+		delete(w.configuration.unrecorded, r.NodeName())
 	}
 	off := slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
 		return r.Err != nil || r.Back != record.NotBack
@@ -30,7 +32,7 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 	}
 	var errs []error
 	connectable := slices.DeleteFunc(slices.Clone(apart), func(node string) bool {
-		return answers[node] != cluster.Connectable
+		return answers[node] != cluster.Connectable || w.mayBeFencedByHand(node)
 	})
 	if len(connectable) > 0 {
 		errs = append(errs, w.rejoin(ctx, connectable))
@@ -63,6 +65,17 @@ func (w *watch) rejoin(ctx context.Context, nodes []string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// byHandTime is how long a node that is kept apart without a record may be waiting for its fencing: disconnectTime,
+// the two minutes that stonith_admin gives a device, and some more.
+const byHandTime = 3 * time.Minute
+
+// mayBeFencedByHand returns whether 'nova-evac host --fence' may be at work on a node. That command keeps the node
+// apart while it still answers, and the record comes only after the power is cut: see Fence.
+func (w *watch) mayBeFencedByHand(node string) bool {
+	since, unrecorded := w.configuration.unrecorded[node]
+	return unrecorded && w.s.Now().Sub(since) < byHandTime
 }
 
 // mayBeRefenced returns whether a node will or may be fenced again: see Record.Refencing.

@@ -1055,6 +1055,23 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 	}
 }
 
+// 'nova-evac host --fence' keeps a node apart that answers. The BMC may be slow, or the command may die.
+func TestANodeThatIsKeptApartWithoutARecordIsLeftSoForAsLongAsAFencingTakes(t *testing.T) {
+	powered(t, 5, func(w *world, h *hand) {
+		w.start("ctl1")
+		time.Sleep(time.Hour)
+		w.must(h.KeepApart(w.Context(), "compute-1"))
+		time.Sleep(135 * time.Second)
+		if apart, _ := h.Apart(w.Context()); len(apart) != 1 {
+			w.Error("the cluster may connect to it, and would fence it twice")
+		}
+		time.Sleep(2 * time.Minute)
+		if apart, _ := h.Apart(w.Context()); len(apart) != 0 {
+			w.Error("it is kept apart still")
+		}
+	})
+}
+
 func TestAHostThatTheHookDidNotKeepApartIsKeptApart(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
 		w.keepOff = true

@@ -21,6 +21,7 @@ var ordinary = []*struct {
 	{"database", true, (*world).databaseFails},
 	{"results", true, (*world).resultsAreCutOff},
 	{"fences", true, (*world).fencesLie},
+	{"shell", true, (*world).operatorFences},
 	{"devices", true, (*world).devicesDie},
 	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},

@@ -1,0 +1,50 @@
+package chaos
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+)
+
+// operatorFences has an operator run 'nova-evac host --fence' for a host that lives.
+func (w *world) operatorFences(some some) {
+	if w.around.second == nil {
+		some("host --fence", 0.15, 1, 1, w.fenceByHand)
+	}
+}
+
+func (w *world) fenceByHand(about string) {
+	alive := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool { // one host has to live
+		_, recorded := w.recordOf(host)
+		return recorded || !w.up(host) || !w.fencedLast(host).IsZero()
+	})
+	if len(alive) == 0 {
+		return
+	}
+	host := alive[int(w.chance("whose "+about)*float64(len(alive)))]
+	shell := fencingShell{&process{w: w, node: w.nodes[w.controller(about)], id: about}, host}
+	w.count("an operator has a living host fenced")
+	w.log("an operator has %s fenced", host)
+	_, _ = supervisor.Fence(context.Background(), shell, shell.View, w.names[host].node)
+}
+
+// fencingShell is the operator's command, and the host that it fences.
+type fencingShell struct {
+	*process
+	host string
+}
+
+// Off takes as long as a real BMC, so that the supervisors look at the cluster meanwhile.
+func (s fencingShell) Off(context.Context, string) error {
+	w := s.w
+	w.pause("BMC "+s.id, time.Second, 20*time.Second)
+	if !w.fencedLast(s.host).IsZero() || !w.up(s.host) {
+		return nil // it has died meanwhile, and that fencing is the cluster's
+	}
+	if broken := w.switchOff(s.id, s.host); broken {
+		w.failed(s.id, s.host)
+	}
+	return nil
+}
