@@ -106,11 +106,10 @@ func TestThePowerComesBack(t *testing.T) {
 		site.Go(func() error { return c.Power(c.Context(), "on", host) })
 	}
 	c.must(site.Wait())
-	for _, host := range dead[:2] {
+	for _, host := range dead { // the third one is evacuated, and may be back in service before the others
 		c.letIn(host)
 	}
-	c.evacuated(dead[2])
-	t.Logf("all instances run %v after the power was back", time.Since(back).Round(time.Second))
+	t.Logf("all hosts are in service %v after the power was back", time.Since(back).Round(time.Second))
 	c.check(15)
 	c.once(5) // those of the third host: the others have kept theirs
 	for _, host := range dead[:2] {
