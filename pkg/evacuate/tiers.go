@@ -44,6 +44,9 @@ func awaited(i Verdict, of history.Instance, s Situation) bool {
 	if of.Last != nil && began.IsZero() {
 		began = of.Last.Created
 	}
+	if began.IsZero() {
+		began = s.guest(of).Written // an evacuation from before this fencing may have left a guest
+	}
 	switch {
 	case !states[i.State].leaves, max(s.Attempts[i.ID].Failures, of.Failures()) >= enoughFailures:
 		return false

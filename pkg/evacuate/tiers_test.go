@@ -44,6 +44,14 @@ func TestTiersTakeTurns(t *testing.T) {
 			s.Snapshot.Servers[1].TaskState, s.Snapshot.Evacuations = "rebuild_spawning", []nova.Migration{m}
 		}
 	}
+	// b was on its way to d1 before this fencing, and d1 is down now.
+	guestLeft := func(ago time.Duration) func(*scene) {
+		return func(s *scene) {
+			m := evacuation(1, "b", nova.StatusPreMigrating, "d1")
+			m.Created, m.Updated = s.Now.Add(-ago), s.Now.Add(-ago)
+			s.Snapshot.Evacuations, s.Snapshot.Services[1].Up = []nova.Migration{m}, false
+		}
+	}
 	arrived := func(ago time.Duration) func(*scene) {
 		return func(s *scene) {
 			m := evacuation(1, "gone", nova.StatusDone, "d1")
@@ -62,6 +70,8 @@ func TestTiersTakeTurns(t *testing.T) {
 		{"the next one waits while it is rebuilt", under(time.Minute), 0, "", waits},
 		{"it does not wait for a rebuild that seems to have no end", under(30 * time.Minute), 0, "a c", ""},
 		{"nor for an instance that is left", func(s *scene) { s.Snapshot.Servers[1].VMState = "paused" }, 0, "a c", "vm-b stays on src"},
+		{"it waits for one that waits for the host of its guest", guestLeft(5 * time.Minute), 0, "", waits},
+		{"but not for ever", guestLeft(30 * time.Minute), 0, "a c", ""},
 		{"it waits for one that has failed once", func(s *scene) { s.Snapshot.Evacuations = failed(1) }, 0, "b", waits},
 		{"it does not wait for one that has failed twice, which is tried again all the same",
 			func(s *scene) { s.Snapshot.Evacuations = failed(2) }, 0, "b a", ""},
