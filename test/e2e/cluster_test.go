@@ -156,6 +156,8 @@ func (c *cluster) evacuated(hosts ...string) status.Host {
 				continue
 			}
 			switch h, err := c.record(host); {
+			case err != nil && c.inService(host):
+				return fmt.Errorf("%w: %s is in service, and has no record", lab.ErrNever, host)
 			case err != nil:
 				errs = append(errs, err)
 			case h.Phase != "evacuated" && h.Phase != "returning":
@@ -167,6 +169,18 @@ func (c *cluster) evacuated(hosts ...string) status.Host {
 		return errors.Join(errs...)
 	}))
 	return then[hosts[0]]
+}
+
+// inService reports whether a host runs, is online and has no record. A host that was just killed
+// is online without a record, too, but it does not run.
+func (c *cluster) inService(host string) bool {
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	defer cancel()
+	if _, err := c.Exec(ctx, host, "true"); err != nil {
+		return false
+	}
+	nodes, err := c.State(ctx)
+	return err == nil && nodes[host].Online && !nodes[host].Unclean && c.statusWithout(host+" ") == nil
 }
 
 // owner waits until a supervisor has claimed a host and moved at least n instances, and returns its controller.

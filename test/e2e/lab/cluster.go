@@ -168,9 +168,12 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 	return ctx, func() { cancel(nil) }
 }
 
-// Wait calls check again and again until it returns nil, or the context ends, or the limit is
-// over, as [Over] tells. The error of check says what is seen instead of what is waited for; the
-// last one is part of Wait's error.
+// ErrNever is what a check wraps to end a [Wait] at once.
+var ErrNever = errors.New("it can no longer come")
+
+// Wait calls check again and again until it returns nil or [ErrNever], or the context ends, or the
+// limit is over, as [Over] tells. The error of check says what is seen instead of what is waited
+// for; the last one is part of Wait's error.
 func Wait(ctx context.Context, limit time.Duration, what string, check func(context.Context) error) error {
 	start, over := time.Now(), Over(limit)
 	changed := start // when check last returned another error
@@ -182,6 +185,9 @@ func Wait(ctx context.Context, limit time.Duration, what string, check func(cont
 		err := check(ctx)
 		if err == nil {
 			return nil
+		}
+		if errors.Is(err, ErrNever) {
+			return fmt.Errorf("waited %s for %s: %w", time.Since(start).Round(100*time.Millisecond), what, err)
 		}
 		if last == nil || err.Error() != last.Error() {
 			changed = time.Now()

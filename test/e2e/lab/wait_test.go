@@ -37,6 +37,14 @@ func TestThePressureIsTheKernels(t *testing.T) {
 	}
 }
 
+func TestAWaitEndsAtOnceForWhatCanNoLongerCome(t *testing.T) {
+	looks := 0
+	err := Wait(t.Context(), 10*time.Millisecond, "a record", func(context.Context) error { looks++; return ErrNever })
+	if !errors.Is(err, ErrNever) || looks != 1 {
+		t.Errorf("after %d looks: %v", looks, err)
+	}
+}
+
 func TestAWaitEndsWhereNothingComes(t *testing.T) {
 	err := Wait(t.Context(), 10*time.Millisecond, "the impossible", func(context.Context) error { return errors.New("nothing") })
 	if err == nil || !strings.Contains(err.Error(), "for the impossible") || !strings.Contains(err.Error(), "nothing") {
