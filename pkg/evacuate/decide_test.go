@@ -960,6 +960,14 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 	}
 }
 
+// traced returns the instances about whose evacuations Nova is asked for the events.
+func (s scene) traced(p Policy) (ids []string) {
+	for _, m := range Ask(s.situation(), p).Trace {
+		ids = append(ids, m.Instance)
+	}
+	return ids
+}
+
 func TestOfThoseInErrorThoseAreTracedWhoseTurnIsNextAndThoseThatWaitForAHost(t *testing.T) {
 	s := at(func(s *scene) {
 		for n, id := range []string{"a", "b", "c", "d"} {
@@ -977,11 +985,7 @@ func TestOfThoseInErrorThoseAreTracedWhoseTurnIsNextAndThoseThatWaitForAHost(t *
 		s.Snapshot.Services[2].Up = false
 		s.Now = t0.Add(2 * time.Minute)
 	})
-	var traced []string
-	for _, m := range Ask(s.situation(), Policy{MaxInFlight: 3}).Trace {
-		traced = append(traced, m.Instance)
-	}
-	if diff := cmp.Diff([]string{"a", "c", "e"}, traced); diff != "" {
+	if diff := cmp.Diff([]string{"a", "c", "e"}, s.traced(Policy{MaxInFlight: 3})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -995,11 +999,7 @@ func TestWhyARebuildHasFailedIsAskedWhateverTheTurnOfItsInstance(t *testing.T) {
 		}
 		s.Now = t0.Add(2 * time.Minute)
 	})
-	var traced []string
-	for _, m := range Ask(s.situation(), Policy{MaxInFlight: 1}).Trace {
-		traced = append(traced, m.Instance)
-	}
-	if diff := cmp.Diff([]string{"a", "b"}, traced); diff != "" {
+	if diff := cmp.Diff([]string{"a", "b"}, s.traced(Policy{MaxInFlight: 1})); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -17,14 +17,10 @@ func (w *world) fencesLie(some some) {
 }
 
 func (w *world) lie(about string) {
-	alive := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool { // one host has to live
-		_, recorded := w.recordOf(host)
-		return recorded || !w.up(host) || !w.computeRuns(host)
-	})
-	if len(alive) == 0 {
+	host, found := w.livingHost(about, w.computeRuns)
+	if !found {
 		return
 	}
-	host := alive[int(w.chance("whose "+about)*float64(len(alive)))]
 	others := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(other string) bool { return other == host })
 	w.mu.Lock()
 	if w.lies == nil {
@@ -43,6 +39,18 @@ func (w *world) lie(about string) {
 		w.log("the device that is to fence %s cuts nothing", host)
 	}
 	w.fenceHost(about, host)
+}
+
+// livingHost draws a host that is up, has no record and fits. It never draws the last host: one has to live.
+func (w *world) livingHost(about string, fits func(host string) bool) (host string, found bool) {
+	alive := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool {
+		_, recorded := w.recordOf(host)
+		return recorded || !w.up(host) || !fits(host)
+	})
+	if len(alive) == 0 {
+		return "", false
+	}
+	return alive[int(w.chance("whose "+about)*float64(len(alive)))], true
 }
 
 // cuts reports whether the fence device of a host cuts its power.

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -16,14 +15,10 @@ func (w *world) operatorFences(some some) {
 }
 
 func (w *world) fenceByHand(about string) {
-	alive := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool { // one host has to live
-		_, recorded := w.recordOf(host)
-		return recorded || !w.up(host) || !w.fencedLast(host).IsZero()
-	})
-	if len(alive) == 0 {
+	host, found := w.livingHost(about, func(host string) bool { return w.fencedLast(host).IsZero() })
+	if !found {
 		return
 	}
-	host := alive[int(w.chance("whose "+about)*float64(len(alive)))]
 	shell := fencingShell{&process{w: w, node: w.nodes[w.controller(about)], id: about}, host}
 	w.count("an operator has a living host fenced")
 	w.log("an operator has %s fenced", host)
