@@ -147,8 +147,8 @@ func (s *suite) is(what string, got, want any) {
 	}
 }
 
-// until waits until get gives the wanted value. It asks often, because some cases go on from a state that lasts only
-// seconds, such as a guest that runs before its host sends a heartbeat.
+// until waits until get gives the wanted value. It asks often, because some cases check what else is so by then,
+// such as the guests of a host at its first heartbeat.
 func (s *suite) until(what, want string, get func() string) {
 	s.Helper()
 	last := ""
@@ -1218,11 +1218,11 @@ func (s *suite) guestsResumed() {
 	s.must(s.Knob(source, "resume_guests", "yes"))
 	beat := s.service(source).Updated
 	s.must(s.Start(source))
-	s.until("the guest that was not sent", source, func() string { return s.on(left) })
+	// The guests come before the first heartbeat. So nothing more is waited for when that is there.
+	s.until("a heartbeat", "true", func() string { return fmt.Sprint(s.service(source).Updated.After(beat)) })
+	s.is("the guest that was not sent", s.on(left), source)
 	s.is("the one that has left", s.on(gone), other)
 	s.is("the one on its way", s.on(going), "")
-	s.is("no heartbeat yet", s.service(source).Updated, beat)
-	s.until("a heartbeat", "true", func() string { return fmt.Sprint(s.service(source).Updated.After(beat)) })
 	s.is("and still down to Nova", s.service(source).Up, false)
 
 	s.evacuate(left, other)
