@@ -1061,11 +1061,12 @@ func TestANodeThatIsKeptApartWithoutARecordIsLeftSoForAsLongAsAFencingTakes(t *t
 		w.start("ctl1")
 		time.Sleep(time.Hour)
 		w.must(h.KeepApart(w.Context(), "compute-1"))
+		w.records.Restore(w.records.Copy()) // a new constraint changes the CIB, and that wakes the supervisor
 		time.Sleep(135 * time.Second)
 		if apart, _ := h.Apart(w.Context()); len(apart) != 1 {
 			w.Error("the cluster may connect to it, and would fence it twice")
 		}
-		time.Sleep(2 * time.Minute)
+		time.Sleep(time.Minute)
 		if apart, _ := h.Apart(w.Context()); len(apart) != 0 {
 			w.Error("it is kept apart still")
 		}
