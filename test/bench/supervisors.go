@@ -161,7 +161,11 @@ func onCluster(ctx context.Context, l *lab.Lab) error {
 	case <-time.After(calm):
 	}
 	return idle(ctx, "cluster", "an idle supervisor, real cluster", func() (usage, error) {
-		text, err := l.Exec(ctx, "ctl1", "bash", "-c", `cd /proc/$(pgrep -o -f 'nova-evac supervise') && cat stat status`)
+		pid, err := l.Supervisor(ctx, "ctl1")
+		if err != nil {
+			return usage{}, err
+		}
+		text, err := l.Exec(ctx, "ctl1", "cat", "/proc/"+pid+"/stat", "/proc/"+pid+"/status")
 		if err != nil {
 			return usage{}, err
 		}

@@ -22,6 +22,14 @@ func agents(t *testing.T, c *cluster) {
 		}
 		return out
 	}
+	supervisor := func(t *testing.T, node string) string {
+		t.Helper()
+		pid, err := c.Supervisor(t.Context(), node)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return pid
+	}
 	t.Run("the OCF agent's metadata is valid", func(t *testing.T) {
 		// The schema of OCF 1.1 comes with Pacemaker 3; before, there is pcs's, which is less strict.
 		run(t, "schema=/usr/share/pacemaker/api/ocf-ra-1.1.rng; [ -e $schema ] || schema=/usr/share/pcs/data/ocf-1.1.rng; "+
@@ -90,14 +98,9 @@ func agents(t *testing.T, c *cluster) {
 		}
 	})
 	t.Run("Pacemaker has supervisors take what is reloadable, and restarts none", func(t *testing.T) {
-		const pid = `pgrep -f "^/usr/sbin/nova-evac supervise"`
 		before := map[string]string{}
 		for _, node := range lab.Controllers {
-			out, err := c.Exec(t.Context(), node, "bash", "-c", pid)
-			if err != nil {
-				t.Fatalf("%s: no supervisor: %v", node, err)
-			}
-			before[node] = out
+			before[node] = supervisor(t, node)
 		}
 		for _, change := range []struct{ options, level string }{
 			{"--set-parameter verbose --parameter-value 1", "debug"},
@@ -115,20 +118,20 @@ func agents(t *testing.T, c *cluster) {
 			}
 		}
 		for _, node := range lab.Controllers {
-			if out, err := c.Exec(t.Context(), node, "bash", "-c", pid); err != nil || out != before[node] {
-				t.Errorf("%s: the supervisor was process %s, and is %s: %v", node, before[node], out, err)
+			if now := supervisor(t, node); now != before[node] {
+				t.Errorf("%s: the supervisor was process %s, and is %s", node, before[node], now)
 			}
 		}
 	})
 	t.Run("the supervisor's password is in no argument and no environment", func(t *testing.T) {
 		for _, node := range lab.Controllers {
-			out, err := c.Exec(t.Context(), node, "bash", "-c",
-				`pid=$(pgrep -f "^/usr/sbin/nova-evac supervise") && tr '\0' '\n' </proc/$pid/cmdline && tr '\0' '\n' </proc/$pid/environ`)
+			proc := "/proc/" + supervisor(t, node)
+			out, err := c.Exec(t.Context(), node, "cat", proc+"/cmdline", proc+"/environ")
 			if err != nil {
 				t.Fatal(err)
 			}
 			if strings.Contains(out, "secret") {
-				t.Errorf("%s: %s", node, out)
+				t.Errorf("%s: %q", node, out)
 			}
 		}
 	})

@@ -315,8 +315,7 @@ func (c *cluster) once(instances int) {
 // signal sends a signal to the supervisor of a controller.
 func (c *cluster) signal(node, signal string) {
 	c.Helper()
-	_, err := c.Exec(c.Context(), node, "pkill", "-"+signal, "-f", "^/usr/sbin/nova-evac supervise")
-	c.must(err)
+	c.must(c.SignalSupervisor(c.Context(), node, signal))
 }
 
 func (c *cluster) dc() string {

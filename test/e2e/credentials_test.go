@@ -25,8 +25,7 @@ func credentials(c *cluster) {
 		c.Helper()
 		pids := map[string]string{}
 		for _, node := range nodes {
-			// -o finds the oldest process: a child has the supervisor's command line until it runs another program.
-			pid, err := c.Exec(c.Context(), node, "pgrep", "-o", "-f", "^/usr/sbin/nova-evac supervise")
+			pid, err := c.Supervisor(c.Context(), node)
 			c.must(err)
 			pids[node] = pid
 		}

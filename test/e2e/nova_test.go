@@ -178,14 +178,11 @@ func (c *cluster) remapped() {
 // restarts them.
 func (c *cluster) parameter(name, value string) {
 	c.Helper()
-	supervisor := func(ctx context.Context, node string) (string, error) {
-		return c.Lab.Exec(ctx, node, "pgrep", "-f", "^/usr/sbin/nova-evac supervise")
-	}
 	change := func(ctx context.Context, args ...string) {
 		before := map[string]string{}
 		for _, node := range lab.Controllers {
 			c.must(lab.Wait(ctx, time.Minute, "the supervisor of "+node, func(context.Context) (err error) {
-				before[node], err = supervisor(ctx, node) // its controller may just have booted
+				before[node], err = c.Supervisor(ctx, node) // its controller may just have booted
 				return err
 			}))
 		}
@@ -193,7 +190,7 @@ func (c *cluster) parameter(name, value string) {
 		c.must(err)
 		c.must(lab.Wait(ctx, time.Minute, "all supervisors to be restarted", func(context.Context) error {
 			for _, node := range lab.Controllers {
-				pid, err := supervisor(ctx, node)
+				pid, err := c.Supervisor(ctx, node)
 				if err == nil && pid == before[node] {
 					err = fmt.Errorf("%s still has the one from before", node)
 				}

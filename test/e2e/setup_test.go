@@ -248,8 +248,8 @@ func TestSetup(t *testing.T) {
 	}
 	c.must(lab.Wait(t.Context(), time.Minute, "the supervisors to be gone", func(ctx context.Context) error {
 		for _, node := range lab.Controllers {
-			if out, err := c.Exec(ctx, node, "pgrep", "-f", "^/usr/sbin/nova-evac supervise"); err == nil {
-				return fmt.Errorf("%s runs %s", node, out)
+			if pid, err := c.Supervisor(ctx, node); err == nil {
+				return fmt.Errorf("%s runs one as process %s", node, pid)
 			}
 		}
 		return nil

@@ -126,7 +126,7 @@ func (s *soak) strike() {
 	case 6:
 		signal := []string{"KILL", "STOP"}[s.random.IntN(2)]
 		what = "supervisor: SIG" + signal
-		if _, err := s.Exec(s.Context(), ctl, "pkill", "-"+signal, "-f", "^/usr/sbin/nova-evac supervise"); err != nil {
+		if err := s.SignalSupervisor(s.Context(), ctl, signal); err != nil {
 			return // it is being restarted just now
 		}
 	case 7:
