@@ -121,6 +121,9 @@ func agents(t *testing.T, c *cluster) {
 			if now := supervisor(t, node); now != before[node] {
 				t.Errorf("%s: the supervisor was process %s, and is %s", node, before[node], now)
 			}
+			if err := c.WaitOneSupervisor(t.Context(), node); err != nil {
+				t.Error(err)
+			}
 		}
 	})
 	t.Run("the supervisor's password is in no argument and no environment", func(t *testing.T) {
