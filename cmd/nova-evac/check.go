@@ -80,33 +80,47 @@ func gather(c *cli.Context) (facts check.Facts, away, err error) {
 	var noRecords, noDisarmed, noCluster error
 	facts.Records, noRecords = b.records.Query(ctx)
 	facts.Disarmed, noDisarmed = b.records.Disarmed(ctx)
-	users := []credentials{{cfg: cfg, err: unusable}}
+	users := []credentials{{cfg: cfg, err: unusable, evacuates: true}}
 	if !c.IsSet("records") {
 		var asked check.Cluster
 		if asked, noCluster = askCluster(ctx); noCluster == nil {
 			facts.Cluster = &asked
 			for _, p := range asked.Config.OfType("nova-evacuate") {
-				users = append(users, credentialsOf(p))
-				facts.Supervisor = users[len(users)-1].cfg.Supervisor
+				user := credentialsOf(p)
+				user.evacuates = true
+				users = append(users, user)
+				facts.Supervisor = user.cfg.Supervisor
 			}
 			for _, p := range asked.Config.OfType("fence_nova_evac") {
 				users = append(users, credentialsOf(p))
 			}
 		}
 	}
-	var accounts []check.Credentials
-	var client *nova.Client
-	for n, u := range distinct(users) {
-		one, account := u.login(ctx)
-		if n == 0 {
-			client = one
-		}
-		accounts = append(accounts, account)
+	users = distinct(users)
+	clients, accounts := make([]*nova.Client, len(users)), make([]check.Credentials, len(users))
+	for n, u := range users {
+		clients[n], accounts[n] = u.login(ctx)
 	}
-	cloud := askCloud(ctx, client, accounts, facts.Supervisor.Policy.Choice.Instances)
+	cloud := askCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Choice.Instances)
+	// An operator may run the check as an administrator while the supervisors log in as another user.
+	listed := listedInstances(cloud)
+	for n, u := range users {
+		if account := &cloud.Accounts[n]; u.evacuates && account.Err == nil {
+			account.OtherProjects = clients[n].MayShowOtherProjects(ctx, listed)
+		}
+	}
 	facts.Cloud = &cloud
 	away = cmp.Or(unusable, noRecords, noDisarmed, noCluster, accounts[0].Err)
 	return facts, away, context.Cause(ctx)
+}
+
+// listedInstances returns the instances of all hosts, in the order of the hosts' names.
+func listedInstances(cloud check.Cloud) []nova.Server {
+	var all []nova.Server
+	for _, host := range slices.Sorted(maps.Keys(cloud.Instances)) {
+		all = append(all, cloud.Instances[host].Answer...)
+	}
+	return all
 }
 
 // credentials are a configuration by which the command, a resource or a fence device logs in.
@@ -114,6 +128,8 @@ type credentials struct {
 	of  []string // the ids of the resources and devices with this login; none for the command
 	cfg config.Config
 	err error
+	// evacuates is false for the login of a fence device, which only forces hosts down.
+	evacuates bool
 }
 
 // credentialsOf returns the credentials of one of nova-evac's resources or fence devices.
@@ -135,6 +151,7 @@ func distinct(users []credentials) []credentials {
 		})
 		if n >= 0 {
 			all[n].of = append(all[n].of, u.of...)
+			all[n].evacuates = all[n].evacuates || u.evacuates
 			continue
 		}
 		all = append(all, u)

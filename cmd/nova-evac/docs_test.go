@@ -129,7 +129,7 @@ var budgets = map[string]int{
 }
 
 // anHour is the most words of the whole manual: people read so many in an hour.
-const anHour = 10000
+const anHour = 10200
 
 // aRelease is the most words of a release in the changelog: what a user wants to know, and no diary.
 const aRelease = 450

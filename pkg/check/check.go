@@ -53,7 +53,7 @@ const (
 	// Password: a password in the CIB, where the group haclient reads it.
 	Password Topic = "password"
 	// Policy: a policy of Nova or placement that refuses a question or hides fields; a user without the
-	// role admin.
+	// role admin; a user who cannot fetch, and so cannot evacuate, an instance of another project.
 	Policy Topic = "policy"
 	// Catalogue: a catalogue without placement of this type and region.
 	Catalogue Topic = "catalogue"
@@ -175,6 +175,9 @@ type Credentials struct {
 	Roles []string
 	// Err says why the account cannot log in, or cannot ask Nova for its services.
 	Err error
+	// OtherProjects is the error of fetching a listed instance of another project by its id. It is nil if that
+	// worked, if there is no such instance, or if the account evacuates nothing.
+	OtherProjects error
 }
 
 // Asked is an answer, or the reason for which there is none.

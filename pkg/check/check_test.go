@@ -197,6 +197,15 @@ func TestFindings(t *testing.T) {
 		{"a user without the role admin may be refused", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"member"}
 		}, []string{"warning policy nova-evacuate, fence-nova"}},
+		{"a user who does not find a listed instance of another project cannot evacuate it", nil, func(f *Facts) {
+			f.Cloud.Accounts[0].Roles = []string{"evacuator"}
+			f.Cloud.Accounts[0].OtherProjects = &nova.Error{Op: "show", Kind: nova.ErrNotFound, Code: 404, Message: "no"}
+		}, []string{"broken policy nova-evacuate, fence-nova"}},
+		{"a user who may not fetch an instance of another project lacks a policy", nil,
+			func(f *Facts) { f.Cloud.Accounts[0].OtherProjects = refusal(403) },
+			[]string{"broken policy os_compute_api:servers:show"}},
+		{"a failure to fetch an instance of another project is not blamed on the role", nil,
+			func(f *Facts) { f.Cloud.Accounts[0].OtherProjects = refusal(500) }, []string{"broken nova "}},
 		{"a user who may not force hosts down lacks a policy", nil, func(f *Facts) { f.Cloud.MayChange = refusal(403) },
 			[]string{"broken policy os_compute_api:os-services:update"}},
 		{"a user who may not read evacuation records lacks a policy", nil,

@@ -57,7 +57,16 @@ func (ck *checker) accounts(c *Cloud) {
 	for _, a := range c.Accounts {
 		of := cmp.Or(a.Of, "you")
 		var e *nova.Error
+		if a.OtherProjects != nil && !errors.Is(a.OtherProjects, nova.ErrNotFound) {
+			ck.refused(a.OtherProjects, Broken, "An instance of another project cannot be fetched",
+				"os_compute_api:servers:show")
+		}
 		switch {
+		case errors.Is(a.OtherProjects, nova.ErrNotFound):
+			ck.add(Broken, Policy, of,
+				"The user cannot evacuate instances of other projects: Nova lists them, but finds them by id only for "+
+					"an administrator ("+oneLine(a.OtherProjects)+")",
+				roleAdmin+". If it has that role, Nova's rule context_is_admin must accept it")
 		case a.Err == nil && !slices.Contains(a.Roles, "admin"):
 			ck.add(Warning, Policy, of,
 				fmt.Sprintf("The user has the roles %s; by default Nova lets only admin evacuate",
@@ -72,7 +81,12 @@ func (ck *checker) accounts(c *Cloud) {
 	}
 }
 
-const roleAdmin = "give the user the role admin in its project, or the policies that docs/security.md lists"
+// Remedies for a user who may do too little. Neither offers policies in place of the role: no policy of an API call lets
+// a user evacuate the instances of other projects (see nova.Client.MayShowOtherProjects).
+const (
+	roleAdmin   = "give the user the role admin in its project"
+	allowPolicy = "give the user the role admin, and allow this policy for that role"
+)
 
 // Advice says how an operator can mend a failed login, or a failed first question after the login.
 func Advice(err error) string {
@@ -99,10 +113,9 @@ func (ck *checker) refused(err error, s Severity, what, policy string) {
 	_ = errors.As(err, &e) // all errors of package nova are of this type
 	switch {
 	case e.Policy != "":
-		ck.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")",
-			"give the user's role this policy, or the user the role admin")
+		ck.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")", allowPolicy)
 	case e.Code == http.StatusForbidden:
-		ck.add(s, Policy, policy, what+": "+oneLine(err), "give the user's role this policy, or the user the role admin")
+		ck.add(s, Policy, policy, what+": "+oneLine(err), allowPolicy)
 	default:
 		ck.add(s, NovaAnswers, "", what+": "+oneLine(err), "look into nova-api's log, then run nova-evac check again")
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -32,6 +33,57 @@ func (c *Client) Roles(ctx context.Context) ([]string, error) {
 	}
 	slices.Sort(names)
 	return names, nil
+}
+
+// mostProbes is how many instances MayShowOtherProjects tries. It needs another one only if an instance has just
+// been deleted or moved.
+const mostProbes = 3
+
+// MayShowOtherProjects returns an error if our user cannot fetch an instance of another project by its id. It tries
+// the first such instance in listed, and returns nil if there is none. The error is ErrNotFound only if Nova still
+// lists the instance afterwards.
+//
+// A user who gets that error cannot evacuate the instance either, whatever the policies allow. Nova fetches the
+// instance before it checks the policy (nova/api/openstack/compute/evacuate.py), and searches only the user's own
+// project unless the user passes the rule context_is_admin (nova/db/main/api.py, model_query; seen on Nova 26.2).
+func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) error {
+	own, err := c.project(ctx)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(slices.Clone(listed), func(s Server) bool { return s.Partial || s.Project == own })
+	for _, probe := range others[:min(len(others), mostProbes)] {
+		_, showErr := c.Server(ctx, probe.ID)
+		if !errors.Is(showErr, ErrNotFound) {
+			return showErr
+		}
+		now, err := c.Servers(ctx, probe.Host)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(now, func(s Server) bool { return s.ID == probe.ID }) {
+			return showErr
+		}
+	}
+	return nil
+}
+
+// project returns the id of the project of our token. It is empty if the token has none.
+func (c *Client) project(ctx context.Context) (string, error) {
+	const op = "read the project of the token"
+	s, err := c.login(ctx, nil)
+	if err != nil {
+		return "", notSent(op, err)
+	}
+	token, _ := s.provider.GetAuthResult().(tokens.CreateResult)
+	project, err := token.ExtractProject()
+	if err != nil {
+		return "", badAnswer(op, c.clean(err.Error()))
+	}
+	if project == nil {
+		return "", nil
+	}
+	return project.ID, nil
 }
 
 // Aggregate is a host aggregate.

@@ -1,6 +1,7 @@
 package nova
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -196,6 +197,51 @@ func TestRoles(t *testing.T) {
 	roles, err := cloud.client().Roles(t.Context())
 	if diff := cmp.Diff([]string{"admin", "reader"}, roles); diff != "" || err != nil {
 		t.Error(diff, err)
+	}
+}
+
+func TestMayShowOtherProjects(t *testing.T) {
+	// Nova lists own, shown and hidden. It finds own and shown by id.
+	body := func(id string) string {
+		return `{"id": "` + id + `", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "active"}`
+	}
+	const servers = "GET /compute/v2.1/servers/"
+	cloud := newCloud(t, answers(map[string]string{
+		servers + "detail":  `{"servers": [` + body("own") + "," + body("shown") + "," + body("hidden") + `]}`,
+		servers + "own":     `{"server": ` + body("own") + `}`,
+		servers + "shown":   `{"server": ` + body("shown") + `}`,
+		servers + "garbled": `{`,
+	}))
+	cloud.valid["t"] = true
+	cloud.login = func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Subject-Token", "t")
+		w.WriteHeader(http.StatusCreated)
+		_ = json.NewEncoder(w).Encode(map[string]any{
+			"token": map[string]any{"catalog": cloud.catalog(), "project": map[string]string{"id": "ours"}}})
+	}
+	own := Server{ID: "own", Host: "one", Project: "ours"}
+	other := func(id string) Server { return Server{ID: id, Host: "one", Project: "theirs"} }
+	deleted := other("deleted")
+	for _, test := range []struct {
+		name   string
+		listed []Server
+		want   error
+	}{
+		{"no instances", nil, nil},
+		{"an administrator", []Server{other("shown")}, nil},
+		{"listed and not found", []Server{other("hidden")}, ErrNotFound},
+		{"an instance of our own project proves nothing", []Server{own, other("hidden")}, ErrNotFound},
+		{"an instance in a cell that is down is not tried", []Server{{ID: "garbled", Partial: true}}, nil},
+		{"deleted since it was listed", []Server{deleted}, nil},
+		{"the next one is tried after a deleted one", []Server{deleted, deleted, other("hidden")}, ErrNotFound},
+		{"no more than three are tried", []Server{deleted, deleted, deleted, other("hidden")}, nil},
+		{"another failure", []Server{other("garbled")}, ErrAnswered},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if err := cloud.client().MayShowOtherProjects(t.Context(), test.listed); !errors.Is(err, test.want) {
+				t.Errorf("got %v, want %v", err, test.want)
+			}
+		})
 	}
 }
 

@@ -10,10 +10,16 @@ import (
 type token struct {
 	expires time.Time
 	admin   bool
+	// confined is true for the user Evacuator.
+	confined bool
 }
 
 // Member is the user that is no administrator.
 const Member = "demo"
+
+// Evacuator is a user whose role passes every policy, but not the rule context_is_admin. Nova lists the instances of
+// other projects for it, and answers 404 to each request about one of them.
+const Evacuator = "evacuator"
 
 func (s *Server) versions(r *request) (any, error) {
 	return reply{code: http.StatusMultipleChoices, body: object{"versions": object{"values": []any{identity(r)}}}}, nil
@@ -64,18 +70,21 @@ func (s *Server) authenticate(r *request) (any, error) {
 	}
 	user := body.Auth.Identity.Password.User
 	admin := user.is("u-admin", s.cfg.User)
-	known := (admin || user.is("u-member", Member)) && user.Password == s.cfg.Password
+	evacuator := user.is("u-evacuator", Evacuator)
+	known := (admin || evacuator || user.is("u-member", Member)) && user.Password == s.cfg.Password
 	scoped := body.Auth.Scope != nil && body.Auth.Scope.Project != nil
 	if !known || scoped && !body.Auth.Scope.Project.is(adminProject, s.cfg.Project) {
 		return unauthorized(r.base), nil
 	}
-	t := token{expires: r.now.Add(s.cfg.TokenLifetime), admin: admin && scoped}
+	t := token{expires: r.now.Add(s.cfg.TokenLifetime), admin: (admin || evacuator) && scoped, confined: evacuator}
 	// The id does not depend on the seed: a token of an earlier cloud must not be valid in this one.
 	id := "gAAAAA" + rand.Text()
 	s.tokens[id] = t
 	domain := named{ID: "default", Name: "Default"}
 	who, role := named{ID: "u-admin", Name: s.cfg.User, Domain: &domain}, "admin"
-	if !admin {
+	if evacuator {
+		who, role = named{ID: "u-evacuator", Name: Evacuator, Domain: &domain}, "evacuator"
+	} else if !admin {
 		who, role = named{ID: "u-member", Name: Member, Domain: &domain}, "member"
 	}
 	answer := object{
@@ -109,7 +118,7 @@ func (s *Server) withToken(handle handler) handler {
 		if !known || !r.now.Before(t.expires) {
 			return unauthorized(r.base), nil
 		}
-		r.admin = t.admin
+		r.admin, r.confined = t.admin, t.confined
 		return handle(r)
 	}
 }

@@ -47,6 +47,9 @@ func (s *Server) permitted(r *request, handle handler) (any, error) {
 	if s.cloud.DatabaseIsAway() || r.lost && !r.skipsCells() {
 		return nil, novasim.Refuse(500, unexpected+"<class 'TypeError'>")
 	}
+	if id := r.PathValue("id"); r.confined && id != "" && strings.HasPrefix(r.URL.Path, "/v2.1/servers/") {
+		return nil, novasim.Refuse(404, "Instance %s could not be found.", id)
+	}
 	return handle(r)
 }
 

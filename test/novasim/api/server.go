@@ -149,13 +149,14 @@ func (s *Server) routes() {
 // request is a request on its way to a handler.
 type request struct {
 	*http.Request
-	id      string    // Nova's own, req-...
-	now     time.Time // when it is carried out
-	base    string    // the cloud's URL as the client knows it
-	version int       // minor number of the microversion
-	admin   bool
-	lost    bool // its query to the cell's database is lost
-	body    []byte
+	id       string    // Nova's own, req-...
+	now      time.Time // when it is carried out
+	base     string    // the cloud's URL as the client knows it
+	version  int       // minor number of the microversion
+	admin    bool
+	confined bool // its user finds no instance of another project
+	lost     bool // its query to the cell's database is lost
+	body     []byte
 }
 
 // handler carries out a request. It gives the body of the answer, or a reply, or Nova's refusal.
