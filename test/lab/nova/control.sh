@@ -10,6 +10,7 @@
 # control.sh lost: fails while some are still to be lost
 # control.sh backup|restore: the cell's database, but for the services
 # control.sh purge HOST: empty that host's queue, by the example that is shipped
+# control.sh run COMMAND...: in Nova's directory, with the administrator's credentials and rabbitmqctl
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
 backup() { sql -N -e "select id from information_schema.processlist where info like 'do sleep(%'"; }
@@ -29,6 +30,7 @@ case "${1:-} ${2:-}" in
 purge*)
     . "$RUN/etc/rabbit.sh"
     PATH=/usr/lib/rabbitmq/bin:$PATH NOVA_EVAC_HOST=$2 exec sh "$ROOT/crm-examples/purge-queue.sh" ;;
+"run "*) . "$RUN/etc/rabbit.sh"; cd "$RUN" && PATH=/usr/lib/rabbitmq/bin:$PATH exec "${@:2}"; exit ;;
 "freeze database") sql -e "alter user cell@localhost account lock; kill user cell@localhost"; exit ;;
 "thaw database")   sql -e "alter user cell@localhost account unlock"; exit ;;
 "freeze writes")
@@ -54,5 +56,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,12s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,13s/^# //p' "$0"; exit 2 ;;
 esac
