@@ -339,7 +339,7 @@ func (l *Lab) ComputeStop(host string) error {
 // nova-compute and its guests are gone. The cluster's node of that name, if there is
 // one, is left alone: see Power for both.
 func (l *Lab) ComputeKill(host string) error {
-	for _, action := range []string{"kill", "wipe"} {
+	for _, action := range []string{"kill", "cut"} {
 		if _, err := l.nova(context.Background(), shortTimeout, "compute.sh", action, host); err != nil {
 			return err
 		}

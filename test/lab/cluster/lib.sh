@@ -106,7 +106,7 @@ cloud_power() {  # on|off NODE
                  -d "$body" "http://$CLOUD_IP:5000/control/hosts/$2" 2>&1) ||
                  { echo "novasim, power $1 of $2: $out" >&2; return 1; };;
     nova) case $1 in
-          off) "$LABDIR/nova/compute.sh" kill "$2" && "$LABDIR/nova/compute.sh" wipe "$2";;
+          off) "$LABDIR/nova/compute.sh" kill "$2" && "$LABDIR/nova/compute.sh" cut "$2";;
           on)  [ -n "$gated" ] || pid_alive "$DIR/nova/pid/$2" || "$LABDIR/nova/compute.sh" start "$2" --nowait;;
           esac;;
     esac || return 1

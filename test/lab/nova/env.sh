@@ -1,10 +1,11 @@
 # Sourced by every script: where things live and which ports are used. All of it runs
 # inside the network namespace of the lab's cloud, with a loopback of its own, so the
-# ports are fixed; keystone, nova and placement listen at CLOUD_IP too.
+# ports are fixed; the APIs and RabbitMQ listen at CLOUD_IP too.
 . "${BASH_SOURCE[0]%/*}/../cluster/lib.sh"
 NOVA=$LABDIR/nova
 RUN=$DIR/nova                   # everything mutable
-SEED=$CACHE/seed                # bootstrapped MariaDB and fernet keys
+REAL=$DIR/guests                # the same for real guests, if the lab has them
+IMAGE=$RUN/state/image          # the bytes of Glance's image, which only real guests need
 PY=/usr/bin/python3             # Debian's python: another one on PATH has no nova
 
 P_KEYSTONE=15000 P_NOVA=18774 P_PLACEMENT=18778 P_GLANCE=19292 P_NEUTRON=19696 P_CINDER=18776

@@ -4,6 +4,9 @@
 # flavors) and keeps the result in SEED; later runs copy it.
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
+# A seed is bootstrapped MariaDB and fernet keys. Its name changes with whatever it is made of.
+SEED=$CACHE/seed-$({ cat "$NOVA/up.sh" "$NOVA/env.sh"
+    dpkg-query -W python3-nova python3-keystone python3-placement mariadb-server-core; } | sha256sum | cut -c1-12)
 [ "${1:-}" != --reseed ] || rm -rf "$SEED"
 T0=${EPOCHREALTIME/./}
 say() { local d=$(( ${EPOCHREALTIME/./} - T0 )); printf "nova: %4d.%ds %s\n" $((d/1000000)) $((d/100000%10)) "$*"; }
@@ -15,7 +18,8 @@ rm -rf "$RUN"; mkdir -p "$RUN"/{log,pid,etc,state,lock,rabbit}
 export XDG_CACHE_HOME="$RUN/cache"
 mkdir -p "$XDG_CACHE_HOME/python-entrypoints" && touch "$XDG_CACHE_HOME/python-entrypoints/.disable"
 SOCK=$RUN/mysql.sock
-FRESH=1; [ -d "$SEED/mysql" ] && FRESH=0
+FRESH=1; [ -d "$SEED/mysql" ] && FRESH=0 && touch "$SEED"
+find "$CACHE" -maxdepth 1 -name 'seed*' -mtime +1 -exec rm -rf {} +      # unused for two days
 
 # ---- configuration -------------------------------------------------------------------------
 # the cell's database has an account of its own, so that it alone can be away (control.sh)
@@ -150,20 +154,20 @@ performance_schema = off
 character-set-server = utf8mb3
 E
 cat >"$RUN/etc/rabbitmq.conf" <<E
-listeners.tcp.default = 127.0.0.1:$P_RABBIT
-loopback_users.guest = true
+listeners.tcp.default = 0.0.0.0:$P_RABBIT
+loopback_users.guest = false
 log.file.level = warning
 vm_memory_high_watermark.absolute = 1GB
 disk_free_limit.absolute = 50MB
 E
 
-# ---- RabbitMQ (as root, own node name, own epmd, all on loopback) ----------------------------
+# ---- RabbitMQ (as root, own node name, own epmd) ---------------------------------------------
 cat >"$RUN/etc/rabbit.sh" <<E
 export HOME=$RUN/rabbit RABBITMQ_NODENAME=novalab@localhost
 export RABBITMQ_CONFIG_FILE=$RUN/etc/rabbitmq RABBITMQ_CONF_ENV_FILE=/dev/null
 export RABBITMQ_MNESIA_BASE=$RUN/rabbit/mnesia RABBITMQ_LOG_BASE=$RUN/log RABBITMQ_LOGS=$RUN/log/rabbit-node.log
 export RABBITMQ_ENABLED_PLUGINS_FILE=$RUN/rabbit/enabled_plugins
-export RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_NODE_PORT=$P_RABBIT RABBITMQ_DIST_PORT=$P_RABBIT_DIST
+export RABBITMQ_NODE_IP_ADDRESS=0.0.0.0 RABBITMQ_NODE_PORT=$P_RABBIT RABBITMQ_DIST_PORT=$P_RABBIT_DIST
 export ERL_EPMD_ADDRESS=127.0.0.1 ERL_EPMD_PORT=$P_EPMD
 export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none"
 E
@@ -185,13 +189,13 @@ sql -e 'select 1' >/dev/null || { tail -5 "$RUN/log/mariadb.log" >&2; die "maria
 # the seed names the socket and the address of the lab that made it
 [ $FRESH = 1 ] || sql -e "
     update nova_api.cell_mappings set database_connection = if(name = 'cell0', '$(db nova_cell0)', '$(db nova)');
-    update keystone.endpoint set url = regexp_replace(url, '//[0-9.]+:', '//$CLOUD_IP:') where url not like '%//127.0.0.1:%' or url like '%:$P_GLANCE'" || die "what the seed names"
+    update keystone.endpoint set url = regexp_replace(url, '//[0-9.]+:', '//$CLOUD_IP:')" || die "what the seed names"
 sql -e "create or replace user cell@localhost identified by 'lab'; grant all on nova.* to cell@localhost" || die "account of the cell"
 say "mariadb up"
 
 mkfifo "$RUN/spawn" && start launch $PY "$NOVA/py/launch.py" serve "$RUN" || die launch
 start neutron $PY "$NOVA/py/stub.py" neutron "$P_NEUTRON"
-start glance $PY "$NOVA/py/stub.py" glance "$P_GLANCE"
+start glance $PY "$NOVA/py/stub.py" glance "$P_GLANCE" "$IMAGE"
 start_cinder
 
 NM() { $PY "$NOVA/py/launch.py" nova-manage --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" "$@"; }
@@ -232,16 +236,17 @@ wait_http "$P_KEYSTONE" /v3 240 keystone || die keystone
 wait_http "$P_PLACEMENT" / 240 placement || die placement
 say "keystone and placement answer"
 if [ $FRESH = 1 ]; then
-    $PY - "$CLOUD_IP" "$P_NOVA" "$P_PLACEMENT" "$P_GLANCE" "$P_NEUTRON" <<'E' || die "catalogue"
+    $PY - "$CLOUD_IP" "$P_NOVA" "$P_PLACEMENT" "$P_GLANCE" "$P_NEUTRON" "$P_CINDER" <<'E' || die "catalogue"
 import os, sys, lab
-ip, pn, pp, pg, pq = sys.argv[1:]
+ip, pn, pp, pg, pq, pc = sys.argv[1:]
 c = lab.Cloud(); K = os.environ['OS_AUTH_URL']
 def post(path, body):
     r = c.call('POST', path, body, mv=None, base=K); assert r.code == 201, (path, r.code, r); return r
 for typ, name, url in (('compute', 'nova', 'http://%s:%s/v2.1' % (ip, pn)),
                        ('placement', 'placement', 'http://%s:%s' % (ip, pp)),
                        ('image', 'glance', 'http://%s:%s' % (ip, pg)),
-                       ('network', 'neutron', 'http://127.0.0.1:%s' % pq)):
+                       ('network', 'neutron', 'http://%s:%s' % (ip, pq)),
+                       ('volumev3', 'cinder', 'http://%s:%s/v3/%%(project_id)s' % (ip, pc))):
     s = post('/services', {'service': {'type': typ, 'name': name}})['service']['id']
     for i in ('public', 'internal', 'admin'):
         post('/endpoints', {'endpoint': {'service_id': s, 'interface': i, 'url': url, 'region_id': 'RegionOne'}})

@@ -1,0 +1,18 @@
+#!/bin/bash
+# guest.sh boot HOST|any NAME...: boot guests, wait until they are ACTIVE, and print them as JSON.
+# One whose NAME begins with "volume" is booted from a volume, which needs Ceph.
+# guest.sh show: what Nova says of each guest, and what its disks say
+# guest.sh disks: the journals of all disks as JSON, without asking Nova
+# guest.sh image delete|restore: whether Glance has the guests' image
+# guest.sh run COMMAND...: run ping, nova-manage, or openstack as the administrator, beside the cloud
+. "$(dirname "$0")/env.sh"
+inside "$0" "$@"
+[ -d "$REAL" ] || die "lab $LAB has no real guests: test/lab/guests/up.sh"
+case "${1:-} ${2:-}" in
+"boot "?* | "show ") exec $PY "$GUESTS/py/servers.py" "$@";;
+"disks ")            exec $PY "$GUESTS/py/disks.py";;
+"image delete")      touch "$IMAGE.deleted";;
+"image restore")     rm -f "$IMAGE.deleted";;
+"run "?*)            shift; exec env no_proxy='*' "$@";;
+*)                   usage;;
+esac

@@ -1,0 +1,29 @@
+/* The lab's guest has no operating system. Without KVM, Linux needs seconds of a CPU to boot. */
+typedef unsigned char u8;
+typedef unsigned short u16;
+typedef unsigned int u32;
+typedef unsigned long long u64;
+
+static inline u8 inb(u16 port) { u8 v; asm volatile("inb %1, %0" : "=a"(v) : "Nd"(port)); return v; }
+static inline u16 inw(u16 port) { u16 v; asm volatile("inw %1, %0" : "=a"(v) : "Nd"(port)); return v; }
+static inline u32 inl(u16 port) { u32 v; asm volatile("inl %1, %0" : "=a"(v) : "Nd"(port)); return v; }
+static inline void outb(u16 port, u8 v) { asm volatile("outb %0, %1" : : "a"(v), "Nd"(port) : "memory"); }
+static inline void outw(u16 port, u16 v) { asm volatile("outw %0, %1" : : "a"(v), "Nd"(port) : "memory"); }
+static inline void outl(u16 port, u32 v) { asm volatile("outl %0, %1" : : "a"(v), "Nd"(port) : "memory"); }
+
+/* machine.c */
+void print(const char *line);   /* to the serial console, which Nova keeps as the console log */
+u32 now(void);                  /* seconds since 1970, up to one behind the host's clock */
+u32 host_number(void);          /* the N of compute-N */
+
+/* virtio.c: legacy virtio over PCI, polled, with one request at a time in each queue */
+enum { VIRTIO_NET = 0x1000, VIRTIO_BLOCK = 0x1001, VIRTIO_CONFIG = 20 };
+struct buffer { void *at; u32 size; int device_writes; };
+struct queue { u8 ring[3 * 4096]; u16 port, number, size, submitted; } __attribute__((aligned(4096)));
+u16 virtio_open(u16 device, struct queue *queues, int count);   /* its I/O port; 0 if there is none */
+void virtio_submit(struct queue *q, const struct buffer *buffers, int count);
+int virtio_done(struct queue *q);
+
+/* net.c */
+void net_open(void);
+void net_answer(void);

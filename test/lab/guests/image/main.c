@@ -1,0 +1,68 @@
+/* Each boot of the guest takes the first free sector of a journal on its disk, and rewrites that
+ * sector once a second. py/disks.py reads the journal from outside. */
+#include "guest.h"
+
+enum { JOURNAL = 128, BOOTS = 128, MAGIC = 0x746f6f62 /* boot */ };
+enum { READ, WRITE };
+
+static struct queue disk;
+static struct {
+    u32 magic, host;
+    u32 first, last;    /* when the first write had ended, and when the latest one began */
+    u32 errors;
+    u8 rest[492];
+} entry;
+
+static void idle(void) {
+    asm volatile("hlt");
+    net_answer();       /* also while a write waits for a lock, as an operating system would */
+}
+
+static void await_next_second(void) {
+    for (u32 second = now(); now() == second;)
+        idle();
+}
+
+static int transfer(u32 direction, u32 boot) {
+    struct { u32 direction, reserved; u64 sector; } request = {direction, 0, JOURNAL + boot};
+    u8 status = 0xff;
+    struct buffer parts[] = {{&request, sizeof request, 0}, {&entry, sizeof entry, direction == READ}, {&status, 1, 1}};
+    virtio_submit(&disk, parts, 3);
+    while (!virtio_done(&disk))
+        idle();
+    return status == 0;
+}
+
+/* free_sector leaves the entry empty. */
+static u32 free_sector(void) {
+    for (u32 boot = 0; boot < BOOTS;)
+        if (!transfer(READ, boot)) {
+            print("read failed");
+            await_next_second();
+        } else if (entry.magic == MAGIC)
+            boot++;
+        else
+            return boot;
+    print("the journal is full");
+    for (;;)
+        idle();
+}
+
+void main(void) {
+    print("booted");
+    net_open();
+    virtio_open(VIRTIO_BLOCK, &disk, 1);
+    u32 boot = free_sector();
+    entry.magic = MAGIC, entry.host = host_number();
+    for (;;) {
+        entry.last = now();
+        if (!transfer(WRITE, boot)) {
+            entry.errors++;
+            print("write failed");
+        } else if (!entry.first) {
+            entry.first = now();    /* Only the next write can record when this one has ended. */
+            continue;
+        }
+        await_next_second();
+    }
+}
