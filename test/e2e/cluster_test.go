@@ -46,8 +46,8 @@ func exampleOf(t *testing.T, source, cloud string, remotes int) string {
 	return path
 }
 
-// labs lets one test at a time use the lab of a cloud. A lab without a cluster is beside it.
-var labs = map[string]*sync.Mutex{lab.Novasim: {}, lab.Nova: {}}
+// labs lets one test at a time use the lab of a kind: it has a mutex for each.
+var labs sync.Map
 
 // up brings a lab up with the example's configuration, for the time of the test. Tests of
 // one cloud run beside those of the other: most of their time is waiting.
@@ -61,10 +61,9 @@ func upWith(t *testing.T, o lab.Options) *cluster {
 	t.Helper()
 	lab.Need(t)
 	t.Parallel()
-	if !o.CloudOnly {
-		labs[o.Cloud].Lock()
-		t.Cleanup(labs[o.Cloud].Unlock)
-	}
+	turn, _ := labs.LoadOrStore(o.Kind(), new(sync.Mutex))
+	turn.(*sync.Mutex).Lock()
+	t.Cleanup(turn.(*sync.Mutex).Unlock)
 	l, err := lab.Up(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

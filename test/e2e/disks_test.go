@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -64,7 +65,7 @@ func localDisks(c *cluster) {
 		return nil
 	}))
 
-	c.aggregate("ceph", host, fmt.Sprintf(`{%q: "true"}`, choice.SharedDisks))
+	defer c.aggregate("ceph", fmt.Sprintf(`{%q: "true"}`, choice.SharedDisks), host, "compute-2")()
 	c.must(c.Kill(c.Context(), host, "power"))
 	if h := c.evacuated(host); h.Done < len(ids) || h.Skipped != 0 {
 		c.Errorf("with shared disks: %+v", h)
@@ -85,23 +86,24 @@ func (c *cluster) evacuationsOf(ids []string) int {
 	return n
 }
 
-// aggregate makes a host aggregate of one host.
-func (c *cluster) aggregate(name, host, metadata string) {
+// aggregate makes a host aggregate, and returns a function that deletes it.
+func (c *cluster) aggregate(name, metadata string, hosts ...string) (remove func()) {
 	c.Helper()
 	api := c.nova()
-	c.is("make an aggregate", api.do(c, http.MethodPost, "/os-aggregates", fmt.Sprintf(`{"aggregate":{"name":%q}}`, name)), http.StatusOK)
-	var all struct {
-		Aggregates []struct {
-			ID   int
-			Name string
+	code, answer := api.send(c, http.MethodPost, "/os-aggregates", fmt.Sprintf(`{"aggregate":{"name":%q}}`, name))
+	c.is("make an aggregate", code, http.StatusOK)
+	var made struct{ Aggregate struct{ ID int } }
+	c.must(json.Unmarshal(answer, &made))
+	path := fmt.Sprintf("/os-aggregates/%d", made.Aggregate.ID)
+	forHosts := func(action string) {
+		for _, host := range hosts {
+			c.is(action, api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{%q:{"host":%q}}`, action, host)), http.StatusOK)
 		}
 	}
-	api.get(c, "/os-aggregates", &all)
-	for _, a := range all.Aggregates {
-		if a.Name == name {
-			path := fmt.Sprintf("/os-aggregates/%d/action", a.ID)
-			c.is("add a host", api.do(c, http.MethodPost, path, fmt.Sprintf(`{"add_host":{"host":%q}}`, host)), http.StatusOK)
-			c.is("set its metadata", api.do(c, http.MethodPost, path, fmt.Sprintf(`{"set_metadata":{"metadata":%s}}`, metadata)), http.StatusOK)
-		}
+	forHosts("add_host")
+	c.is("set its metadata", api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{"set_metadata":{"metadata":%s}}`, metadata)), http.StatusOK)
+	return func() {
+		forHosts("remove_host")
+		c.is("delete the aggregate", api.do(c, http.MethodDelete, path, ""), http.StatusOK)
 	}
 }

@@ -27,9 +27,13 @@ var computes = []string{"compute-1", "compute-2", "compute-3", "compute-4"}
 // The real Nova behaves as the conformance suite says, and as the simulated cloud does.
 func TestConformanceOfTheRealNova(t *testing.T) {
 	c := upWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
-	conformance.Run(t, conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
+	conformance.Run(t, c.conformanceCloud())
+}
+
+func (c *cluster) conformanceCloud() conformance.Cloud {
+	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
 		Boot: c.Boot, Group: c.Group, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
-		Thaw: c.Thaw, Volume: c.Volume, Knob: c.Knob, Guests: c.Guests})
+		Thaw: c.Thaw, Volume: c.Volume, Knob: c.Knob, Guests: c.Guests}
 }
 
 func TestClusterWithRealNova(t *testing.T) {

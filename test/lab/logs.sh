@@ -10,4 +10,8 @@ for n in $(nodes); do
 done 2>/dev/null
 for f in bmc.log novasim.log watchdog.log; do [ ! -e "$DIR/$f" ] || cp "$DIR/$f" "$to/"; done
 [ ! -d "$DIR/nova/log" ] || { mkdir -p "$to/nova" && cp -r "$DIR/nova/log/." "$to/nova/"; }
+for logs in "$DIR"/guests/compute-*/disk/var/log; do      # libvirt's and Open vSwitch's
+    host=${logs#"$DIR"/guests/}
+    [ ! -d "$logs" ] || cp -r "$logs" "$to/${host%%/*}/hypervisor" || rc=1
+done
 exit "${rc:-0}"

@@ -1,11 +1,11 @@
 // Package lab drives the lab under test/lab from Go tests: a real Pacemaker cluster
 // of three controllers and three remote nodes in network namespaces, and a cloud that
-// it can reach, simulated (novasim) or a real Nova on fake hypervisors.
+// it can reach, simulated (novasim) or a real Nova, on fake hypervisors or with real guests.
 //
 // It needs root and the packages that test/lab/install.sh installs. As for the
 // scripts, NOVA_EVAC_LAB names the lab and NOVA_EVAC_NET is its network. One with a real
 // Nova has "_nova" after its name and the next network, so that it can be up
-// beside one with novasim.
+// beside one with novasim. One with real guests has "_virt" there, or "_ceph".
 package lab
 
 import (
@@ -64,6 +64,26 @@ type Options struct {
 	Report time.Duration
 	// CloudOnly leaves out all nodes. Such a lab can be up beside another one with a real Nova.
 	CloudOnly bool
+	// Guests gives the real Nova real guests on libvirt, and says where their disks are: LocalDisks, SharedDisks
+	// or Ceph. There is no compute-4 then.
+	Guests string
+	// OVN gives real guests a network, of the real Neutron.
+	OVN bool
+}
+
+// Kind is what a lab with these options has after its name. Labs of different kinds can be up together.
+func (o Options) Kind() string {
+	switch {
+	case o.Cloud != Nova:
+		return ""
+	case o.CloudOnly:
+		return "_only"
+	case o.Guests == Ceph:
+		return "_ceph"
+	case o.Guests != "":
+		return "_virt"
+	}
+	return "_nova"
 }
 
 // Lab is a lab that is up.
@@ -89,11 +109,7 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	case "":
 		l.cloud = Novasim
 	case Nova:
-		name := "_nova"
-		if o.CloudOnly {
-			name = "_only"
-		}
-		l.name += name
+		l.name += o.Kind()
 		if l.net, err = networkAfter(l.net); err != nil {
 			return nil, err
 		}
@@ -124,6 +140,11 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if _, err := l.run(ctx, upTimeout, unix.SIGTERM, "up.sh", args...); err != nil {
 		return nil, err
+	}
+	if o.Guests != "" {
+		if err := l.upGuests(ctx, o); err != nil {
+			return nil, errors.Join(err, l.Down())
+		}
 	}
 	return l, nil
 }

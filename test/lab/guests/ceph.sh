@@ -2,11 +2,23 @@
 # ceph.sh run COMMAND...: run ceph or rbd as the administrator; the pool is vms
 # ceph.sh caps profile|old: give nova-compute "profile rbd", with which it can break a dead host's
 # lock, or the capabilities that guides had before Luminous, with which it cannot
+# ceph.sh key HOST add|remove: whether libvirt there has the key; without it no guest starts
+# ceph.sh client: print a ceph.conf with the administrator's key, for a node
 # ceph.sh up | join: for up.sh, one monitor, manager and OSD, in memory; for host-init, a client
 . "$(dirname "$0")/env.sh"
 CEPH=$REAL/ceph
 [ "${1:-}" = join ] || inside "$0" "$@"
 set -e
+
+key_of() { ceph-authtool "$CEPH/keyring" --name "client.$1" --print-key; }
+
+key() {
+    case $2 in
+    add)    "$GUESTS/host.sh" exec "$1" "$GUESTS/ceph.sh" join;;
+    remove) "$GUESTS/host.sh" exec "$1" virsh --quiet secret-undefine $CEPH_FSID;;
+    *)      usage;;
+    esac
+}
 
 caps() {
     case $1 in
@@ -43,10 +55,10 @@ auth allow insecure global id reclaim = false
 public addr = $CLOUD_IP
 cluster addr = $CLOUD_IP
 C
-    key() { ceph-authtool "$CEPH/keyring" --gen-key --name "$@" >/dev/null; }
-    key mon. --create-keyring --cap mon 'allow *'
+    make_key() { ceph-authtool "$CEPH/keyring" --gen-key --name "$@" >/dev/null; }
+    make_key mon. --create-keyring --cap mon 'allow *'
     for name in client.admin client.nova mgr.a osd.0; do
-        key $name --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *'
+        make_key $name --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *'
     done
     monmaptool --create --fsid $CEPH_FSID --addv a "[v2:$CLOUD_IP:3300,v1:$CLOUD_IP:6789]" "$CEPH/monmap" >/dev/null
     ceph-mon --mkfs -i a --monmap "$CEPH/monmap"
@@ -73,7 +85,7 @@ join() {
     mkdir -p /etc/ceph
     printf '[global]\nmon host = %s\nkeyring = %s\n' "$CLOUD_IP" "$CEPH/keyring" >/etc/ceph/ceph.conf
     echo "<secret><uuid>$CEPH_FSID</uuid><usage type='ceph'><name>nova</name></usage></secret>" >/run/secret.xml
-    ceph-authtool "$CEPH/keyring" --name client.nova --print-key | tr -d '\n' >/run/secret
+    key_of nova | tr -d '\n' >/run/secret
     virsh --quiet secret-define /run/secret.xml
     virsh --quiet secret-set-value $CEPH_FSID --file /run/secret
 }
@@ -81,6 +93,8 @@ join() {
 case ${1:-} in
 run)       shift; exec "$@";;
 caps)      caps "${2:-}";;
+key)       key "${2:-}" "${3:-}";;
+client)    printf '[global]\nmon host = %s\n[client.admin]\nkey = %s\n' "$CLOUD_IP" "$(key_of admin)";;
 up | join) "$1";;
 *)         usage;;
 esac
