@@ -14,7 +14,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: build install install-compat uninstall-compat packages demo test test-all lanes chaos soak bench lab-up lab-down clean
+.PHONY: build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim
 
@@ -59,6 +59,9 @@ demo: build
 
 test: build
 	test/run.sh
+
+test-guests: build
+	test/run.sh guests
 
 test-all: build
 	test/run.sh all

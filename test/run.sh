@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# run.sh [all]: what `make test` runs before each submission, and `make test-all`. As root it
-# installs what it needs and leaves nothing out; otherwise it says what it left out. With CI=true
-# nothing may be.
+# run.sh [guests|all]: what `make test` runs before each submission, `make test-guests` and
+# `make test-all`. As root it installs what it needs and leaves nothing out; otherwise it says what
+# it left out. With CI=true nothing may be.
 set -u
 cd "$(dirname "$0")/.."
-all=${1:-}
+all= guests=
+case ${1:-} in all) all=1;; guests) guests=1;; '') ;; *) echo "usage: run.sh [guests|all]" >&2; exit 2;; esac
 export NOVA_EVAC_LAB=${NOVA_EVAC_LAB:-$$}  # others may run these tests beside us
 passed=0 failed=0 skipped=0 left=() why=()
 part() {  # part NAME COMMAND...
@@ -46,11 +47,32 @@ tended() {  # a signal to this script is heard at once
     took=  # part knows better: a command that says nothing leaves no time
     return $rc
 }
+summary() {
+    [ ${#why[@]} = 0 ] || printf '%s\n' "${why[@]}"
+    for l in "${left[@]+"${left[@]}"}"; do echo "left out: $l"; done
+    echo "$passed passed, $failed failed, $skipped skipped"
+    [ $failed = 0 ]
+}
 
 root=; [ "$(id -u)" != 0 ] || root=1
 e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
-# What would hurt most if it broke, on one lab with the real Pacemaker and the real Nova.
-main='TestClusterWithRealNova/^(agents|a_host_loses_its_power|the_owner.s_controller)'
+# What would hurt most if it broke, with the real Pacemaker and the real Nova: on fake hypervisors,
+# and with real guests.
+main='TestClusterWithRealNova/^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
+libvirt='^TestGuestsOnLibvirt$' ceph='^TestGuestsOnCeph$'
+begin_guests() {
+    lab ceph "${e2e[@]}" -run "$ceph"
+    lab libvirt "${e2e[@]}" -run "$libvirt"
+}
+await_guests() {
+    part "real guests on libvirt" outcome libvirt
+    part "real guests on Ceph, OVN and Cinder" outcome ceph
+}
+if [ -n "$guests" ]; then
+    [ -n "$root" ] || { echo "real guests need root" >&2; exit 1; }
+    part "install what real guests need" test/lab/guests/install.sh ceph ovn
+    begin_guests; await_guests; summary; exit
+fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
@@ -62,11 +84,13 @@ meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's te
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
+[ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 if [ -n "$root" ] && [ -n "$all" ]; then
     lab nova "${e2e[@]}" -run "$nova"
-    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad"
+    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad|$libvirt|$ceph"
 elif [ -n "$root" ]; then
     lab main "${e2e[@]}" -run "$main"
+    lab libvirt "${e2e[@]}" -run "$libvirt/$power_cut"
 fi
 command -v chromium >/dev/null || leave "the report's page in a browser: there is no chromium"
 if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc"; race=("${plain[@]}"); fi
@@ -88,8 +112,12 @@ part "unit tests" outcome units
 
 if [ -z "$all" ]; then
     part "unit tests where goroutines meet, with the race detector" outcome meet
-    if [ -n "$root" ]; then part "the main job with the real Pacemaker and the real Nova" outcome main
-    else leave "the real Pacemaker and the real Nova: they need root"; fi
+    if [ -n "$root" ]; then
+        part "the main job with real guests" outcome libvirt
+        part "the agents and a takeover with the real Pacemaker and the real Nova" outcome main
+    else
+        leave "the real Pacemaker, the real Nova and real guests: they need root"
+    fi
 else
     part "some schedules, with the race detector" tended "${race[@]}" -run 'TestChaos$' ./test/chaos -seeds 20
     if git cat-file -e be46dcd^{commit} 2>/dev/null && git cat-file -e 2cb2d71^{commit} 2>/dev/null; then
@@ -108,21 +136,20 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     # The longest ones come first.
     lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
     lab simulated "${e2e[@]}" -run "$simulated"
+    begin_guests
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
     lab conformance "${e2e[@]}" -run "$conformance"
-    lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/^pcs_makes"
+    lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/($power_cut|^pcs_makes)"
     part "the conformance suite on the real Nova" outcome conformance
     part "the real Pacemaker with the simulated cloud" outcome simulated
     part "the real Pacemaker with the real Nova" outcome nova
     part "ordinary bad days with the real Pacemaker and the real Nova" outcome bad
     part "the configurations of the field, setup and storms on the real Pacemaker" outcome others
+    await_guests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
 elif [ -n "$all" ]; then
-    leave "the real cluster and the real Nova, and those of Debian 13: they need root"
+    leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi
 
-[ ${#why[@]} = 0 ] || printf '%s\n' "${why[@]}"
-for l in "${left[@]+"${left[@]}"}"; do echo "left out: $l"; done
-echo "$passed passed, $failed failed, $skipped skipped"
-[ $failed = 0 ]
+summary

@@ -1,0 +1,101 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// Real guests on Ceph, with the real Cinder, and the real Neutron on OVN.
+func TestGuestsOnCeph(t *testing.T) {
+	c := upWithGuests(t, lab.Ceph, true)
+	c.scenario("a host loses its power and its guests write and answer ping again",
+		powerCut("image-a", "image-b", "volume-a", "volume-b"))
+	c.scenario("ceph-locks.sh removes the locks that nova-compute may not break", cephLocks)
+	c.scenario("ceph-locks.sh ends the watches of a host", cephWatches)
+	c.scenario("the lab notices two writers", twoWriters)
+}
+
+// cephLocksCommand installs the shipped script on the controllers, and returns the command that runs it there.
+func (c *cluster) cephLocksCommand() string {
+	c.Helper()
+	conf, err := c.Ceph(c.Context(), "client")
+	c.must(err)
+	script, err := os.ReadFile("../../crm-examples/ceph-locks.sh")
+	c.must(err)
+	for _, node := range lab.Controllers {
+		c.put(node, "/root/ceph.conf", conf)
+		c.put(node, "/root/ceph-locks", string(script))
+		c.shell(node, "chmod 755 /root/ceph-locks")
+	}
+	return "/usr/bin/env CEPH_CONF=/root/ceph.conf /root/ceph-locks"
+}
+
+// ceph runs ceph or rbd as the administrator, and returns what that prints.
+func (c *cluster) ceph(args ...string) string {
+	c.Helper()
+	out, err := c.Ceph(c.Context(), append([]string{"run"}, args...)...)
+	c.must(err)
+	return out
+}
+
+// cephLocks: with the old capabilities, an evacuated guest is ACTIVE and all its writes fail, unless somebody
+// removes the dead host's lock.
+func cephLocks(c *cluster) {
+	const host = "compute-1"
+	caps := func(ctx context.Context, which string) {
+		_, err := c.Ceph(ctx, "caps", which)
+		c.must(err)
+	}
+	caps(c.Context(), "old")
+	c.Cleanup(func() { caps(context.Background(), "profile") })
+	command := c.cephLocksCommand()
+	c.parameter("before_evacuation", command+" before vms")
+	c.parameter("after_evacuation", command+" after")
+	guests, bystander := c.bootGuests(host, "image", "volume"), c.bootGuests("compute-2", "bystander")[0]
+	lock := func() string { return c.ceph("rbd", "lock", "ls", "vms/"+bystander.ID+"_disk") }
+	held := lock()
+
+	c.cutPower(host)
+	c.back(host)
+	c.runsAgain(guests, "compute-2", "compute-3")
+	if disk := c.writes(bystander); held == "" || lock() != held || len(disk.Boots) != 1 || disk.Boots[0].Errors != 0 {
+		c.Errorf("a guest of another host had the lock %q, and has %q: its disk is %+v", held, lock(), disk)
+	}
+	c.bootGuests(host, "new") // it writes only if the host has left the blocklist
+}
+
+// cephWatches: a new host with "profile rbd" breaks a lock only when its owner no longer watches the image. A
+// dead host's watch times out after 30 seconds. This host lives, so nothing but the script ends its watch.
+func cephWatches(c *cluster) {
+	const host = "compute-1"
+	command, g := c.cephLocksCommand(), c.bootGuests(host, "image")[0]
+	watched := func() bool { return strings.Contains(c.ceph("rbd", "status", "vms/"+g.ID+"_disk"), "watcher=") }
+	if !watched() {
+		c.Fatal("the guest does not watch its disk")
+	}
+	c.shell("ctl1", "NOVA_EVAC_HOST="+host+" "+command+" before")
+	defer c.shell("ctl1", "NOVA_EVAC_HOST="+host+" "+command+" after")
+	c.must(lab.Wait(c.Context(), time.Minute, "the watch to end", func(context.Context) error {
+		if watched() {
+			return fmt.Errorf("%s still watches", host)
+		}
+		return nil
+	}))
+}
+
+// twoWriters evacuates a host that is alive, behind the back of nova-evac. The two guests hand Ceph's
+// exclusive lock to each other, and both write. The host stays forced down, so this scenario comes last.
+func twoWriters(c *cluster) {
+	const host = "compute-1"
+	g, api := c.bootGuests(host, "image")[0], c.nova()
+	c.is("force down", api.do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID, `{"forced_down":true}`), http.StatusOK)
+	c.is("evacuate", api.do(c, http.MethodPost, "/servers/"+g.ID+"/action", `{"evacuate":{}}`), http.StatusOK)
+	c.diskUntil(g, "to have two writers", func(d lab.Disk) bool { return d.TwoWriters })
+}
