@@ -142,6 +142,15 @@ func TestDecide(t *testing.T) {
 			want: "a:rebuilding b:rebuilding c:rebuilding d:waiting", send: "d",
 		},
 		{
+			name: "an evacuation from before the fencing that a destination has just claimed is under way, whatever the task is",
+			s: at(func(s *scene) {
+				claimed := evacuation(1, "a", "pre-migrating", "d1")
+				claimed.Created, claimed.Updated = t0.Add(-2*time.Minute), s.Now.Add(-time.Second)
+				s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{claimed}
+			}),
+			want: "a:rebuilding",
+		},
+		{
 			name: "nothing is sent before the host is known to be down",
 			s: at(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown = false

@@ -148,13 +148,19 @@ func (r *reader) counts(e Evacuation, i Instance) bool {
 	}
 	// Nova changes the instance's host before it marks the record done, and the instance may
 	// have come back since. So a record from before the fencing that is done tells nothing.
-	return i.Last == nil && e.Status != nova.StatusDone && (i.mayBeRebuilt() || r.mayBeTaken(e))
+	return i.Last == nil && e.Status != nova.StatusDone && (i.mayBeRebuilt() || r.mayBeTaken(e) || r.justClaimed(e))
 }
 
 // mayBeTaken reports whether a destination may still take an evacuation although the instance shows no task.
 // The failure of a live migration has cleared the task, and the conductor may have been frozen all the time.
 func (r *reader) mayBeTaken(e Evacuation) bool {
 	return !e.begun() && e.Dest == "" && e.Course.Err == "" && r.age(e) < conductorTime
+}
+
+// justClaimed reports whether a destination has claimed an evacuation so recently that it may not have looked at the
+// instance's task yet. Whatever the task is now, a second request would restore it, and both rebuilds would go on.
+func (r *reader) justClaimed(e Evacuation) bool {
+	return e.Status == nova.StatusPreMigrating && r.now.Sub(e.Updated) < arrivalTime
 }
 
 // overtakes reports whether an evacuation between two other hosts can be the one that is under way for an instance.
