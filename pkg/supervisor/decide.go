@@ -67,6 +67,8 @@ func (h *host) decide() step {
 		return h.powersOn()
 	case h.staysSilent() && !h.fresh:
 		return step{ask: theCluster}
+	case h.staysSilent() && h.answer(sentByOther).yes:
+		return h.followsOthers()
 	case h.staysSilent():
 		return step{next: h.Powering(h.options.Owner, h.now), do: powerOn,
 			log: "the host is on by its record, and does not answer: powering it on again"}
@@ -110,8 +112,7 @@ func (h *host) powersOn() step {
 			return h.waits(on)
 		}
 	case h.answer(sentByOther).yes:
-		return step{next: h.Reopened(h.now), warn: true, log: "somebody else evacuates instances that were left on the host: " +
-			"they are followed before it is powered on"}
+		return h.followsOthers()
 	case h.answer(whoCame).yes:
 		return step{next: h.Reopened(h.now), warn: true,
 			log: "instances have come to the host since it was evacuated: they are evacuated, too"}
@@ -123,6 +124,13 @@ func (h *host) powersOn() step {
 		return endsWish(h.waits(h.answer(itsMessages).because))
 	}
 	return step{next: h.Powering(h.options.Owner, h.now), do: powerOn}
+}
+
+// followsOthers reopens the record of a host from which Nova shows evacuations that no owner follows: somebody else has
+// requested them, or Nova's database was restored. A start of the host's nova-compute would destroy those instances.
+func (h *host) followsOthers() step {
+	return step{next: h.Reopened(h.now), warn: true, log: "somebody else evacuates instances that were left on the host: " +
+		"they are followed before it is powered on"}
 }
 
 // coming returns an obstacle while Nova may still end a move to the host that the host's death has cut off. Nova has

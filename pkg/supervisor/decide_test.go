@@ -125,6 +125,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it is joining the cluster", on, func(h *host) { h.view.Nodes = map[string]cluster.Node{"compute-1": {Online: true, Pending: true}} }, nil, "", write, notMember("compute-1")},
 		{"its nova-compute is silent", on, func(h *host) { h.awake = false }, nil, "", write, notStarted("compute-1")},
 		{"it does not answer, although it was powered on", on, silent(powerAgain, time.Second), nil, on + " owner=ctl1", powerOn, obstacle{}},
+		{"and Nova shows an evacuation from it", on, silent(powerAgain, time.Second), yes(sentByOther), "phase=evacuating back=yes waiting_for=" + free, write, obstacle{}},
 		{"it may still boot", on, silent(powerAgain-time.Second, time.Second), nil, "", write, notMember("compute-1")},
 		{"it has answered, and somebody has switched it off", on, silent(powerAgain, -time.Second), nil, "", write, notMember("compute-1")},
 		{"and an operator wants it back", on + wish, silent(2*powerAgain, -time.Second), nil, on + " owner=ctl1" + wish, powerOn, obstacle{}},
