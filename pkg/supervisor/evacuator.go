@@ -278,11 +278,21 @@ func (e *evacuator) settle() {
 	final := e.current()
 	var unwritten trouble
 	for {
+		withdrawn := false
 		err := e.update(sameGeneration, func(r *record.Record) {
 			r.Counts, r.Wait = final.Counts, final.Wait
 			*r, _ = r.Seen(final.Back, e.s.Now())
-			*r = r.Settled(e.s.Now())
+			// Under admit the engine has left instances on the host, which the operator wants evacuated after all.
+			if withdrawn = e.claimed.Wish != "" && r.Wish != e.claimed.Wish; withdrawn {
+				*r = r.Released(false, e.s.Now())
+			} else {
+				*r = r.Settled(e.s.Now())
+			}
 		})
+		if err == nil && withdrawn {
+			e.log.Info("stopped: " + errWish.Error())
+			return
+		}
 		if err == nil {
 			e.log.Infof("evacuated: %d of %d instances on other hosts", final.Done, final.Total)
 			if final.Skipped > 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -103,6 +104,26 @@ func TestAHostIsAdmittedInTheMiddleOfItsEvacuation(t *testing.T) {
 		if left := w.cloud.Report().Evacuated; left == 0 || left == 20 {
 			w.Errorf("%d instances have left", left)
 		}
+	})
+}
+
+// Under admit the engine leaves all instances on the host. The operator resumes while the claim is being written.
+func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
+	powered(t, 3, func(w *world, h *hand) {
+		w.deaf = true
+		w.must(h.cut("compute-1"))
+		wish := func(wish record.Wish) {
+			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+				return r.Wished(wish, time.Now()), true
+			})
+			w.must(err)
+		}
+		wish(record.WishAdmit)
+		h.asking = 100 * time.Millisecond // the engine begins after the machine was asked
+		w.start("ctl1")
+		w.until("claimed", func(r record.Record) bool { return r.Owner != "" })
+		wish("")
+		w.evacuated(3)
 	})
 }
 
