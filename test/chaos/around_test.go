@@ -12,6 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -257,6 +258,12 @@ func (w *world) refuse(format string, args ...any) {
 // endsUnfinished notes a breach if a record says that a host is evacuated while instances still wait on it.
 func (w *world) endsUnfinished(old, next cib.Stored) {
 	if !old.Unfinished() || next.Unfinished() || old.Gen != next.Gen || old.Owner == "" {
+		return
+	}
+	w.mu.Lock()
+	diedAgain := next.Phase == record.Returning && w.machines[w.host(next.Host)].died
+	w.mu.Unlock()
+	if diedAgain { // nobody can know that before the fencing, which begins a new generation
 		return
 	}
 	left := 0
