@@ -31,7 +31,7 @@ func (ck *checker) instances(f Facts) {
 	}
 	inState := map[string][]string{}       // stay, by their state
 	left := map[evacuate.Reason][]string{} // stay for another reason
-	var hidden, amphorae []string          // in cells that do not answer; Octavia's
+	var hidden, amphorae []string          // that Nova does not show; Octavia's
 	var losing, losingHosts []string       // would lose the data on their disks; their hosts
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		on := c.on(host)
@@ -65,8 +65,8 @@ func (ck *checker) instances(f Facts) {
 	}
 	if n := len(hidden); n > 0 {
 		ck.add(Warning, Instances, "",
-			"Nova tells nothing about "+number(n, "instance")+": their cell does not answer",
-			"check the cell's database")
+			"Nova tells nothing about "+number(n, "instance")+" ("+some(hidden)+"), which would keep their hosts off",
+			"check the cell's database, then: openstack server show ID")
 	}
 	ck.about(Hint, Instances, "rules", left[evacuate.LeftByRule], "would wait for their hosts, as instance_rules says", "")
 	ck.about(Warning, Instances, "octavia", amphorae,

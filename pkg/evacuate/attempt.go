@@ -36,6 +36,8 @@ type Attempt struct {
 	// in Nova's words. Declined is true if Nova has understood the request and said no.
 	Refused, Declined bool
 	Err               string
+	// Conflict is true once Nova has refused a request because of the instance's state or task.
+	Conflict bool
 	// Unfit are the hosts that requests have named as the destination and that Nova did not take.
 	Unfit []string
 }

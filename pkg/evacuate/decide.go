@@ -96,10 +96,11 @@ func send(plan *Plan, s Situation, slots int) int {
 	for n, i := range plan.Instances {
 		if i.State == Waiting && plan.hasTurn(i) && len(plan.Send) < slots {
 			of := s.History.Instances[n]
-			starts := !s.On.StopsEvacuated || of.Server.VMState == "error" && !i.Reset // Nova will start it
+			fromError := cmp.Or(i.Reset, of.Server.VMState) == "error"
+			starts := !s.On.StopsEvacuated || fromError // Nova will start it
 			plan.Send = append(plan.Send, Send{
 				ID: i.ID, Dest: destination(of, *plan, s), Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
-				Stop:  i.Choice.Stopped && starts,
+				Stop:  i.Choice.Stopped && starts || of.Server.VMState == "stopped" && fromError,
 				Again: mayHaveBeenStopped(of), Former: former(of, s, s.History.Destinations()),
 			})
 		}

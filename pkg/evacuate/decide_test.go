@@ -743,7 +743,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "an instance of a cell that is down is waited for",
 			s:    at(func(s *scene) { s.Snapshot.Servers = []nova.Server{{ID: "a", Partial: true}} }),
-			want: "a:rebuilding",
+			want: "a:failed", wait: "its cell does not answer",
 		},
 		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
@@ -948,22 +948,22 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 		name   string
 		s      scene
 		change func(*Policy)
-		want   string
+		want   []Send
 	}{
-		{"an instance in error is evacuated", with("error"), nil, "[{a  [] true false false false}]"},
-		{"or left", with("error"), func(p *Policy) { p.LeaveError = true }, "[]"},
-		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, "[{a d2 [] true false false false}]"},
-		{"a paused one is left", with("paused"), nil, "[]"},
-		{"or reset first", with("paused"), func(p *Policy) { p.ResetStates = []string{"paused"} }, "[{a  [] false true false false}]"},
-		{"which says nothing of other states", with("suspended"), func(p *Policy) { p.ResetStates = []string{"paused"} }, "[]"},
+		{"an instance in error is evacuated", with("error"), nil, []Send{{ID: "a", Again: true}}},
+		{"or left", with("error"), func(p *Policy) { p.LeaveError = true }, nil},
+		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", Again: true}}},
+		{"a paused one is left", with("paused"), nil, nil},
+		{"or reset first", with("paused"), func(p *Policy) { p.ResetStates = []string{"paused"} }, []Send{{ID: "a", Reset: "error"}}},
+		{"which says nothing of other states", with("suspended"), func(p *Policy) { p.ResetStates = []string{"paused"} }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := policy
 			if c.change != nil {
 				c.change(&p)
 			}
-			if got := fmt.Sprint(c.s.decide(p).Send); got != c.want {
-				t.Errorf("sends %s, expected %s", got, c.want)
+			if diff := cmp.Diff(c.want, c.s.decide(p).Send, cmpopts.EquateEmpty()); diff != "" {
+				t.Error(diff)
 			}
 		})
 	}
@@ -1295,9 +1295,9 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 	}{
 		{"Nova stops one that runs", "active", nil, Send{Stopped: true}},
 		{"one that is stopped stays so", "stopped", nil, Send{}},
-		{"one in error is reset first", "error", nil, Send{Stopped: true, Reset: true, Again: true}},
-		{"so is one that is paused", "paused", nil, Send{Stopped: true, Reset: true}},
-		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: true, Again: true, Dest: "d2"}},
+		{"one in error is reset first", "error", nil, Send{Stopped: true, Reset: "active", Again: true}},
+		{"so is one that is paused", "paused", nil, Send{Stopped: true, Reset: "active"}},
+		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: "active", Again: true, Dest: "d2"}},
 		{"where only its being in error tells what became of that, it is stopped when it has arrived", "error", []nova.Migration{evacuation(1, "a", "accepted", "")}, Send{Stop: true, Again: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -21,9 +21,11 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	case tried && a.unseen(s.History.Began):
 		i.State = Sent
 		return i
-	case of.Server.Partial:
-		i.State = Rebuilding // its cell is down, so Nova tells nothing of it
+	case of.Server.Partial && (tried && !a.Over || of.Last != nil && of.Last.Open()):
+		i.State = Rebuilding // as far as is known, so it keeps its slot
 		return i
+	case of.Server.Partial:
+		return is(NotShown)
 	case s.NoAnswer[i.ID] != nil && (of.CameSince || !of.UnderWay):
 		return is(NotTold)
 	case of.CameSince:
@@ -62,9 +64,24 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	case s.guest(of).State == history.GuestOutOfReach:
 		i.State, i.GuestAt = Failed, s.guest(of).Host
 	default:
-		i.State, i.Reset = Waiting, !of.Server.Evacuable() || i.Choice.Stopped && mayForgetError(of, s)
+		i.State, i.Reset = Waiting, resetFor(i, of, s)
 	}
 	return i
+}
+
+// resetFor returns the vm_state to which an instance has to be reset before it is sent; empty: it needs no reset.
+func resetFor(i Verdict, of history.Instance, s Situation) string {
+	// Before Zed, Nova refuses an instance that has a task (bug 1978983), and the dead host never ends the task.
+	endTask := s.Attempts[i.ID].Conflict && of.Server.TaskState != ""
+	switch {
+	case i.Choice.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.On.StopsEvacuated):
+		return "active" // Nova starts what it evacuates from error
+	case endTask && of.Server.VMState == "active":
+		return "active"
+	case endTask, !of.Server.Evacuable():
+		return "error" // if this process dies now, the instance stays in error, which Nova evacuates
+	}
+	return ""
 }
 
 // mayForgetError reports whether an instance in error may be reset to active before it is sent.
@@ -149,7 +166,7 @@ func lastFailure(of history.Instance, a Attempt) Reason {
 // no evacuation record for which the host's nova-compute destroys its disk at the next start.
 func mayStay(i Verdict, of history.Instance, s Situation) bool {
 	guest := s.guest(of)
-	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold) &&
+	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold && i.Reason != NotShown) &&
 		(guest.State == history.NoGuest || guest.Moving) && !of.DiskLost()
 }
 

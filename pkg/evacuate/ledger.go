@@ -94,7 +94,7 @@ func (l *Ledger) planned(plan Plan, s Situation) {
 // untroubled reports whether a waiting instance has had no failure
 // and needs no reset. Any other instance is sent only after a look.
 func (l *Ledger) untroubled(i Verdict) bool {
-	return l.attempts[i.ID].Failures == 0 && i.Reason == NoReason && !i.Reset
+	return l.attempts[i.ID].Failures == 0 && i.Reason == NoReason && i.Reset == ""
 }
 
 // glanced takes in which instances of the host Nova was rebuilding at a moment. Any other instance
@@ -134,7 +134,7 @@ func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
-		Unfit: a.Unfit, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
+		Conflict: a.Conflict, Unfit: a.Unfit, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
 	l.slots[id], l.sent[id] = now, true
 	l.out++
 }
@@ -155,6 +155,13 @@ func (l *Ledger) answered(got reply, p Policy, now time.Time) {
 // named. Nova does not find a host of another cell or one that is not discovered yet, or fails over it.
 func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attempt {
 	a.Refused, a.Err = true, reason(err)
+	if nova.IsConflict(err) && !a.Conflict { // no pause: if a task is in the way, the next request ends it first
+		a.Over, a.Conflict = true, true
+		return a
+	}
+	// A 404 may be about the named host. If it is about the instance, that is deleted and the next look does not list
+	// it, or the user's role may list it and not touch it.
+	unknownHost := errors.Is(err, nova.ErrNotFound) && dest != "" && !slices.Contains(a.Unfit, dest)
 	if dest != "" && (errors.Is(err, nova.ErrNotFound) || errors.Is(err, nova.ErrAnswered) ||
 		errors.Is(err, nova.ErrRefused)) {
 		a.Unfit = append(slices.Clip(a.Unfit), dest)
@@ -163,9 +170,7 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	case errors.Is(err, nova.ErrUnknownOutcome):
 		a.Lost = history.Late{Since: now}
 	case errors.Is(err, nova.ErrAnswered): // the next look tells what came of it
-	case errors.Is(err, nova.ErrNotFound) && dest == "": // the instance is deleted, and the next look will not list it
-		a.Over = true
-	case errors.Is(err, nova.ErrNotFound), errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
+	case unknownHost, errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
 		// The instance is not at fault, so its pause does not grow.
 		a.Over, a.NotBefore = true, now.Add(p.RetryMin)
 	default:

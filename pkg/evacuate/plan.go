@@ -21,8 +21,8 @@ type Verdict struct {
 	GuestAt string
 	// Dest is the host on which Nova rebuilds the instance, if known.
 	Dest string
-	// Reset is true if the vm_state has to be reset before the instance is sent.
-	Reset bool
+	// Reset is the vm_state to which the instance has to be reset before it is sent; empty: it needs no reset.
+	Reset string
 	// Choice is what the operator has chosen for the instance.
 	Choice choice.Choice
 	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
@@ -80,9 +80,8 @@ type Send struct {
 	// Again is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
 	// Nova would start it: if its actions say that it was stopped, it is stopped after its arrival.
 	Again bool
-	// Reset is true if the vm_state has to be reset first: to
-	// active if the instance is to be Stopped, otherwise to error.
-	Reset bool
+	// Reset is as in Verdict. A reset also ends the instance's task.
+	Reset string
 	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
 	// if nova-evac has to do that after the arrival, because Nova would start it.
 	Stopped, Stop bool

@@ -99,12 +99,8 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
-	if send.Reset {
-		state := "error" // if this process dies now, the instance stays in error, which Nova evacuates
-		if send.Stopped {
-			state = "active" // Nova starts what it evacuates from error
-		}
-		if err := e.Nova.Reset(ctx, send.ID, state); err != nil {
+	if send.Reset != "" {
+		if err := e.Nova.Reset(ctx, send.ID, send.Reset); err != nil {
 			return err
 		}
 	}

@@ -60,6 +60,8 @@ const (
 
 	// NotTold: a question about it has no answer yet, from Nova or placement.
 	NotTold Reason = "not told"
+	// NotShown: the host's hypervisor names it, and Nova neither lists nor shows it.
+	NotShown Reason = "not shown"
 	// ChoiceNotTold: whether it is evacuated depends on aggregates
 	// or its image, and Nova or Glance has not told them.
 	ChoiceNotTold Reason = "choice not told"
@@ -98,7 +100,7 @@ const (
 var reasons = map[Reason]State{
 	// These instances are sent again when their pause is over.
 	RequestFailed: Failed, RebuildFailed: Failed, GivenUp: Failed, Lost: Failed, NoEnd: Failed,
-	NotTold: Failed, ChoiceNotTold: Failed,
+	NotTold: Failed, NotShown: Failed, ChoiceNotTold: Failed,
 	AnswerLost: Doubtful, SentBefore: Doubtful,
 	CameSince: Skipped, LeftInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
 	NoRoom: Skipped, RefusedForGood: Skipped, NoSuchEvacuation: Skipped, HostWantedBack: Skipped, LeftByRule: Skipped,

@@ -66,6 +66,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		ChoiceNotTold: func(s *scene, p *Policy) {
 			s.Snapshot.Servers[0].FromImage, s.On.Told, p.Choice.LocalDisks = true, false, choice.Leave
 		},
+		NotShown:   func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
 		AnswerLost: func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		SentBefore: func(s *scene, _ *Policy) { s.Doubt = late },
 	}

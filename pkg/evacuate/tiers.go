@@ -50,6 +50,8 @@ func awaited(i Verdict, of history.Instance, s Situation) bool {
 	switch {
 	case !states[i.State].leaves, max(s.Attempts[i.ID].Failures, of.Failures()) >= enoughFailures:
 		return false
+	case i.Reason == NotShown: // its tier is not known either
+		return false
 	case i.Reason == NotTold:
 		return !s.Mute[i.ID]
 	case i.Reason == ChoiceNotTold:

@@ -319,7 +319,7 @@ func sentFor(i Verdict, of history.Instance, s Situation) string {
 		return why(i, of, s).Told()
 	case i.Choice.Stopped:
 		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Choice.Rule)
-	case i.Reset:
+	case i.Reset != "":
 		return fmt.Sprintf("%s, and reset_states has it: reset to error, and booted", state)
 	case state == "error":
 		return "in error: evacuated, and runs afterwards"
@@ -369,6 +369,13 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 		}
 	case NotTold:
 		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
+	case NotShown:
+		return record.Message{
+			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
+				name, s.History.Host, cmp.Or(bare(of.Server.Fault), "its cell does not answer")),
+			Next: "The host stays off until Nova does.",
+			Do:   "Check nova-api and the cell's database: openstack server show " + i.ID,
+		}
 	case ChoiceNotTold:
 		if i.Choice.Missing == choice.Image {
 			return unknown(

@@ -60,6 +60,9 @@ func (e *Error) Error() string {
 // Unwrap makes errors.Is find the kind.
 func (e *Error) Unwrap() error { return e.Kind }
 
+// IsConflict reports whether Nova has refused a request because of the instance's state or task (409).
+func IsConflict(err error) bool { return details(err).Code == http.StatusConflict }
+
 // details gives the Error that err is or wraps. It is empty if there is none.
 func details(err error) *Error {
 	if e := (*Error)(nil); errors.As(err, &e) {

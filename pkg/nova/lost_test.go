@@ -1,22 +1,28 @@
 package nova
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 // lossy is a Nova that loses queries to its database. It has the instances a and b on host h, and an
 // evacuation record of each.
 type lossy struct {
-	lists    []string // the instances in each list that Nova sends; the last one repeats
-	records  []string // the same for the pages of evacuation records
-	direct   int      // the HTTP status of each question to the cell alone; 0: 200
-	partial  string   // the host whose cell is down
-	came     string   // an instance that comes to the host after the first list
+	lists   []string          // the instances in each list that Nova sends; the last one repeats
+	records []string          // the same for the pages of evacuation records
+	direct  int               // the HTTP status of each question to the cell alone; 0: 200
+	partial string            // the host whose cell is down
+	came    string            // an instance that comes to the host after the first list
+	shows   map[string]string // the host and the vm_state of instances that Nova shows by id; any other is a 500
+
+	mu       sync.Mutex
 	requests []string
 }
 
@@ -35,6 +41,8 @@ func (l *lossy) client(t *testing.T) *Client {
 }
 
 func (l *lossy) answer(w http.ResponseWriter, r *http.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	old := strings.HasSuffix(r.Header.Get("OpenStack-API-Version"), " 2.58")
 	path := strings.TrimPrefix(r.URL.Path, "/compute/v2.1/")
 	l.requests = append(l.requests, path)
@@ -60,6 +68,12 @@ func (l *lossy) answer(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintf(w, `, {"binary": "nova-compute", "host": %q, "status": "UNKNOWN"}`, l.partial)
 		}
 		_, _ = io.WriteString(w, `]}`)
+	case strings.HasPrefix(path, "servers/") && l.shows[path[len("servers/"):]] != "":
+		id := path[len("servers/"):]
+		host, state, _ := strings.Cut(l.shows[id], " ")
+		fmt.Fprintf(w, `{"server": {"id": %q, "OS-EXT-SRV-ATTR:host": %q, "OS-EXT-STS:vm_state": %q}}`, id, host, state)
+	case strings.HasPrefix(path, "servers/"):
+		fault(w, 500, "computeFault", "Unexpected API Error.")
 	case l.direct != 0:
 		fault(w, l.direct, "computeFault", "Unexpected API Error.")
 	case path == "os-migrations":
@@ -75,34 +89,60 @@ func (l *lossy) answer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestAListIsNoAnswerWhereAQueryOfNovaWasLost(t *testing.T) {
+func TestServersMissesNoInstance(t *testing.T) {
+	shows := func(b string) map[string]string { return map[string]string{"b": b} }
 	for _, c := range []struct {
 		name string
-		nova lossy
-		want int // instances; 0: it is an error
+		nova *lossy
+		want string // the ids, with ? behind those that are Partial; empty: it is an error
 	}{
-		{"the list is whole", lossy{lists: []string{"a b"}}, 2},
-		{"the list is empty", lossy{lists: []string{""}}, 0},
-		{"the list breaks off", lossy{lists: []string{"a"}}, 0},
-		{"the list is empty once", lossy{lists: []string{"", "a b"}}, 2},
-		{"an instance has come to the host meanwhile", lossy{lists: []string{"a b", "a b c"}, came: "c"}, 3},
-		{"the cell does not answer at all", lossy{lists: []string{""}, direct: 500}, 0},
+		{"the list is whole", &lossy{lists: []string{"a b"}}, "a b"},
+		{"the list is empty", &lossy{lists: []string{""}}, "a? b?"},
+		{"the list breaks off", &lossy{lists: []string{"a"}}, "a b?"},
+		{"the list breaks off, and Nova shows the rest", &lossy{lists: []string{"a"}, shows: shows("h active")}, "a b"},
+		{"an instance is soft-deleted", &lossy{lists: []string{"a"}, shows: shows("h soft-delete")}, "a"},
+		{"an instance has passed through the host", &lossy{lists: []string{"a"}, shows: shows("h2 active")}, "a"},
+		{"the list is empty once", &lossy{lists: []string{"", "a b"}}, "a b"},
+		{"an instance has come to the host meanwhile", &lossy{lists: []string{"a b", "a b c"}, came: "c"}, "a b c"},
+		{"the cell does not answer at all", &lossy{lists: []string{""}, direct: 500}, ""},
 		{"the cell of the host does not answer, as Nova says",
-			lossy{lists: []string{""}, direct: 500, partial: "h"}, 0},
-		{"another cell does not answer", lossy{lists: []string{"a b"}, direct: 500, partial: "h9"}, 2},
+			&lossy{lists: []string{""}, direct: 500, partial: "h"}, ""},
+		{"another cell does not answer", &lossy{lists: []string{"a b"}, direct: 500, partial: "h9"}, "a b"},
 		{"another cell does not answer, and the list is short once",
-			lossy{lists: []string{"a", "a b"}, direct: 500, partial: "h9"}, 2},
-		{"the user's role may not see hypervisors", lossy{lists: []string{"a b"}, direct: 403}, 2},
+			&lossy{lists: []string{"a", "a b"}, direct: 500, partial: "h9"}, "a b"},
+		{"the user's role may not see hypervisors", &lossy{lists: []string{"a b"}, direct: 403}, "a b"},
 		{"the user's role may not see hypervisors, and the list is empty once",
-			lossy{lists: []string{"", "a b"}, direct: 403}, 2},
+			&lossy{lists: []string{"", "a b"}, direct: 403}, "a b"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := c.nova.client(t).Servers(t.Context(), "h")
-			if len(got) != c.want {
-				t.Errorf("%d instances, want %d: %v", len(got), c.want, err)
+			servers, err := c.nova.client(t).Servers(t.Context(), "h")
+			var got []string
+			for _, s := range servers {
+				got = append(got, s.ID+map[bool]string{true: "?"}[s.Partial])
 			}
-			if c.want == 0 {
+			if got := strings.Join(got, " "); got != c.want {
+				t.Errorf("%q, want %q: %v", got, c.want, err)
+			}
+			if c.want == "" {
 				checkKind(t, err, ErrAnswered)
+			}
+		})
+	}
+}
+
+// However many instances Nova hangs over, the listed ones wait for two timeouts.
+func TestCompleteBoundsItsWait(t *testing.T) {
+	for _, hanging := range []int{1, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			l := Listing{Servers: []Server{{ID: "a"}}, OnHost: []string{"a"}}
+			for n := range hanging {
+				l.OnHost = append(l.OnHost, fmt.Sprint(n))
+			}
+			began := time.Now()
+			servers, err := Complete(t.Context(), "h", func(context.Context, string) (Listing, error) { return l, nil },
+				func(ctx context.Context, _ string) (Server, error) { <-ctx.Done(); return Server{}, ctx.Err() })
+			if took := time.Since(began); err != nil || len(servers) != 1+hanging || took > 2*showTimeout {
+				t.Errorf("%d instances after %v: %v", len(servers), took, err)
 			}
 		})
 	}
@@ -111,15 +151,15 @@ func TestAListIsNoAnswerWhereAQueryOfNovaWasLost(t *testing.T) {
 func TestNoEvacuationRecordIsMissedWhereAQueryOfNovaWasLost(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		nova     lossy
+		nova     *lossy
 		want     int
 		requests int
 	}{
-		{"the page holds something", lossy{records: []string{"a b"}}, 2, 1},
-		{"the page is empty", lossy{records: []string{""}}, 2, 2},
-		{"the page is empty, and the cell does not answer", lossy{records: []string{""}, direct: 500}, -1, 3},
+		{"the page holds something", &lossy{records: []string{"a b"}}, 2, 1},
+		{"the page is empty", &lossy{records: []string{""}}, 2, 2},
+		{"the page is empty, and the cell does not answer", &lossy{records: []string{""}, direct: 500}, -1, 3},
 		{"another cell does not answer, and the page is empty once",
-			lossy{records: []string{"", "a b"}, direct: 500, partial: "h9"}, 2, 4},
+			&lossy{records: []string{"", "a b"}, direct: 500, partial: "h9"}, 2, 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := c.nova.client(t).Evacuations(t.Context(), "h", time.Time{})
@@ -136,7 +176,7 @@ func TestNoEvacuationRecordIsMissedWhereAQueryOfNovaWasLost(t *testing.T) {
 }
 
 func TestAHypervisorIsLookedForOnce(t *testing.T) {
-	nova := lossy{lists: []string{"a b"}}
+	nova := &lossy{lists: []string{"a b"}}
 	client := nova.client(t)
 	for range 3 {
 		if _, err := client.OnHost(t.Context(), "h"); err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Status is the status of an evacuation record, in Nova's words.
+// Status is the status of a migration record, in Nova's words.
 type Status string
 
 const (
@@ -27,6 +27,12 @@ const (
 	StatusError Status = "error"
 	// StatusFailed: the destination has failed (nova/compute/manager.py, rebuild_instance).
 	StatusFailed Status = "failed"
+
+	// StatusRunning: a live migration copies the memory, or has just switched the guest over.
+	StatusRunning Status = "running"
+	// StatusPostCopy: a live migration has switched the guest over, and still copies the memory
+	// (nova/virt/libvirt/migration.py, trigger_postcopy_switch). Nova's filter by status is exact.
+	StatusPostCopy Status = "running (post-copy)"
 )
 
 // Migration is one record of GET /os-migrations, mostly of an evacuation.
@@ -118,20 +124,20 @@ const longestMove = 24 * time.Hour
 //
 // Nova still has such an instance on the source, but its guest may already run on the destination
 // (nova/compute/manager.py, _post_live_migration). The record stays running until the source's nova-compute starts, and
-// sets it to error (_reset_live_migration).
+// sets it to error (_reset_live_migration). In post-copy it keeps its status even then.
 func (c *Client) LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error) {
 	moving, newest := map[string]string{}, map[string]int{}
-	for _, status := range []string{"running", "error"} {
+	for _, status := range []Status{StatusRunning, StatusPostCopy, StatusError} {
 		r := request{
 			op: "list live migrations of " + host, most: noPages, // see evacuations
-			query: url.Values{"host": {host}, "migration_type": {"live-migration"}, "status": {status}},
+			query: url.Values{"host": {host}, "migration_type": {"live-migration"}, "status": {string(status)}},
 		}
 		records, _, err := c.migrations(ctx, r, died.Add(-longestMove), false)
 		if err != nil {
 			return nil, err
 		}
 		for _, m := range records {
-			if m.Source == host && (status == "running" || !m.Updated.Before(died)) && m.ID > newest[m.Instance] {
+			if m.Source == host && (status != StatusError || !m.Updated.Before(died)) && m.ID > newest[m.Instance] {
 				moving[m.Instance], newest[m.Instance] = m.Dest, m.ID
 			}
 		}

@@ -3,10 +3,8 @@ package nova
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 )
@@ -43,8 +41,8 @@ type Server struct {
 	// made. Both are empty if a policy hides them.
 	Flavor     string
 	ExtraSpecs map[string]string
-	// Partial is true if the instance's cell is down. Then Nova gives its id alone (since 2.69), and all else is
-	// unknown.
+	// Partial is true if only the instance's id is known: its cell is down (since 2.69), or Nova neither lists nor
+	// shows it although the host's hypervisor names it. In the second case Fault has Nova's answer.
 	Partial bool
 }
 
@@ -101,83 +99,6 @@ func (s server) server() Server {
 		Updated: s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
 		FromImage: image.ID != "", Image: image.ID, Flavor: s.Flavor.Name, ExtraSpecs: s.Flavor.Specs,
 	}
-}
-
-// Servers lists the instances that Nova has on a host, of all projects.
-//
-// If the database of a cell does not answer, Nova leaves the cell's instances out of the list, and sends 200 all
-// the same (nova/compute/multi_cell_list.py; seen on Nova 26.2). So Servers compares the list with OnHost, which
-// fails then. If the list lacks an instance, the error is ErrAnswered.
-func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
-	op := "list instances of " + host
-	missing := ""
-	for range 2 { // an instance may have come to the host between the two questions
-		servers, err := c.serversAsListed(ctx, op, host)
-		if err != nil {
-			return nil, err
-		}
-		there, err := c.OnHost(ctx, host)
-		if c.failedElsewhere(ctx, err, host) {
-			var again []Server
-			again, err = c.serversAsListed(ctx, op, host)
-			there = nil
-			for _, s := range again {
-				there = append(there, s.ID)
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-		if missing = Lacking(servers, there); missing == "" {
-			return servers, nil
-		}
-	}
-	return nil, &Error{Op: op, Kind: ErrAnswered,
-		Message: "Nova's list lacks instance " + missing + ", which is there: a part of its database does not answer"}
-}
-
-// failedElsewhere reports whether a question about a host has failed, but not because of the host's cell: the user's
-// role lacks a policy, or only another cell is down. Then the caller asks for the list a second time instead. It is
-// unlikely that both lists lack the same instance.
-func (c *Client) failedElsewhere(ctx context.Context, err error, host string) bool {
-	if !errors.Is(err, ErrAnswered) {
-		return errors.Is(err, ErrRefused)
-	}
-	services, err := c.Services(ctx)
-	down := func(s Service) bool { return s.Partial }
-	ours := func(s Service) bool { return s.Partial && s.Host == host }
-	return err == nil && slices.ContainsFunc(services, down) && !slices.ContainsFunc(services, ours)
-}
-
-// Lacking names an instance that is on the host, as OnHost says, and that the list of servers lacks. It is empty if
-// there is none.
-func Lacking(servers []Server, there []string) string {
-	listed := map[string]bool{}
-	for _, s := range servers {
-		listed[s.ID] = true
-	}
-	for _, id := range there {
-		if !listed[id] {
-			return id
-		}
-	}
-	return ""
-}
-
-// serversAsListed gives Nova's list, which may lack instances.
-func (c *Client) serversAsListed(ctx context.Context, op, host string) ([]Server, error) {
-	all, err := list[server](ctx, c, request{op: op, path: "servers/detail", query: onHost(host)}, "servers")
-	if err != nil {
-		return nil, err
-	}
-	servers := make([]Server, 0, len(all))
-	for _, s := range all {
-		if err := s.check(op, host); err != nil {
-			return nil, err
-		}
-		servers = append(servers, s.server())
-	}
-	return servers, nil
 }
 
 // onHost selects the instances of a host, of all projects.
@@ -277,7 +198,7 @@ func (c *Client) Reboot(ctx context.Context, id string) error {
 // If that nova-compute does not run, Nova answers 500 after a minute.
 func (c *Client) Runs(ctx context.Context, id string) (bool, error) {
 	_, err := c.ask(ctx, request{op: "see whether instance " + id + " runs", path: serverPath(id, "/diagnostics")})
-	if details(err).Code == http.StatusConflict {
+	if IsConflict(err) {
 		return false, nil
 	}
 	return err == nil, err

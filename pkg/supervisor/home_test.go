@@ -107,10 +107,9 @@ func TestAHostIsAdmittedInTheMiddleOfItsEvacuation(t *testing.T) {
 	})
 }
 
-// Under admit the engine leaves all instances on the host. The operator resumes while the claim is being written.
+// Under admit the engine leaves all instances on the host. The operator resumes just before its last look.
 func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 	powered(t, 3, func(w *world, h *hand) {
-		w.deaf = true
 		w.must(h.cut("compute-1"))
 		wish := func(wish record.Wish) {
 			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
@@ -119,10 +118,9 @@ func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 			w.must(err)
 		}
 		wish(record.WishAdmit)
-		h.asking = 100 * time.Millisecond // the engine begins after the machine was asked
+		w.onForceDown = func() { wish("") }
+		w.deaf = true
 		w.start("ctl1")
-		w.until("claimed", func(r record.Record) bool { return r.Owner != "" })
-		wish("")
 		w.evacuated(3)
 	})
 }

@@ -85,6 +85,8 @@ func (l *stayed) start(ctx context.Context, host string, fencing history.Fencing
 		// An evacuation that has found no room leaves an instance in error.
 		runs := i.VMState == "active" || i.VMState == "error" && stuck[i.ID] && !taken[i.ID]
 		switch {
+		case i.Partial:
+			return fmt.Errorf("show instance %s: %s", i.ID, i.Fault)
 		case !idle:
 			if err := l.busy(ctx, i); err != nil {
 				return err

@@ -47,7 +47,7 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 	case whoCame: // a live migration to the host can end there up to a minute after its death
 		var there []nova.Server
 		there, err = w.s.Nova.Servers(ctx, name)
-		a.yes = len(there) > h.Skipped
+		a.yes = len(there) > h.Skipped || slices.ContainsFunc(there, func(i nova.Server) bool { return i.Partial })
 	case whoWasComing:
 		a.because, err = w.s.comingTo(ctx, name)
 	case itsMessages:
@@ -126,7 +126,7 @@ func (s *Supervisor) comingTo(ctx context.Context, host string) (obstacle, error
 	return obstacle{}, nil
 }
 
-// underWay returns the evacuations from a host that are open, and whose instance Nova is rebuilding.
+// underWay returns the evacuations from a host that are open, and whose instance Nova may be rebuilding.
 func (s *Supervisor) underWay(ctx context.Context, host string) ([]nova.Migration, error) {
 	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
 	open := slices.DeleteFunc(evacuations, func(m nova.Migration) bool { return m.Source != host || !m.Open() })
@@ -135,8 +135,9 @@ func (s *Supervisor) underWay(ctx context.Context, host string) ([]nova.Migratio
 	}
 	servers, err := s.Nova.Servers(ctx, host)
 	return slices.DeleteFunc(open, func(m nova.Migration) bool {
-		return !slices.ContainsFunc(servers,
-			func(i nova.Server) bool { return i.ID == m.Instance && strings.HasPrefix(i.TaskState, "rebuild") })
+		return !slices.ContainsFunc(servers, func(i nova.Server) bool {
+			return i.ID == m.Instance && (i.Partial || strings.HasPrefix(i.TaskState, "rebuild"))
+		})
 	}), err
 }
 

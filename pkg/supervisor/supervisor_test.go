@@ -54,6 +54,8 @@ type world struct {
 	failures failures          // replaces fencings in tests that change them while supervisors run
 	plugs    func(context.Context) (map[string]string, error)
 	log      *logtest.Hook // of the supervisor that was started last
+
+	onForceDown func() // runs when a supervisor tells Nova that a host is down; nil: nothing does
 }
 
 // members is what the cluster says of its nodes; the tests change it.
@@ -106,6 +108,8 @@ type process struct {
 	*supervisor.Supervisor
 	stop  context.CancelFunc
 	ended chan struct{}
+
+	onForceDown func()
 
 	mu   sync.Mutex
 	dead bool
@@ -192,6 +196,9 @@ func (n mortalNova) Evacuate(ctx context.Context, id, dest string) error {
 func (n mortalNova) ForceDown(ctx context.Context, s nova.Service, reason string) error {
 	if err := n.p.alive(); err != nil {
 		return err
+	}
+	if n.p.onForceDown != nil {
+		n.p.onForceDown()
 	}
 	return n.Direct.ForceDown(ctx, s, reason)
 }
@@ -293,7 +300,7 @@ func (w *world) must(err error) {
 func (w *world) start(node string) *process {
 	var logger *logrus.Logger
 	logger, w.log = logtest.NewNullLogger()
-	p := &process{ended: make(chan struct{})}
+	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown}
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.Choice, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
 	policy.Total = cmp.Or(w.total, policy.Total)

@@ -42,6 +42,7 @@ type surroundings struct {
 	lost       []lost
 	losesFirst bool
 	messages   messages
+	odd        odd
 }
 
 // surround puts a world into its surroundings. Each of them is there by chance.

@@ -72,6 +72,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		}
 		w.surround(&cfg)
 		w.keepDisks(&cfg)
+		w.addOdd(&cfg)
 		w.stopSome(&cfg)
 		w.movesSome(&cfg)
 		w.putInTiers(&cfg)
@@ -116,7 +117,8 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
-		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noOthers || g.noArrived || g.noStopped || g.noReset
+		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
+			g.noByID || g.noTaskReset
 		calm, missing := time.Now(), ""
 		for missing = w.around.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.around.settled() {
 			w.around.operate()
@@ -311,6 +313,9 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 1},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 60},
+		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
+		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
+		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 1},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

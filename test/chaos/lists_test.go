@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -96,27 +97,33 @@ func (d novaDirect) one(about string) error {
 	return &nova.Error{Op: about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 }
 
-// errShort is the error of nova.Client for a list that lacks something.
-var errShort = &nova.Error{Op: "list", Kind: nova.ErrAnswered, Message: "its database has not answered in whole"}
-
-// Servers returns the instances that the role and the cell show. It proves the list as nova.Client does.
+// Servers returns the instances that the role and the cell show. It completes the list as nova.Client does.
 func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	if d.w.guards.noProof || d.w.guards.noByID {
+		l, err := d.listing(ctx, host)
+		if d.w.guards.noByID && err == nil && len(l.Servers) < len(l.OnHost) {
+			return nil, &nova.Error{Op: "list", Kind: nova.ErrAnswered, Message: "the list lacks an instance"}
+		}
+		return l.Servers, err
+	}
+	servers, err := nova.Complete(ctx, host, d.listing, d.Server)
+	for _, i := range servers {
+		if i.Partial {
+			d.w.around.noteHidden(i.ID)
+		}
+	}
+	return servers, err
+}
+
+// listing returns Nova's two lists of a host's instances.
+func (d novaDirect) listing(ctx context.Context, host string) (l nova.Listing, err error) {
 	all, err := d.lists().Servers(ctx, host)
-	servers, err := whole(d, "servers", host, all, err)
-	if err != nil || d.w.guards.noProof {
-		return servers, err
+	all = slices.DeleteFunc(all, func(i nova.Server) bool { return d.w.around.isUnreadable(i.ID) })
+	if l.Servers, err = whole(d, "servers", host, all, err); err != nil {
+		return l, err
 	}
-	if err := d.one("hypervisor of " + host); err != nil {
-		return nil, err
-	}
-	var there []string
-	for _, i := range all {
-		there = append(there, i.ID)
-	}
-	if nova.Lacking(servers, there) != "" {
-		return nil, errShort
-	}
-	return servers, nil
+	l.OnHost, _ = d.OnHost(ctx, host)
+	return l, d.one("hypervisor of " + host)
 }
 
 // proved returns evacuation records. If some are missing, nova.Client asks for all of them
@@ -155,6 +162,9 @@ func (d novaDirect) EvacuationsOf(ctx context.Context, id string) ([]nova.Migrat
 func (d novaDirect) Server(ctx context.Context, id string) (nova.Server, error) {
 	if err := d.one(id); err != nil {
 		return nova.Server{}, err
+	}
+	if d.w.around.isUnreadable(id) {
+		return nova.Server{}, &nova.Error{Op: id, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 	}
 	return d.Direct.Server(ctx, id)
 }

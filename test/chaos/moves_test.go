@@ -23,6 +23,7 @@ func (w *world) landTime() time.Duration {
 
 // movesSome adds instances that operators move.
 func (w *world) movesSome(cfg *novasim.Config) {
+	cfg.PostCopy = w.guards.noPostCopy || w.chance("post-copy") < 0.3
 	if cfg.MoveTime, cfg.LandTime = w.moveTime(), w.landTime(); w.has("moves") {
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 3, Host: w.hosts[1], Name: moved},
 			novasim.Batch{Count: 2, Host: w.hosts[2], Name: moved})

@@ -16,6 +16,7 @@ var ordinary = []*struct {
 	begin func(w *world, some some)
 }{
 	{"lists", true, (*world).listsBlink},
+	{"unreadable", true, (*world).instancesVanish},
 	{"moves", true, (*world).instancesMove},
 	{"users", true, (*world).usersAct},
 	{"database", true, (*world).databaseFails},
@@ -57,7 +58,7 @@ func (g guards) against() string {
 	switch {
 	case g.noUnread:
 		return "users"
-	case g.noMoving:
+	case g.noMoving, g.noPostCopy:
 		return "moves"
 	case g.noMachine:
 		return "fences"

@@ -123,6 +123,9 @@ func (p *process) sendsOutOfTurn(id string) {
 			if len(asked) == 0 && i.Accepted > 0 {
 				continue // a neighbour has sent it, who knows when
 			}
+			if w.around.wasHidden(i.ID) {
+				continue
+			}
 			if moving[i.ID] != "" {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}

@@ -84,6 +84,9 @@ type guards struct {
 	noPlacement  bool // a supervisor does not ask placement where an instance was sent before
 	noCutOff     bool // a supervisor does not see that a rebuild has failed for want of Nova's database
 	noArrived    bool // a supervisor does not see which instances have left a host that an operator wants back
+	noByID       bool // a supervisor takes a list that lacks an instance for a failure of the database
+	noTaskReset  bool // a supervisor does not see that Nova refuses an instance for its task
+	noPostCopy   bool // a supervisor does not ask for live migrations in post-copy
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
@@ -623,6 +626,11 @@ func (p *process) LiveMigrations(ctx context.Context, host string, since time.Ti
 	if p.w.guards.noMoving {
 		moving = map[string]string{}
 	}
+	for _, m := range p.w.cloud.Migrations(host) {
+		if p.w.guards.noPostCopy && m.Status == nova.StatusPostCopy {
+			delete(moving, m.Instance)
+		}
+	}
 	return moving, err
 }
 
@@ -745,6 +753,9 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 		}
 		return err
 	})
+	if p.w.guards.noTaskReset && nova.IsConflict(err) {
+		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
+	}
 	if p.w.guards.noLook && errors.Is(err, nova.ErrUnknownOutcome) {
 		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
 	}
@@ -2049,7 +2060,7 @@ func (w *world) allReturn() string {
 // stopped on a host that is back. Nova does not evacuate it. It has to stay, and its host is off, or it is in error,
 // and Nova does not start it. Or it was lost by a known limit (docs/limits.md), or a neighbour has sent it twice.
 func (w *world) reasoned(i novasim.InstanceState, recorded map[string]bool) bool {
-	return i.VMState == "shelved_offloaded" || i.TaskState == "deleting" || i.Host == "" && w.around.foundLate(i) ||
+	return i.VMState == "shelved_offloaded" || i.VMState == "soft-delete" || i.TaskState == "deleting" || i.Host == "" && w.around.foundLate(i) ||
 		w.waits(i) && recorded[i.Host] && (!w.up(i.Host) || i.VMState == "error") || i.Condition == novasim.Lost &&
 		(w.stayedLate(i.ID) || w.revertDropped(i.ID) || w.around.lostByNeighbour(i.ID)) ||
 		i.Condition == "astray" && w.around.sentByNeighbour(i.ID) || (i.VMState == "paused" || i.VMState == "resized") && recorded[i.Host] || i.VMState == "stopped" &&

@@ -56,6 +56,10 @@ type Config struct {
 	// ResumeGuests makes every nova-compute, at its start, start the guests that ran when
 	// its host lost its power (resume_guests_state_on_host_boot).
 	ResumeGuests bool
+	// PostCopy gives a live migration the status of post-copy when its guest is switched over.
+	PostCopy bool
+	// RefusesTasks makes Nova refuse to evacuate an instance that has a task, as it did before Zed (bug 1978983).
+	RefusesTasks bool
 	// Seed decides everything random: ids and jitter.
 	Seed uint64
 	// Now is the clock; nil is the wall clock.

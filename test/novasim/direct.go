@@ -80,7 +80,7 @@ func (d Direct) Servers(_ context.Context, host string) ([]nova.Server, error) {
 
 // OnHost names the instances on a host.
 func (d Direct) OnHost(_ context.Context, host string) ([]string, error) {
-	return each(d.Cloud.Servers(host), func(s Server) string { return s.ID }), nil
+	return each(d.Cloud.OnHost(host), func(s Server) string { return s.ID }), nil
 }
 
 // Rebuilding lists the instances of a host whose task is a rebuild.
@@ -119,7 +119,7 @@ func (d Direct) evacuations(host string, is func(Migration) bool) (records []nov
 func (d Direct) LiveMigrations(_ context.Context, host string, died time.Time) (map[string]string, error) {
 	moving := map[string]string{}
 	for _, m := range d.Cloud.Migrations(host) {
-		going := m.Status == "running" || m.Status == "error" && !m.Updated.Before(died)
+		going := m.Status == nova.StatusRunning || m.Status == nova.StatusPostCopy || m.Status == "error" && !m.Updated.Before(died)
 		if m.Source == host && m.Kind == LiveMigration && going {
 			moving[m.Instance] = m.Dest
 		}

@@ -122,7 +122,7 @@ func (c *Cloud) mayEvacuate(i *instance, target string, forced bool) error {
 	case target == i.host: // both are None for an instance without a host
 		return Refuse(400, "The target host can't be the same one.")
 	}
-	if err := wrongState(i, "evacuate", []string{"active", "stopped", "error"}, false); err != nil {
+	if err := wrongState(i, "evacuate", []string{"active", "stopped", "error"}, c.cfg.RefusesTasks); err != nil {
 		return err
 	}
 	if c.up(c.host(i.host)) {

@@ -115,6 +115,9 @@ func (c *Cloud) copyMemory(m *move) {
 			// From here on the guest runs on its new host, and Nova still has the instance on the old one.
 			delete(m.from.guests, i.id)
 			c.run(i, m.to)
+			if c.cfg.PostCopy {
+				c.set(m.migration, nova.StatusPostCopy)
+			}
 			if m.from.boot == from {
 				c.next(m.from, c.cfg.LandTime, func() { c.land(m) })
 			}

@@ -31,8 +31,14 @@ func (c *Cloud) server(i *instance) Server {
 	return s
 }
 
-// Servers gives the instances that Nova has on a host, or all if host is empty, oldest first.
+// Servers is Nova's list of the instances of a host, or of all if host is empty, oldest first. It lacks those that are
+// soft-deleted.
 func (c *Cloud) Servers(host string) []Server {
+	return slices.DeleteFunc(c.OnHost(host), func(s Server) bool { return s.VMState == "soft-delete" })
+}
+
+// OnHost is Servers with the soft-deleted instances, as a hypervisor names them.
+func (c *Cloud) OnHost(host string) []Server {
 	defer c.look()()
 	var servers []Server
 	for _, i := range c.instances {
@@ -234,6 +240,20 @@ func (c *Cloud) Delete(id string) error {
 			c.drop(i)
 		}, nil)
 		return nil
+	})
+}
+
+// SoftDelete is a deletion in a cloud with reclaim_instance_interval: the guest is powered off, and the instance stays
+// on its host until that reclaims it.
+func (c *Cloud) SoftDelete(id string) error {
+	return c.ask(id, "", "delete", func(i *instance) error {
+		if err := wrongState(i, "delete", []string{"active", "stopped", "error"}, true); err != nil {
+			return err
+		}
+		return c.onHost(i, "soft-deleting", func(h *host) {
+			delete(h.guests, i.id)
+			i.vmState = "soft-delete"
+		})
 	})
 }
 

@@ -177,7 +177,7 @@ func (s *Server) showHypervisor(r *request) (any, error) {
 		return nil, errUptime
 	}
 	body, servers := hypervisorBody(r, service), []any{}
-	for _, i := range s.cloud.Servers(service.Host) {
+	for _, i := range s.cloud.OnHost(service.Host) {
 		servers = append(servers, object{"uuid": i.ID, "name": i.Name})
 	}
 	if r.URL.Query().Get("with_servers") == "true" && len(servers) > 0 { // before 2.75, Nova omits an empty list

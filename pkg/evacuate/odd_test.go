@@ -1,0 +1,112 @@
+package evacuate_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
+)
+
+func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
+	batches := []novasim.Batch{{Count: 6, Host: dead}, {Count: 20, Host: dead, VMState: "soft-delete"}}
+	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
+		w.run(nil)
+		if r := w.cloud.Report(); r.Evacuated != 6 || w.last.Counts != (record.Counts{Total: 6, Done: 6}) {
+			w.Errorf("%+v, reported %+v", r, w.last.Counts)
+		}
+	})
+}
+
+// More instances are unclear than there are slots, and they count as an earlier tier than the others.
+func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
+	batches := []novasim.Batch{{Count: 6, Host: dead, Tags: []string{"late"}}, {Count: 5, Host: dead, VMState: "soft-delete"}}
+	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
+		w.evac.Policy.Choice.Tiers = choice.Tiers{{Tier: 2000, Mark: choice.Rule{What: "tag", Name: "late"}}}
+		w.fault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
+		took := w.run(func() {
+			time.Sleep(time.Minute)
+			last := w.reported()
+			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Say(last.Wait...).Calm(0) {
+				w.Errorf("%d have arrived, and %d failed: %s", n, last.Failed, said(last))
+			}
+		})
+		if took < time.Hour {
+			w.Errorf("it was over after %v", took)
+		}
+	})
+}
+
+// foreignProject is a Nova whose user may list the instances of other projects, and not touch them.
+type foreignProject struct {
+	evacuate.Nova
+	requests atomic.Int32
+}
+
+func (n *foreignProject) Evacuate(_ context.Context, id, _ string) error {
+	n.requests.Add(1)
+	return &nova.Error{Kind: nova.ErrNotFound, Code: 404, Message: "Instance " + id + " could not be found."}
+}
+
+func TestNotFoundForAListedInstanceIsAFailure(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		refusing := &foreignProject{Nova: w.nova}
+		w.evac.Nova = refusing
+		ctx, cancel := context.WithTimeout(w.Context(), 2*time.Minute)
+		defer cancel()
+		if err := w.evac.Run(ctx); err == nil {
+			w.Error("the evacuation is over")
+		}
+		says := record.Say(w.last.Wait...)
+		if n := refusing.requests.Load(); n > 5 || w.last.Failed != 1 || says.Calm(0) || !strings.Contains(says.String(), "could not be found") {
+			w.Errorf("%d requests, %d failed: %s", n, w.last.Failed, says)
+		}
+	})
+}
+
+func TestOlderNovaHasTheTaskEndedFirst(t *testing.T) {
+	batches := []novasim.Batch{{Host: dead}, {Host: dead, VMState: "stopped"}, {Host: dead, VMState: "error"}}
+	simulateCloud(t, novasim.Config{Instances: batches, RefusesTasks: true}, func(w *world) {
+		before := w.cloud.Servers(dead)
+		for _, i := range before {
+			w.must(w.cloud.Rebuild(i.ID, ""))
+		}
+		time.Sleep(time.Minute) // a fresh task of a rebuild may be somebody else's evacuation
+		if took := w.run(nil); took > 20*time.Second {
+			w.Errorf("it took %v", took)
+		}
+		w.unharmed(3, 1)
+		for n, want := range []string{"active", "stopped", "active"} {
+			if i, err := w.cloud.Server(before[n].ID); err != nil || i.VMState != want {
+				w.Errorf("it was %s, and is %s: %v", before[n].VMState, i.VMState, err)
+			}
+		}
+	})
+}
+
+func TestPostCopyMigrationIsSentToItsGuest(t *testing.T) {
+	cfg := novasim.Config{PostCopy: true, MoveTime: time.Second, LandTime: time.Minute}
+	simulateCloud(t, cfg, func(w *world) {
+		w.change(dead, novasim.HostChange{Power: "on"})
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead})
+		w.must(err)
+		w.must(w.cloud.LiveMigrate(ids[0], "d3", "req-operator"))
+		time.Sleep(2 * time.Second)
+		w.change(dead, novasim.HostChange{Power: "off"})
+		seen := w.listen("On d3, remove the guest that it has already")
+		w.run(func() {
+			time.Sleep(time.Minute)
+			w.cloud.DestroyGuest("vm-1", "d3")
+		})
+		if r := w.cloud.Report(); len(r.Breaches) > 0 || *seen == "" {
+			w.Errorf("%+v; the operator was told: %q", r, *seen)
+		}
+	})
+}
