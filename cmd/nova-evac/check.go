@@ -101,7 +101,7 @@ func gather(c *cli.Context) (facts check.Facts, away, err error) {
 	for n, u := range users {
 		clients[n], accounts[n] = u.login(ctx)
 	}
-	cloud := askCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Choice.Instances)
+	cloud := askCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Choice)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
 	listed := listedInstances(cloud)
 	for n, u := range users {
@@ -224,7 +224,7 @@ const questions = 4
 const recent = 24 * time.Hour
 
 // askCloud asks Nova and placement. If the first account cannot log in, it asks nothing.
-func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.List) check.Cloud {
+func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.Rules) check.Cloud {
 	cloud := check.Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
 		return cloud
@@ -250,7 +250,7 @@ func answered[T any](answer T, err error) check.Asked[T] {
 
 // askRoom asks where instances are, where there is room for them, and what instance_rules look
 // at. cloud has the services already.
-func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules choice.List) {
+func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules choice.Rules) {
 	var hosts []string
 	for _, s := range cloud.Services.Answer {
 		if !s.Partial {
@@ -275,11 +275,19 @@ func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules
 	}
 	delete(ids, "") // an instance on a volume has no image
 	cloud.Images = answered(askEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
-	if !rules.Images() {
+	if !rules.Instances.Images() {
 		cloud.Images.Err = nil // only the traits that images require are missing
 	}
 	cloud.StopsEvacuated, _ = client.StopsEvacuated(ctx) // Nova's version is known since the services were listed
 	cloud.Groups = answered(client.Groups(ctx))
+	open := cloud.UnknownRootDisks(rules)
+	cloud.RootOnVolume, _ = askEach(ctx, slices.Collect(maps.Keys(open)), func(ctx context.Context, id string) (bool, error) {
+		onVolume, err := client.RootOnVolume(ctx, open[id])
+		if errors.Is(err, nova.ErrNotFound) {
+			err = errGone
+		}
+		return onVolume, err
+	})
 }
 
 func askPlacement(ctx context.Context, client *nova.Client) (placement check.Placement, err error) {

@@ -55,7 +55,7 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		return plan, err
 	}
 	if facts.Cloud.Services = answered(h.nova.Services(c.Context)); facts.Cloud.Services.Err == nil {
-		askRoom(c.Context, h.nova, facts.Cloud, settings.Policy.Choice.Instances)
+		askRoom(c.Context, h.nova, facts.Cloud, settings.Policy.Choice)
 	}
 	took, unknown := latestTimes(c.Context, h.nova)
 	plan = check.NewForecast(facts, host, foreseen, took)

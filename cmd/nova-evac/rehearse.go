@@ -120,9 +120,9 @@ func cloudFacts(
 		return err
 	}
 	f.Latency = time.Since(asked)
-	askRoom(ctx, client, &cloud, settings.Policy.Choice.Instances)
+	askRoom(ctx, client, &cloud, settings.Policy.Choice)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
-	f.StopsEvacuated = cloud.StopsEvacuated
+	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume
 	f.Instances = map[string][]nova.Server{}
 	for host, instances := range cloud.Instances {
 		if instances.Err != nil {

@@ -106,8 +106,8 @@ const (
 	// Instances: instances that would stay: by their state, by leave_error and reset_states, or by
 	// instance_rules; Octavia's amphorae that would not.
 	Instances Topic = "instances"
-	// Disks: instances whose disks are on their host, as far as placement knows. It does not know of Ceph
-	// or NFS.
+	// Disks: instances with a root or ephemeral disk that is no volume, on hosts that no aggregate declares to share
+	// their disks; aggregates that cannot be read.
 	Disks Topic = "disks"
 	// NPlusOne: of each host, whether its instances fit elsewhere today: by room and traits, availability
 	// zone, server groups and aggregates. What is short; how many hosts may die one after another, the
@@ -209,6 +209,8 @@ type Cloud struct {
 	Placement   Asked[Placement]
 	// Images are the images of the instances, by id. Err is set only if instance_rules need images.
 	Images Asked[map[string]nova.Image]
+	// RootOnVolume is as in choice.Host. An instance about which Nova did not answer counts as having a local disk.
+	RootOnVolume map[string]bool
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]
 	Groups     Asked[[]nova.Group]

@@ -639,9 +639,22 @@ func TestFindings(t *testing.T) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
 			f.Supervisor.Policy.Choice.LocalDisks = choice.Leave
-			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1"},
+			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
 				Metadata: map[string]string{choice.SharedDisks: "true"}}}
 		}, nil},
+		{"only a host that does not share its disk has room for an instance", nil, func(f *Facts) {
+			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
+			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1"},
+				Metadata: map[string]string{choice.SharedDisks: "true"}}}
+		}, []string{"warning n+1 compute-1", "hint n+1 "}},
+		{"an ephemeral disk beside a volume is at risk", nil, func(f *Facts) {
+			f.Cloud.boot("compute-1", "i", 1, 1).Ephemeral = true
+			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
+		}, []string{"hint disks "}},
+		{"without the aggregates an instance with a local disk waits", nil, func(f *Facts) {
+			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
+			f.Cloud.Aggregates.Err = &nova.Error{Kind: nova.ErrRefused, Code: 403}
+		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
 		{"a disk in a pool that hosts share is there", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Answer.Rooms["pool"] = nova.Room{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}

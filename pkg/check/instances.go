@@ -33,6 +33,7 @@ func (ck *checker) instances(f Facts) {
 	left := map[evacuate.Reason][]string{} // stay for another reason
 	var hidden, amphorae []string          // that Nova does not show; Octavia's
 	var losing, losingHosts []string       // would lose the data on their disks; their hosts
+	undecided := false                     // the aggregates decide where an instance may go, and are not known
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		on := c.on(host)
 		for _, i := range c.Instances[host].Answer {
@@ -50,7 +51,9 @@ func (ck *checker) instances(f Facts) {
 				if strings.HasPrefix(i.Name, amphora) {
 					amphorae = append(amphorae, name)
 				}
-				if i.FromImage && !on.SharesDisks() && c.Placement.Answer.localDisk(i.ID) {
+				if has, _ := on.HasDiskOf(i); has && c.Aggregates.Err != nil {
+					undecided = true
+				} else if has && !on.SharesDisks() && c.Placement.Answer.localDisk(i.ID) {
 					losing = append(losing, name)
 					if !slices.Contains(losingHosts, host) {
 						losingHosts = append(losingHosts, host)
@@ -78,15 +81,22 @@ func (ck *checker) instances(f Facts) {
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
 	ck.about(Hint, Disks, "left", left[evacuate.LocalDisk],
 		"would wait for their hosts, which have their disks (local_disks=leave)",
-		"if the hosts share their disks: openstack aggregate set --property "+choice.SharedDisks+"=true AGGREGATE")
+		"if the hosts share their disks: "+declareShared)
+	if undecided {
+		ck.refused(c.Aggregates.Err, Broken, "Instances with a local disk would wait until the aggregates can be read",
+			"os_compute_api:os-aggregates:index")
+	}
 	if len(losing) > 0 {
 		ck.add(Hint, Disks, "",
-			fmt.Sprintf("The disks of %s on %s seem to be local (%s). Unless hosts share them (Ceph, NFS), an evacuation "+
-				"makes them anew from the image, and their data is lost",
+			fmt.Sprintf("The root or ephemeral disks of %s on %s are no volumes (%s), and no aggregate says who shares them. "+
+				"Unless all hosts do (Ceph, NFS), an evacuation can give them blank disks, and the old host deletes their data",
 				number(len(losing), "instance"), some(losingHosts), some(losing)),
-			"use volumes or shared disks (images_type=rbd), or have such instances wait for their hosts (local_disks=leave)")
+			"have them wait for their hosts (local_disks=leave), or for each group of hosts that share their disks: "+declareShared)
 	}
 }
+
+// declareShared is the command by which an operator says that hosts share their disks.
+const declareShared = "openstack aggregate set --property " + choice.SharedDisks + "=true AGGREGATE"
 
 // about adds a finding about instances, if there are any.
 func (ck *checker) about(s Severity, t Topic, about string, names []string, found, do string) {
@@ -102,8 +112,22 @@ func (c *Cloud) on(host string) choice.Host {
 		service = c.Services.Answer[at]
 	}
 	on := choice.On(service, c.Aggregates.Answer)
-	on.StopsEvacuated, on.Images = c.StopsEvacuated, c.Images.Answer
+	on.StopsEvacuated, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
 	return on
+}
+
+// UnknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
+func (c *Cloud) UnknownRootDisks(rules choice.Rules) map[string]nova.Server {
+	open := map[string]nova.Server{}
+	for host, instances := range c.Instances {
+		on := c.on(host)
+		for _, i := range instances.Answer {
+			if rules.Missing(i, on) == choice.RootDisk {
+				open[i.ID] = i
+			}
+		}
+	}
+	return open
 }
 
 // unlisted names the hosts whose instances Nova did not list. If Nova refuses this for one host, it does

@@ -32,7 +32,8 @@ type guest struct {
 	required, forbidden []string
 	aggregate           [][2]string // metadata that an aggregate of its host must have
 	project             string
-	group               nova.Group // if it says on which hosts the instance may be
+	group               nova.Group      // if it says on which hosts the instance may be
+	peers               map[string]bool // the hosts that reach its disk; nil: it may go anywhere
 	// shape is equal for instances that fit on the same hosts.
 	shape string
 }
@@ -104,12 +105,16 @@ func newStock(f Facts) (s stock, told bool) {
 		r.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !r.traits[disabledTrait])
 		s.rooms = append(s.rooms, r)
 		on := f.Cloud.on(h.Host)
+		peers := on.Peers()
 		for _, i := range f.Cloud.Instances[h.Host].Answer {
 			if g, kept := groups[i.ID]; kept {
 				r.members[g.ID]++
 			}
 			if needs[i.ID] != nil && !i.Partial && evacuate.Stays(i, on, f.Supervisor.Policy) == evacuate.NoReason {
 				g := newGuest(i, needs[i.ID], groups[i.ID], f.Cloud.Images.Answer[i.Image])
+				if shared, _ := on.SharesDiskOf(i); shared {
+					g.peers, g.shape = peers, g.shape+" of "+h.Host
+				}
 				s.guests[h.Host] = append(s.guests[h.Host], g)
 			}
 		}
@@ -206,6 +211,9 @@ func newGuest(i nova.Server, needs map[string]int64, group nova.Group, image nov
 // lacks says what an instance lacks on a host: a resource class, or something else in words. It is empty
 // if the instance fits.
 func (r *room) lacks(g guest) string {
+	if g.peers != nil && !g.peers[r.host] {
+		return "hosts that share its disk"
+	}
 	for _, trait := range g.required {
 		if !r.traits[trait] {
 			return "the trait " + trait

@@ -4,6 +4,7 @@
 package choice
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -56,14 +57,10 @@ type Host struct {
 	Zone string
 	// Images are the images that were asked for, by id.
 	Images map[string]nova.Image
+	// RootOnVolume says for the instances that were asked about whether their root disk is a volume, by id.
+	RootOnVolume map[string]bool
 	// StopsEvacuated is true if Nova can stop what it evacuates (nova.Client.StopsEvacuated).
 	StopsEvacuated bool
-}
-
-// SharesDisks reports whether an aggregate says that its hosts share their disks.
-func (h Host) SharesDisks() bool {
-	return slices.ContainsFunc(h.Aggregates,
-		func(a nova.Aggregate) bool { return strings.EqualFold(a.Metadata[SharedDisks], "true") })
 }
 
 // On returns a host with its aggregates, out of all aggregates of the cloud.
@@ -120,11 +117,23 @@ func (r Rules) Of(server nova.Server, on Host) Choice {
 		c.Left = ByRule
 	case c.Stopped && !on.StopsEvacuated:
 		c.Left = CannotStop
-	case !server.FromImage || !keepsDisk:
+	case !keepsDisk || !mayUseHostDisk(server):
 	case !on.Told:
 		return Choice{Missing: Aggregates}
 	case !on.SharesDisks():
-		c.Left = LocalDisk
+		local, missing := on.HasDiskOf(server)
+		if missing != Nothing {
+			return Choice{Missing: missing}
+		}
+		if local {
+			c.Left = LocalDisk
+		}
 	}
 	return c
+}
+
+// Missing returns the next fact that has to be asked for an instance, for Of or for Host.SharesDiskOf.
+func (r Rules) Missing(server nova.Server, on Host) Fact {
+	_, missing := on.SharesDiskOf(server)
+	return cmp.Or(r.Of(server, on).Missing, missing)
 }

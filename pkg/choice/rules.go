@@ -92,6 +92,8 @@ const (
 	Aggregates
 	// Image is the image from which the instance was booted.
 	Image
+	// RootDisk is whether the root disk of an instance with an image and volumes is one of the volumes.
+	RootDisk
 )
 
 // facts are what is known besides the instance. Rules look at the host and the image only through facts.

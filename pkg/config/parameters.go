@@ -313,8 +313,8 @@ func table(c *Config) []Parameter {
 			into:   &c.Supervisor.Policy.Choice.LocalDisks,
 			Values: []string{choice.Evacuate, choice.Leave},
 			Short:  "evacuate or leave instances whose disks are on the host",
-			Long: "What becomes of an instance that was booted from an image, where hosts do not share their disks: " +
-				"evacuate, and Nova makes its disk anew from the image, so that what was written to it is lost; or " +
+			Long: "What becomes of an instance whose root or ephemeral disk is no volume, unless an aggregate says that " +
+				"its host shares its disks: evacuate, and its data is lost where the new host does not reach that disk; or " +
 				"leave, and it runs again, with its disk, when its host is back.",
 		},
 		{
@@ -355,7 +355,8 @@ func table(c *Config) []Parameter {
 			Name: "after_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.AfterEvacuation,
 			Short: "a command that has to succeed after a host was evacuated",
-			Long:  "As before_evacuation, when nothing is left to be sent, and before the host is powered on.",
+			Long:  "As before_evacuation, when nothing is left to be sent, and before the host is powered on. " +
+				"If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as empty.",
 		},
 		{
 			Name: "command_timeout", Group: Evacuation, Kind: Seconds, Default: "60", Value: "seconds",

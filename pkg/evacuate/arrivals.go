@@ -31,24 +31,23 @@ func (e *Engine) askArrivals(ctx context.Context, s Situation) {
 		if e.stopUnknown++; e.stopUnknown > e.Policy.MaxInFlight {
 			return
 		}
-		if stopped, known := e.wasStopped(ctx, id, &away); known {
+		if power, known := e.power(ctx, id, &away); known {
 			e.stopKnown[id] = true
 			e.stopUnknown--
-			if stopped {
+			if power.StaysStopped() {
 				e.arrived[id] = true
 			}
 		}
 	}
 }
 
-// wasStopped reports whether an instance was stopped before it
-// was evacuated. known is false if Nova does not answer.
-func (e *Engine) wasStopped(ctx context.Context, id string, away *error) (stopped, known bool) {
-	var actions []string
+// power returns what the actions of an instance say about its guest. known is false if Nova does not answer.
+func (e *Engine) power(ctx context.Context, id string, away *error) (power history.Power, known bool) {
+	var actions []nova.Action
 	asked := question{id, askActions}
 	e.ask(asked, away, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
 	_, silent := e.noAnswer[asked]
-	return history.StoppedLast(actions), !silent
+	return history.ReadPower(actions, e.fencing), !silent
 }
 
 // noteOrphans finds the instances that their users have deleted during the rebuild. Nova has deleted their records

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 )
 
@@ -93,16 +94,17 @@ func busy(plan Plan, s Situation) int {
 
 // send adds to the plan the evacuations to send now, at most one for each free slot. It returns how many there are.
 func send(plan *Plan, s Situation, slots int) int {
+	router := newRouter(*plan, s)
 	for n, i := range plan.Instances {
 		if i.State == Waiting && plan.hasTurn(i) && len(plan.Send) < slots {
 			of := s.History.Instances[n]
 			fromError := cmp.Or(i.Reset, of.Server.VMState) == "error"
 			starts := !s.On.StopsEvacuated || fromError // Nova will start it
-			plan.Send = append(plan.Send, Send{
-				ID: i.ID, Dest: destination(of, *plan, s), Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
+			plan.Send = append(plan.Send, router.route(Send{
+				ID: i.ID, Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
 				Stop:  i.Choice.Stopped && starts || of.Server.VMState == "stopped" && fromError,
-				Again: mayHaveBeenStopped(of), Former: former(of, s, s.History.Destinations()),
-			})
+				Again: mayHaveBeenStopped(of), Revive: of.MayBeStoppedByCrash() && i.Choice.Rule.Do != choice.Stopped,
+			}, i, of))
 		}
 	}
 	return len(plan.Send)

@@ -1235,7 +1235,7 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 }
 
 // sharedDisks is a host of an aggregate whose hosts share their disks.
-var sharedDisks = choice.Host{Told: true, Aggregates: []nova.Aggregate{{Metadata: map[string]string{choice.SharedDisks: "true"}}}}
+var sharedDisks = choice.Host{Told: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}}
 
 // onDisk is an instance that was booted from an image.
 func onDisk(id string) nova.Server {

@@ -34,12 +34,13 @@ type Nova interface {
 	StopsEvacuated(ctx context.Context) (bool, error)
 	EvacuateStopped(ctx context.Context, id, dest string) error
 	Reset(ctx context.Context, id, vmState string) error
-	Actions(ctx context.Context, id string) ([]string, error)
+	Actions(ctx context.Context, id string) ([]nova.Action, error)
 	Stop(ctx context.Context, id string) error
 	Destinations(ctx context.Context, id string) ([]string, error)
 	Course(ctx context.Context, id string, created time.Time) (nova.Course, error)
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	Image(ctx context.Context, id string) (nova.Image, error)
+	RootOnVolume(ctx context.Context, server nova.Server) (bool, error)
 	Skew() nova.Skew
 }
 
@@ -115,30 +116,31 @@ type Engine struct {
 	Ledger *Ledger
 	Log    *logrus.Entry
 
-	words      func(Plan, Situation) []record.Message // Words, or a test's function that makes none
-	fencing    history.FencingTime
-	writes     history.Writes    // to Nova's database
-	late       history.Late      // what an earlier owner may have sent
-	moving     map[string]string // where instances were being live-migrated to; nil: not asked yet
-	traces     map[int]traced    // by the ids of evacuation records
-	noAnswer   map[question]noAnswer
-	aggregates []nova.Aggregate      // of the host
-	toldAt     time.Time             // when Nova has told the aggregates; zero: it has not
-	images     map[string]nova.Image // the images that rules look at, by id
-	usable     map[string]bool
-	roomSince  time.Time // when a compute host last became usable
-	told       bool      // Nova was told that the host is down, and our claim
-	wasDown    bool      // both were read back
-	heartbeats history.Heartbeats
-	heartbeat  history.Sign
-	tiersBegun map[int]bool
-	closeUntil time.Time // until then Run waits for Nova to mark all evacuations done
-	heardUntil time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
-	lateUntil  time.Time // until then a request of ours may still move the stamp of the host's service, as a heartbeat does
-	suspect    time.Time // until then it is unclear whether the host has run since its fencing
-	compared   bool      // the witness in Nova was compared with the claim
-	trouble    string    // the last message about looks that fail
-	last       Progress
+	words        func(Plan, Situation) []record.Message // Words, or a test's function that makes none
+	fencing      history.FencingTime
+	writes       history.Writes    // to Nova's database
+	late         history.Late      // what an earlier owner may have sent
+	moving       map[string]string // where instances were being live-migrated to; nil: not asked yet
+	traces       map[int]traced    // by the ids of evacuation records
+	noAnswer     map[question]noAnswer
+	aggregates   []nova.Aggregate      // of the host
+	toldAt       time.Time             // when Nova has told the aggregates; zero: it has not
+	images       map[string]nova.Image // the images that rules look at, by id
+	rootOnVolume map[string]bool       // by instance
+	usable       map[string]bool
+	roomSince    time.Time // when Run began, or a compute host last became usable
+	told         bool      // Nova was told that the host is down, and our claim
+	wasDown      bool      // both were read back
+	heartbeats   history.Heartbeats
+	heartbeat    history.Sign
+	tiersBegun   map[int]bool
+	closeUntil   time.Time // until then Run waits for Nova to mark all evacuations done
+	heardUntil   time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
+	lateUntil    time.Time // until then a request of ours may still move the stamp of the host's service, as a heartbeat does
+	suspect      time.Time // until then it is unclear whether the host has run since its fencing
+	compared     bool      // the witness in Nova was compared with the claim
+	trouble      string    // the last message about looks that fail
+	last         Progress
 	// sending is the context of the requests that are on their way.
 	// It outlives Run's context, and ends when abandon is called.
 	sending     context.Context
@@ -176,6 +178,7 @@ const (
 	askRecords
 	askAggregates
 	askImage
+	askRootDisk
 )
 
 // noAnswer is the last failure of a question.
@@ -238,7 +241,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
 	defer e.abandon()
 	e.heartbeats, e.arrived, e.noAnswer = history.Heartbeats{}, map[string]bool{}, map[question]noAnswer{}
-	e.tiersBegun, e.stopKnown = map[int]bool{}, map[string]bool{}
+	e.tiersBegun, e.stopKnown, e.roomSince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.late = (history.Writes{}), (history.Late{}); e.Doubt {
 		e.late.Since = e.Now()
 	}

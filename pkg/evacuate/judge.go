@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -41,28 +42,40 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	if reason := stays(of, p); reason != NoReason {
 		return is(reason)
 	}
-	chosen := p.Choice.Of(of.Server, s.On)
+	chosen, guest := p.Choice.Of(of.Server, s.On), s.guest(of)
 	i.Choice.Rule, i.Choice.Stopped = chosen.Rule, chosen.Stopped
+	var missing choice.Fact
+	i.SharedDisk, missing = s.On.SharesDiskOf(of.Server)
 	// The operator's choice leaves no instance on its host if an evacuation has left its
 	// guest elsewhere, or if its disk is lost: on its host it has nothing to wait for.
-	if g := s.guest(of); (g.State == history.NoGuest || g.Moving) && !of.DiskLost() {
+	if (guest.State == history.NoGuest || guest.Moving) && !of.DiskLost() {
 		i.Choice = chosen
-		if chosen.Missing != choice.Nothing {
+		switch {
+		case chosen.Missing != choice.Nothing:
 			return is(ChoiceNotTold)
-		}
-		if chosen.Left != choice.NotLeft {
+		case chosen.Left != choice.NotLeft:
 			return is(stayByChoice[chosen.Left])
+		case i.SharedDisk && missing == choice.Nothing && guest.MayLive() && !s.On.Peers()[guest.Host]:
+			// A rebuild there would make a blank disk, and one anywhere else a second guest.
+			return is(LocalDisk)
 		}
 	}
-	if reason := staysHome(of, a, s); reason != NoReason {
+	if missing != choice.Nothing && guest.State != history.GuestInReach {
+		i.Choice.Missing = missing
+		return is(ChoiceNotTold)
+	}
+	if reason := staysHome(i, of, s); reason != NoReason {
 		return is(reason)
+	}
+	if i.SharedDisk && !guest.MayLive() && waitsForPeer(of, s, p) {
+		return is(NoPeer)
 	}
 	i.Reason = lastFailure(of, a)
 	switch {
 	case s.Now.Before(a.NotBefore):
 		i.State = Failed
-	case s.guest(of).State == history.GuestOutOfReach:
-		i.State, i.GuestAt = Failed, s.guest(of).Host
+	case guest.State == history.GuestOutOfReach:
+		i.State, i.GuestAt = Failed, guest.Host
 	default:
 		i.State, i.Reset = Waiting, resetFor(i, of, s)
 	}
@@ -108,22 +121,60 @@ func Stays(server nova.Server, on choice.Host, p Policy) Reason {
 // instance. With the pauses between them they take more than a minute.
 const enoughTries = 4
 
-// staysHome returns the reason for which an instance waits for its own host, or NoReason.
-// Either Nova evacuates nothing from the host's kind of hypervisor; or no other host takes
-// the instance, and none has been added since. In the second case the instance must have
-// no guest elsewhere, and the start of the host's nova-compute must not destroy its disk.
-func staysHome(of history.Instance, a Attempt, s Situation) Reason {
+// peerWait is how long an instance with a shared disk waits for a peer to become usable, such as one that stands by.
+const peerWait = time.Minute
+
+// staysHome returns the reason for which an instance waits for its own host, or NoReason. Either Nova evacuates nothing
+// from the host's kind of hypervisor; or no other host takes the instance, and none has been added since.
+func staysHome(i Verdict, of history.Instance, s Situation) Reason {
+	a := s.Attempts[i.ID]
 	switch {
 	case s.NoEvacuation != "" && of.Last == nil:
 		return NoSuchEvacuation
-	case !s.GoesHome, s.guest(of).State != history.NoGuest, of.DiskLost():
+	case !s.GoesHome, !intact(of, s):
 		return NoReason
 	case of.FoundNoHost() && of.NoHostSince(s.RoomSince) >= enoughTries:
 		return NoRoom
+	case i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.RoomSince) >= peerWait,
+		i.SharedDisk && s.peersFull(of, s.RoomSince) >= enoughTries:
+		return NoRoom
 	case a.Declined && a.Failures >= enoughTries:
 		return RefusedForGood
+	case failsEverywhere(i, of, s):
+		return FailsEverywhere
 	}
 	return NoReason
+}
+
+// intact reports whether an instance can run on its host again. It has no guest elsewhere, and no evacuation that waits
+// in a queue or for which the start of the host's nova-compute destroys its disk.
+func intact(of history.Instance, s Situation) bool {
+	return s.guest(of).State == history.NoGuest && !of.DiskLost()
+}
+
+// failsEverywhere reports whether enough rebuilds of an instance have failed: on as many hosts, or on all that it can be
+// sent to.
+func failsEverywhere(i Verdict, of history.Instance, s Situation) bool {
+	failed := of.FailedOn(s.RoomSince)
+	if len(failed) < enoughTries {
+		return false
+	}
+	hosts := s.peers()
+	if !i.SharedDisk {
+		hosts = s.inZoneOf(of.Last.Dest, s.History.Destinations())
+	}
+	slices.Sort(failed)
+	return len(slices.Compact(failed)) >= enoughTries || len(s.untried(of, hosts)) == 0
+}
+
+// waitsForPeer reports whether an instance with a shared disk cannot be sent now: no peer is usable, or all have refused
+// it and the pause after that is not over.
+func waitsForPeer(of history.Instance, s Situation, p Policy) bool {
+	if len(s.peers()) == 0 {
+		return true
+	}
+	n := s.peersFull(of, time.Time{})
+	return n > 0 && s.History.Age(of.Last.Created) < p.Pause(n)
 }
 
 // stayByChoice has the reason for each choice of the operator that leaves an instance on its host.
@@ -196,58 +247,4 @@ func (s Situation) guest(of history.Instance) history.Guest {
 // it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between.
 func mayHaveBeenStopped(of history.Instance) bool {
 	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore)
-}
-
-// destination returns the host to send an instance to, or nothing if the scheduler chooses. An instance that
-// may have a guest which Nova does not know of goes to that guest's host: anywhere else it would run twice.
-func destination(of history.Instance, plan Plan, s Situation) string {
-	if g := s.guest(of); g.State == history.GuestInReach {
-		return g.Host
-	}
-	return elsewhere(of, plan, s)
-}
-
-// former returns the hosts for Send.Former. If a cell's database is restored, or fails over to a replica that lagged,
-// it has instances on the dead host that run elsewhere, and no record of that. Placement has a database of its own.
-// Its room may also be left over from something else. So a host that has failed or refused the instance does not count.
-func former(of history.Instance, s Situation, usable []string) []string {
-	if !s.Continued && !s.Sent[of.Server.ID] {
-		return nil
-	}
-	tried, unfit := of.Tried(), s.Attempts[of.Server.ID].Unfit
-	if len(tried)+len(unfit) == 0 {
-		return usable // all instances share one list
-	}
-	return slices.DeleteFunc(slices.Clone(usable), func(host string) bool { return tried[host] || slices.Contains(unfit, host) })
-}
-
-// elsewhere returns another destination for an instance whose last rebuild failed on a host. The
-// scheduler would choose the emptiest host, and that is the one on which every rebuild fails.
-// From 2.29 on, Nova still asks the scheduler whether the named host will do. If not, that costs
-// nothing, and the scheduler chooses the next time. It also chooses once every host was tried.
-//
-// elsewhere names only hosts in the zone of the host that failed. An instance may have been
-// asked for in a zone, which Nova does not show; then no host of another zone will do.
-func elsewhere(of history.Instance, plan Plan, s Situation) string {
-	tried := of.Tried()
-	if of.Last == nil || of.Last.Dest == "" || !tried[of.Last.Dest] || of.Unfit() {
-		return ""
-	}
-	failed, _ := s.History.ServiceOf(of.Last.Dest)
-	load := map[string]int{}
-	for _, i := range plan.Instances {
-		load[i.Dest]++
-	}
-	for _, send := range plan.Send {
-		load[send.Dest]++
-	}
-	best := ""
-	for _, host := range s.History.Destinations() {
-		service, _ := s.History.ServiceOf(host)
-		if service.Zone == failed.Zone && !tried[host] && !slices.Contains(s.Attempts[of.Server.ID].Unfit, host) &&
-			(best == "" || load[host] < load[best]) {
-			best = host
-		}
-	}
-	return best
 }

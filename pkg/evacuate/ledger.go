@@ -67,7 +67,7 @@ func (l *Ledger) begin() {
 
 // planned takes in a look and its plan: which slots are taken, and what may be sent as soon as one is free.
 func (l *Ledger) planned(plan Plan, s Situation) {
-	before, usable := l.slots, s.History.Destinations()
+	before, router := l.slots, newRouter(plan, s)
 	l.slots, l.newest, l.queue, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, nil, false, plan.Slots
 	for id, a := range l.attempts {
 		if a.open() {
@@ -85,8 +85,8 @@ func (l *Ledger) planned(plan Plan, s Situation) {
 		case states[i.State].slot:
 			l.slots[i.ID] = before[i.ID]
 		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.Sending:
-		case l.untroubled(i) && !mayHaveBeenStopped(of) && of.Questions(history.ToSend).None():
-			l.queue = append(l.queue, Send{ID: i.ID, Stopped: i.Choice.Stopped, Former: former(of, s, usable)})
+		case l.untroubled(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Questions(history.ToSend).None():
+			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Choice.Stopped}, i, of))
 		}
 	}
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/identity"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -204,67 +202,6 @@ func (e *Engine) look(ctx context.Context) (history.Look, error) {
 	return s, err
 }
 
-// on returns the facts about the host by which instances are chosen. It asks for
-// the aggregates once in a while, and only if they decide about an instance.
-func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error) {
-	service, _ := history.ServiceOf(look.Services, e.Host)
-	able, err := e.Nova.StopsEvacuated(ctx)
-	if err != nil {
-		return choice.Host{}, err
-	}
-	if e.images == nil {
-		e.images = map[string]nova.Image{}
-	}
-	on := choice.Host{Zone: service.Zone, Images: e.images, StopsEvacuated: able}
-	for range 2 { // an image may decide whether a rule about aggregates counts
-		on.Aggregates, on.Told = e.inAggregates(ctx, service, look.Servers, on)
-		e.askImages(ctx, look.Servers, on)
-	}
-	return on, nil
-}
-
-// askImages asks for the images that decide about instances, for each image once.
-func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.Host) {
-	var away error
-	for _, s := range servers {
-		if e.Policy.Choice.Of(s, on).Missing == choice.Image {
-			e.ask(question{imageKey(s.Image), askImage}, &away, func() error {
-				image, err := e.Nova.Image(ctx, s.Image)
-				if err == nil {
-					e.images[s.Image] = image
-				}
-				return err
-			})
-		}
-	}
-}
-
-// imageKey returns the key of an image in Situation.NoAnswer.
-func imageKey(id string) string { return "image " + id }
-
-// inAggregates returns the aggregates of the host, if they decide about
-// an instance. told is false if they do not, or if Nova does not answer.
-func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
-	on choice.Host) (all []nova.Aggregate, told bool) {
-	on.Aggregates, on.Told = nil, false
-	undecided := func(s nova.Server) bool { return e.Policy.Choice.Of(s, on).Missing == choice.Aggregates }
-	if !slices.ContainsFunc(servers, undecided) {
-		return nil, false
-	}
-	if e.Now().Sub(e.toldAt) > traceEvery {
-		e.aggregates, e.toldAt = nil, time.Time{}
-		var away error
-		e.ask(question{"", askAggregates}, &away, func() error {
-			all, err := e.Nova.Aggregates(ctx)
-			if err == nil {
-				e.aggregates, e.toldAt = choice.On(service, all).Aggregates, e.Now()
-			}
-			return err
-		})
-	}
-	return e.aggregates, !e.toldAt.IsZero()
-}
-
 // each asks one question about several instances, and returns the answers by instance.
 func each[Answer any](ctx context.Context, e *Engine, kind questionKind, ids []string,
 	ask func(context.Context, string) (Answer, error)) map[string]Answer {
@@ -332,21 +269,32 @@ func courses(traces map[int]traced) (map[int]nova.Course, map[int]time.Time) {
 // failed a moment ago. A question that reached nobody sets away. Then the others
 // of its kind are not asked, because each could take as long as a request may.
 func (e *Engine) ask(q question, away *error, ask func() error) {
-	before, noted := e.noAnswer[q]
-	if noted && e.Now().Sub(before.at) <= traceEvery {
+	if !e.due(q) {
 		return
 	}
 	err := *away
 	if err == nil {
 		err = ask()
 	}
+	if nova.IsUnreachable(err) {
+		*away = err
+	}
+	e.note(q, err)
+}
+
+// due reports whether a question may be asked: it has not failed a moment ago.
+func (e *Engine) due(q question) bool {
+	before, failed := e.noAnswer[q]
+	return !failed || e.Now().Sub(before.at) > traceEvery
+}
+
+// note notes what came of a question.
+func (e *Engine) note(q question, err error) {
 	if err == nil || errors.Is(err, nova.ErrNotFound) {
 		delete(e.noAnswer, q)
 		return
 	}
-	if errors.Is(err, nova.ErrNotSent) || errors.Is(err, nova.ErrUnknownOutcome) {
-		*away = err
-	}
+	before, noted := e.noAnswer[q]
 	if !noted || before.err.Error() != err.Error() {
 		e.Log.WithField("instance", q.instance).Warnf("the instance waits: %v", err)
 	}

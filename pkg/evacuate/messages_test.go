@@ -39,7 +39,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	s := Situation{GoesHome: true, NoEvacuation: "ironic", Doubt: history.Late{Until: t0.Add(time.Minute)},
 		Attempts: map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
 		NoAnswer: map[string]error{"6f0c8a52": refused, "": refused}}
-	s.History.Host = "compute-1"
+	s.History = history.Read(history.Look{Host: "compute-1"})
 	var all strings.Builder
 	says := func(name string, m record.Message) {
 		t.Run(name, func(t *testing.T) { wording.CheckMessage(t, m) })

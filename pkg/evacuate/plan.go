@@ -23,6 +23,8 @@ type Verdict struct {
 	Dest string
 	// Reset is the vm_state to which the instance has to be reset before it is sent; empty: it needs no reset.
 	Reset string
+	// SharedDisk is true if the instance has a disk that only some hosts reach. It is sent to one of them by name.
+	SharedDisk bool
 	// Choice is what the operator has chosen for the instance.
 	Choice choice.Choice
 	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
@@ -74,17 +76,31 @@ type Send struct {
 	ID string
 	// Dest is the host to send the instance to; empty: the scheduler chooses.
 	Dest string
-	// Former are the hosts to which the instance may have been sent before, whatever Nova's records say. If Dest is
-	// empty, and placement has set room aside for the instance on one of them, the instance is sent there.
+	// Former are the hosts to which the instance may have been sent before, whatever Nova's records say. If placement
+	// has set room aside for the instance on one of them, the instance is sent there, whatever Dest is.
 	Former []string
 	// Again is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
 	// Nova would start it: if its actions say that it was stopped, it is stopped after its arrival.
 	Again bool
+	// Revive is true if the instance is stopped, and Nova's power sync may have done that (see history.Power). If its
+	// actions say so, it is reset to active first, and runs on its new host.
+	Revive bool
 	// Reset is as in Verdict. A reset also ends the instance's task.
 	Reset string
 	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
 	// if nova-evac has to do that after the arrival, because Nova would start it.
 	Stopped, Stop bool
+}
+
+// by returns the request of an instance with Again or Revive, given what its actions say.
+func (s Send) by(power history.Power) Send {
+	switch {
+	case s.Again:
+		s.Stop = power.StaysStopped()
+	case power.StoppedByCrash && power.Wanted != history.Paused:
+		s.Reset, s.Stop = "active", false
+	}
+	return s
 }
 
 // Count returns how many instances are in one of the given states.
@@ -129,7 +145,7 @@ func (p Plan) hasTurn(i Verdict) bool {
 func noRoom(plan Plan, h history.History) int {
 	n := 0
 	for at, i := range plan.Instances {
-		if (i.State == Waiting || i.State == Failed) && h.Instances[at].FoundNoHost() {
+		if i.Reason == NoPeer || (i.State == Waiting || i.State == Failed) && h.Instances[at].FoundNoHost() {
 			n++
 		}
 	}

@@ -34,7 +34,7 @@ func (p *partly) Destinations(ctx context.Context, id string) ([]string, error) 
 	return p.Nova.Destinations(ctx, id)
 }
 
-func (p *partly) Actions(ctx context.Context, id string) ([]string, error) {
+func (p *partly) Actions(ctx context.Context, id string) ([]nova.Action, error) {
 	if err := fails(p.actions, id); err != nil {
 		return nil, err
 	}

@@ -33,12 +33,12 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 	}
 	var away error
 	for _, send := range plan.Send {
-		stop := send.Stop
-		if send.Again && !stop && !send.Stopped {
-			var known bool
-			if stop, known = e.wasStopped(ctx, send.ID, &away); !known {
+		if send.Revive || send.Again && !send.Stop && !send.Stopped {
+			power, known := e.power(ctx, send.ID, &away)
+			if !known {
 				continue // whether it was stopped is not known yet
 			}
+			send = send.by(power)
 		}
 		if err := e.May(); err != nil {
 			return err
@@ -46,7 +46,7 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 		if !e.source().Safe() {
 			return nil // the next look says why
 		}
-		e.send(send, stop)
+		e.send(send)
 	}
 	return nil
 }
@@ -54,17 +54,17 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 // send sends one evacuation in the background, unless a request for the instance may still be under way.
 // The request outlives Run's context, because its answer is worth waiting for. What has not left this
 // process when Run returns is not sent any more. Login, reset and evacuation have one time limit together.
-func (e *Engine) send(send Send, stop bool) {
+func (e *Engine) send(send Send) {
 	if !e.Ledger.maySend(send.ID) {
 		return
 	}
-	e.Ledger.send(send.ID, stop, e.Now())
+	e.Ledger.send(send.ID, send.Stop, e.Now())
 	answers := e.Ledger.answers
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITime)
 		defer cancel()
-		if send.Dest == "" && len(send.Former) > 0 {
-			send.Dest = e.sentBefore(ctx, send)
+		if len(send.Former) > 0 {
+			send.Dest = cmp.Or(e.sentBefore(ctx, send), send.Dest)
 		}
 		got := reply{id: send.ID, dest: send.Dest}
 		got.err = e.post(ctx, send, &got.request)
@@ -81,7 +81,7 @@ func (e *Engine) sentBefore(ctx context.Context, send Send) string {
 	log := e.Log.WithField("instance", send.ID)
 	hosts, err := e.Nova.Destinations(ctx, send.ID)
 	if err != nil {
-		log.Warnf("%v; Nova's scheduler chooses a host", err)
+		log.Warnf("%v; it is sent without that", err)
 		return ""
 	}
 	for _, host := range hosts {
@@ -155,7 +155,7 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 			if e.May() != nil || !e.source().Safe() {
 				return 0 // the look will say why
 			}
-			e.send(send, false)
+			e.send(send)
 			sent = true
 		}
 		if p := e.last; sent {

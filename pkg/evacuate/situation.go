@@ -38,7 +38,8 @@ type Situation struct {
 	// TiersBegun holds the tiers that have had their turn in this run.
 	TiersBegun map[int]bool
 	// GoesHome is true if the host can be powered on after its evacuation: an instance that no
-	// other host takes runs there again. RoomSince is when a compute host last became usable.
+	// other host takes runs there again. RoomSince is when this run began, or a compute
+	// host last became usable: only the failures since then count for that.
 	GoesHome  bool
 	RoomSince time.Time
 	// WantedBack is true if an operator wants the host back with the instances

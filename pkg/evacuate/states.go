@@ -57,13 +57,15 @@ const (
 	Lost Reason = "lost"
 	// NoEnd: an evacuation of it has no end in Nova, and may have left a guest.
 	NoEnd Reason = "no end"
+	// NoPeer: its disk is shared, and no host that shares it is usable, or takes it.
+	NoPeer Reason = "no peer"
 
 	// NotTold: a question about it has no answer yet, from Nova or placement.
 	NotTold Reason = "not told"
 	// NotShown: the host's hypervisor names it, and Nova neither lists nor shows it.
 	NotShown Reason = "not shown"
-	// ChoiceNotTold: whether it is evacuated depends on aggregates
-	// or its image, and Nova or Glance has not told them.
+	// ChoiceNotTold: whether or where it is evacuated depends on aggregates,
+	// its image or its volumes, and Nova or Glance has not told them.
 	ChoiceNotTold Reason = "choice not told"
 
 	// AnswerLost: the answer to its request was lost.
@@ -83,6 +85,8 @@ const (
 	LocalDisk Reason = "local disk"
 	// NoRoom: no other host takes it, again and again.
 	NoRoom Reason = "no room"
+	// FailsEverywhere: its rebuild fails on one host after the other.
+	FailsEverywhere Reason = "fails everywhere"
 	// RefusedForGood: Nova refuses to evacuate it, again and again.
 	RefusedForGood Reason = "refused for good"
 	// NoSuchEvacuation: Nova evacuates nothing from the host's kind of hypervisor.
@@ -99,10 +103,10 @@ const (
 // on until the reason is gone. With Skipped it ends without the instance, which runs again when its host is back.
 var reasons = map[Reason]State{
 	// These instances are sent again when their pause is over.
-	RequestFailed: Failed, RebuildFailed: Failed, GivenUp: Failed, Lost: Failed, NoEnd: Failed,
+	RequestFailed: Failed, RebuildFailed: Failed, GivenUp: Failed, Lost: Failed, NoEnd: Failed, NoPeer: Failed,
 	NotTold: Failed, NotShown: Failed, ChoiceNotTold: Failed,
 	AnswerLost: Doubtful, SentBefore: Doubtful,
 	CameSince: Skipped, LeftInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
 	NoRoom: Skipped, RefusedForGood: Skipped, NoSuchEvacuation: Skipped, HostWantedBack: Skipped, LeftByRule: Skipped,
-	CannotStop: Skipped,
+	CannotStop: Skipped, FailsEverywhere: Skipped,
 }

@@ -43,7 +43,8 @@ func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
 			t.Errorf("reason %q: there is no state %q", reason, state)
 		}
 		of := history.Instance{Last: &history.Evacuation{}}
-		s := Situation{NoAnswer: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}}}
+		s := Situation{NoAnswer: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}},
+			History: history.Read(history.Look{})}
 		if why(Verdict{State: state, Reason: reason}, of, s) == why(Verdict{State: state}, of, s) {
 			t.Errorf("reason %q, for which an instance is %s, has no words in words.go", reason, state)
 		}
@@ -66,7 +67,11 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		ChoiceNotTold: func(s *scene, p *Policy) {
 			s.Snapshot.Servers[0].FromImage, s.On.Told, p.Choice.LocalDisks = true, false, choice.Leave
 		},
-		NotShown:   func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
+		NotShown: func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
+		NoPeer: func(s *scene, _ *Policy) {
+			s.Snapshot.Servers[0].FromImage = true
+			s.On.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}
+		},
 		AnswerLost: func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		SentBefore: func(s *scene, _ *Policy) { s.Doubt = late },
 	}
@@ -86,6 +91,12 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 			s.GoesHome = true
 			for n := range enoughTries {
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusError, ""))
+			}
+		},
+		FailsEverywhere: func(s *scene, _ *Policy) {
+			s.GoesHome = true
+			for n := range enoughTries {
+				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusFailed, []string{"d1", "d2"}[n%2]))
 			}
 		},
 		RefusedForGood: func(s *scene, _ *Policy) {

@@ -267,7 +267,7 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 		return record.Goes(
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
 				name, host, of.Server.VMState),
-			"Its user can start it there when the host is back.",
+			"When the host is back, nova-evac names the command that starts it there.",
 		)
 	case BeingDeleted:
 		return record.Goes(
@@ -276,7 +276,13 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 		)
 	case LocalDisk:
 		return stays("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
+	case FailsEverywhere:
+		return stays("%s cannot be rebuilt on other hosts (%s).", name,
+			bare(cmp.Or(of.Server.Fault, of.Last.Course.Failure, "Nova does not say why")))
 	case NoRoom:
+		if i.SharedDisk {
+			return stays("%s", noPeer(name, s))
+		}
 		return stays("No other host takes %s (%s).", name, cmp.Or(bare(of.Server.Fault), "No valid host was found"))
 	case RefusedForGood:
 		return stays("Nova refuses to evacuate %s (%s).", name, bare(s.Attempts[i.ID].Err))
@@ -325,6 +331,8 @@ func sentFor(i Verdict, of history.Instance, s Situation) string {
 		return "in error: evacuated, and runs afterwards"
 	case state == "stopped":
 		return "stopped: evacuated, and stays stopped"
+	case i.SharedDisk:
+		return state + ": evacuated to a host that shares its disk, and runs"
 	default:
 		return state + ": evacuated, and runs"
 	}
@@ -367,6 +375,11 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 			m.Do = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
 				of.Last.Dest, i.ID)
 		}
+	case NoPeer:
+		m.Problem = noPeer(name, s)
+		if !s.GoesHome || !intact(of, s) {
+			m.Do = "Make room on one of them, or enable one: openstack compute service list"
+		}
 	case NotTold:
 		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
 	case NotShown:
@@ -377,6 +390,10 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 			Do:   "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
 	case ChoiceNotTold:
+		if i.Choice.Missing == choice.RootDisk {
+			return unknown(fmt.Sprintf("Nova does not say whether the root disk of %s is a volume", name),
+				s.NoAnswer[rootDiskKey(i.ID)])
+		}
 		if i.Choice.Missing == choice.Image {
 			return unknown(
 				fmt.Sprintf("Glance does not answer about the image of %s, by which a rule decides", name),
@@ -384,7 +401,7 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 			)
 		}
 		return unknown(
-			fmt.Sprintf("Nova does not answer about aggregates, by which it is decided whether %s is evacuated", name),
+			fmt.Sprintf("Nova does not answer about aggregates, which decide whether and where %s is evacuated", name),
 			s.NoAnswer[""],
 		)
 	case GivenUp:
@@ -401,7 +418,18 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 		)
 		m.Do = fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt)
 	}
+	if !m.Calm() && intact(of, s) {
+		m.Do = record.Acts(m.Do, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
+	}
 	return m
+}
+
+// noPeer says why an instance with a shared disk has no destination.
+func noPeer(name string, s Situation) string {
+	if peers := s.peers(); len(peers) > 0 {
+		return fmt.Sprintf("No host that shares the disk of %s takes it (%s).", name, abridged(peers))
+	}
+	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
 }
 
 // unknown says that a question about an instance needs an answer first.

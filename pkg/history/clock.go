@@ -55,6 +55,8 @@ type FencingTime struct {
 	proven bool
 	// again is true if the record has told of an earlier fencing of the host, too.
 	again bool
+	// first is the earliest moment at which the record's first fencing can have been.
+	first Time
 }
 
 // Appeared is when a controller saw the record of a fencing appear, by its own clock: after After,
@@ -75,7 +77,7 @@ func (a Appeared) Ahead(since time.Time) time.Duration {
 
 // Fenced returns a fencing that this very machine has stamped.
 func (c Clock) Fenced(ours time.Time) FencingTime {
-	return FencingTime{from: c.Time(ours), to: c.latest(ours), proven: true}
+	return FencingTime{from: c.Time(ours), to: c.latest(ours), first: c.Time(ours), proven: true}
 }
 
 // Recorded returns the fencing that is on record. told is what Nova's service of the
@@ -85,6 +87,14 @@ func (c Clock) Fenced(ours time.Time) FencingTime {
 // If none has told Nova, and this process has not seen the record appear, only the
 // record's stamp is left. That is as good as the clock of the machine that made it.
 func (c Clock) Recorded(r record.Record, told record.Witness, here string, appeared Appeared) FencingTime {
+	f := c.lastFencing(r, told, here, appeared)
+	if f.first = f.from; f.again || !f.proven { // only the clock of some controller tells
+		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.ClocksApart)
+	}
+	return f
+}
+
+func (c Clock) lastFencing(r record.Record, told record.Witness, here string, appeared Appeared) FencingTime {
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
 	case !told.At.IsZero() && told.Same(r.Witness()):
@@ -118,6 +128,12 @@ func (f FencingTime) Tell(w record.Witness) record.Witness {
 // Proven reports whether the moment rests on more than the clocks of two machines.
 func (f FencingTime) Proven() bool { return f.proven }
 
+// Assumed returns the moment as if it were proven: the controllers' clocks are taken to agree.
+func (f FencingTime) Assumed() FencingTime {
+	f.proven = true
+	return f
+}
+
 // fencedBy returns the fencing that a service's disabled_reason
 // names. It returns false if nova-evac has not written the reason.
 func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
@@ -135,6 +151,12 @@ func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.A
 
 // Begins is the earliest stamp that a record made after the fencing can bear.
 func (f FencingTime) Begins() Time { return f.from.Add(-clockMargin) }
+
+// SinceFirst reports whether a moment may be later than the record's first fencing. The host may have booted between
+// that and the last one. It is false for the zero FencingTime.
+func (f FencingTime) SinceFirst(t Time) bool {
+	return !f.first.IsZero() && !t.Before(f.first.Add(-clockMargin))
+}
 
 // Over reports whether a moment is certainly later than the fencing.
 func (f FencingTime) Over(t Time) bool { return f.OverBy(0, t) }

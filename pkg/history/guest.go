@@ -26,6 +26,9 @@ type Guest struct {
 	Exists bool
 }
 
+// MayLive reports whether the guest may be there, on a host that is not dead.
+func (g Guest) MayLive() bool { return g.State == GuestInReach || g.State == GuestOutOfReach }
+
 // GuestState says whether there may be a guest, and what can be done about it.
 type GuestState int
 
@@ -88,6 +91,18 @@ func GuestElsewhere(host string, account []nova.EvacuateAction) string {
 	return at
 }
 
+// GuestAfterFailure is GuestElsewhere for an instance whose evacuation has failed. Then each rebuild without an end
+// counts, too. So does the instance's own fault, because below 2.84 the account does not say why a rebuild has failed.
+func GuestAfterFailure(server nova.Server, account []nova.EvacuateAction) string {
+	for n, a := range slices.Backward(account) {
+		last := n == len(account)-1
+		if a.Dest != "" && a.Dest != server.Host && (a.Finished.IsZero() || last && leavesGuest(server.Fault)) {
+			return a.Dest
+		}
+	}
+	return GuestElsewhere(server.Host, account)
+}
+
 // overlaps reports whether an evacuation was not over when the next one was
 // requested, and the next one has rebuilt the instance on another host.
 func overlaps(a, next nova.EvacuateAction) bool {
@@ -118,9 +133,33 @@ func (i Instance) FoundNone() *Evacuation {
 // foundNone reports whether the fault of a rebuild says that the hypervisor has looked for a guest,
 // and that the rebuild has failed for another reason. Nova looks before it rebuilds
 // (nova/compute/manager.py, _check_instance_exists). It does not get there if the host has
-// no room, or if Nova gives up for another reason of its own (exception.BuildAbortException).
+// no room, if Nova gives up for another reason of its own (exception.BuildAbortException), or if
+// placement fails the claim (nova/compute/resource_tracker.py, _move_claim).
 func foundNone(fault string) bool {
-	return fault != "" && !leavesGuest(fault) && !strings.HasPrefix(fault, "Build of instance ")
+	return fault != "" && !leavesGuest(fault) && !strings.HasPrefix(fault, "Build of instance ") && !ofPlacement(fault)
+}
+
+// ofPlacement reports whether a fault may be placement's. Nova's own errors name the resource provider. Those of
+// keystoneauth do not say which service was unreachable.
+func ofPlacement(fault string) bool {
+	text := strings.ToLower(fault)
+	return strings.Contains(text, "placement") || strings.Contains(text, "resource provider") || unreachable(fault)
+}
+
+// unreachable reports whether a fault is the class of an error of keystoneauth for a service that does not answer.
+func unreachable(fault string) bool {
+	switch fault {
+	case "ConnectFailure", "ConnectTimeout", "UnknownConnectionError", "DiscoveryFailure", "ServiceUnavailable",
+		"BadGateway", "GatewayTimeout":
+		return true
+	}
+	return false
+}
+
+// outage reports whether a rebuild has failed because a service of the cloud was away, and not for anything about the
+// instance (nova/exception.py, CinderConnectionFailed and GlanceConnectionFailed).
+func outage(fault string) bool {
+	return cutOff(fault) || ofPlacement(fault) || strings.HasPrefix(fault, "Connection to ")
 }
 
 // leavesGuest reports whether a rebuild that has failed with this fault may have left a guest.

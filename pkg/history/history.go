@@ -219,7 +219,10 @@ func (h *History) count(r *reader) {
 }
 
 // ServiceOf returns the nova-compute of a host, if Nova lists one.
-func (h History) ServiceOf(host string) (nova.Service, bool) { return ServiceOf(h.look.Services, host) }
+func (h History) ServiceOf(host string) (nova.Service, bool) {
+	s, listed := h.look.services[host]
+	return s, listed
+}
 
 // ServiceOf returns the nova-compute of a host, if it is among services.
 func ServiceOf(services []nova.Service, host string) (nova.Service, bool) {
@@ -245,6 +248,21 @@ func Destinations(services []nova.Service, from string) []string {
 		}
 	}
 	return hosts
+}
+
+// Requests counts the evacuations of all instances from the host since the fencing, by their destinations. failed
+// counts those among them that came to nothing.
+func (h History) Requests() (all, failed map[string]int) {
+	all, failed = map[string]int{}, map[string]int{}
+	for _, e := range h.look.evacuations {
+		if h.look.own(e) {
+			all[e.Dest]++
+			if e.unsuccessful() {
+				failed[e.Dest]++
+			}
+		}
+	}
+	return all, failed
 }
 
 // Lists reports whether Nova has an instance on the host.
@@ -294,12 +312,42 @@ func (i Instance) FoundNoHost() bool {
 func (i Instance) NoHostSince(t time.Time) int {
 	n := 0
 	for _, e := range i.Evacuations {
-		if i.look.own(e) && e.Status == nova.StatusError && e.Dest == "" &&
-			(t.IsZero() || e.Created.After(i.look.Clock.Time(t))) {
+		if i.look.ownSince(e, t) && e.Status == nova.StatusError && e.Dest == "" {
 			n++
 		}
 	}
 	return n
+}
+
+// FailedOn returns the destination of each rebuild that has failed since a moment, as in NoHostSince. It returns none
+// unless the last evacuation is among them, and it leaves out those that an outage of the cloud has failed.
+func (i Instance) FailedOn(t time.Time) (hosts []string) {
+	if i.Last == nil || i.Last.Status != nova.StatusFailed || outage(i.Server.Fault) {
+		return nil
+	}
+	for _, e := range i.Evacuations {
+		if i.look.ownSince(e, t) && e.Status == nova.StatusFailed && !outage(e.Course.Failure) {
+			hosts = append(hosts, e.Dest)
+		}
+	}
+	return hosts
+}
+
+// Requests counts the evacuations from the host since a moment, as in NoHostSince, by their destinations.
+func (i Instance) Requests(t time.Time) map[string]int {
+	to := map[string]int{}
+	for _, e := range i.Evacuations {
+		if i.look.ownSince(e, t) && e.Dest != "" {
+			to[e.Dest]++
+		}
+	}
+	return to
+}
+
+// MayBeStoppedByCrash reports whether the instance is stopped, and only its actions tell whether Nova's power sync has
+// done that after an earlier start of the host (see Power).
+func (i Instance) MayBeStoppedByCrash() bool {
+	return i.Server.VMState == "stopped" && i.look.fenced.SinceFirst(Stamp(i.Server.Updated))
 }
 
 // Unfit reports whether the last evacuation's request named a host, and the scheduler

@@ -123,14 +123,19 @@ func (r *reader) sentAgain(evacuations []Evacuation) bool {
 // own reports whether an evacuation was begun from the host since the fencing.
 func (r *reader) own(e Evacuation) bool { return e.Source == r.Host && !e.Earlier }
 
+// ownSince is own for evacuations that were begun after a moment of the controller's clock; zero: after the fencing.
+func (r *reader) ownSince(e Evacuation, t time.Time) bool {
+	return r.own(e) && (t.IsZero() || !e.Created.Before(r.Clock.Time(t).Add(-clockMargin)))
+}
+
 // needsLook reports whether an instance is in error or busy, may be so, or may be off.
 func (r *reader) needsLook(server nova.Server) bool {
 	return server.Partial || server.TaskState != "" || server.VMState == vmError || r.mayBeOff(server)
 }
 
 // mayBeOff reports whether an instance may be off since the host lost its power. If the instance has changed
-// after the fencing, somebody has had it in hand since. That Nova has it as active proves nothing: Nova
-// takes up to ten minutes to notice that a guest is off (nova/conf/compute.py, sync_power_state_interval).
+// after the fencing, somebody has had it in hand since. That Nova has it as active proves nothing before its first
+// power sync. One that this has stopped needs no operator: it is started when the host returns.
 func (r *reader) mayBeOff(server nova.Server) bool {
 	return server.VMState != "stopped" && !(r.fenced.proven && r.fenced.Over(Stamp(server.Updated)))
 }

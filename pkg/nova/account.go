@@ -24,6 +24,8 @@ type Action struct {
 	// Name is what was requested, such as evacuate or stop.
 	Name    string
 	Started time.Time
+	// ByNova is true if no user has asked for it. Nova's power sync stops instances so (seen on Nova 26.2).
+	ByNova bool
 }
 
 // ActionEvent is a step of an action, which one of Nova's services has taken.
@@ -50,15 +52,6 @@ const (
 
 // conductorGaveUp is the message of a conductor's error for which Nova gives no details.
 const conductorGaveUp = "Nova's conductor gave it up"
-
-// Names gives the names of the actions, newest first.
-func (a Account) Names() []string {
-	var names []string
-	for _, one := range a.Actions {
-		names = append(names, one.Name)
-	}
-	return names
-}
 
 // Course is how far an evacuation has come, by the events of its action. Only these events show that no service works
 // on the evacuation any more.
@@ -185,6 +178,7 @@ type action struct {
 	Name    string    `json:"action"`
 	Request string    `json:"request_id"`
 	Start   timestamp `json:"start_time"`
+	User    shown     `json:"user_id"`
 	Events  []struct {
 		Name    string    `json:"event"`
 		Host    string    `json:"host"`
@@ -211,7 +205,8 @@ func (c *Client) account(ctx context.Context, id string) (Account, error) {
 	}
 	var actions []Action
 	for _, a := range all {
-		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time})
+		byNova := a.User.there && a.User.text == ""
+		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time, ByNova: byNova})
 	}
 	slices.SortStableFunc(actions, func(a, b Action) int { return b.Started.Compare(a.Started) })
 	return Account{actions, func(n int) ([]ActionEvent, error) {
@@ -227,10 +222,10 @@ func (c *Client) account(ctx context.Context, id string) (Account, error) {
 	}}, nil
 }
 
-// Actions names what was requested for an instance, newest first.
-func (c *Client) Actions(ctx context.Context, id string) ([]string, error) {
+// Actions lists what was requested for an instance, newest first.
+func (c *Client) Actions(ctx context.Context, id string) ([]Action, error) {
 	account, err := c.account(ctx, id)
-	return account.Names(), err
+	return account.Actions, err
 }
 
 // Course gives the course of the instance's evacuation whose record has this time of creation.

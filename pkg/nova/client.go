@@ -1,6 +1,6 @@
-// Package nova is nova-evac's client of OpenStack Nova, with the little that it needs of Keystone, placement and
-// Glance. It reads services, instances and evacuation records, tells Nova that a host is down, and asks for
-// evacuations.
+// Package nova is nova-evac's client of OpenStack Nova, with the little that it needs of Keystone, placement,
+// Glance, Neutron and Cinder. It reads services, instances and evacuation records, tells Nova that a host is down, and
+// asks for evacuations.
 //
 // It decides nothing. Package history says what an answer means for an evacuation, and package evacuate decides
 // what to do. This package only tells apart whether Nova refused a request, never got it, or may still be at work

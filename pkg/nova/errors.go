@@ -63,6 +63,11 @@ func (e *Error) Unwrap() error { return e.Kind }
 // IsConflict reports whether Nova has refused a request because of the instance's state or task (409).
 func IsConflict(err error) bool { return details(err).Code == http.StatusConflict }
 
+// IsUnreachable reports whether a request got no answer, so that the next one would hardly get one either.
+func IsUnreachable(err error) bool {
+	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrUnknownOutcome)
+}
+
 // details gives the Error that err is or wraps. It is empty if there is none.
 func details(err error) *Error {
 	if e := (*Error)(nil); errors.As(err, &e) {

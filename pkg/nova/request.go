@@ -26,9 +26,11 @@ import (
 
 // The types of the services in Keystone's catalogue.
 const (
-	compute   = "compute"
-	placement = "placement"
-	image     = "image"
+	compute      = "compute"
+	placement    = "placement"
+	image        = "image"
+	network      = "network"
+	blockStorage = "block-storage" // or volumev3, its older name
 )
 
 // request is one request to an API.
@@ -57,7 +59,7 @@ func (c *Client) ask(ctx context.Context, r request) ([]byte, error) {
 	return answer, err
 }
 
-// askOther sends a request to placement or to Glance.
+// askOther sends a request to another service than Nova.
 func (c *Client) askOther(ctx context.Context, r request) ([]byte, error) {
 	s, err := c.login(ctx, nil)
 	if err != nil {

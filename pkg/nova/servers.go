@@ -33,10 +33,16 @@ type Server struct {
 	// Metadata and Tags are what its user has written to it.
 	Metadata map[string]string
 	Tags     []string
-	// FromImage is true if its root disk was made from an image, and false if the root disk is a volume. Image is the
-	// image's id.
+	// FromImage is true if it was created with an image, whose id is Image. If not, its root disk is a volume. If so, the
+	// root disk may be a volume all the same: see Client.RootOnVolume.
 	FromImage bool
 	Image     string
+	// Ephemeral is true if its flavor gives it an ephemeral disk. Swap does not count.
+	Ephemeral bool
+	// Volumes are the ids of the volumes that are attached to it. RootDevice is the name of its root disk, such as
+	// /dev/vda.
+	Volumes    []string
+	RootDevice string
 	// Flavor is the name of its flavor, and ExtraSpecs are the flavor's extra specs at the time when the instance was
 	// made. Both are empty if a policy hides them.
 	Flavor     string
@@ -68,9 +74,12 @@ type server struct {
 	// Image is an object, or an empty text if the root disk is a volume.
 	Image  json.RawMessage `json:"image"`
 	Flavor struct {
-		Name  string            `json:"original_name"` // since 2.47, with the rest
-		Specs map[string]string `json:"extra_specs"`
+		Name      string            `json:"original_name"` // since 2.47, with the rest
+		Specs     map[string]string `json:"extra_specs"`
+		Ephemeral int               `json:"ephemeral"`
 	} `json:"flavor"`
+	Volumes    []struct{ ID string } `json:"os-extended-volumes:volumes_attached"`
+	RootDevice string                `json:"OS-EXT-SRV-ATTR:root_device_name"`
 }
 
 func (s server) id() string { return s.ID }
@@ -94,10 +103,15 @@ func (s server) server() Server {
 	}
 	var image struct{ ID string }
 	_ = json.Unmarshal(s.Image, &image) // it fails for an empty text, and the id stays empty
+	var volumes []string
+	for _, v := range s.Volumes {
+		volumes = append(volumes, v.ID)
+	}
 	return Server{
 		ID: s.ID, Name: s.Name, Host: s.Host.text, VMState: s.VMState, TaskState: s.TaskState, Fault: s.Fault.Message,
 		Updated: s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
 		FromImage: image.ID != "", Image: image.ID, Flavor: s.Flavor.Name, ExtraSpecs: s.Flavor.Specs,
+		Ephemeral: s.Flavor.Ephemeral > 0, Volumes: volumes, RootDevice: s.RootDevice,
 	}
 }
 

@@ -69,10 +69,15 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 	} else if s.endpoints[compute], err = computeEndpoint(catalog, c.options.EndpointType, c.options.Region); err != nil {
 		return fail(err.Error())
 	}
-	// A cloud may lack placement or Glance. Only rare questions and some rules need them.
-	s.endpoints[placement], _ = endpoint(catalog, placement, c.options.EndpointType, c.options.Region)
-	glance, _ := endpoint(catalog, image, c.options.EndpointType, c.options.Region)
-	s.endpoints[image] = imageVersion.ReplaceAllString(glance, "/")
+	// A catalogue may lack the others. Only rare questions and some rules need them.
+	find := func(service string) string {
+		address, _ := endpoint(catalog, service, c.options.EndpointType, c.options.Region)
+		return address
+	}
+	s.endpoints[placement] = find(placement)
+	s.endpoints[image] = trailingVersion.ReplaceAllString(find(image), "/")
+	s.endpoints[network] = trailingVersion.ReplaceAllString(find(network), "/")
+	s.endpoints[blockStorage] = cmp.Or(find("volumev3"), find(blockStorage))
 	return s, nil
 }
 
@@ -80,8 +85,8 @@ var (
 	// legacy finds the version in the endpoint of Nova's old API, which has no microversions. Only old catalogues
 	// have it. The same server has v2.1.
 	legacy = regexp.MustCompile(`/v2(/[^/]*)?/?$`)
-	// imageVersion finds the version in Glance's endpoint. Only old catalogues have one.
-	imageVersion = regexp.MustCompile(`/v[\d.]+/$`)
+	// trailingVersion finds the version in Glance's or Neutron's endpoint. Only old catalogues have one.
+	trailingVersion = regexp.MustCompile(`/v[\d.]+/$`)
 )
 
 // computeEndpoint picks Nova's endpoint. An old catalogue may have a legacy one of the type compute. Then it may

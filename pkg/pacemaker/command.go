@@ -38,8 +38,9 @@ func (l Line) Check() error {
 const killTime = time.Second
 
 // Run runs the program. When ctx ends or the limit is over, it kills the program and all that the program has started.
-// env has variables for the program, besides those of Environ. An error has the last line that the program has printed.
-func (l Line) Run(ctx context.Context, limit time.Duration, env ...string) error {
+// env has variables for the program, besides those of Environ. It returns the last lines that the program has printed,
+// on either stream. An error has the last one.
+func (l Line) Run(ctx context.Context, limit time.Duration, env ...string) (lines []string, err error) {
 	running, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cmd := exec.CommandContext(running, l[0], l[1:]...)
@@ -50,25 +51,26 @@ func (l Line) Run(ctx context.Context, limit time.Duration, env ...string) error
 	cmd.WaitDelay = killTime
 	var said tail
 	cmd.Stdout, cmd.Stderr = &said, &said
-	err := cmd.Run()
+	err = cmd.Run()
+	lines = said.lines()
 	switch {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // it has ended well, and left something running
-		return nil
+		return lines, nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("%s: interrupted", l[0])
+		return lines, fmt.Errorf("%s: interrupted", l[0])
 	case running.Err() != nil:
 		err = fmt.Errorf("it did not end within %v", limit)
 	}
-	if line := said.lastLine(); line != "" {
-		return fmt.Errorf("%s: %w: %s", l[0], err, line)
+	if len(lines) > 0 {
+		return lines, fmt.Errorf("%s: %w: %s", l[0], err, lines[len(lines)-1])
 	}
-	return fmt.Errorf("%s: %w", l[0], err)
+	return lines, fmt.Errorf("%s: %w", l[0], err)
 }
 
 // tail keeps the end of what is written to it.
 type tail []byte
 
-const tailSize = 1000
+const tailSize, lineSize = 64 << 10, 1000
 
 func (t *tail) Write(p []byte) (int, error) {
 	*t = append(*t, p...)
@@ -78,7 +80,12 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (t *tail) lastLine() string {
-	text := strings.TrimSpace(string(*t))
-	return text[strings.LastIndex(text, "\n")+1:]
+// lines returns the lines that are not blank, each cut to its last lineSize bytes.
+func (t *tail) lines() (lines []string) {
+	for line := range strings.Lines(string(*t)) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line[max(len(line)-lineSize, 0):])
+		}
+	}
+	return lines
 }

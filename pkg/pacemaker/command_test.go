@@ -54,7 +54,7 @@ func TestAProgramIsToldWhatItIsAbout(t *testing.T) {
 		`sleep 60 &`: "", // sleep goes on, and Run does not wait for it
 	} {
 		text := ""
-		if err := (Line{"/bin/sh", "-c", script}).Run(t.Context(), time.Minute, "HOST=compute-1"); err != nil {
+		if _, err := (Line{"/bin/sh", "-c", script}).Run(t.Context(), time.Minute, "HOST=compute-1"); err != nil {
 			text = err.Error()
 		}
 		if text != want {
@@ -78,7 +78,7 @@ func TestAProgramEndsWithAllThatItHasStarted(t *testing.T) {
 			// The script's child holds the fifo open for as long as it lives.
 			fifo := filepath.Join(t.TempDir(), "fifo")
 			began := time.Now()
-			err := (Line{"/bin/sh", "-c", "mkfifo $FIFO; echo waiting; (sleep 600; :) <>$FIFO; :"}).Run(ctx, c.limit, "FIFO="+fifo)
+			_, err := (Line{"/bin/sh", "-c", "mkfifo $FIFO; echo waiting; (sleep 600; :) <>$FIFO; :"}).Run(ctx, c.limit, "FIFO="+fifo)
 			if err == nil || !strings.HasSuffix(err.Error(), c.want) {
 				t.Errorf("%v", err)
 			}

@@ -136,6 +136,8 @@ type Record struct {
 	Hold Hold
 	// Wish is what an operator wants to become of the host; empty: nothing but its evacuation.
 	Wish Wish
+	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
+	PurgedUnder string
 	// Selective is true if the supervisor that wrote the record has parameters that leave instances on their host.
 	Selective bool
 	// Extra holds the fields that this version does not know, as they
@@ -188,6 +190,9 @@ func (r Record) Encode() string {
 	put("hold", string(r.Hold))
 	if r.Wish != "" {
 		put("wish", string(r.Wish)+"/"+strconv.Itoa(r.Gen))
+	}
+	if r.QueuePurged() {
+		put("purged", r.PurgedUnder)
 	}
 	if r.Extra != "" {
 		fields = append(fields, r.Extra)
@@ -303,6 +308,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.Hold = Hold(val)
 	case "wish":
 		r.Wish = Wish(val)
+	case "purged":
+		r.PurgedUnder = val
 	case forOlder:
 		r.Selective = true
 	case "waiting_for":

@@ -31,8 +31,17 @@ func NewlyFenced(host, node string, now Stamp) Record {
 }
 
 // newID returns an ID that no other record of the host has, because
-// no two are made within a nanosecond. It does not serve as a time.
+// no two are made within a nanosecond. It does not tell which of two records is the later one.
 func newID(now time.Time) string { return strconv.FormatInt(now.UnixNano(), 36) }
+
+// FirstFenced returns when the record's first generation began, by the clock of some controller. Without an ID it
+// returns Since.
+func (r Record) FirstFenced() time.Time {
+	if nanoseconds, err := strconv.ParseInt(r.ID, 36, 64); err == nil && nanoseconds > 0 {
+		return time.Unix(0, nanoseconds).UTC()
+	}
+	return r.Since
+}
 
 // FencedAgain returns the record after another `off` of the host. It returns false if nothing
 // changes, because the call belongs to the recorded fencing. A later fencing begins a new
@@ -268,6 +277,10 @@ func (r Record) OnHold() bool {
 	}
 	return r.Hold == HeldByGuard || r.Hold == HeldByOperator || r.Hold == HeldByName
 }
+
+// QueuePurged reports whether the host's RPC queue was purged after its last evacuation. Every version makes a new claim
+// to evacuate more, so a purge never outlives that, even if an older version has kept the key.
+func (r Record) QueuePurged() bool { return r.PurgedUnder != "" && r.PurgedUnder == r.Claim }
 
 // Unfinished reports whether there may still be something to evacuate.
 func (r Record) Unfinished() bool { return r.Phase == Fenced || r.Phase == Evacuating }

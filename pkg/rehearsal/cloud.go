@@ -135,6 +135,7 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 	dest := c.schedule(i, target)
 	if dest == nil {
 		i.VMState, i.Fault = "error", "No valid host was found. There are not enough hosts available."
+		e.record.Dest = target
 		e.record.Status, e.action.Finished, e.action.Failed, e.action.Err = nova.StatusError, began, true, i.Fault
 		return
 	}

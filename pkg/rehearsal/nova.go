@@ -119,13 +119,13 @@ func (c client) Destinations(_ context.Context, id string) ([]string, error) {
 	})
 }
 
-func (c client) Actions(_ context.Context, id string) ([]string, error) {
-	return ofInstance(c, id, func(i *instance) []string {
-		names := slices.Repeat([]string{"evacuate"}, len(i.evacuations))
+func (c client) Actions(_ context.Context, id string) ([]nova.Action, error) {
+	return ofInstance(c, id, func(i *instance) []nova.Action {
+		actions := slices.Repeat([]nova.Action{{Name: "evacuate"}}, len(i.evacuations))
 		if i.stopped {
-			names = append(names, "stop")
+			actions = append(actions, nova.Action{Name: "stop"})
 		}
-		return names
+		return actions
 	})
 }
 
@@ -167,6 +167,10 @@ func (c client) Image(_ context.Context, id string) (nova.Image, error) {
 	return c.facts.Images[id], nil
 }
 
+func (c client) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
+	return c.facts.RootOnVolume[s.ID], nil
+}
+
 // These questions are about troubles, of which a rehearsal has none.
 
 func (client) Ready(context.Context) error                              { return nil }
@@ -176,6 +180,10 @@ func (client) Runs(context.Context, string) (bool, error)               { return
 func (client) Unread(context.Context, string, string) ([]string, error) { return nil, nil }
 func (client) Course(context.Context, string, time.Time) (nova.Course, error) {
 	return nova.Course{}, nil
+}
+
+func (client) Misplaced(context.Context, nova.Server) (nova.Misplaced, error) {
+	return nova.Misplaced{}, nil
 }
 
 func (client) Hypervisor(context.Context, string) (nova.Hypervisor, error) {

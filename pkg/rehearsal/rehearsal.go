@@ -43,6 +43,8 @@ type Facts struct {
 	Aggregates []nova.Aggregate
 	// Images are those that rules about instances look at, by id.
 	Images map[string]nova.Image
+	// RootOnVolume is as in choice.Host.
+	RootOnVolume map[string]bool
 	// StopsEvacuated is true if Nova can stop an instance that it evacuates.
 	StopsEvacuated bool
 	// Fits reports whether a host has room for an instance beside others that have come to it. If it is nil, every host

@@ -20,7 +20,7 @@ type Nova interface {
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Server(ctx context.Context, id string) (nova.Server, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
-	Actions(ctx context.Context, id string) ([]string, error)
+	Actions(ctx context.Context, id string) ([]nova.Action, error)
 	Skew() nova.Skew
 }
 
@@ -127,9 +127,9 @@ func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) erro
 			}
 			var actions []nova.EvacuateAction
 			err := patiently(func() (err error) { actions, err = n.EvacuateActions(ctx, id, from); return err })
-			var names []string
+			var all []nova.Action
 			if err == nil && len(actions) > 0 && server.VMState == "stopped" {
-				err = patiently(func() (err error) { names, err = n.Actions(ctx, id); return err })
+				err = patiently(func() (err error) { all, err = n.Actions(ctx, id); return err })
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -140,7 +140,7 @@ func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) erro
 			case err != nil:
 				return err
 			default:
-				facts.StoppedSince[id] = stoppedSince(names, len(actions))
+				facts.StoppedSince[id] = stoppedSince(all, len(actions))
 				facts.Actions[id] = slices.DeleteFunc(actions,
 					func(a nova.EvacuateAction) bool { return !until.IsZero() && a.Started.After(until) })
 			}
@@ -150,17 +150,17 @@ func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) erro
 	return group.Wait()
 }
 
-// stoppedSince reports whether an instance was stopped only after it had arrived. names are its actions, newest
-// first. evacuations says how many evacuations among them belong to the report.
-func stoppedSince(names []string, evacuations int) bool {
-	last, first := slices.Index(names, "evacuate"), -1
-	for n, name := range names {
-		if name == "evacuate" && evacuations > 0 {
+// stoppedSince reports whether an instance was stopped only after it had arrived. actions are the newest first.
+// evacuations says how many evacuations among them belong to the report.
+func stoppedSince(actions []nova.Action, evacuations int) bool {
+	last, first := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "evacuate" }), -1
+	for n, a := range actions {
+		if a.Name == "evacuate" && evacuations > 0 {
 			evacuations--
 			first = n
 		}
 	}
-	return last >= 0 && history.StoppedLast(names[:last]) && !history.StoppedLast(names[first+1:])
+	return last >= 0 && history.StoppedLast(actions[:last]) && !history.StoppedLast(actions[first+1:])
 }
 
 // patiently asks up to three times if Nova does not answer. Nova is busiest when a host has just been evacuated, and
@@ -168,7 +168,7 @@ func stoppedSince(names []string, evacuations int) bool {
 func patiently(ask func() error) error {
 	err := ask()
 	for range 2 {
-		if !errors.Is(err, nova.ErrNotSent) && !errors.Is(err, nova.ErrUnknownOutcome) {
+		if !nova.IsUnreachable(err) {
 			break
 		}
 		err = ask()

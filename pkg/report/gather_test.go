@@ -49,8 +49,8 @@ func (f fakeNova) Server(_ context.Context, id string) (nova.Server, error) {
 	return s, f.away
 }
 
-func (fakeNova) Actions(context.Context, string) ([]string, error) {
-	return []string{"evacuate", "create"}, nil
+func (fakeNova) Actions(context.Context, string) ([]nova.Action, error) {
+	return []nova.Action{{Name: "evacuate"}, {Name: "create"}}, nil
 }
 
 func (f fakeNova) EvacuateActions(_ context.Context, id string, since time.Time) ([]nova.EvacuateAction, error) {
@@ -231,7 +231,11 @@ func TestWhatWasStoppedLaterWasBack(t *testing.T) {
 		{"a rule has had it come back stopped", "evacuate reboot create", 1, false},
 		{"Nova does not tell", "", 1, false},
 	} {
-		if got := stoppedSince(strings.Fields(c.actions), c.evacuations); got != c.since {
+		var actions []nova.Action
+		for name := range strings.FieldsSeq(c.actions) {
+			actions = append(actions, nova.Action{Name: name})
+		}
+		if got := stoppedSince(actions, c.evacuations); got != c.since {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}

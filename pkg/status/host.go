@@ -93,6 +93,8 @@ func (h Host) down() (n int, counted bool) {
 	switch {
 	case h.Phase == Disarmed:
 		return 0, true
+	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these do not run
+		return h.Failed, true
 	case h.Phase == record.Evacuated, h.Phase == record.Returning:
 		return h.Skipped, true
 	case h.Total == 0 && len(h.Instances) > 0:

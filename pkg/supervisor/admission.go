@@ -63,15 +63,18 @@ func (c *claim) letIn() error {
 	if err := c.clearReplayed(service.Host, fencing); err != nil {
 		return err
 	}
-	there := stayed{s: c.s, log: c.log, unseen: c.stored().Failed == 0}
-	if err := there.start(c.ctx, service.Host, fencing); err != nil {
+	down, err := c.restart(service.Host, fencing)
+	if err != nil {
 		return err
 	}
-	if off := there.off; len(off) > 0 {
-		c.log.Warnf("the host is back, and its record stays: %d instances there are off", len(off))
+	if len(down) > 0 {
+		for _, i := range down {
+			c.log.WithField("instance", i.ID).Warn(i.why)
+		}
+		c.log.Warnf("the host is back, and its record stays: %d instances there are off", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
-			r.Failed, r.Wish, r.Wait = len(off), "", record.Say(instancesOff(service.Host, off))
+			r.Failed, r.Wish, r.Wait = len(down), "", record.Say(instancesOff(r.Host, down))
 		})
 	}
 	if err := c.deleteRecord(); err != nil {

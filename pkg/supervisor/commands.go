@@ -14,8 +14,12 @@ type Commands struct {
 	Before, After Command
 }
 
-// Command runs a command, and ends it when ctx ends.
-type Command func(ctx context.Context, about CommandHost) error
+// Command runs a command, and ends it when ctx ends. It returns the last lines that the command has printed.
+type Command func(ctx context.Context, about CommandHost) (lines []string, err error)
+
+// QueuePurged is the line by which the command After reports that it has purged the host's RPC queue. Without it the
+// host stays off while a user's request may wait there.
+const QueuePurged = "nova-evac: queue purged"
 
 // CommandHost tells a command which host it is called for.
 type CommandHost struct {
@@ -32,7 +36,7 @@ func Program(line pacemaker.Line, limit time.Duration) Command {
 	if len(line) == 0 {
 		return nil
 	}
-	return func(ctx context.Context, about CommandHost) error {
+	return func(ctx context.Context, about CommandHost) ([]string, error) {
 		again := "no"
 		if about.Again {
 			again = "yes"
@@ -45,11 +49,11 @@ func Program(line pacemaker.Line, limit time.Duration) Command {
 // commandMin and commandMax bound the pauses between two tries of a command. They grow.
 const commandMin, commandMax = 5 * time.Second, time.Minute
 
-// succeeds runs a command until it succeeds. It returns false if the work ends before that. parameter is the name of
-// the parameter that has the command.
-func (e *evacuator) succeeds(parameter string, run Command, host string) bool {
+// succeeds runs a command until it succeeds, and returns what it has printed then. ok is false if the work ends before
+// that. parameter is the name of the parameter that has the command.
+func (e *evacuator) succeeds(parameter string, run Command, host string) (lines []string, ok bool) {
 	if run == nil {
-		return true
+		return nil, true
 	}
 	defer e.waitFor(obstacle{})
 	e.waitFor(commandRuns(parameter))
@@ -57,14 +61,19 @@ func (e *evacuator) succeeds(parameter string, run Command, host string) bool {
 	for pause := commandMin; e.ctx.Err() == nil; pause = min(2*pause, commandMax) {
 		began, err := e.s.Now(), e.s.May()
 		if err == nil {
-			err, again = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again}), true
+			lines, err = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again})
+			again = true
 		}
 		if e.ctx.Err() != nil {
 			break
 		}
 		if err == nil {
-			e.log.Infof("%s has succeeded, after %v", parameter, e.s.Now().Sub(began).Round(time.Millisecond))
-			return true
+			log := e.log
+			if len(lines) > 0 {
+				log = log.WithField("output", lines[len(lines)-1])
+			}
+			log.Infof("%s has succeeded, after %v", parameter, e.s.Now().Sub(began).Round(time.Millisecond))
+			return lines, true
 		}
 		e.log.Warnf("%s: %v; trying again", parameter, err)
 		e.waitFor(commandFails(parameter, err))
@@ -72,7 +81,7 @@ func (e *evacuator) succeeds(parameter string, run Command, host string) bool {
 			break
 		}
 	}
-	return false
+	return nil, false
 }
 
 // waitFor has the record say what the evacuation waits for, in place of what its instances wait for.

@@ -16,16 +16,17 @@ import (
 
 // noted notes each call of an operator's command. A call takes a second, and ends as do says.
 type noted struct {
-	w     *world
-	calls []string
-	do    func() error
+	w      *world
+	calls  []string
+	prints []string
+	do     func() error
 }
 
 func (n *noted) command(name string) supervisor.Command {
-	return func(ctx context.Context, about supervisor.CommandHost) error {
+	return func(ctx context.Context, about supervisor.CommandHost) ([]string, error) {
 		n.calls = append(n.calls, fmt.Sprintf("%s %s/%s again=%v with %d sent", name, about.Host, about.Node, about.Again, n.w.accepted()))
 		time.Sleep(time.Second)
-		return n.do()
+		return n.prints, n.do()
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -82,7 +83,7 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 // observed returns the instances that are still on a host that this supervisor does not evacuate, as Nova shows them.
 // If Nova does not answer, it returns none.
 func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Instance {
-	if r.Phase == record.Returning || r.Phase == record.Evacuated && r.Skipped == 0 {
+	if r.Phase == record.Returning && r.Failed == 0 || r.Phase == record.Evacuated && r.Skipped == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, observeTime)
@@ -95,11 +96,29 @@ func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Ins
 	if m.State != identity.One {
 		return nil
 	}
-	instances, why, err := evacuate.Observe(ctx, s.Nova, m.Service.Host, r.Witness(), s.Policy, s.Now)
+	instances, err := s.observe(ctx, r, m.Service)
 	if err != nil {
 		s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
 	}
-	return listed(instances, why)
+	return instances
+}
+
+// observe asks Nova for the instances of a host: those that are down if it has returned, and all otherwise.
+func (s *Supervisor) observe(ctx context.Context, r record.Record, service nova.Service) ([]status.Instance, error) {
+	if r.Phase != record.Returning {
+		instances, why, err := evacuate.Observe(ctx, s.Nova, service.Host, r.Witness(), s.Policy, s.Now)
+		return listed(instances, why), err
+	}
+	down, err := s.stillDown(ctx, r, service)
+	var instances []status.Instance
+	for _, i := range down {
+		state := evacuate.Skipped
+		if i.remedy == byOperator {
+			state = evacuate.Failed
+		}
+		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.why.String()})
+	}
+	return instances, err
 }
 
 // observeTime bounds the wait for Nova when somebody wants to see instances.

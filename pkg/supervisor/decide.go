@@ -156,12 +156,12 @@ func (h *host) isSilent() bool {
 }
 
 // mayHaveMessages returns whether a user's request may wait in the host's queue. The operator's command
-// after_evacuation empties the queue. An operator who admits the host has emptied it, if the record asked for that.
+// after_evacuation may have emptied the queue. An operator who admits the host has emptied it, if the record asked for that.
 func (h *host) mayHaveMessages() bool {
 	if h.wanted() {
 		return !h.asksToPurge()
 	}
-	return h.options.Commands.After == nil
+	return !h.QueuePurged()
 }
 
 // asksToPurge returns whether the record asks an operator to empty the host's queue. The record goes on to say that
@@ -184,10 +184,7 @@ func (h *host) letsIn() step {
 	case !h.awake:
 		return h.stays(notStarted(name))
 	case h.Failed > 0 && !h.match.Service.ForcedDown: // the host is in service, with instances that are off
-		if off := h.answer(whatIsOff).because; !off.None() {
-			return h.waits(off)
-		}
-		return h.admitted()
+		return h.restartsRest()
 	case len(h.unfinished()) > 0:
 		return endsWish(h.stays(evacuationsOpen(name, h.Back, h.unfinished())))
 	case !h.answer(headedHere).because.None() && (h.answer(headedHere).yes || !h.wanted()):
@@ -204,6 +201,21 @@ func (h *host) letsIn() step {
 		return h.stays(notWellYet(h.Host, h.options.HealthyDelay))
 	}
 	return h.admitted()
+}
+
+// restartsRest looks after a host that is in service, with instances that were down. It is let in once more if that
+// starts one of them, or ends the record.
+func (h *host) restartsRest() step {
+	off := h.answer(whatIsOff)
+	switch {
+	case off.count == 0, off.yes, h.wanted():
+		return h.admitted()
+	case off.because.None():
+		return step{}
+	}
+	s := h.waits(off.because)
+	s.next.Failed = off.count
+	return s
 }
 
 // admitted lets the host in: nothing speaks against it.
@@ -332,9 +344,11 @@ type hostMemory struct {
 	asked time.Time
 	// since is when each question was first asked, if every look since then has asked it, too (see lasts).
 	since map[question]time.Time
-	// off names the instances that were off at lookedOff, when the host was in service again.
-	off       obstacle
-	lookedOff time.Time
+	// off is the answer to whatIsOff as of lookedOff. startable identifies the instances that a supervisor could start
+	// then, and restarted those for which this one has last let the host in.
+	off                  fact
+	lookedOff            time.Time
+	startable, restarted string
 	// followed is the ID of the newest evacuation by somebody else for which the record was opened again.
 	followed int
 	// empty is the host's newest evacuation when its queue was last found to have no users' requests.
@@ -367,14 +381,15 @@ const (
 	headedHere   question = "which instance of another host is still headed for it, and is that host evacuated?"
 	notWellLong  question = "has it been well for less than healthy_delay?"
 	onTheirWay   question = "how many of its instances are on their way elsewhere?"
-	whatIsOff    question = "which of its instances are off, although it is in service?"
+	whatIsOff    question = "which of its instances are off, although it is in service, and can one be started now?"
 	stillSilent  question = "is its nova-compute silent long after an operator has wanted it let in?"
 )
 
-// fact is the answer to a question. Each question has one of these kinds of answers.
+// fact is the answer to a question. Each question uses some of the fields.
 type fact struct {
 	because     obstacle
 	yes         bool
+	count       int
 	evacuations []nova.Migration
 }
 

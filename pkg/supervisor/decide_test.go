@@ -109,6 +109,10 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			func(h *host) { h.view.Maintenance = true }, nil, "", write, obstacle{}},
 		{"that was long ago", off, func(h *host) { h.fenced = h.now.Add(-time.Hour) }, because(whoWasComing), by, powerOn, obstacle{}},
 		{"a user's message waits for it", off, nil, because(itsMessages), "", write, cellDown("compute-1")},
+		{"a command after the evacuation has not reported a purge", off + " claim=c1", func(h *host) { h.options.Commands.After = Program([]string{"/bin/true"}, 0) },
+			because(itsMessages), "", write, cellDown("compute-1")},
+		{"it has", off + " claim=c1 purged=c1", nil, because(itsMessages), by + " claim=c1 purged=c1", powerOn, obstacle{}},
+		{"it has, and an older version has evacuated more since", off + " claim=c2 purged=c1", nil, because(itsMessages), "", write, cellDown("compute-1")},
 		{"it has been off for long, and instances can leave it", off, func(h *host) { h.now = h.now.Add(time.Hour) }, yes(whoCanLeave), again, write, obstacle{}},
 		{"this supervisor carries it", on, func(h *host) { h.claimed = true }, nil, "", write, obstacle{}},
 		{"somebody may still carry it", off, func(h *host) { h.owner = ownership{} }, nil, "", write, obstacle{}},
@@ -146,7 +150,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"another supervisor lets it in", on, nil, map[question]fact{ourTurn: {}}, "", write, obstacle{}},
 
 		// The host is in service again, and instances there are off.
-		{"what is off is named", on + " failed=1", nil, map[question]fact{whatIsOff: {because: instancesOff("compute-1", []string{"a is off"})}}, "", write, instancesOff("compute-1", []string{"a is off"})},
+		{"what is off is named", on + " failed=1", nil, map[question]fact{whatIsOff: {because: cellDown("compute-1"), count: 1}}, "", write, cellDown("compute-1")},
+		{"one of them can be started now", on + " failed=1", nil, map[question]fact{whatIsOff: {because: cellDown("compute-1"), count: 1, yes: true}}, on + " failed=1 owner=ctl1", letIn, obstacle{}},
+		{"Nova has refused that, as the record says", on + " failed=1", nil, map[question]fact{whatIsOff: {count: 1}}, "", write, obstacle{}},
 		{"all of it runs", on + " failed=1", nil, nil, on + " failed=1 owner=ctl1", letIn, obstacle{}},
 
 		// An operator has a wish for the host.

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ type evacuator struct {
 	claimed record.Record // the record as it was claimed
 	warned  record.Back   // what the log has said of the host's power
 	steps   *steps        // how long it took until the first instance was sent
+	purged  bool          // the command after the evacuation has purged the host's RPC queue
 
 	// A host can have a second record: see snapshot.otherFirst.
 
@@ -88,8 +90,11 @@ func (e *evacuator) run() {
 	err := engine.Run(e.ctx)
 	e.s.ledgers.giveBack(host)
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
-	if (err == nil || returned) && e.stored().Wish == "" && !e.succeeds("after_evacuation", e.s.Commands.After, host) {
-		err, returned = e.ctx.Err(), false
+	if (err == nil || returned) && e.stored().Wish == "" {
+		lines, ok := e.succeeds("after_evacuation", e.s.Commands.After, host)
+		if e.purged = slices.Contains(lines, QueuePurged); !ok {
+			err, returned = e.ctx.Err(), false
+		}
 	}
 	cause := context.Cause(e.ctx)
 	done()
@@ -282,6 +287,9 @@ func (e *evacuator) settle() {
 		err := e.update(sameGeneration, func(r *record.Record) {
 			r.Counts, r.Wait = final.Counts, final.Wait
 			*r, _ = r.Seen(final.Back, e.s.Now())
+			if e.purged {
+				r.PurgedUnder = r.Claim
+			}
 			// Under admit the engine has left instances on the host, which the operator wants evacuated after all.
 			if withdrawn = e.claimed.Wish != "" && r.Wish != e.claimed.Wish; withdrawn {
 				*r = r.Released(false, e.s.Now())

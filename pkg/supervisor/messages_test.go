@@ -18,7 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/wording"
 )
 
-// messages returns all that obstacle.go can say, with the names of its functions.
+// messages returns all that obstacle.go and remaining_messages.go can say, with the names of its functions.
 func messages() []struct {
 	name string
 	says obstacle
@@ -26,6 +26,9 @@ func messages() []struct {
 	silent := nova.Service{Host: "compute-1.old", ID: "6f0c8a52", Updated: t0.Add(-time.Hour)}
 	several := identity.Match{Name: "compute-1", Service: silent, Fitting: []nova.Service{silent, {Host: "compute-1.new"}}}
 	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
+	web := nova.Server{ID: "6f0c8a52", Name: "web-1", Host: "compute-1", Fault: "The key of its vTPM is not available."}
+	busy := web
+	busy.TaskState = "shelving"
 	bmc := errors.New("the BMC does not answer")
 	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
 	return []struct {
@@ -63,7 +66,25 @@ func messages() []struct {
 		{"sentFromWaiting", sentFromWaiting("web-1", "compute-2", "compute-1")},
 		{"notTold", notTold("list evacuations", "HTTP 503")},
 		{"leaving", leaving(2, "compute-1")},
-		{"instancesOff", instancesOff("compute-1", []string{"web-1 is off: 'openstack server reboot --hard 6f0c8a52' starts it", "web-2 is off"})},
+		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}})},
+		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}, {Server: nova.Server{Name: "web-2"}}})},
+		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, misplaced(web, nova.Misplaced{Ports: make([]string, 20)})}})},
+		{"beingStarted", beingStarted(web)},
+		{"inTask", inTask(busy)},
+		{"suspended", suspended(web)},
+		{"interrupted", interrupted(web, "paused")},
+		{"interrupted", interrupted(web, "rescued")},
+		{"interrupted", interrupted(web, "resized")},
+		{"inError", inError(web, false)},
+		{"inError", inError(busy, true)},
+		{"neverArrived", neverArrived(web, false)},
+		{"mayRunOn", mayRunOn(web, "compute-2")},
+		{"offAgain", offAgain(web)},
+		{"startRefused", startRefused(web, refused)},
+		{"notInspected", notInspected(web, refused)},
+		{"bindingsUnknown", bindingsUnknown(web, errors.New("HTTP 503"))},
+		{"misplaced", misplaced(web, nova.Misplaced{Ports: []string{"b189f4af"}})},
+		{"misplaced", misplaced(web, nova.Misplaced{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}})},
 		{"admitByHand", admitByHand("compute-1")},
 		{"flaps", flaps("compute-1", 3, 24*time.Hour)},
 		{"notWellYet", notWellYet("compute-1", 5*time.Minute)},
@@ -95,11 +116,15 @@ func TestEachMessageSaysWhatToDo(t *testing.T) {
 	}
 	golden.Compare(t, "testdata/messages.golden", all.String())
 
-	file, err := parser.ParseFile(token.NewFileSet(), "obstacle.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
+	var declarations []ast.Decl
+	for _, name := range []string{"obstacle.go", "remaining_messages.go"} {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		declarations = append(declarations, file.Decls...)
 	}
-	for _, d := range file.Decls {
+	for _, d := range declarations {
 		f, is := d.(*ast.FuncDecl)
 		if !is || f.Type.Results == nil {
 			continue

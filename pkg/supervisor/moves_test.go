@@ -56,7 +56,7 @@ func TestAnInstanceThatAnEarlierDeathHasLeftElsewhereRunsOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.start("ctl1")
 		go func() { _ = w.operator().Admit(w.Context(), "compute-1") }()
-		w.waits("a guest of it may run on compute-2")
+		w.waits("may run on compute-2, which Nova does not know of")
 		time.Sleep(15 * time.Minute)
 		w.must(h.cut("compute-1"))
 		time.Sleep(10 * time.Minute)

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/identity"
-	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -172,8 +170,8 @@ func unreadMessage(recorded, host, instance, action string) obstacle {
 		Problem: fmt.Sprintf("A user's '%s' of instance %s waits in the queue of %s.", action, instance, host),
 		Next:    "The host stays off: it would carry that out, although the instance runs elsewhere now.",
 		Do: record.Acts(
-			"Empty that queue: "+purgeQueue+" compute."+host,
-			"Then: nova-evac admit "+recorded,
+			"Purge it, with -p VHOST if Nova has its own: "+purgeQueue+" compute."+host,
+			"When 'rabbitmqctl list_queues' shows it empty or gone: nova-evac admit "+recorded,
 		)}
 }
 
@@ -272,15 +270,6 @@ func leaving(count int, host string) obstacle {
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTime, "nova-evac host --fence "+host)
-}
-
-// instancesOff: a host is in service again, and instances there do not run. off says of each what to do.
-func instancesOff(host string, off []string) obstacle {
-	if len(off) == 0 {
-		return obstacle{}
-	}
-	return obstacle{Problem: fmt.Sprintf("%s is in service, but instances there do not run: %d.", host, len(off)),
-		Next: "nova-evac looks again every " + span(offEvery) + ".", Do: "First, " + off[0] + "."}
 }
 
 func admitByHand(host string) obstacle {
@@ -431,13 +420,8 @@ func staysOff(node string, err error) obstacle {
 
 // notAdmitted: the host could not return to service.
 func notAdmitted(host string, err error) obstacle {
-	var refused *nova.Error
-	why := err.Error()
-	if errors.As(err, &refused) {
-		why = refused.Message
-	}
 	return obstacle{
-		Problem: fmt.Sprintf("%s could not return to service (%s).", host, strings.TrimRight(why, ".")),
+		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaSays(err)),
 		Next:    "nova-evac tries again by itself.",
 		Do:      "If that goes on, check nova-compute there, and nova-api.",
 	}

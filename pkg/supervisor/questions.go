@@ -67,13 +67,7 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 			a.because = leaving(len(open), name)
 		}
 	case whatIsOff:
-		if w.s.Now().Sub(remembered.lookedOff) >= offEvery {
-			var off []string
-			if off, err = w.isOff(ctx, h); err == nil {
-				remembered.off, remembered.lookedOff = instancesOff(name, off), w.s.Now()
-			}
-		}
-		a.because = remembered.off
+		a, err = w.whatIsDown(ctx, h)
 	case stillSilent:
 		if a.yes = remembered.lasts(q, w.s.Now()) >= history.Life; a.yes {
 			delete(remembered.since, q) // an operator who repeats his wish waits anew

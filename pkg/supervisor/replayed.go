@@ -56,8 +56,8 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 // clear ends the task and the error of an instance, if its guest runs, or was stopped before the evacuation.
 func (c *claim) clear(i nova.Server) error {
 	actions, err := c.s.Nova.Actions(c.ctx, i.ID)
-	rebuilt := slices.IndexFunc(actions, func(name string) bool { return name == "evacuate" || name == "rebuild" })
-	if err != nil || rebuilt < 0 || actions[rebuilt] == "rebuild" { // a user rebuilds the instance
+	rebuilt := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "evacuate" || a.Name == "rebuild" })
+	if err != nil || rebuilt < 0 || actions[rebuilt].Name == "rebuild" { // a user rebuilds the instance
 		return err
 	}
 	runs, err := c.s.Nova.Runs(c.ctx, i.ID)

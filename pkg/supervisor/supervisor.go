@@ -41,6 +41,7 @@ type Nova interface {
 	Runs(ctx context.Context, id string) (bool, error)
 	Reboot(ctx context.Context, id string) error
 	Server(ctx context.Context, id string) (nova.Server, error)
+	Misplaced(ctx context.Context, server nova.Server) (nova.Misplaced, error)
 	Allocated(ctx context.Context, host string) ([]string, error)
 	Unread(ctx context.Context, id, host string) ([]string, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)

@@ -244,6 +244,8 @@ func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
 	case s.do == powerOn:
 		go c.work(c.powerOn)
 	case s.do == letIn:
+		m := w.remembers(r.Host)
+		m.restarted, m.lookedOff = m.startable, time.Time{}
 		go c.work(c.admit)
 	case s.do == forget:
 		go c.work(c.forget)

@@ -72,11 +72,14 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		}
 		w.surround(&cfg)
 		w.keepDisks(&cfg)
+		w.shareDisks(&cfg)
 		w.addOdd(&cfg)
+		w.breakSome(&cfg)
 		w.stopSome(&cfg)
 		w.movesSome(&cfg)
 		w.putInTiers(&cfg)
 		w.cloud = novasim.New(cfg)
+		w.declareShared()
 		w.noteTiers()
 		w.holdBack()
 		for n := range controllers {
@@ -118,7 +121,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
 		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
-			g.noByID || g.noTaskReset
+			g.noByID || g.noTaskReset || g.noSync || g.noBindings
 		calm, missing := time.Now(), ""
 		for missing = w.around.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.around.settled() {
 			w.around.operate()
@@ -316,6 +319,11 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
 		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
 		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 1},
+		{"who has stopped an instance", guards{noSync: true}, "has stopped it for good", 1},
+		{"which hosts share a disk", guards{noPeers: true}, "which does not reach its disk", 1},
+		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 1},
+		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 1},
+		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 1},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

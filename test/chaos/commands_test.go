@@ -21,7 +21,7 @@ type errands struct {
 
 // commanding reports whether operators have commands in this world.
 func (w *world) commanding() bool {
-	return w.around != nil && w == w.first() && (w.guards.noCommand || w.chance("commands") < 0.15)
+	return w.around != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.chance("commands") < 0.15)
 }
 
 // commands gives a process the operator's commands. They take their time, and fail now and then.
@@ -32,26 +32,30 @@ func (p *process) commands() (c supervisor.Commands) {
 	}
 	p.errands = errands{map[string]bool{}, map[string]bool{}, map[string]string{}}
 	command := func(name string, done map[string]bool) supervisor.Command {
-		return func(ctx context.Context, about supervisor.CommandHost) error {
+		return func(ctx context.Context, about supervisor.CommandHost) (lines []string, err error) {
 			w.count("an operator's command runs")
 			id := w.nth(p.id + " " + name + " " + about.Host)
 			select {
 			case <-ctx.Done():
-				return ctx.Err()
+				return nil, ctx.Err()
 			case <-time.After(time.Duration(w.chance("takes "+id)*float64(20*time.Second)) + 31*time.Nanosecond):
 			}
 			if w.chance("fails "+id) < 0.3 {
 				w.log("%s: the command %s fails for %s", p.id, name, about.Host)
-				return errors.New("it fails")
+				return nil, errors.New("it fails")
 			}
 			w.log("%s: the command %s succeeds for %s", p.id, name, about.Host)
-			if name == "after" {
+			purges := name == "after" && w.chance("purges") < 0.5 // other commands end locks, or the like
+			if purges {
 				w.purges(w.host(about.Host))
+			}
+			if purges || w.guards.noPurgeProof {
+				lines = []string{supervisor.QueuePurged}
 			}
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			done[about.Host] = true
-			return nil
+			return lines, nil
 		}
 	}
 	c = supervisor.Commands{Before: command("before", p.errands.before), After: command("after", p.errands.after)}

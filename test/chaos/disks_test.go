@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/choice"
@@ -17,6 +18,8 @@ type disks struct {
 	changing bool
 	// stops: some instances are to come back stopped, which with oldAPIs not every nova-api can do.
 	stops, oldAPIs bool
+	// peers are the hosts that share their disks, as an aggregate says throughout; nil: there are none.
+	peers []string
 	// late are instances that were evacuated before their users, an operator or an old nova-api had them stay.
 	late map[string]bool
 }
@@ -37,13 +40,51 @@ func (w *world) keepDisks(cfg *novasim.Config) {
 		w.count("tagged instances are left")
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2, Host: w.hosts[0], Tags: []string{stays}})
 	}
-	if w.chance("disks") >= 0.3 {
+	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral {
 		return
 	}
 	w.disks.rules.LocalDisks, w.disks.changing = choice.Leave, w.chance("changing disks") < 0.5
 	w.count("disks are left on their hosts")
 	for n, host := range w.hosts[:2] {
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("on disk")*6)/(n+1), Host: host, Name: onDisk, FromImage: true})
+	}
+	cfg.Instances = append(cfg.Instances, novasim.Batch{Host: w.hosts[0], Name: onDisk, Ephemeral: true},
+		novasim.Batch{Host: w.hosts[0], Name: onDisk, FromImage: true, DataVolume: true},
+		novasim.Batch{Host: w.hosts[0], BootVolume: true})
+}
+
+// shared is the name of instances whose disks only some hosts reach.
+const shared = "shared"
+
+// shareDisks has, in some worlds, the host that dies share its disks with all hosts but the last one, which is the
+// scheduler's favourite.
+func (w *world) shareDisks(cfg *novasim.Config) {
+	if w.disks.rules.LocalDisks != "" || w.chance("peers") >= 0.3 && !w.guards.noPeers {
+		return
+	}
+	w.count("some hosts share their disks")
+	w.disks.peers = w.hosts[:len(w.hosts)-1]
+	cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("how many shared")*4), Host: w.hosts[0], Name: shared, FromImage: true},
+		novasim.Batch{Host: w.hosts[0], Name: shared, Ephemeral: true}, novasim.Batch{Host: w.hosts[0], BootVolume: true})
+}
+
+// declareShared has an aggregate say which hosts share their disks.
+func (w *world) declareShared() {
+	if w.disks.peers != nil {
+		w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.disks.peers, Metadata: map[string]string{choice.SharedDisks: "true"}})
+	}
+}
+
+// sendsShared notes a breach if an instance is sent where its disk cannot be reached. A neighbour's evacuation or a live
+// migration may have left a guest there, whose host comes first.
+func (w *world) sendsShared(by, id, dest string) {
+	i := w.instance(id)
+	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.disks.peers, i.Host) || slices.Contains(w.disks.peers, dest) {
+		return
+	}
+	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })
+	if dest == "" || !been {
+		w.refuse("%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
 	}
 }
 
@@ -79,7 +120,7 @@ func (w *world) retag(about string) {
 
 // waits reports whether an instance may have to wait for its host: with its disk, or by a rule.
 func (w *world) waits(i novasim.InstanceState) bool {
-	return w.disks.rules.Instances != nil && !w.disks.stops || w.keeps(i) || w.cold(i) && w.disks.oldAPIs
+	return w.disks.rules.Instances != nil && !w.disks.stops || w.keeps(i) || strings.HasPrefix(i.Name, shared) || w.cold(i) && w.disks.oldAPIs
 }
 
 // stayedLate reports whether an instance may be lost because it had to stay only after it had been
@@ -91,10 +132,10 @@ func (w *world) stayedLate(id string) bool {
 	return w.disks.late[id]
 }
 
-// deleteLost has users delete the instances that were lost in this way.
+// deleteLost has users delete the instances that were lost by a known limit.
 func (w *world) deleteLost() {
 	for _, i := range w.cloud.State().Instances {
-		if i.Condition == novasim.Lost && !i.Deleted && (w.stayedLate(i.ID) || w.around.lostByNeighbour(i.ID)) && w.up(i.Host) {
+		if i.Condition == novasim.Lost && !i.Deleted && (w.stayedLate(i.ID) || w.revertDropped(i.ID) || w.around.lostByNeighbour(i.ID)) && w.up(i.Host) {
 			w.log("a user deletes %s, whose disk is gone: %v", i.ID[:8], w.cloud.Delete(i.ID))
 		}
 	}
@@ -121,12 +162,15 @@ func (w *world) sendsDisk(by, id string) {
 	}
 }
 
-// reboots notes a breach if a guest is rebooted that runs. Nova does not know of a guest
+// reboots notes a breach if a guest is rebooted that runs, or would have no network. Nova does not know of a guest
 // that a late message has started.
 func (w *world) reboots(by, id string) {
 	for _, i := range w.cloud.State().Instances {
 		if i.ID == id && len(i.GuestsOn) > 0 && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.around.foundLate(i) {
 			w.refuse("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
+		}
+		if i.ID == id && i.Unplugged {
+			w.refuse("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
 		}
 	}
 }

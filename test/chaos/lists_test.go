@@ -170,7 +170,7 @@ func (d novaDirect) Server(ctx context.Context, id string) (nova.Server, error) 
 }
 
 // Actions fails if the query to the cell is lost.
-func (d novaDirect) Actions(ctx context.Context, id string) ([]string, error) {
+func (d novaDirect) Actions(ctx context.Context, id string) ([]nova.Action, error) {
 	if err := d.one(id); err != nil {
 		return nil, err
 	}

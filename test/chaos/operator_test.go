@@ -315,7 +315,7 @@ func (w *world) lookAfter() {
 		his := w.forgotten[h.Name]
 		w.mu.Unlock()
 		for _, i := range state.Instances {
-			if his && h.Up && i.Host == h.Name && i.Condition == "off" && i.VMState == "active" && !i.Deleted {
+			if his && h.Up && i.Host == h.Name && i.Condition == "off" && (i.VMState == "active" || i.CrashStopped) && !i.Deleted {
 				w.log("an operator starts %s: %v", i.ID[:8], novasim.Direct{Cloud: w.cloud}.Reboot(context.Background(), i.ID))
 			}
 		}

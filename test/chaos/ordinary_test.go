@@ -56,7 +56,7 @@ func (w *world) has(name string) bool {
 // against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
 func (g guards) against() string {
 	switch {
-	case g.noUnread:
+	case g.noUnread, g.noPurgeProof:
 		return "users"
 	case g.noMoving, g.noPostCopy:
 		return "moves"

@@ -87,6 +87,11 @@ type guards struct {
 	noByID       bool // a supervisor takes a list that lacks an instance for a failure of the database
 	noTaskReset  bool // a supervisor does not see that Nova refuses an instance for its task
 	noPostCopy   bool // a supervisor does not ask for live migrations in post-copy
+	noSync       bool // a supervisor takes the stop of Nova's power sync for a user's
+	noPeers      bool // a supervisor believes that all hosts share their disks if some do
+	noEphemeral  bool // a supervisor does not see that an instance has an ephemeral disk
+	noBindings   bool // a supervisor does not ask where ports and volumes are bound
+	noPurgeProof bool // a supervisor believes that any command after an evacuation has purged the queue
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
@@ -135,8 +140,6 @@ type world struct {
 	stale   nova.Service // the service of an old host name, which nobody has deleted; zero: there is none
 	boots   sync.WaitGroup
 	over    atomic.Bool // the run has ended
-	// asked is what records ask operators to do for instances that are off.
-	asked []doubled
 	// operated is when an operator last did something, by what it was and to which host or instance.
 	operated map[string]time.Time
 	// insisted are the hosts on which an operator is at work, forgotten those that an operator has had forgotten.
@@ -591,6 +594,7 @@ func (p *process) Servers(ctx context.Context, host string) (servers []nova.Serv
 	err = p.ask(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
 	for n := range servers {
 		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
+		servers[n].Ephemeral = servers[n].Ephemeral && !p.w.guards.noEphemeral
 	}
 	if r, found := p.w.recordOf(host); p.w.guards.noOthers && found && !r.Unfinished() {
 		for n := range servers {
@@ -651,12 +655,28 @@ func (p *process) Course(ctx context.Context, id string, created time.Time) (cou
 	return course, err
 }
 
-func (p *process) Actions(ctx context.Context, id string) (names []string, err error) {
-	err = p.ask(ctx, "actions", id, func() (err error) { names, err = p.direct().Actions(ctx, id); return err })
+func (p *process) Actions(ctx context.Context, id string) (actions []nova.Action, err error) {
+	err = p.ask(ctx, "actions", id, func() (err error) { actions, err = p.direct().Actions(ctx, id); return err })
 	if p.w.guards.noStopped {
-		names = nil
+		actions = nil
 	}
-	return names, err
+	for n := range actions {
+		actions[n].ByNova = actions[n].ByNova && !p.w.guards.noSync
+	}
+	return actions, err
+}
+
+func (p *process) RootOnVolume(ctx context.Context, s nova.Server) (onVolume bool, err error) {
+	err = p.ask(ctx, "server", s.ID, func() (err error) { onVolume, err = p.direct().RootOnVolume(ctx, s); return err })
+	return onVolume, err
+}
+
+func (p *process) Misplaced(ctx context.Context, s nova.Server) (m nova.Misplaced, err error) {
+	if p.w.guards.noBindings {
+		return m, nil
+	}
+	err = p.ask(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().Misplaced(ctx, s); return err })
+	return m, err
 }
 
 func (p *process) Reset(ctx context.Context, id, vmState string) error {
@@ -668,6 +688,11 @@ func (p *process) Reset(ctx context.Context, id, vmState string) error {
 
 func (p *process) Aggregates(ctx context.Context) (all []nova.Aggregate, err error) {
 	err = p.ask(ctx, "aggregates", "", func() (err error) { all, err = p.direct().Aggregates(ctx); return err })
+	for n := range all {
+		if p.w.guards.noPeers {
+			all[n].Hosts = p.w.hosts
+		}
+	}
 	return all, err
 }
 
@@ -739,6 +764,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 			forced = forced || h.Name == source && h.ForcedDown
 		}
 		p.w.sendsDisk(p.id, id)
+		p.w.sendsShared(p.id, id, dest)
 		p.w.sendsDisarmed(p.id, source)
 		if !stopped {
 			p.w.sendsRunning(p.id, id)
@@ -1682,7 +1708,7 @@ func (w *world) stillSays(host, text string) bool {
 // operate does what the records ask an operator to do.
 func (w *world) operate() {
 	w.first().cloud.AwaitWrites() // operators' changes hang as all others do
-	w.startOff()
+	w.mendBroken()
 	w.deleteLost()
 	w.lookAfter()
 	w.decide(false)
@@ -1693,9 +1719,9 @@ func (w *world) operate() {
 	for _, r := range all {
 		host := w.host(r.Host)
 		w.admitFlapping(r)
-		if about := "heed " + r.Host; time.Since(w.operated[about]) > time.Minute {
+		if about := "heed " + r.Host; r.Failed > 0 && !r.Unfinished() && time.Since(w.operated[about]) > time.Minute {
 			w.operated[about] = time.Now()
-			w.heed(r.Wait.String())
+			w.heed(r)
 		}
 		w.endHold(r, host)
 		if name := named.FindStringSubmatch(r.Wait.String()); name != nil && time.Since(w.operated["name "+r.Host]) > time.Minute {
@@ -1767,75 +1793,6 @@ func (w *world) operate() {
 			w.operated[r.Host] = time.Now()
 			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
 			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
-		}
-	}
-}
-
-// off finds an instance that supervisors do not start, because a guest of it may run on another host.
-var off = regexp.MustCompile(`a guest of it may run on (\S+), which Nova does not know of: destroy that guest, then ('openstack server set --state active \S+', then )?'openstack server reboot --hard (\S+)'`)
-
-// inError finds an instance that is in error on its host, and that supervisors do not start.
-var inError = regexp.MustCompile(`if no other host has a guest of it, ('openstack server set --state active \S+', then )?'openstack server (reboot --hard|stop) (\S+)'`)
-
-// hangs finds an instance in a task whose message may be lost.
-var hangs = regexp.MustCompile(`if that does not end, 'openstack server set --state active (\S+)'`)
-
-// heed notes what a record asks operators to do for an instance.
-func (w *world) heed(line string) {
-	var ask doubled
-	if asked := off.FindStringSubmatch(line); asked != nil {
-		ask = doubled{id: asked[3], elsewhere: asked[1], inTask: asked[2] != ""}
-	} else if asked := inError.FindStringSubmatch(line); asked != nil {
-		ask = doubled{id: asked[3], stop: asked[2] == "stop", inTask: asked[1] != ""}
-	} else if asked := hangs.FindStringSubmatch(line); asked != nil {
-		ask = doubled{id: asked[1], hangs: true}
-	} else {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.asked = append(w.asked, ask)
-}
-
-// doubled is an instance that is off on its host. elsewhere is the host on which a guest of it may run, if any.
-type doubled struct {
-	id, elsewhere string
-	stop          bool // the operator has to stop it, not to start it
-	hangs         bool // it is in a task that may still end
-	inTask        bool // the operator has to end its task first
-}
-
-// startOff has an operator start the instances that supervisors did not start, as the records asked.
-func (w *world) startOff() {
-	w.mu.Lock()
-	asked := w.asked
-	w.asked = nil
-	w.mu.Unlock()
-	for _, a := range asked {
-		if a.inTask {
-			_ = w.cloud.ResetState(a.id, "active", "")
-		}
-		for _, i := range w.cloud.State().Instances {
-			if i.ID == a.id && a.hangs {
-				if i.VMState == "active" && i.TaskState != "" && len(i.GuestsOn) == 0 {
-					w.log("%s is started on %s, as a record asks: %v", i.Name, i.Host, errors.Join(w.cloud.ResetState(i.ID, "active", ""), w.cloud.Reboot(i.ID, "")))
-				}
-			} else if i.ID == a.id && a.elsewhere == "" && (i.VMState == "error" || a.inTask) {
-				for _, on := range i.GuestsOn { // "if no other host has a guest of it"
-					if on != i.Host {
-						w.cloud.DestroyGuest(i.Name, on)
-					}
-				}
-				do, what := w.cloud.Reboot, "started"
-				if a.stop {
-					do, what = w.cloud.Stop, "stopped"
-				}
-				w.log("%s is %s on %s, as a record asks: %v", i.Name, what, i.Host, do(i.ID, "req-operator-"+i.ID))
-			} else if i.ID == a.id && a.elsewhere != "" && i.Host != a.elsewhere {
-				w.cloud.DestroyGuest(i.Name, a.elsewhere)
-				w.log("the guest of %s on %s is destroyed, and it is started on %s, as a record asks: %v", i.Name, a.elsewhere,
-					i.Host, w.cloud.Reboot(i.ID, "req-operator-"+i.ID))
-			}
 		}
 	}
 }
@@ -1962,6 +1919,9 @@ func (w *world) settled() string {
 			missing = append(missing, fmt.Sprintf("instance %s of %s is %s (%s %s), and nothing that is said has mended it",
 				i.ID[:8], i.Host, i.Condition, i.VMState, i.TaskState))
 		}
+		if i.CrashStopped && !i.Deleted && w.up(i.Host) && !w.stoppedForGood(i) {
+			missing = append(missing, fmt.Sprintf("instance %s of %s ran, and Nova's power sync has stopped it for good", i.ID[:8], i.Host))
+		}
 		if w.startedForGood(i) {
 			missing = append(missing, fmt.Sprintf("instance %s runs on %s, and its user had stopped it", i.ID[:8], i.Host))
 		}
@@ -1976,7 +1936,7 @@ func (w *world) inError() string {
 	for _, i := range w.cloud.State().Instances {
 		actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(context.Background(), i.ID)
 		if i.VMState == "error" && i.TaskState == "rebuilding" && i.Condition == "running" &&
-			!slices.Contains(actions, "rebuild") && len(w.around.sends[i.ID]) == 0 {
+			!slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" }) && len(w.around.sends[i.ID]) == 0 {
 			missing = append(missing, fmt.Sprintf("instance %s runs on %s, and Nova has it in error", i.ID[:8], i.Host))
 		}
 	}

@@ -56,6 +56,11 @@ type Config struct {
 	// ResumeGuests makes every nova-compute, at its start, start the guests that ran when
 	// its host lost its power (resume_guests_state_on_host_boot).
 	ResumeGuests bool
+	// SyncDelay is how long after its start a nova-compute first compares Nova's states with its guests, and stops the
+	// instances whose guests are off. The default is by chance, up to a minute (periodic_fuzzy_delay).
+	SyncDelay time.Duration
+	// RebootTime is how long a hard reboot takes.
+	RebootTime time.Duration
 	// PostCopy gives a live migration the status of post-copy when its guest is switched over.
 	PostCopy bool
 	// RefusesTasks makes Nova refuse to evacuate an instance that has a task, as it did before Zed (bug 1978983).
@@ -81,6 +86,14 @@ type Batch struct {
 	FromImage bool `json:"from_image,omitempty"`
 	// Image is the id of that image, by default DefaultImage.
 	Image string `json:"image,omitempty"`
+	// BootVolume: they were made with an image, and their root disks are volumes all the same. DataVolume: they have a
+	// volume beside their root disk. Ephemeral: their flavor has an ephemeral disk.
+	BootVolume bool `json:"boot_volume,omitempty"`
+	DataVolume bool `json:"data_volume,omitempty"`
+	Ephemeral  bool `json:"ephemeral,omitempty"`
+	// RebuildFault fails each of their rebuilds, on whatever host, and RebootFault each hard reboot.
+	RebuildFault string `json:"rebuild_fault,omitempty"`
+	RebootFault  string `json:"reboot_fault,omitempty"`
 	// Metadata and Tags are their user's.
 	Metadata map[string]string `json:"metadata,omitempty"`
 	Tags     []string          `json:"tags,omitempty"`

@@ -152,10 +152,30 @@ func (d Direct) account(id string) (nova.Account, error) {
 	}, failure("list actions of instance "+id, err)
 }
 
-// Actions names what was done to an instance, newest first.
-func (d Direct) Actions(_ context.Context, id string) ([]string, error) {
+// Actions lists what was done to an instance, newest first.
+func (d Direct) Actions(_ context.Context, id string) ([]nova.Action, error) {
 	account, err := d.account(id)
-	return account.Names(), err
+	return account.Actions, err
+}
+
+// RootOnVolume reports whether the root disk of an instance is a volume.
+func (d Direct) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
+	_, volumes, err := d.Cloud.Attachments(s.ID)
+	return len(volumes) > 0 && volumes[0].Device == RootDevice, failure("list the volumes of instance "+s.ID, err)
+}
+
+// Misplaced names the port and the volumes of an instance that are bound to another host.
+func (d Direct) Misplaced(_ context.Context, s nova.Server) (m nova.Misplaced, err error) {
+	port, volumes, err := d.Cloud.Attachments(s.ID)
+	if err == nil && port.Host != s.Host {
+		m.Ports = []string{port.ID}
+	}
+	for _, v := range volumes {
+		if v.Host != s.Host {
+			m.Volumes = append(m.Volumes, v.ID)
+		}
+	}
+	return m, failure("list the ports of instance "+s.ID, err)
 }
 
 // Course tells how far an evacuation has come.

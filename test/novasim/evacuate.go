@@ -259,17 +259,21 @@ func (c *Cloud) claim(a *attempt) {
 	a.record.Dest = h.name
 	c.set(a.record, nova.StatusPreMigrating)
 	a.event = c.begin(a.action, "compute_rebuild_instance", h.name)
-	if h.guests[i.id] {
+	if h.disks[i.id] { // libvirt also finds a domain that is defined and off
 		c.exists(a)
 		return
 	}
 	c.later(a, cmp.Or(h.claimDelay, c.cfg.ClaimDelay), func() {
+		if i.taskState == "rebuilding" { // the port moves first, and no failure moves it back
+			i.portOn = h.name
+		}
 		if refusal := c.attach(i); refusal != "" {
 			c.fail(a, refusal)
 			i.err(c, "", refusal)
 			return
 		}
 		if c.save(a, "rebuilding", "rebuild_block_device_mapping", "rebuilding") {
+			i.volumesOn = h.name
 			c.settle(a, func() {
 				if c.save(a, "rebuild_block_device_mapping", "rebuild_spawning", "rebuild_spawning") {
 					c.later(a, c.rebuildTime(h), func() { c.spawn(a) })
@@ -283,7 +287,7 @@ func (c *Cloud) claim(a *attempt) {
 // (nova/compute/manager.py, detach_block_devices). It gives Cinder's refusal, if any.
 func (c *Cloud) attach(i *instance) (refusal string) {
 	switch {
-	case i.fromImage:
+	case len(i.volumes()) == 0:
 	case c.noVolumes:
 		return "Connection to cinder host failed: Unable to establish connection"
 	case strings.Contains(i.volumeStatus, "error"):
@@ -369,10 +373,15 @@ func (c *Cloud) spawn(a *attempt) {
 		c.fail(a, h.fail)
 		i.err(c, "", h.fail)
 		return
+	case i.rebuildFault != "":
+		c.fail(a, i.rebuildFault)
+		i.err(c, "", i.rebuildFault)
+		return
 	case h.guests[i.id]:
 		c.exists(a)
 		return
 	}
+	i.blank = i.blank || i.hasHostDisk() && !h.sharesWith(c.host(a.record.Source))
 	c.run(i, h)
 	if h.cutOff {
 		c.fail(a, "RemoteError")
@@ -384,6 +393,7 @@ func (c *Cloud) spawn(a *attempt) {
 	}
 	i.vmState, i.launched = "active", c.now
 	if a.vmState != "stopped" {
+		i.crashStopped = false
 		c.arrive(a)
 		return
 	}
@@ -406,7 +416,8 @@ func (c *Cloud) arrive(a *attempt) {
 			c.fail(a, fmt.Sprintf("Instance %s could not be found.", i.id))
 			return
 		}
-		i.host, i.updated = h.name, c.now
+		i.moveTo(h)
+		i.updated = c.now
 		c.settle(a, func() {
 			// The destination overwrites the status that the source has written (case F).
 			c.set(a.record, nova.StatusDone)

@@ -1,6 +1,7 @@
 package novasim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,6 +41,8 @@ type host struct {
 	failLeft                int // how many rebuilds are still to fail; negative: all
 	hang, cutOff            bool
 	capacity                int
+	syncDelay               time.Duration
+	storage                 string
 }
 
 func (c *Cloud) host(name string) *host {
@@ -91,7 +94,7 @@ func (c *Cloud) addHost(name string) {
 
 // HostChange changes a host; a nil or empty field leaves a thing as it is.
 type HostChange struct {
-	// Power is on or off. Off kills nova-compute and all guests; their disks stay. On
+	// Power is on or off. Off kills nova-compute and all guests; their disks and domains stay. On
 	// starts nova-compute, unless Compute is held.
 	Power string `json:"power,omitempty"`
 	// Compute is start, stop (nova-compute finishes its rebuilds first, as after a
@@ -111,6 +114,10 @@ type HostChange struct {
 	// ResumeGuests is resume_guests_state_on_host_boot of the host's nova.conf, read when
 	// nova-compute starts.
 	ResumeGuests *bool `json:"resume_guests,omitempty"`
+	// SyncDelay is the host's own Config.SyncDelay.
+	SyncDelay string `json:"sync_delay,omitempty"`
+	// Storage names where the host keeps root and ephemeral disks. Hosts with the same name share them.
+	Storage string `json:"storage,omitempty"`
 	// Queue is purge: the broker drops what waits for nova-compute, as rabbitmqctl purge_queue does.
 	Queue string `json:"queue,omitempty"`
 	// Capacity is the number of instances for which the scheduler finds room, 0 for any.
@@ -132,10 +139,15 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	if err != nil {
 		return fmt.Errorf("claim_delay: %w", err)
 	}
+	syncDelay, err := ParseDuration(change.SyncDelay, h.syncDelay)
+	if err != nil {
+		return fmt.Errorf("sync_delay: %w", err)
+	}
 	if err := change.check(h); err != nil {
 		return err
 	}
-	h.rebuildTime, h.claimDelay = rebuildTime, claimDelay
+	h.rebuildTime, h.claimDelay, h.syncDelay = rebuildTime, claimDelay, syncDelay
+	h.storage = cmp.Or(change.Storage, h.storage)
 	if change.Fail != nil {
 		h.fail, h.failLeft = *change.Fail, -1
 		if change.FailCount > 0 {
@@ -278,6 +290,7 @@ func (c *Cloud) startCompute(h *host) {
 	if h.resume {
 		c.resumeGuests(h)
 	}
+	c.startSyncing(h)
 	queue := h.queue
 	h.queue = nil
 	for _, l := range queue {

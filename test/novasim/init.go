@@ -43,7 +43,7 @@ func (c *Cloud) initInstance(i *instance, h *host) {
 		i.vmState = "stopped"
 	case "powering-on", "rebooting_hard":
 		on()
-		i.vmState = "active"
+		i.vmState, i.crashStopped = "active", false
 	default:
 		return
 	}

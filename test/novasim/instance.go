@@ -10,17 +10,19 @@ import (
 
 // instance is an instance as Nova's database has it.
 type instance struct {
-	id, name, group    string
-	host               string // "" if Nova has none
-	vmState, taskState string
-	fault              string
-	fromImage          bool
-	image              string // its id
-	volumeStatus       string // of its root disk, if that is a volume; "" is in-use
-	specs, metadata    map[string]string
-	tags               []string
-	deleted            bool
-	updated, launched  time.Time
+	id, name, group                   string
+	host                              string // "" if Nova has none
+	vmState, taskState                string
+	fault                             string
+	fromImage                         bool
+	image                             string // its id
+	volumeStatus                      string // of its root disk, if that is a volume; "" is in-use
+	specs, metadata                   map[string]string
+	tags                              []string
+	bootVolume, dataVolume, ephemeral bool // as in Batch
+	rebuildFault, rebootFault         string
+	deleted                           bool
+	updated, launched                 time.Time
 
 	attempts []*attempt // its accepted evacuations
 	actions  []*action
@@ -32,6 +34,12 @@ type instance struct {
 	// replayed is true once a destination has read the message of an evacuation long after it was sent. From then on,
 	// harm to this instance is of the kind Replayed.
 	replayed bool
+	// portOn and volumesOn are the hosts to which Neutron and Cinder point.
+	portOn, volumesOn string
+	// blank is true once a rebuild has given it a blank disk in the place of its own.
+	blank bool
+	// crashStopped is true while it is stopped only because its guest had lost its power.
+	crashStopped bool
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
 }
@@ -60,8 +68,10 @@ func (c *Cloud) addInstances(batch Batch) []string {
 		id, name := UUID(c.ids), fmt.Sprintf("%s-%d", cmp.Or(batch.Name, "vm"), len(c.instances)+1)
 		i := &instance{
 			id: id, name: name, host: h.name, group: batch.Group, vmState: cmp.Or(batch.VMState, "active"),
-			fromImage: batch.FromImage, image: cmp.Or(batch.Image, DefaultImage),
+			fromImage: batch.FromImage || batch.BootVolume, image: cmp.Or(batch.Image, DefaultImage),
 			specs: batch.ExtraSpecs, metadata: batch.Metadata, tags: batch.Tags,
+			bootVolume: batch.BootVolume, dataVolume: batch.DataVolume, ephemeral: batch.Ephemeral,
+			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
 			updated: c.now, launched: c.now,
 		}
 		if i.vmState == "shelved_offloaded" {
@@ -70,9 +80,11 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			h.guests[i.id], h.disks[i.id], h.allocated[i.id] = true, true, true
 			i.ranOn = []string{h.name}
 		}
-		if i.vmState == "stopped" {
-			a := c.act(i, "req-"+i.id, "stop")
-			c.finish(a, c.begin(a, "compute_stop_instance", h.name), "")
+		for name, turn := range turns {
+			if turn.to == i.vmState && i.vmState != "active" {
+				a := c.act(i, "req-"+i.id, name)
+				c.finish(a, c.begin(a, "compute_"+name+"_instance", h.name), "")
+			}
 		}
 		c.instances = append(c.instances, i)
 		c.byID[i.id] = i
@@ -85,7 +97,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 func (c *Cloud) SetVolume(id, status string) error {
 	defer c.lock()()
 	i, err := c.instance(id)
-	if err == nil && i.fromImage {
+	if err == nil && len(i.volumes()) == 0 {
 		err = fmt.Errorf("instance %s has no volume", id)
 	}
 	if err == nil {
@@ -114,7 +126,14 @@ func (c *Cloud) RebootGuests(host string) {
 	h := c.host(host)
 	for _, i := range c.instances {
 		if h != nil && h.compute && c.isOff(i, h) && !strings.HasPrefix(i.taskState, "resize_") {
-			c.run(i, h)
+			if c.run(i, h); i.crashStopped {
+				i.vmState, i.crashStopped = "active", false
+			}
 		}
 	}
+}
+
+// MendInstance removes the causes for which the rebuilds and reboots of an instance fail.
+func (c *Cloud) MendInstance(id string) error {
+	return c.ask(id, "", "", func(i *instance) error { i.rebuildFault, i.rebootFault = "", ""; return nil })
 }

@@ -150,13 +150,14 @@ func (c *Cloud) land(m *move) {
 	if !m.to.compute {
 		c.next(m.from, c.cfg.RPCTimeout, func() {
 			delete(m.from.disks, i.id)
-			i.host = m.to.name
+			i.moveTo(m.to)
 			c.set(m.migration, "error")
 			i.err(c, "", "MessagingTimeout")
 		})
 		return
 	}
-	i.host, i.taskState, i.updated = m.to.name, "", c.now
+	i.moveTo(m.to)
+	i.taskState, i.updated = "", c.now
 	delete(m.from.disks, i.id)
 	delete(m.from.allocated, m.UUID)
 	c.set(m.migration, nova.StatusCompleted)
@@ -225,7 +226,8 @@ func (c *Cloud) copyDisk(m *move) {
 		}
 		if c.turnTo(m, "resize_migrating", "resize_migrated") {
 			c.set(m.migration, "post-migrating")
-			i.host, m.to.disks[i.id] = m.to.name, true
+			i.moveTo(m.to)
+			m.to.disks[i.id] = true
 			m.to.cast(func() { c.finishMove(m) }, nil)
 		}
 	})
@@ -292,7 +294,7 @@ func (c *Cloud) RevertResize(id, request string) error {
 					return
 				}
 				c.giveBack(m)
-				if i.host = m.from.name; m.running {
+				if i.moveTo(m.from); m.running {
 					c.run(i, m.from)
 				}
 				if c.turnTo(m, "resize_reverting", "") {

@@ -57,7 +57,7 @@ func TestALiveMigration(t *testing.T) {
 			s.host("compute-1", HostChange{Compute: "kill"})
 			s.host("compute-1", HostChange{Compute: "start"})
 		}, "ACTIVE active - compute-1, error compute-2", "compute-2",
-			"ACTIVE active - compute-1, error compute-2", "compute-2", "live-migration/instance"},
+			"SHUTOFF stopped - compute-1, error compute-2", "compute-2", "live-migration/instance"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, id := moving(t)

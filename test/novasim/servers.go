@@ -21,6 +21,7 @@ func (c *Cloud) server(i *instance) Server {
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState,
 		Updated: seconds(i.updated), Launched: seconds(i.launched),
 		FromImage: i.fromImage, ExtraSpecs: i.specs, Metadata: i.metadata, Tags: i.tags,
+		Ephemeral: i.ephemeral, RootDevice: RootDevice, Volumes: each(i.volumes(), func(v Attachment) string { return v.ID }),
 	}}
 	if i.fromImage {
 		s.Image = i.image
@@ -120,11 +121,13 @@ var turns = map[string]struct {
 	from     []string
 	task, to string
 }{
-	"stop":    {[]string{"active", "rescued", "error"}, "powering-off", "stopped"},
-	"start":   {[]string{"stopped"}, "powering-on", "active"},
-	"pause":   {[]string{"active"}, "pausing", "paused"},
-	"suspend": {[]string{"active"}, "suspending", "suspended"},
-	"rescue":  {[]string{"active", "stopped", "error"}, "rescuing", "rescued"},
+	"stop":     {[]string{"active", "rescued", "error"}, "powering-off", "stopped"},
+	"start":    {[]string{"stopped"}, "powering-on", "active"},
+	"pause":    {[]string{"active"}, "pausing", "paused"},
+	"suspend":  {[]string{"active"}, "suspending", "suspended"},
+	"resume":   {[]string{"suspended"}, "resuming", "active"},
+	"unrescue": {[]string{"rescued"}, "unrescuing", "active"},
+	"rescue":   {[]string{"active", "stopped", "error"}, "rescuing", "rescued"},
 }
 
 func (c *Cloud) turn(id, request, name string) error {
@@ -134,7 +137,7 @@ func (c *Cloud) turn(id, request, name string) error {
 			return err
 		}
 		return c.onHost(i, turn.task, func(h *host) {
-			i.vmState = turn.to
+			i.vmState, i.crashStopped = turn.to, false
 			if turn.to == "active" && h.disks[i.id] {
 				h.guests[i.id] = true
 			}
@@ -160,6 +163,12 @@ func (c *Cloud) Suspend(id, request string) error { return c.turn(id, request, "
 
 // Rescue boots an instance from a rescue image.
 func (c *Cloud) Rescue(id, request string) error { return c.turn(id, request, "rescue") }
+
+// Resume ends Suspend.
+func (c *Cloud) Resume(id, request string) error { return c.turn(id, request, "resume") }
+
+// Unrescue ends Rescue.
+func (c *Cloud) Unrescue(id, request string) error { return c.turn(id, request, "unrescue") }
 
 // Shelve takes an instance off its host, at once as with shelved_offload_time=0, Nova's
 // default.
@@ -278,11 +287,31 @@ func (c *Cloud) Reboot(id, request string) error {
 			return err
 		}
 		return c.onHost(i, "rebooting_hard", func(h *host) {
-			if i.vmState = "active"; h.disks[i.id] {
-				c.run(i, h)
+			if c.cfg.RebootTime == 0 {
+				c.reboot(i, h)
+				return
 			}
+			i.taskState = "rebooting_hard"
+			c.next(h, c.cfg.RebootTime, func() {
+				if i.taskState == "rebooting_hard" && i.host == h.name && !i.deleted {
+					i.taskState, i.updated = "", c.now
+					c.reboot(i, h)
+				}
+			})
 		})
 	})
+}
+
+// reboot ends a hard reboot.
+func (c *Cloud) reboot(i *instance, h *host) {
+	if i.crashStopped = false; i.rebootFault != "" {
+		delete(h.guests, i.id)
+		i.err(c, "", i.rebootFault)
+		return
+	}
+	if i.vmState = "active"; h.disks[i.id] {
+		c.run(i, h)
+	}
 }
 
 // Rebuild is a user's request: Nova makes the instance anew from its image, on the same host.
@@ -292,7 +321,7 @@ func (c *Cloud) Rebuild(id, request string) error {
 			return err
 		}
 		return c.onHost(i, "rebuilding", func(h *host) {
-			if i.vmState != "stopped" {
+			if i.crashStopped = false; i.vmState != "stopped" {
 				i.vmState = "active"
 				c.run(i, h)
 			}

@@ -206,6 +206,12 @@ type InstanceState struct {
 	RanOn    []string `json:"ran_on"`
 	// Accepted counts the evacuations that Nova accepted.
 	Accepted int `json:"accepted"`
+	// Blank is true if an evacuation has given it a blank root or ephemeral disk.
+	Blank bool `json:"blank,omitempty"`
+	// Unplugged is true if its port or a volume is bound to another host than its own.
+	Unplugged bool `json:"unplugged,omitempty"`
+	// CrashStopped is true if it is stopped only because Nova's power sync found its guest off after a power cut.
+	CrashStopped bool `json:"crash_stopped,omitempty"`
 	// Down is when its guest last lost its power, and Up when a guest was last started.
 	Down time.Time `json:"down,omitzero"`
 	Up   time.Time `json:"up,omitzero"`
@@ -245,6 +251,8 @@ func (c *Cloud) State() State {
 			ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
 			Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 			GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
+			Blank: i.blank, CrashStopped: i.crashStopped && i.vmState == "stopped",
+			Unplugged: i.portOn != i.host || len(i.volumes()) > 0 && i.volumesOn != i.host,
 		})
 	}
 	return s

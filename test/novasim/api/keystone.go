@@ -141,6 +141,7 @@ func catalog(base string) []any {
 	var all []any
 	for _, service := range []struct{ kind, path string }{
 		{"identity", "/v3"}, {"compute", "/v2.1"}, {"placement", "/placement"}, {"image", "/image"},
+		{"network", "/network"}, {"volumev3", "/volume/v3/" + adminProject},
 	} {
 		var endpoints []any
 		for _, i := range []string{"public", "internal", "admin"} {

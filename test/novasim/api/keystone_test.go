@@ -75,7 +75,8 @@ func TestTheTokenSaysWhenItExpiresAndWhereToGo(t *testing.T) {
 			}
 		}
 		var want []string
-		for _, service := range []string{"identity /v3", "compute /v2.1", "placement /placement", "image /image"} {
+		for _, service := range []string{"identity /v3", "compute /v2.1", "placement /placement", "image /image",
+			"network /network", "volumev3 /volume/v3/" + adminProject} {
 			kind, path, _ := strings.Cut(service, " ")
 			for _, i := range []string{"public", "internal", "admin"} {
 				want = append(want, kind+" "+i+" RegionOne "+c.want+path)

@@ -26,12 +26,21 @@ func serverBody(r *request, i novasim.Server) object {
 	if i.FromImage {
 		body["image"] = object{"id": i.Image}
 	}
+	volumes := []any{}
+	for _, id := range i.Volumes {
+		volumes = append(volumes, object{"id": id})
+	}
+	body["os-extended-volumes:volumes_attached"] = volumes
+	if r.version >= 3 {
+		body["OS-EXT-SRV-ATTR:root_device_name"] = i.RootDevice
+	}
 	if r.version >= 26 {
 		body["tags"] = append([]string{}, i.Tags...)
 	}
 	if r.version >= 47 {
 		body["flavor"] = object{
 			"original_name": "m1.tiny", "vcpus": 1, "ram": 512, "disk": 1, "extra_specs": orEmpty(i.ExtraSpecs),
+			"ephemeral": map[bool]int{true: 1}[i.Ephemeral],
 		}
 	}
 	return body
@@ -103,6 +112,8 @@ var serverActions = map[string]func(c *novasim.Cloud, id, request string, d deta
 	"pause":         bare((*novasim.Cloud).Pause),
 	"suspend":       bare((*novasim.Cloud).Suspend),
 	"rescue":        bare((*novasim.Cloud).Rescue),
+	"resume":        bare((*novasim.Cloud).Resume),
+	"unrescue":      bare((*novasim.Cloud).Unrescue),
 	"shelve":        bare((*novasim.Cloud).Shelve),
 	"rebuild":       bare((*novasim.Cloud).Rebuild),
 	"lock":          bare((*novasim.Cloud).Lock),
@@ -247,6 +258,9 @@ func (s *Server) showAction(r *request) (any, error) {
 
 func actionBody(a novasim.Action) object {
 	body := object{"action": a.Name, "request_id": a.Request, "start_time": dbTime(a.Started), "message": nil}
+	if body["user_id"] = "u-admin"; a.ByNova {
+		body["user_id"] = nil
+	}
 	if a.Failed {
 		body["message"] = "Error"
 	}

@@ -159,7 +159,7 @@ func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 		if hosts := w.guests(left[0]); !slices.Equal(hosts, []string{"compute-2"}) {
 			w.Errorf("its guests are on %v", hosts)
 		}
-		says := "a guest of it may run on compute-2, which Nova does not know of: destroy that guest, then 'openstack server reboot --hard " + left[0]
+		says := "On compute-2: virsh destroy " + left[0]
 		if !slices.ContainsFunc(w.log.AllEntries(), func(e *logrus.Entry) bool { return strings.Contains(e.Message, says) }) {
 			w.Error("nobody says so")
 		}
@@ -182,15 +182,15 @@ func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 		}
 		w.power()
 		named := func(do string) {
-			w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), do) && r.Failed == 2 })
+			w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), do) && r.Failed > 0 })
 		}
 		w.until("in service", func(r record.Record) bool { return r.Failed == 2 })
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown {
 			w.Errorf("it is not in service: %+v", s)
 		}
 		mend := map[string]func(){
-			"reboot --hard " + ran[0] + "' starts it":                  func() { w.must(w.cloud.Reboot(ran[0], "req-operator")) },
-			"stop " + stopped[0] + "' has it stopped again, as it was": func() { w.must(w.cloud.Stop(stopped[0], "req-operator")) },
+			"start it: openstack server reboot --hard " + ran[0]: func() { w.must(w.cloud.Reboot(ran[0], "req-operator")) },
+			"stop it again: openstack server stop " + stopped[0]: func() { w.must(w.cloud.Stop(stopped[0], "req-operator")) },
 		}
 		for range 2 { // the record names one instance at a time
 			for do, by := range mend {
@@ -254,7 +254,7 @@ func TestWhatHangsInATaskIsNamedWithWhatToDo(t *testing.T) {
 		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
 		w.power()
-		says := "may be off, in the task 'shelving': if that does not end, 'openstack server set --state active " + left[0]
+		says := "unless that takes more than 5 minutes: openstack server set --state active " + left[0]
 		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), says) })
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
 		if s := w.service(); !s.Up || !s.Enabled || w.record().Host != "" {
@@ -280,7 +280,7 @@ func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "start"}))
 		w.power()
 		w.start("ctl2")
-		says := "was sent elsewhere, and has not arrived: if no other host has a guest of it, 'openstack server set --state active " + left[0]
+		says := "If no other host has a guest of it, start it: openstack server set --state active " + left[0]
 		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), says) })
 	})
 }

@@ -1,0 +1,108 @@
+package evacuate
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// on returns the facts about the host by which instances are chosen. It asks only for those that decide about an
+// instance: for the aggregates once in a while, and for each image and root disk once.
+func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error) {
+	service, _ := history.ServiceOf(look.Services, e.Host)
+	able, err := e.Nova.StopsEvacuated(ctx)
+	if err != nil {
+		return choice.Host{}, err
+	}
+	if e.images == nil {
+		e.images, e.rootOnVolume = map[string]nova.Image{}, map[string]bool{}
+	}
+	on := choice.Host{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, StopsEvacuated: able}
+	for range 2 { // an image may decide whether a rule about aggregates counts
+		on.Aggregates, on.Told = e.inAggregates(ctx, service, look.Servers, on)
+		e.askImages(ctx, look.Servers, on)
+	}
+	e.askRootDisks(ctx, look.Servers, on)
+	return on, nil
+}
+
+// askImages asks for the images that decide about instances, for each image once.
+func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.Host) {
+	var away error
+	for _, s := range servers {
+		if e.Policy.Choice.Of(s, on).Missing == choice.Image {
+			e.ask(question{imageKey(s.Image), askImage}, &away, func() error {
+				image, err := e.Nova.Image(ctx, s.Image)
+				if err == nil {
+					e.images[s.Image] = image
+				}
+				return err
+			})
+		}
+	}
+}
+
+// imageKey returns the key of an image in Situation.NoAnswer.
+func imageKey(id string) string { return "image " + id }
+
+// inAggregates returns the aggregates of the host, if they decide about
+// an instance. told is false if they do not, or if Nova does not answer.
+func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
+	on choice.Host) (all []nova.Aggregate, told bool) {
+	on.Aggregates, on.Told = nil, false
+	undecided := func(s nova.Server) bool {
+		_, missing := on.SharesDiskOf(s)
+		return missing == choice.Aggregates || e.Policy.Choice.Of(s, on).Missing == choice.Aggregates
+	}
+	if !slices.ContainsFunc(servers, undecided) {
+		return nil, false
+	}
+	if e.Now().Sub(e.toldAt) > traceEvery {
+		e.aggregates, e.toldAt = nil, time.Time{}
+		var away error
+		e.ask(question{"", askAggregates}, &away, func() error {
+			all, err := e.Nova.Aggregates(ctx)
+			if err == nil {
+				e.aggregates, e.toldAt = choice.On(service, all).Aggregates, e.Now()
+			}
+			return err
+		})
+	}
+	return e.aggregates, !e.toldAt.IsZero()
+}
+
+// rootDisksAtOnce is how many instances are asked about concurrently.
+const rootDisksAtOnce = 8
+
+// askRootDisks asks whether root disks are volumes, where that decides about an instance.
+func (e *Engine) askRootDisks(ctx context.Context, servers []nova.Server, on choice.Host) {
+	open := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
+		return e.Policy.Choice.Missing(s, on) != choice.RootDisk || !e.due(question{rootDiskKey(s.ID), askRootDisk})
+	})
+	onVolume, errs := make([]bool, len(open)), make([]error, len(open))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(rootDisksAtOnce)
+	for n, s := range open {
+		group.Go(func() error {
+			if onVolume[n], errs[n] = e.Nova.RootOnVolume(ctx, s); nova.IsUnreachable(errs[n]) {
+				return errs[n] // the others would wait as long
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // errs has the errors
+	for n, s := range open {
+		if e.note(question{rootDiskKey(s.ID), askRootDisk}, errs[n]); errs[n] == nil {
+			e.rootOnVolume[s.ID] = onVolume[n]
+		}
+	}
+}
+
+// rootDiskKey returns the key of an instance's root disk in Situation.NoAnswer.
+func rootDiskKey(id string) string { return "root disk of " + id }

@@ -1,0 +1,178 @@
+package supervisor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// What an operator reads about instances that are down on a returned host.
+
+// longestDo is how many characters the commands for an instance may have in a record, which holds 600.
+const longestDo = 490
+
+// instancesOff: a host is in service again, and instances there do not run. It has the message of the first one.
+func instancesOff(host string, down []downInstance) obstacle {
+	if len(down) == 0 {
+		return obstacle{}
+	}
+	var names []string
+	for _, i := range down {
+		names = append(names, nameOf(i.Server))
+	}
+	m := down[0].why
+	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
+		host, len(down), identity.Abridged(names, mostNamed))
+	list := fmt.Sprintf("nova-evac status %s --instances", host)
+	if len(m.Do) > longestDo {
+		m.Do = "To see the commands: " + list
+		return m
+	}
+	more := "To leave it down: nova-evac forget " + host
+	if len(down) > 1 {
+		more = "To see all: " + list
+	}
+	if all := record.Acts(m.Do, more); !m.Calm() && len(all) <= longestDo {
+		m.Do = all
+	}
+	return m
+}
+
+func nameOf(i nova.Server) string { return cmp.Or(i.Name, i.ID) }
+
+// notStartedByUs is the Next of an instance that needs an operator.
+const notStartedByUs = "nova-evac does not start it."
+
+// startTime is more than a host takes to start its guests.
+const startTime = 5 * time.Minute
+
+// serverCommand returns the command that does something to an instance. Nova refuses that during a task, and this task
+// may never end. So the command ends the task first.
+func serverCommand(i nova.Server, do string) string {
+	text := fmt.Sprintf("openstack server %s %s", do, i.ID)
+	if i.TaskState != "" {
+		text = fmt.Sprintf("openstack server set --state active %s; %s", i.ID, text)
+	}
+	return text
+}
+
+const hardReboot = "reboot --hard"
+
+// restoreCommand returns what to do about an instance in error: start it, or stop it if it was stopped.
+func restoreCommand(i nova.Server, wasStopped bool) string {
+	if wasStopped {
+		return "stop it again: " + serverCommand(i, "stop")
+	}
+	return "start it: " + serverCommand(i, hardReboot)
+}
+
+// novaSays returns the message of an error, to stand inside a sentence.
+func novaSays(err error) string {
+	text := err.Error()
+	if e := (*nova.Error)(nil); errors.As(err, &e) {
+		text = e.Message
+	}
+	return strings.TrimRight(text, ". ")
+}
+
+func beingStarted(i nova.Server) obstacle {
+	return record.Goes(nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
+}
+
+func inTask(i nova.Server) obstacle {
+	return record.Goes(fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
+		Unless(startTime, serverCommand(i, hardReboot))
+}
+
+func suspended(i nova.Server) obstacle {
+	return record.Goes(nameOf(i)+" is suspended, as it was before.", "").To("resume it", serverCommand(i, "resume"))
+}
+
+// interrupted: the instance was in a state from which only its user knows the right way on.
+func interrupted(i nova.Server, state string) obstacle {
+	do := "To boot it: " + serverCommand(i, hardReboot)
+	switch state {
+	case "rescued":
+		do = "To boot it from its own disk: " + serverCommand(i, "unrescue")
+	case "resized":
+		do = record.Acts("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
+	}
+	return obstacle{Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
+		Next: notStartedByUs, Do: do}
+}
+
+func inError(i nova.Server, wasStopped bool) obstacle {
+	return obstacle{
+		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(strings.TrimRight(i.Fault, ". "), "Nova does not say why")),
+		Next:    notStartedByUs,
+		Do:      "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
+	}
+}
+
+func neverArrived(i nova.Server, wasStopped bool) obstacle {
+	return obstacle{Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
+		Do: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
+}
+
+func mayRunOn(i nova.Server, host string) obstacle {
+	return obstacle{
+		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
+		Next:    notStartedByUs,
+		Do: record.Acts(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
+			"Then: "+serverCommand(i, hardReboot)),
+	}
+}
+
+func offAgain(i nova.Server) obstacle {
+	return obstacle{Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
+		Do: record.Acts("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
+}
+
+func startRefused(i nova.Server, err error) obstacle {
+	return obstacle{Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaSays(err)), Next: notStartedByUs,
+		Do: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
+}
+
+func notInspected(i nova.Server, err error) obstacle {
+	return obstacle{Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaSays(err)),
+		Next: "nova-evac asks again.", Do: "If it is off, start it: " + serverCommand(i, hardReboot)}
+}
+
+func bindingsUnknown(i nova.Server, err error) obstacle {
+	return obstacle{
+		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
+			nameOf(i), novaSays(err)),
+		Next: notStartedByUs,
+		Do: record.Acts(fmt.Sprintf("See that they are bound to %s: openstack port list --server %s -c ID -c binding_host_id",
+			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
+	}
+}
+
+// misplaced: ports or volumes point to the destination of a failed rebuild. nova-manage refreshes the attachments only
+// of a stopped instance (since Nova 24).
+func misplaced(i nova.Server, m nova.Misplaced) obstacle {
+	var do []string
+	for _, port := range m.Ports {
+		do = append(do, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
+	}
+	next := "nova-evac starts it when they are bound to its host."
+	if len(m.Volumes) > 0 {
+		if next = notStartedByUs; i.VMState != "stopped" {
+			do = append(do, "Run: "+serverCommand(i, "stop"))
+		}
+		do = append(do, fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
+		for _, volume := range m.Volumes {
+			do = append(do, fmt.Sprintf("On a controller: nova-manage volume_attachment refresh %s %s connector.json",
+				i.ID, volume))
+		}
+		do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
+	}
+	return obstacle{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
+		Do: record.Acts(do...)}
+}

@@ -1,0 +1,110 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+const (
+	// restartWait is how long the return of a host waits for its guests to run, and restartPoll how often it looks. It is
+	// less than the time for which 'nova-evac admit' waits. After that the record stays, and the watch looks every
+	// downPoll.
+	restartWait, restartPoll = 90 * time.Second, 2 * time.Second
+	downPoll                 = time.Minute
+)
+
+// restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
+// still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
+func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
+	in := inspection{nova: c.s.Nova, host: host, fencing: fencing, first: c.stored().Failed == 0}
+	well, results := map[string]bool{}, map[string]error{}
+	end := c.s.Now().Add(restartWait)
+	for range every(c.ctx, restartPoll, atOnce) {
+		if down, err = in.down(c.ctx, well); err != nil {
+			return nil, err
+		}
+		for n, i := range down {
+			result, tried := results[i.ID]
+			switch {
+			case !i.remedy.automatic():
+			case tried && result == nil:
+				down[n].remedy, down[n].why = byOperator, offAgain(i.Server)
+			case tried:
+				down[n].remedy, down[n].why = byOperator, startRefused(i.Server, result)
+			default:
+				if err := c.s.May(); err != nil {
+					return nil, err
+				}
+				switch err := c.apply(i); {
+				case nova.IsUnreachable(err):
+					return nil, err
+				case err == nil, refuses(err) && !nova.IsConflict(err): // after any other error the next look decides
+					results[i.ID] = err
+				}
+			}
+		}
+		pending := func(i downInstance) bool { return i.remedy.automatic() || i.remedy == byWaiting }
+		if !slices.ContainsFunc(down, pending) || c.s.Now().After(end) {
+			return byUrgency(down), nil
+		}
+	}
+	return nil, context.Cause(c.ctx)
+}
+
+// apply carries out an automatic remedy. First it ends a task that nobody else will end, because Nova reboots no
+// instance that is being rebuilt. A hard reboot also starts a stopped instance, and unlike a start it leaves a fault if it
+// fails.
+func (c *claim) apply(i downInstance) error {
+	ctx := context.WithoutCancel(c.ctx)
+	if i.TaskState != "" {
+		if err := c.s.Nova.Reset(ctx, i.ID, "error"); err != nil {
+			return err
+		}
+	}
+	request, became := c.s.Nova.Reboot, "is started there again"
+	if i.remedy == byStop {
+		request, became = c.s.Nova.Stop, "is off there, as it was when the host died"
+	}
+	err := request(ctx, i.ID)
+	if err == nil {
+		c.log.WithField("instance", i.ID).Info("it was left on the host, and " + became)
+	}
+	return err
+}
+
+// stillDown returns the instances that are down on a host which is in service again. It changes nothing.
+func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
+	told, _ := record.ParseReason(service.DisabledReason)
+	fencing := history.ClockOf(s.Nova.Skew()).Recorded(r, told, s.Machine, s.known.appearance(r))
+	return inspection{nova: s.Nova, host: service.Host, fencing: fencing}.down(ctx, map[string]bool{})
+}
+
+// whatIsDown answers the question whatIsOff, anew every downPoll. The answer is yes if a supervisor can start an instance
+// now, as after an operator has bound its ports, and this one has not tried those very instances before.
+func (w *watch) whatIsDown(ctx context.Context, h *host) (fact, error) {
+	m := w.remembers(h.Host)
+	if w.s.Now().Sub(m.lookedOff) < downPoll {
+		return m.off, nil
+	}
+	down, err := w.s.stillDown(ctx, h.Record, h.match.Service)
+	if err != nil {
+		return fact{}, err
+	}
+	startable := ""
+	for _, i := range down {
+		if i.remedy.automatic() {
+			startable += i.ID + i.Updated.String()
+		}
+	}
+	m.off = fact{because: instancesOff(h.Host, down), yes: startable != m.restarted && startable != "", count: len(down)}
+	if startable != "" && !m.off.yes {
+		m.off.because = obstacle{} // the record has Nova's refusal, which only a request tells
+	}
+	m.startable, m.lookedOff = startable, w.s.Now()
+	return m.off, nil
+}

@@ -1,0 +1,107 @@
+package chaos
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- instances that are down on a host that has returned
+
+// broken is the name of instances whose rebuilds fail on every host.
+const broken = "broken"
+
+// breakSome adds such instances in some worlds, and lets reboots take their time.
+func (w *world) breakSome(cfg *novasim.Config) {
+	cfg.RebootTime = time.Duration(max(0, w.chance("reboot")-0.5) * float64(time.Minute))
+	if (w.guards.noBindings || w.chance("broken") < 0.15) && !w.restoresNova() {
+		w.count("rebuilds of an instance fail on every host")
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 1 + int(w.chance("how many broken")*2), Host: w.hosts[0],
+			Name: broken, RebuildFault: "Image could not be found."})
+	}
+}
+
+// mendBroken has an operator remove the cause of those failures, long after the chaos. Where their host could return,
+// they run there by then.
+func (w *world) mendBroken() {
+	if time.Since(w.began) < 3*chaosTime {
+		return
+	}
+	for _, i := range w.cloud.State().Instances {
+		if strings.HasPrefix(i.Name, broken) && w.operated["mend "+i.ID].IsZero() {
+			w.operated["mend "+i.ID] = time.Now()
+			_ = w.cloud.MendInstance(i.ID)
+		}
+	}
+}
+
+// advised finds the commands in the text of a record.
+var advised = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
+	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
+
+// heed has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
+func (w *world) heed(r cib.Stored) {
+	// The text may be a minute old, and Nova's state newer. So the operator gives it that long to change.
+	text, about := r.Wait.String(), "read "+r.Host+r.Wait.String()
+	if w.operated[about].IsZero() {
+		w.operated[about] = time.Now()
+	}
+	if read := time.Since(w.operated[about]); read < time.Minute || r.Wait.Calm(read) || !w.up(w.host(r.Host)) {
+		return
+	}
+	delete(w.operated, about)
+	for _, m := range advised.FindAllStringSubmatch(text, -1) {
+		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
+		i := w.instance(id)
+		if i.Host != w.host(r.Host) || i.VMState == "active" && i.Condition == "running" && m[8] == "" && len(i.GuestsOn) == 1 && i.TaskState == "" {
+			continue // it needs that no more
+		}
+		var err error
+		switch request := "req-operator-" + id; {
+		case m[3] != "":
+			err = w.cloud.BindPort(m[4], m[3])
+		case m[5] != "":
+			err = w.cloud.RefreshVolumes(id)
+		case m[7] != "":
+			if i.TaskState != "" {
+				err = w.cloud.ResetState(id, "active", "")
+			}
+			w.cloud.DestroyGuest(i.Name, m[7])
+		case m[1] == "set --state active":
+			err = w.cloud.ResetState(id, "active", "")
+		case m[1] == "resize confirm":
+			err = w.cloud.ConfirmResize(id, request)
+		default:
+			for _, on := range i.GuestsOn { // "if no other host has a guest of it"
+				w.cloud.DestroyGuest(i.Name, on)
+			}
+			if m[1] == "stop" {
+				err = w.cloud.Stop(id, request)
+			} else {
+				err = w.cloud.Reboot(id, request)
+			}
+		}
+		w.log("an operator runs %q, as the record of %s asks: %v", m[0], r.Host, err)
+	}
+}
+
+// instance returns the truth about an instance.
+func (w *world) instance(id string) novasim.InstanceState {
+	for _, i := range w.cloud.State().Instances {
+		if i.ID == id {
+			return i
+		}
+	}
+	return novasim.InstanceState{}
+}
+
+// stoppedForGood reports whether it is no fault of ours that an instance stays as Nova's power sync has stopped it: a
+// rule wants it stopped, or a neighbour has evacuated it so.
+func (w *world) stoppedForGood(i novasim.InstanceState) bool {
+	w.around.mu.Lock()
+	defer w.around.mu.Unlock()
+	return w.cold(i) || len(w.around.sends[i.ID]) > 0
+}
