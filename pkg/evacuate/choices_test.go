@@ -106,7 +106,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 					"evacuate", "leave")}})
 	}
 	cloud := novasim.New(cfg)
-	cloud.SetAggregate(novas.Aggregate{Name: "rack", Hosts: []string{some(dead, "d1"), "d2"},
+	cloud.SetAggregate(novas.Aggregate{Name: "rack", Hosts: []string{some(dead, "d2"), "d1"},
 		Metadata: map[string]string{some("rack", choice.SharedDisks): some("1", "true")}})
 	cloud.SetImage("w", novas.Image{Tags: []string{"windows"}})
 	cloud.SetImage("l", novas.Image{Properties: map[string]string{"os_type": "linux"}})
