@@ -69,7 +69,7 @@ func simulated(t *testing.T, microversion string) {
 		},
 		Freeze: func(service string) error { return freeze(service, "freeze") },
 		Thaw:   func(service string) error { return freeze(service, "thaw") },
-		Volume: cloud.SetVolume,
+		Volume: cloud.SetVolume, SoftDelete: cloud.SoftDelete,
 		Start: func(host string) error {
 			return change(host, novasim.HostChange{Power: "on", Compute: "start"})
 		},
@@ -90,6 +90,15 @@ func simulated(t *testing.T, microversion string) {
 				return change(host, novasim.HostChange{CutOff: &on})
 			case "resume_guests":
 				return change(host, novasim.HostChange{ResumeGuests: &on})
+			case "power_sync":
+				return change(host, novasim.HostChange{SyncDelay: map[string]string{"now": "1ms", "never": "24h"}[value]})
+			case "undefine":
+				for _, i := range cloud.State().Instances {
+					if i.ID == value {
+						cloud.DestroyGuest(i.Name, host)
+					}
+				}
+				return nil
 			case "volumes": // every second instance has one in any case
 				return nil
 			}

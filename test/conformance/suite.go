@@ -36,7 +36,8 @@ type Cloud struct {
 	// Group boots a server on each of the hosts, all of one server group that allows one
 	// per host.
 	Group func(ctx context.Context, hosts ...string) ([]string, error)
-	// Kill cuts a host's power: its nova-compute and its guests are gone. Start powers the host on.
+	// Kill cuts a host's power: its nova-compute and its guests end, and their domains stay defined. Start
+	// powers the host on.
 	Kill, Start func(host string) error
 	// Stop sends a SIGTERM to a host's nova-compute, and returns when nova-compute has ended.
 	Stop func(host string) error
@@ -47,8 +48,12 @@ type Cloud struct {
 	Volume func(server, status string) error
 	// Knob changes how the hypervisor of a host carries out a rebuild: spawn_delay,
 	// spawn_fail, spawn_hang, cut_off; an empty value resets the knob. With resume_guests its
-	// nova-compute starts the guests that ran when the host lost its power.
+	// nova-compute starts the guests that ran when the host lost its power. power_sync says when
+	// Nova first syncs power states after a start of nova-compute: now or never. undefine removes the domain of a
+	// server.
 	Knob func(host, knob, value string) error
+	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
+	SoftDelete func(server string) error
 	// Guests tells which servers' guests a host runs.
 	Guests func(host string) (map[string]bool, error)
 	// Libvirt: a nova-compute treats a message about a guest that has gone as it does with libvirt's driver. With the
@@ -87,6 +92,9 @@ func Run(t *testing.T, cloud Cloud) {
 	for _, host := range []string{dest, other, spare} {
 		s.must(s.Knob(host, "spawn_delay", "1"))
 	}
+	for _, host := range []string{source, dest, other, spare} {
+		s.must(s.Knob(host, "power_sync", "never")) // it would stop instances at a random moment
+	}
 	for _, c := range []struct {
 		name string
 		test func(s *suite)
@@ -122,6 +130,8 @@ func Run(t *testing.T, cloud Cloud) {
 		{"a guest that was left on its host is off when that is back, and a hard reboot starts it", (*suite).guestLeft},
 		{"all of it at microversion 2.53", (*suite).oldest},
 		{"the source's return completes its records, and only then it can be forced up", (*suite).sourceReturns},
+		{"a power cut leaves a guest defined and off, and Nova's power sync stops it", func(s *suite) { s.powerCut(spare) }},
+		{"a soft-deleted server is on its hypervisor, and not in the list", (*suite).softDeleted},
 	} {
 		if !t.Run(c.name, func(t *testing.T) {
 			one := *s
@@ -960,9 +970,17 @@ func (s *suite) databaseAway() {
 		s.Error(f)
 	}
 	s.is("failed", s.traced(id).Failed, true)
-	s.must(s.Kill(dest)) // its guests are gone
+	s.must(s.Kill(dest))
 	s.must(s.Start(dest))
 	s.up(dest)
+	s.evacuate(id, dest)
+	s.until("its domain has outlasted the power cut",
+		"ERROR error - "+source+", pre-migrating "+dest+", failed "+dest+", failed "+dest,
+		func() string { return s.looks(id) + ", " + s.records(id) })
+	if f := s.fault(id); !strings.HasSuffix(f, "already exists.") {
+		s.Error(f)
+	}
+	s.must(s.Knob(dest, "undefine", id))
 	s.evacuate(id, dest)
 	s.until("without the guest", "ACTIVE active - "+dest, func() string { return s.looks(id) })
 	s.is("delete", s.ask("DELETE", "/servers/"+id, "2.90", "").code, http.StatusNoContent)

@@ -33,7 +33,7 @@ func TestConformanceOfTheRealNova(t *testing.T) {
 func (c *cluster) conformanceCloud() conformance.Cloud {
 	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
 		Boot: c.Boot, Group: c.Group, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
-		Thaw: c.Thaw, Volume: c.Volume, Knob: c.Knob, Guests: c.Guests}
+		Thaw: c.Thaw, Volume: c.Volume, Knob: c.Knob, Guests: c.Guests, SoftDelete: c.SoftDelete}
 }
 
 func TestClusterWithRealNova(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -284,12 +285,25 @@ func (l *Lab) boot(ctx context.Context, n int, args ...string) ([]string, error)
 // Guests tells which servers have a guest on a host of the real Nova: what its
 // hypervisor runs, whatever Nova believes.
 func (l *Lab) Guests(host string) (map[string]bool, error) {
-	all, err := hypervisor[json.RawMessage](l, host, "guests")
+	all, err := l.fakeGuests(host)
 	guests := make(map[string]bool, len(all))
 	for id := range all {
 		guests[id] = true
 	}
 	return guests, err
+}
+
+// fakeGuest is a domain of a fake hypervisor. Cut means that a power cut has ended its guest.
+type fakeGuest struct {
+	Started float64
+	Cut     bool
+}
+
+// fakeGuests lists the domains of a host, except those that a power cut has left off.
+func (l *Lab) fakeGuests(host string) (map[string]fakeGuest, error) {
+	all, err := hypervisor[fakeGuest](l, host, "guests")
+	maps.DeleteFunc(all, func(_ string, g fakeGuest) bool { return g.Cut })
+	return all, err
 }
 
 // Requests is how many requests the real nova-api has answered since the lab came up.
@@ -301,7 +315,7 @@ func (l *Lab) Requests() int {
 // Started tells when the guests that run on a host of the real Nova were started, by Nova's clock,
 // however late Nova has learned of it.
 func (l *Lab) Started(host string) (map[string]time.Time, error) {
-	all, err := hypervisor[struct{ Started float64 }](l, host, "guests")
+	all, err := l.fakeGuests(host)
 	started := make(map[string]time.Time, len(all))
 	for id, guest := range all {
 		started[id] = time.UnixMicro(int64(guest.Started * 1e6))
@@ -333,8 +347,8 @@ func hypervisor[T any](l *Lab, host, what string) (all map[string]T, err error) 
 }
 
 // Knob sets a knob of the fake hypervisor of a host of the real Nova, and "" removes
-// it: spawn_delay, claim_delay, spawn_fail, spawn_hang, no_evacuate, resume_guests. They are
-// described in test/lab/nova/py/labdrv.py.
+// it: spawn_delay, claim_delay, spawn_fail, spawn_hang, no_evacuate, resume_guests, power_sync. They are
+// described in test/lab/nova/py/labdrv.py and compute.sh.
 func (l *Lab) Knob(host, knob, value string) error {
 	if value == "" {
 		value = "-"
@@ -357,7 +371,7 @@ func (l *Lab) ComputeStop(host string) error {
 }
 
 // ComputeKill is the loss of a host's power as far as the real Nova goes: its
-// nova-compute and its guests are gone. The cluster's node of that name, if there is
+// nova-compute and its guests end, and their domains stay defined. The cluster's node of that name, if there is
 // one, is left alone: see Power for both.
 func (l *Lab) ComputeKill(host string) error {
 	for _, action := range []string{"kill", "cut"} {
@@ -397,6 +411,11 @@ func (l *Lab) Thaw(service string) error {
 func (l *Lab) Volume(server, status string) error {
 	_, err := l.nova(context.Background(), shortTimeout, "control.sh", "volume", server, status)
 	return err
+}
+
+// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
+func (l *Lab) SoftDelete(server string) error {
+	return l.Control(context.Background(), "soft-delete", server)
 }
 
 // Heard returns when Nova last heard from a host's nova-compute. It asks Nova's database,

@@ -56,8 +56,13 @@ start)
     [ $rc = 0 ] || { echo "$name did not come up in 300 s, or has ended, its last lines:" >&2; tail -3 "$RUN/log/$name.log" >&2; exit 1; } ;;
 kill)   stop "$name" KILL ;;
 stop)   stop "$name" TERM 60 ;;
-cut)    if [ -d "$REAL" ]; then "$hypervisor" off "$name"; else rm -f "$S/guests.json"; fi ;;
-guests) if [ -d "$REAL" ]; then "$hypervisor" exec "$name" virsh list --uuid; else cat "$S/guests.json" 2>/dev/null || echo '{}'; fi ;;
+cut)    if [ -d "$REAL" ]; then "$hypervisor" off "$name"
+        elif [ -e "$S/guests.json" ]; then
+            jq 'map_values(.cut = true)' "$S/guests.json" >"$S/guests.cut" && mv "$S/guests.cut" "$S/guests.json"
+        fi ;;
+guests) if [ -d "$REAL" ]; then "$hypervisor" exec "$name" virsh list --uuid
+        elif [ -e "$S/guests.json" ]; then jq -r 'map_values(select(.cut | not)) | keys[]' "$S/guests.json"
+        fi ;;
 ctl)    mkdir -p "$S/ctl"
         if [ "${4:-}" = - ]; then rm -f "$S/ctl/${3:?knob}"
         else printf '%s\n' "${4:-}" >"$S/${3:?knob}.new" && mv "$S/$3.new" "$S/ctl/$3"; fi ;;

@@ -9,6 +9,7 @@
 # control.sh lose instances|migrations N: the API's next N queries for such a list are lost
 # control.sh lost: fails while some are still to be lost
 # control.sh backup|restore: the cell's database, but for the services
+# control.sh soft-delete SERVER: as a delete does where reclaim_instance_interval is set
 # control.sh purge HOST: empty that host's queue, by the example that is shipped
 # control.sh run COMMAND...: in Nova's directory, with the administrator's credentials and rabbitmqctl
 . "$(dirname "$0")/env.sh"
@@ -27,6 +28,8 @@ case "${1:-} ${2:-}" in
     { echo "set foreign_key_checks = 0; begin;"
       tables | sed 's/.*/delete from nova.&; insert into nova.& select * from backup.&;/'; echo "commit;"; } | sql
     exit ;;
+soft-delete*)
+    exec $PY "$NOVA/py/soft_delete.py" "$2" --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" ;;
 purge*)
     . "$RUN/etc/rabbit.sh"
     PATH=/usr/lib/rabbitmq/bin:$PATH NOVA_EVAC_HOST=$2 exec sh "$ROOT/crm-examples/purge-queue.sh" ;;
@@ -56,5 +59,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,13s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,14s/^# //p' "$0"; exit 2 ;;
 esac
