@@ -943,7 +943,8 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 			s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{one}, records
 		})
 	}
-	failed := evacuation(1, "a", "failed", "d1")
+	failed, starting := evacuation(1, "a", "failed", "d1"), with("stopped")
+	starting.Snapshot.Servers[0].TaskState = "powering-on"
 	for _, c := range []struct {
 		name   string
 		s      scene
@@ -953,6 +954,8 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 		{"an instance in error is evacuated", with("error"), nil, []Send{{ID: "a", Again: true}}},
 		{"or left", with("error"), func(p *Policy) { p.LeaveError = true }, nil},
 		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", Again: true}}},
+		{"a stopped one stays stopped", with("stopped"), nil, []Send{{ID: "a"}}},
+		{"unless its user has asked the dead host to start it", starting, nil, []Send{{ID: "a", Reset: "active"}}},
 		{"a paused one is left", with("paused"), nil, nil},
 		{"or reset first", with("paused"), func(p *Policy) { p.ResetStates = []string{"paused"} }, []Send{{ID: "a", Reset: "error"}}},
 		{"which says nothing of other states", with("suspended"), func(p *Policy) { p.ResetStates = []string{"paused"} }, nil},

@@ -89,6 +89,8 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 	switch {
 	case i.Choice.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.On.StopsEvacuated):
 		return "active" // Nova starts what it evacuates from error
+	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Choice.Rule.Do != choice.Stopped:
+		return "active" // its user has asked the dead host to start it
 	case endTask && of.Server.VMState == "active":
 		return "active"
 	case endTask, !of.Server.Evacuable():
@@ -149,7 +151,7 @@ func staysHome(i Verdict, of history.Instance, s Situation) Reason {
 // intact reports whether an instance can run on its host again. It has no guest elsewhere, and no evacuation that waits
 // in a queue or for which the start of the host's nova-compute destroys its disk.
 func intact(of history.Instance, s Situation) bool {
-	return s.guest(of).State == history.NoGuest && !of.DiskLost()
+	return s.guest(of).State == history.NoGuest && !of.DiskInDoubt()
 }
 
 // failsEverywhere reports whether enough rebuilds of an instance have failed: on as many hosts, or on all that it can be

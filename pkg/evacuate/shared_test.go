@@ -119,3 +119,24 @@ func TestSharedDiskWithAGuestOutsideStays(t *testing.T) {
 		}
 	})
 }
+
+// The host's start would destroy the disk of an instance whose evacuation is open, so that cannot go home.
+func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
+	sharing(t, []novasim.Batch{{Host: dead, Name: "disk", FromImage: true}}, func(w *world) {
+		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{choice.SharedDisks: "true"}})
+		w.evac.GoesHome = func() bool { return true }
+		w.run(func() {
+			time.Sleep(3 * time.Second)
+			w.change("d1", novasim.HostChange{Power: "off"})
+			w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
+			time.Sleep(time.Hour)
+			if says := record.Say(w.reported().Wait...); says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit d1") {
+				w.Errorf("it says: %s", says)
+			}
+			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{choice.SharedDisks: "true"}})
+		})
+		if on := w.on("disk"); on["d2"] != 1 {
+			w.Errorf("it is on %v", on)
+		}
+	})
+}

@@ -378,7 +378,7 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 	case NoPeer:
 		m.Problem = noPeer(name, s)
 		if !s.GoesHome || !intact(of, s) {
-			m.Do = "Make room on one of them, or enable one: openstack compute service list"
+			m.Do = providePeer(s)
 		}
 	case NotTold:
 		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
@@ -430,6 +430,17 @@ func noPeer(name string, s Situation) string {
 		return fmt.Sprintf("No host that shares the disk of %s takes it (%s).", name, abridged(peers))
 	}
 	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
+}
+
+// providePeer returns what to do for an instance that cannot go home either. A fenced peer may stay off because of this
+// very instance, if the request to rebuild it waits in that peer's queue.
+func providePeer(s Situation) string {
+	for _, host := range slices.Sorted(maps.Keys(s.On.Peers())) {
+		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.Ours() && len(s.peers()) == 0 {
+			return "Bring one of them back: nova-evac admit " + host
+		}
+	}
+	return "Make room on one of them, or enable one: openstack compute service list"
 }
 
 // unknown says that a question about an instance needs an answer first.

@@ -26,14 +26,14 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 		created, updated string
 		status           nova.Status
 		dest, by         string
-		lost             bool
+		lost, inDoubt    bool
 	}{
-		{"it is on its way", "03:01:00", "03:01:00", nova.StatusPreMigrating, "d1", "here", true},
-		{"it was on its way when its host was started", "03:01:00", "03:05:00", nova.StatusCompleted, "d1", "here", true},
-		{"it has come back since, and the host was fenced after that", "01:00:00", "02:00:00", nova.StatusCompleted, "d1", "here", false},
-		{"it was sent before this fencing, and the host was started after it", "02:59:00", "03:05:00", nova.StatusCompleted, "d1", "here", true},
-		{"the same, and nobody knows when the fencing was by Nova's clock", "02:50:00", "03:05:00", nova.StatusCompleted, "d1", "elsewhere", false},
-		{"its rebuild has failed", "03:01:00", "03:02:00", nova.StatusFailed, "d1", "here", false},
+		{"it is on its way", "03:01:00", "03:01:00", nova.StatusPreMigrating, "d1", "here", true, true},
+		{"it was on its way when its host was started", "03:01:00", "03:05:00", nova.StatusCompleted, "d1", "here", true, true},
+		{"it has come back since, and the host was fenced after that", "01:00:00", "02:00:00", nova.StatusCompleted, "d1", "here", false, false},
+		{"it was sent before this fencing, and the host was started after it", "02:59:00", "03:05:00", nova.StatusCompleted, "d1", "here", true, true},
+		{"the same, and nobody knows when the fencing was by Nova's clock", "02:50:00", "03:05:00", nova.StatusCompleted, "d1", "elsewhere", false, true},
+		{"its rebuild has failed", "03:01:00", "03:02:00", nova.StatusFailed, "d1", "here", false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := Read(Look{Host: "src", Fenced: fencing(c.by), Began: at("03:20:00"), Now: at("03:20:00"),
@@ -41,7 +41,7 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 				Servers:  []nova.Server{{ID: "a", VMState: "active", Host: "src"}},
 				Evacuations: []nova.Migration{{ID: 1, Instance: "a", Source: "src", Dest: c.dest, Status: c.status,
 					Created: at(c.created), Updated: at(c.updated)}}})
-			if lost := h.Instances[0].DiskLost(); lost != c.lost {
+			if lost := h.Instances[0].DiskLost(); lost != c.lost || h.Instances[0].DiskInDoubt() != c.inDoubt {
 				t.Errorf("%v: %+v", lost, h.Instances[0].Evacuations)
 			}
 		})

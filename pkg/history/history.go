@@ -379,6 +379,14 @@ func (i Instance) DiskLost() bool {
 	})
 }
 
+// DiskInDoubt reports whether DiskLost is true, or a start of the host between two of its fencings may have destroyed
+// the instance's disk.
+func (i Instance) DiskInDoubt() bool {
+	return i.DiskLost() || slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		return e.Source == i.look.Host && e.Status == nova.StatusCompleted && i.look.fenced.SinceFirst(e.Created)
+	})
+}
+
 // inError reports whether an instance is in error and has no task.
 func inError(s nova.Server) bool { return s.VMState == vmError && s.TaskState == "" }
 

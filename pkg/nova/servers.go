@@ -58,6 +58,11 @@ func (s Server) Evacuable() bool {
 	return s.VMState == "active" || s.VMState == "stopped" || s.VMState == "error"
 }
 
+// Starting reports whether the instance has the task of a start or of a reboot.
+func (s Server) Starting() bool {
+	return s.TaskState == "powering-on" || strings.HasPrefix(s.TaskState, "reboot")
+}
+
 // server is an instance in Nova's JSON.
 type server struct {
 	ID        string    `json:"id"`

@@ -253,6 +253,18 @@ func TestClaims(t *testing.T) {
 	}
 }
 
+func TestAPurgeCountsOnlyUnderItsClaim(t *testing.T) {
+	r := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0)
+	r.PurgedUnder = r.Claim
+	r, err := Parse("h", r.Released(true, t0).Encode())
+	if err != nil || !r.QueuePurged() {
+		t.Errorf("the purge is not stored: %s, %v", r.Encode(), err)
+	}
+	if r = r.Claimed("ctl1", false, t0.Add(time.Minute)); r.QueuePurged() || strings.Contains(r.Encode(), "purged") {
+		t.Errorf("the purge has outlived its claim: %s", r.Encode())
+	}
+}
+
 func TestAHostThatIsBackReturnsOnceItIsEvacuated(t *testing.T) {
 	r := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0)
 	r, changed := r.Seen(BackOn, t0)

@@ -191,11 +191,10 @@ func (i offInstance) remedy() (remedy, obstacle) {
 	// Nobody goes on with these tasks: the message was dropped, or nova-compute ignores it.
 	rebuilding := strings.HasPrefix(i.TaskState, "rebuild")
 	idle := i.TaskState == "" || rebuilding && i.sent || !rebuilding && i.VMState == "error"
-	starting := strings.HasPrefix(i.TaskState, "reboot") || i.TaskState == "powering-on"
 	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
-	case asWanted && !starting && i.misplaced.None():
+	case asWanted && !i.Starting() && i.misplaced.None():
 		return 0, obstacle{}
 	case !idle:
 		return byWaiting, inTask(i.Server)
@@ -204,7 +203,7 @@ func (i offInstance) remedy() (remedy, obstacle) {
 	case i.misplacedErr != nil:
 		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
 	case !i.misplaced.None():
-		return byOperator, misplaced(i.Server, i.misplaced)
+		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
 	case i.open:
 		return byOperator, neverArrived(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && (!i.sent || i.retried):

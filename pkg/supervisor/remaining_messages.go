@@ -149,19 +149,22 @@ func bindingsUnknown(i nova.Server, err error) obstacle {
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			nameOf(i), novaSays(err)),
 		Next: notStartedByUs,
-		Do: record.Acts(fmt.Sprintf("See that they are bound to %s: openstack port list --server %s -c ID -c binding_host_id",
+		Do: record.Acts(fmt.Sprintf("See that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
 			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
 	}
 }
 
 // misplaced: ports or volumes point to the destination of a failed rebuild. nova-manage refreshes the attachments only
 // of a stopped instance (since Nova 24).
-func misplaced(i nova.Server, m nova.Misplaced) obstacle {
+func misplaced(i nova.Server, m nova.Misplaced, wasStopped bool) obstacle {
 	var do []string
 	for _, port := range m.Ports {
 		do = append(do, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
 	}
 	next := "nova-evac starts it when they are bound to its host."
+	if wasStopped {
+		next = "It was stopped, and stays so."
+	}
 	if len(m.Volumes) > 0 {
 		if next = notStartedByUs; i.VMState != "stopped" {
 			do = append(do, "Run: "+serverCommand(i, "stop"))
@@ -171,7 +174,9 @@ func misplaced(i nova.Server, m nova.Misplaced) obstacle {
 			do = append(do, fmt.Sprintf("On a controller: nova-manage volume_attachment refresh %s %s connector.json",
 				i.ID, volume))
 		}
-		do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
+		if !wasStopped {
+			do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
+		}
 	}
 	return obstacle{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
 		Do: record.Acts(do...)}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -117,20 +118,27 @@ func (w *world) returned(host string) bool { return w.powered(host) && w.up(host
 
 // statusOf returns what `status` says about a host without a record, on the first controller that answers.
 func (w *world) statusOf(host string) string {
-	for _, name := range w.nodeNames() {
-		w.mu.Lock()
-		p := w.nodes[name].process
-		w.mu.Unlock()
-		if p == nil || p.supervisor == nil {
-			continue
-		}
-		for _, h := range p.supervisor.Status() {
+	for _, s := range w.supervisors() {
+		for _, h := range s.Status() {
 			if w.host(h.Host) == host {
 				return h.WaitingFor
 			}
 		}
 	}
 	return ""
+}
+
+// supervisors returns the supervisors that run.
+func (w *world) supervisors() (all []*supervisor.Supervisor) {
+	names := w.nodeNames()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range names {
+		if p := w.nodes[name].process; p != nil && p.supervisor != nil {
+			all = append(all, p.supervisor)
+		}
+	}
+	return all
 }
 
 func (w *world) fencedLast(host string) time.Time {

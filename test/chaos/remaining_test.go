@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -53,6 +55,9 @@ func (w *world) heed(r cib.Stored) {
 		return
 	}
 	delete(w.operated, about)
+	if strings.Contains(text, "To see the commands") {
+		text = w.instancesOf(r.Host)
+	}
 	for _, m := range advised.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
 		i := w.instance(id)
@@ -88,6 +93,41 @@ func (w *world) heed(r cib.Stored) {
 	}
 }
 
+// instancesOf returns what `status HOST --instances` says about the instances, on the first controller that answers.
+func (w *world) instancesOf(recorded string) (text string) {
+	for _, s := range w.supervisors() {
+		for _, h := range s.Handle(w.t.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts {
+			for _, i := range h.Instances {
+				if h.Host == recorded {
+					text += i.Why + "\n"
+				}
+			}
+		}
+		if text != "" {
+			break
+		}
+	}
+	return text
+}
+
+// peerWanted finds the host that an instance with a shared disk waits for.
+var peerWanted = regexp.MustCompile(`Bring one of them back: nova-evac admit (\S+)`)
+
+// admitPeer has an operator admit that host, if a record has asked for it for ten minutes.
+func (w *world) admitPeer(r cib.Stored) {
+	peer, about := peerWanted.FindStringSubmatch(r.Wait.String()), "peer "+r.Host
+	switch since := w.operated[about]; {
+	case peer == nil:
+		delete(w.operated, about)
+	case since.IsZero():
+		w.operated[about] = time.Now()
+	case time.Since(since) > 10*time.Minute:
+		delete(w.operated, about)
+		about = w.nth(about)
+		w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, w.admit(about, peer[1], w.shell(about)))
+	}
+}
+
 // instance returns the truth about an instance.
 func (w *world) instance(id string) novasim.InstanceState {
 	for _, i := range w.cloud.State().Instances {
@@ -99,9 +139,12 @@ func (w *world) instance(id string) novasim.InstanceState {
 }
 
 // stoppedForGood reports whether it is no fault of ours that an instance stays as Nova's power sync has stopped it: a
-// rule wants it stopped, or a neighbour has evacuated it so.
+// rule wants it stopped, a neighbour has evacuated it so, or an operator has had the record of its old host forgotten.
 func (w *world) stoppedForGood(i novasim.InstanceState) bool {
+	w.mu.Lock()
+	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] })
+	w.mu.Unlock()
 	w.around.mu.Lock()
 	defer w.around.mu.Unlock()
-	return w.cold(i) || len(w.around.sends[i.ID]) > 0
+	return forgotten || w.cold(i) || len(w.around.sends[i.ID]) > 0
 }

@@ -1724,6 +1724,7 @@ func (w *world) operate() {
 			w.heed(r)
 		}
 		w.endHold(r, host)
+		w.admitPeer(r)
 		if name := named.FindStringSubmatch(r.Wait.String()); name != nil && time.Since(w.operated["name "+r.Host]) > time.Minute {
 			w.operated["name "+r.Host] = time.Now()
 			w.byHand(name[1])
