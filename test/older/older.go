@@ -8,7 +8,7 @@ import (
 )
 
 // Commits are the versions that are in use. The first one had no packages.
-var Commits = []string{"be46dcd", "2cb2d71"}
+var Commits = []string{"be46dcd", "2cb2d71", "71f15b9"}
 
 // Source returns a directory with the files of a commit. If the repository lacks the commit, as a shallow
 // clone does, Source skips the test; with CI=true it fails the test.

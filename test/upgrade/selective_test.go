@@ -20,6 +20,10 @@ func newSiteWithDisks(t *testing.T) *site {
 	if _, err := s.cloud.AddInstances(novasim.Batch{Host: dead, Count: 2, Name: "disk", FromImage: true}); err != nil {
 		t.Fatal(err)
 	}
+	// Older versions leave an instance off that Nova's power sync has stopped before them.
+	if err := s.cloud.ChangeHost(dead, novasim.HostChange{SyncDelay: "1h"}); err != nil {
+		t.Fatal(err)
+	}
 	return s
 }
 
