@@ -355,7 +355,7 @@ func table(c *Config) []Parameter {
 			Name: "after_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.AfterEvacuation,
 			Short: "a command that has to succeed after a host was evacuated",
-			Long:  "As before_evacuation, when nothing is left to be sent, and before the host is powered on. " +
+			Long: "As before_evacuation, when nothing is left to be sent, and before the host is powered on. " +
 				"If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as empty.",
 		},
 		{

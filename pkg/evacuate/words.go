@@ -325,6 +325,8 @@ func sentFor(i Verdict, of history.Instance, s Situation) string {
 		return why(i, of, s).Told()
 	case i.Choice.Stopped:
 		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Choice.Rule)
+	case state == "stopped" && of.Server.Starting():
+		return "stopped, and its user has asked for a start: evacuated, and runs"
 	case i.Reset != "":
 		return fmt.Sprintf("%s, and reset_states has it: reset to error, and booted", state)
 	case state == "error":
