@@ -14,6 +14,7 @@ func TestGuestsOnLibvirt(t *testing.T) {
 	c := upWithGuests(t, lab.SharedDisks, false)
 	c.scenario("a host loses its power and its guests write to their disks again", powerCut("a", "b", "c"))
 	c.scenario("libvirt behaves as the conformance suite says", libvirtConforms)
+	c.scenario("one host has its own disks", ownDisks)
 }
 
 func libvirtConforms(c *cluster) {

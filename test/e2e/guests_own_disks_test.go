@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// loner is the host that does not share its disks.
+const loner = "compute-3"
+
+// ownDisks restarts the loner with a directory of its own, and runs the scenarios in which a disk can be lost.
+func ownDisks(c *cluster) {
+	c.must(c.Knob(loner, "own_disks", "yes"))
+	c.must(c.ComputeKill(loner))
+	c.must(c.ComputeStart(loner))
+	c.scenario("guests stay in the aggregate that shares their disks", withinTheAggregate)
+	c.scenario("guests that waited for it run again after the power sync", powerSyncFirst)
+	c.scenario("a guest whose image is deleted goes home", imageDeleted)
+}
+
+// withinTheAggregate: Nova does not know which hosts share disks. On the loner the guests would get blank
+// disks, and their old host would delete the real ones when it returns.
+func withinTheAggregate(c *cluster) {
+	const host, peer = "compute-1", "compute-2"
+	defer c.aggregate("shared", fmt.Sprintf(`{%q: "true"}`, choice.SharedDisks), host, peer)()
+	defer c.aggregate("favourite", `{"ram_weight_multiplier": "1000"}`, loner)()
+	if probe := c.bootGuests(lab.AnyHost, "probe")[0]; probe.before.Store != loner {
+		c.Fatalf("the scheduler was to prefer %s and its own disks: %+v", loner, probe.before)
+	}
+	guests := c.bootGuests(host, "a", "b", "c")
+	c.cutPower(host)
+	c.back(host)
+	c.runsAgain(guests, peer)
+}
+
+// powerSyncFirst: Nova stops the guests of a returning host before nova-evac can start them.
+func powerSyncFirst(c *cluster) {
+	c.parameter("local_disks", choice.Leave)
+	c.must(c.Knob(loner, "power_sync", "now"))
+	c.Cleanup(func() { c.must(c.Knob(loner, "power_sync", "")) })
+	guests, api := c.bootGuests(loner, "a", "b", "stopped"), c.nova()
+	running, stopped := guests[:2], guests[2]
+	c.is("stop", api.do(c, http.MethodPost, "/servers/"+stopped.ID+"/action", `{"os-stop":null}`), http.StatusAccepted)
+	c.statusIs(api, stopped, "SHUTOFF", loner)
+
+	c.cutPower(loner)
+	c.back(loner)
+	c.runsAgain(running, loner)
+	c.statusIs(api, stopped, "SHUTOFF", loner)
+	c.staysOff(stopped, loner)
+	for _, g := range running {
+		var log struct{ InstanceActions []novaAction }
+		api.get(c, "/servers/"+g.ID+"/os-instance-actions", &log)
+		if !slices.Contains(log.InstanceActions, novaAction{Action: "stop"}) {
+			c.Errorf("the power sync has not stopped %s, so this test shows nothing: %+v", g.Name, log)
+		}
+	}
+}
+
+// novaAction is an entry of an instance's action log. Nova's own actions have no user.
+type novaAction struct {
+	Action string
+	User   string `json:"user_id"`
+}
+
+// imageDeleted: no other host can make the guest's disk, and its own host has the only copy.
+func imageDeleted(c *cluster) {
+	guests := c.bootGuests(loner, "a")
+	c.must(c.Image(c.Context(), "delete"))
+	c.Cleanup(func() { c.must(c.Image(context.Background(), "restore")) })
+	_, err := c.OnHypervisor(c.Context(), "compute-1", "rm", "-rf", "/var/lib/nova/instances/_base") // Nova's image cache
+	c.must(err)
+
+	c.cutPower(loner)
+	c.back(loner)
+	c.runsAgain(guests, loner)
+	if c.evacuationsOf([]string{guests[0].ID}) == 0 {
+		c.Error("no evacuation was tried, so this test shows nothing")
+	}
+}
+
+// staysOff checks that a guest does not run on a host, and has never booted again.
+func (c *cluster) staysOff(g guest, host string) {
+	c.Helper()
+	running, err := c.Running(c.Context(), host)
+	c.must(err)
+	disk := c.diskUntil(g, "to have its disk", func(lab.Disk) bool { return true })
+	if slices.Contains(running, g.ID) || len(disk.Boots) != 1 {
+		c.Errorf("%s was to stay off: %s runs %v, and its disk is %+v", g.Name, host, running, disk)
+	}
+}
