@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -17,9 +18,29 @@ func TestGuestsOnCeph(t *testing.T) {
 	c := upWithGuests(t, lab.Ceph, true)
 	c.scenario("a host loses its power and its guests write and answer ping again",
 		powerCut("image-a", "image-b", "volume-a", "volume-b"))
+	c.scenario("our client finds root disks, ports and attachments", clientOnCinder)
 	c.scenario("ceph-locks.sh removes the locks that nova-compute may not break", cephLocks)
 	c.scenario("ceph-locks.sh ends the watches of a host", cephWatches)
+	c.scenario("after failed rebuilds the commands of status bring a guest home", rebuildsFail)
 	c.scenario("the lab notices two writers", twoWriters)
+}
+
+// clientOnCinder: an instance's image id does not say where its root disk is.
+func clientOnCinder(c *cluster) {
+	client, err := nova.Connect(nova.Options{AuthURL: c.CloudURL() + "/v3", Username: lab.User, Password: lab.Password,
+		ProjectName: lab.Project, Dial: c.HTTP().Transport.(*http.Transport).DialContext})
+	c.must(err)
+	for _, g := range c.bootGuests("compute-2", "image", "volume", "volume-with-image") {
+		s, err := client.Server(c.Context(), g.ID)
+		c.must(err)
+		onVolume, err := client.RootOnVolume(c.Context(), s)
+		c.must(err)
+		misplaced, err := client.Misplaced(c.Context(), s)
+		c.must(err)
+		if s.FromImage != (g.Name != "volume") || onVolume != (g.Volume != "") || !misplaced.None() {
+			c.Errorf("%s: has an image: %v, root on a volume: %v, misplaced: %+v", g.Name, s.FromImage, onVolume, misplaced)
+		}
+	}
 }
 
 // cephLocksCommand installs the shipped script on the controllers, and returns the command that runs it there.

@@ -72,7 +72,7 @@ def request_boot(host, name):
         options['networks'] = [{'port': guest['port']}]
     if name.startswith('volume'):
         guest['volume'] = make_volume(name)
-        options.update(imageRef='', block_device_mapping_v2=[{
+        options.update(imageRef=lab.IMAGE_ID if name.endswith('with-image') else '', block_device_mapping_v2=[{
             'boot_index': 0, 'uuid': guest['volume'], 'source_type': 'volume', 'destination_type': 'volume',
             'delete_on_termination': True}])
     answer = cloud.boot(name, None if host == 'any' else host, flavor=FLAVOR, **options)
