@@ -71,7 +71,7 @@ func (c *claim) letIn() error {
 		for _, i := range down {
 			c.log.WithField("instance", i.ID).Warn(i.why)
 		}
-		c.log.Warnf("the host is back, and its record stays: %d instances there are off", len(down))
+		c.log.Warnf("the host is back, and its record stays; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
 			r.Failed, r.Wish, r.Wait = len(down), "", record.Say(instancesOff(r.Host, down))

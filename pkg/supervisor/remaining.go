@@ -116,7 +116,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 		return byOperator, mayRunOn(i, movedTo), nil
 	case i.VMState == "stopped" && movedTo == "" && !in.fencing.SinceFirst(history.Stamp(i.Updated)):
 		return 0, obstacle{}, nil
-	case i.VMState != "stopped" && i.VMState != "suspended":
+	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// The hypervisor is asked before all else, because a reboot harms a guest that runs.
 		if runs, err := in.nova.Runs(ctx, i.ID); runs || err != nil {
 			return 0, obstacle{}, err
@@ -145,6 +145,12 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 		off.misplaced, off.misplacedErr = in.nova.Misplaced(ctx, i)
 	}
 	remedy, why := off.remedy()
+	if i.VMState == "error" && remedy.automatic() {
+		// Only now, because Nova overwrites the instance's fault with its refusal if the guest is off (seen on Nova 26.2).
+		if runs, err := in.nova.Runs(ctx, i.ID); runs || err != nil {
+			return 0, obstacle{}, err
+		}
+	}
 	return remedy, why, nil
 }
 
@@ -204,6 +210,8 @@ func (i offInstance) remedy() (remedy, obstacle) {
 		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
 	case !i.misplaced.None():
 		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
+	case i.Starting(): // it stays in error until the reboot has ended
+		return byWaiting, inTask(i.Server)
 	case i.open:
 		return byOperator, neverArrived(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && (!i.sent || i.retried):

@@ -109,7 +109,8 @@ func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
 		// Its user shuts the other guest down while the record is still there.
 		w.must(w.cloud.ShutDown(other))
 		time.Sleep(time.Hour)
-		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Wait.Calm(0) || w.reboots(vtpm)+w.reboots(other) != 2 {
+		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Wait.Calm(0) || w.reboots(vtpm)+w.reboots(other) != 2 ||
+			!strings.Contains(r.Wait.String(), "Key manager error") {
 			w.Errorf("%d and %d reboots: %s", w.reboots(vtpm), w.reboots(other), r.Encode())
 		}
 		w.must(w.cloud.MendInstance(vtpm))

@@ -342,6 +342,9 @@ func (c *Cloud) Runs(id string) (bool, error) {
 		return false, Refuse(409, "Instance %s is not ready", id)
 	case !h.compute:
 		return false, Refuse(500, "Unexpected API Error. <class 'oslo_messaging.exceptions.MessagingTimeout'>")
+	case !h.guests[id] && i.vmState == "error": // nova-compute records its refusal as the instance's fault
+		i.fault = "Instance " + id + " in power state shutdown. Cannot get_diagnostics while the instance is in this state."
+		return false, nil
 	default:
 		return h.guests[id], nil
 	}
