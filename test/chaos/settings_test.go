@@ -77,7 +77,7 @@ func (r records) write(m *cib.Memory, next record.Record, write func(record.Reco
 func (r records) keeps(old cib.Stored, next record.Record) {
 	for field := range strings.FieldsSeq(old.Extra) {
 		key, _, _ := strings.Cut(field, "=")
-		if !strings.Contains(" "+next.Extra, " "+key+"=") && !r.p.w.rewoundLately() {
+		if !strings.Contains(" "+next.Extra, " "+key+"=") && !r.p.w.rewoundLately() && !r.p.w.isRewound(old) {
 			r.p.w.refuse("%s drops %s, which it does not know, from the record of %s", r.p.id, key, next.Host)
 		}
 	}
@@ -88,6 +88,15 @@ func (w *world) rewoundLately() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return !w.rewound.IsZero() && time.Since(w.rewound) < 10*time.Second
+}
+
+// isRewound reports whether a record is still as the CIB had it when it went back. The owner's write over it may have
+// failed for longer than a moment.
+func (w *world) isRewound(r cib.Stored) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	then, err := record.Parse(r.Host, w.rewoundTo[r.Host])
+	return err == nil && then == r.Record
 }
 
 // withKey returns a line of key=value pairs with one of them set.

@@ -109,14 +109,15 @@ type world struct {
 	hosts     []string // compute hosts, by Nova's names; the first is the one that dies
 	names     map[string]names
 
-	mu      sync.Mutex
-	records *cib.Memory
-	nodes   map[string]*node
-	faults  []fault
-	history []map[string]string // the CIB, second by second
-	rewound time.Time           // when the CIB went back last
-	counter map[string]int
-	fenced  map[string]time.Time // when each compute host was last fenced
+	mu        sync.Mutex
+	records   *cib.Memory
+	nodes     map[string]*node
+	faults    []fault
+	history   []map[string]string // the CIB, second by second
+	rewound   time.Time           // when the CIB went back last
+	rewoundTo map[string]string   // the records that it had then
+	counter   map[string]int
+	fenced    map[string]time.Time // when each compute host was last fenced
 	// keptOff: a fenced host stays off, as with stonith-action=off; otherwise Pacemaker powers it on at
 	// once. gated: every host has a gate before its nova-compute.
 	keptOff, gated bool
@@ -1854,7 +1855,7 @@ func (w *world) goBack(about string, back int, restored bool) {
 		}
 	}
 	w.records.Restore(was)
-	w.rewound = time.Now()
+	w.rewound, w.rewoundTo = time.Now(), was
 	e := event{time.Since(w.began), fmt.Sprintf("the CIB goes back %d s, or loses all: %v", back, was)}
 	if w.trace = append(w.trace, e); w.verbose {
 		fmt.Println(e)
