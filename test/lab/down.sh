@@ -9,6 +9,7 @@ rc=0
 read -r w _ 2>/dev/null <"$DIR/watchdog.pid"; [ "${w:-}" = $$ ] || pid_kill "$DIR/watchdog.pid" || rc=1
 # a bring-up whose owner is gone: it must not go on behind our back
 if [ "${w:-}" = $$ ]; then pid_kill "$DIR/up.pid" KILL || rc=1; fi
+pid_kill "$DIR/ipmi.pid" || rc=1
 pid_kill "$DIR/bmc.pid" || rc=1
 pid_kill "$DIR/novasim.pid" || rc=1
 for n in $(nodes); do node_kill "$n" || { echo "node $n will not die" >&2; rc=1; }; done

@@ -1,10 +1,11 @@
 #!/bin/bash
-# kill-node.sh NODE [crash|power|unplug|replug|freeze|thaw]
+# kill-node.sh NODE [crash|power|unplug|replug|freeze|thaw|hang]
 #   crash  (default) kill -9 the node's init: every process of it dies at once,
 #          its network namespace (addresses!) stays until it is fenced
 #   power  power cut: cable first, then the same, then the addresses are gone
 #   unplug / replug  the cable only: the node runs on, isolated
 #   freeze / thaw    SIGSTOP / SIGCONT every process of the node
+#   hang   unplug and freeze: it is silent with its power on, as after a kernel panic
 . "$(dirname "$0")/cluster/lib.sh"
 n=${1:?usage: kill-node.sh NODE [mode]}
 need "$n"
@@ -17,6 +18,7 @@ power)  "$LABDIR/power.sh" off "$n";;
 unplug) link_set "$n" down;;
 replug) link_set "$n" up;;
 freeze) pids=$(all) || exit 1; for p in $pids; do kill -STOP "$p" 2>/dev/null; done; true;;
+hang)   link_set "$n" down && exec "$0" "$n" freeze;;
 thaw)   pids=$(all) || exit 1; for p in $pids; do kill -CONT "$p" 2>/dev/null; done; true;;
 *) die "unknown mode $2";;
 esac

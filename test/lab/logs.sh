@@ -8,7 +8,7 @@ for n in $(nodes); do
     mkdir -p "$to/$n"
     cp -r "$DIR/nodes/$n/disk/var-log/." "$DIR/nodes/$n/console.log" "$to/$n/" || rc=1
 done 2>/dev/null
-for f in bmc.log novasim.log watchdog.log; do [ ! -e "$DIR/$f" ] || cp "$DIR/$f" "$to/"; done
+for f in bmc.log ipmi.log novasim.log watchdog.log; do [ ! -e "$DIR/$f" ] || cp "$DIR/$f" "$to/"; done
 [ ! -d "$DIR/nova/log" ] || { mkdir -p "$to/nova" && cp -r "$DIR/nova/log/." "$to/nova/"; }
 for logs in "$DIR"/guests/compute-*/disk/var/log; do      # libvirt's and Open vSwitch's
     host=${logs#"$DIR"/guests/}

@@ -1,17 +1,18 @@
 #!/bin/bash
-# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--remotes N] [--clock SECONDS] [--owner PID]
+# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--remotes N] [--ipmi] [--clock SECONDS] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up three controllers ctl1..3, N (three) remote nodes compute-1.. and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
 # load.sh); --example takes the one that we ship, has instances on the hosts, and says how to go on
 # from there. With --clock the real Nova's own clock is ahead by so much, or behind, with --owner the
 # lab goes down by itself when that process ends. A lab of the same name still up is taken down.
-# NOVASIM_ARGS: more arguments for novasim.
+# --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
 . "$(dirname "$0")/cluster/lib.sh"
-n=$CTLS remotes=3 cloud=novasim config= example= clock=0 owner= alone=
+n=$CTLS remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi=
 while [ $# -gt 0 ]; do case $1 in
     --cloud|--config|--remotes|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --example) example=20; shift;;
+    --ipmi) ipmi=ipmi; shift;;
     --cloud-only) alone=1; shift;;
     *) sed -n '2,9s/^# //p' "$0" >&2; exit 2;;
 esac; done
@@ -42,7 +43,7 @@ ok=; trap '[ -n "$ok" ] || { [ -z "${NOVA_EVAC_FAILED_LOGS:-}" ] || "$LABDIR/log
 trap 'exit 130' INT TERM HUP
 if [ -n "$example" ]; then
     config=$DIR/example.crm
-    (cd "$ROOT" && go run ./test/lab/example crm-examples/nova-evac.crm "$cloud" "$remotes") >"$config" 7>&- || die "no example"
+    (cd "$ROOT" && go run ./test/lab/example crm-examples/nova-evac.crm "$cloud" "$remotes" $ipmi) >"$config" 7>&- || die "no example"
     : "${NOVASIM_ARGS:=--rebuild-time 5s $(seq -s ' ' -f "--instances compute-%.0f=$example" "$((remotes + 1))")}"
 fi
 pid_save "$DIR/up.pid" $$
@@ -128,6 +129,11 @@ for ((i=1;i<=remotes;i++)); do node_define compute-$i "$NET.$((100+i))" remote; 
 detached "$DIR/bmc.log" nsenter --net="/run/netns/$HUB" \
     python3 "$LABDIR/cluster/bmc.py" "$BMC_IP" "$BMC_PORT" "$LABDIR/power.sh" "$DIR/bmc.pid"
 wait_for 60 test -s "$DIR/bmc.pid" || { cat "$DIR/bmc.log" >&2; die "the BMC did not start in 60 s"; }
+if [ -n "$ipmi" ]; then
+    detached "$DIR/ipmi.log" nsenter --net="/run/netns/$HUB" "$LABDIR/cluster/ipmi.py" "$DIR" "$BMC_IP" "$BMC_PORT"
+    pid_save "$DIR/ipmi.pid" "$LAST"
+    wait_for 60 grep -qsx ready "$DIR/ipmi.log" || { cat "$DIR/ipmi.log" >&2; die "the IPMI BMCs did not start in 60 s"; }
+fi
 
 # The cloud before the nodes: its start keeps the machine so busy that corosync
 # might lose its token.

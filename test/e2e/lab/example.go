@@ -10,22 +10,37 @@ import (
 // become those of the lab and its cloud. Each remote node after compute-3 gets what the example has for compute-3.
 // Everything else stays. Example panics if the shipped example lacks a text that has to change.
 func Example(text, cloud string, remotes int) string {
+	return example(text, cloud, remotes, [][2]string{
+		{`stonith:fence_ipmilan`, `stonith:fence_lab`},
+		{`ip=ipmi-\S+ username=fence password_script=\S+ lanplus=1 `, ``},
+	})
+}
+
+// ExampleWithIPMI is [Example] for a lab with [Options.IPMI]: the power devices stay fence_ipmilan.
+func ExampleWithIPMI(text, cloud string, remotes int) string {
+	return example(text, cloud, remotes, [][2]string{
+		{`ip=ipmi-ctl(\d)\.example\.org`, `ip=@NET@.254 ipport=701$1`},
+		{`ip=ipmi-compute-(\d)\.example\.org`, `ip=@NET@.254 ipport=710$1`},
+		{`password_script=/\S+`, `password_script=/usr/sbin/ipmi-password`},
+	})
+}
+
+// example does the work of [Example]. power has the patterns and replacements for the power devices.
+func example(text, cloud string, remotes int, power [][2]string) string {
 	apiTimeout := "10"
 	if cloud == Nova {
 		// On a busy machine a request lives for close to a minute in Nova's API, for which eventlet has no limit.
 		// An instance that is sent again before that is evacuated twice.
 		apiTimeout = "30"
 	}
-	for _, r := range [][2]string{
-		{`stonith:fence_ipmilan`, `stonith:fence_lab`},
-		{`ip=ipmi-\S+ username=fence password_script=\S+ lanplus=1 `, ``},
+	for _, r := range append(power, [][2]string{
 		{`192\.0\.2\.`, `@NET@.`},
 		{`https://keystone\.example\.org:5000/v3`, `@AUTH_URL@`},
 		{`username=nova-evac password_file=/etc/nova-evac/password tenant_name=service`,
 			`username=admin password=secret tenant_name=admin api_timeout=` + apiTimeout},
 		// a hung supervisor is noticed sooner
 		{`monitor interval=10s timeout=20s\nclone`, "monitor interval=5s timeout=20s\nclone"},
-	} {
+	}...) {
 		pattern := regexp.MustCompile(r[0])
 		if !pattern.MatchString(text) {
 			panic("the example has no " + r[0] + " any more")
@@ -46,7 +61,7 @@ func Example(text, cloud string, remotes int) string {
 			all := third
 			for n := 4; n <= remotes; n++ {
 				all += strings.NewReplacer("compute-3", fmt.Sprintf("compute-%d", n), ".103",
-					fmt.Sprintf(".%d", 100+n)).Replace(third)
+					fmt.Sprintf(".%d", 100+n), "ipport=7103", fmt.Sprintf("ipport=%d", 7100+n)).Replace(third)
 			}
 			return all
 		})

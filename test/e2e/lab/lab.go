@@ -70,6 +70,8 @@ type Options struct {
 	Guests string
 	// OVN gives real guests a network, of the real Neutron.
 	OVN bool
+	// IPMI gives each node a BMC that the real fence_ipmilan can use: see [ExampleWithIPMI].
+	IPMI bool
 }
 
 // Kind is what a lab with these options has after its name. Labs of different kinds can be up together.
@@ -122,6 +124,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	args := []string{"--cloud", l.cloud, "--owner", strconv.Itoa(os.Getpid())}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")
+	}
+	if o.IPMI {
+		args = append(args, "--ipmi")
 	}
 	if o.Config != "" {
 		config, err := filepath.Abs(o.Config)
@@ -195,6 +200,7 @@ func (l *Lab) Power(ctx context.Context, action, node string) error {
 //	replug  the cable is back
 //	freeze  every process is stopped
 //	thaw    they go on
+//	hang    unplug and freeze: it is silent with its power on
 func (l *Lab) Kill(ctx context.Context, node, mode string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "kill-node.sh", node, mode)
 	return err
@@ -395,7 +401,8 @@ func (l *Lab) Control(ctx context.Context, args ...string) error {
 	return err
 }
 
-// PowerCuts returns how often the BMC was asked to switch a node off.
+// PowerCuts returns how often the BMC was asked to switch a node off. fence_ipmilan does not ask that
+// for a node that is off.
 func (l *Lab) PowerCuts(node string) (int, error) {
 	out, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "bmc.log"))
 	return bytes.Count(out, []byte(" off "+node+" ")), err

@@ -1,5 +1,5 @@
 // Command example prints the configuration that the project ships, crm-examples/nova-evac.crm, as a
-// lab of so many compute hosts can load it: example FILE CLOUD REMOTES.
+// lab of so many compute hosts can load it: example FILE CLOUD REMOTES [ipmi].
 package main
 
 import (
@@ -18,8 +18,12 @@ func main() {
 }
 
 func run(args []string) error {
+	example := lab.Example
+	if len(args) == 4 && args[3] == "ipmi" {
+		example, args = lab.ExampleWithIPMI, args[:3]
+	}
 	if len(args) != 3 {
-		return fmt.Errorf("usage: example FILE CLOUD REMOTES")
+		return fmt.Errorf("usage: example FILE CLOUD REMOTES [ipmi]")
 	}
 	remotes, err := strconv.Atoi(args[2])
 	if err != nil {
@@ -29,6 +33,6 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Print(lab.Example(string(text), args[1], remotes))
+	_, err = fmt.Print(example(string(text), args[1], remotes))
 	return err
 }

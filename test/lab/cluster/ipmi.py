@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""ipmi.py DIR IP PORT - an IPMI 2.0 BMC for each node of the lab, for the real fence_ipmilan.
+
+Each listens at IP, on UDP port 7000 plus the last number of its node's address, for the user
+"fence" with the password "secret". The fake BMC at IP:PORT (bmc.py) switches the power, so that
+one log has all power cuts. ipmi.sh injects faults, through a file in the node's directory."""
+import os, socket, sys, threading, time
+from pyghmi.ipmi import bmc
+
+lab, ip, port = sys.argv[1], sys.argv[2], int(sys.argv[3])
+
+RMCP_PLUS, OPEN_SESSION, SESSION_OPENED = 0x06, 0x10, 0x11
+NO_RESOURCES = 0x01  # the status of a BMC whose sessions are all taken
+
+
+def read(path):
+    try:
+        with open(path) as f:
+            return f.read()
+    except OSError:
+        return ""
+
+
+class NodeBMC(bmc.Bmc):
+    def __init__(self, node):
+        self.node, self.dir = node, f"{lab}/nodes/{node}"
+        self.switching = None  # the thread that switches the power, and the state to report until it ends
+        number = int(read(f"{self.dir}/ip").rsplit(".", 1)[1])
+        super().__init__({"fence": "secret"}, port=7000 + number, address=ip)
+
+    def log(self, text):
+        print(time.strftime("%H:%M:%S"), self.node, text, flush=True)
+
+    def fault(self):
+        words = read(f"{self.dir}/ipmi-fault").split()
+        return words[0] if words and time.time() < float(words[1]) else None
+
+    def sessionless_data(self, data, sockaddr):
+        fault, packet = self.fault(), bytes(data)
+        if fault == "busy" and packet[4:6] == bytes([RMCP_PLUS, OPEN_SESSION]):
+            self.log("is busy, and refuses a session")
+            tag, client_session = packet[16:17], packet[20:24]
+            payload = tag + bytes([NO_RESOURCES, 0, 0]) + client_session
+            header = packet[:4] + bytes([RMCP_PLUS, SESSION_OPENED]) + bytes(8) + len(payload).to_bytes(2, "little")
+            self.serversocket.sendto(header + payload, sockaddr)
+        elif fault != "silent":
+            super().sessionless_data(data, sockaddr)
+
+    def handle_raw_request(self, request, session):
+        if self.fault() != "silent":
+            super().handle_raw_request(request, session)
+
+    def get_power_state(self):
+        # A node is not off before its guests are, which end a moment after its init.
+        if self.switching and self.switching[0].is_alive():
+            return self.switching[1]
+        pid, _, started = read(f"{self.dir}/pid").strip().partition(" ")
+        stat = read(f"/proc/{pid}/stat").rpartition(") ")[2].split() if pid else []
+        return "on" if stat and stat[0] not in "ZX" and stat[19] == started else "off"
+
+    def switch(self, action):
+        def ask():
+            with socket.create_connection((ip, port)) as s:
+                s.sendall(f"{action} {self.node}\n".encode())
+                self.log(f"{action}: {s.makefile().readline().strip()}")
+        # One thread serves all BMCs, and must not wait.
+        self.switching = threading.Thread(target=ask), self.get_power_state()
+        self.switching[0].start()
+
+    def power_off(self):
+        self.switch("off")
+
+    def power_on(self):
+        self.switch("on")
+
+
+bmcs = [NodeBMC(node) for node in os.listdir(f"{lab}/nodes")]
+print("ready", flush=True)
+bmc.Bmc.listen()

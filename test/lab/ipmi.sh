@@ -1,0 +1,11 @@
+#!/bin/bash
+# ipmi.sh NODE busy|silent SECONDS - a fault of the node's IPMI BMC (up.sh --ipmi), from now on
+#   busy    it refuses new sessions, as one does whose sessions are all taken
+#   silent  it does not answer
+# A fault replaces the one before it, so 0 seconds end a fault.
+. "$(dirname "$0")/cluster/lib.sh"
+[[ $# = 3 && $2 =~ ^(busy|silent)$ && $3 =~ ^[0-9]+$ ]] || die "usage: ipmi.sh NODE busy|silent SECONDS"
+need "$1"
+pid_alive "$DIR/ipmi.pid" || die "lab $LAB has no IPMI BMCs: up.sh --ipmi"
+f=$DIR/nodes/$1/ipmi-fault now=$EPOCHREALTIME
+echo "$2 $((${now%[.,]*} + $3)).${now#*[.,]}" >"$f.tmp" && mv "$f.tmp" "$f"
