@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/reconnect"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -147,8 +148,15 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 		m := agent.Mirror{Me: node, Attributes: agent.EvacuateAttribute, Members: b.members, Log: log, Hand: hand}
 		go m.Run(ctx)
 	}
+	remotes := reconnect.New(reconnect.Pacemaker{}, log)
+	if b.power != nil {
+		go remotes.Run(ctx)
+	}
 	go func() {
 		told := func(n control.Notice) {
+			if n != control.Recorded {
+				remotes.Alerted()
+			}
 			s.Happened(n != control.Recorded)
 			if n == control.FencingEnded {
 				s.FencingEnded()

@@ -82,6 +82,9 @@ const (
 	// Patience: limits of Pacemaker's that are too short for fence_nova_patience, which asks silent hosts
 	// before their power is cut; resources that might run twice where it is used.
 	Patience Topic = "patience"
+	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where the death of a
+	// controller can have healthy compute hosts fenced.
+	Reconnect Topic = "reconnect"
 	// Gate: no gate where one is needed. A drop-in of systemd cannot be seen from here.
 	Gate Topic = "gate"
 	// Timeout: time limits that are too short; monitors and reconnect_interval that notice a dead host
@@ -120,7 +123,7 @@ const (
 // topics are all topics, in the order in which findings of one severity are shown.
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
-	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Disarmed, Names, Down, Silent,
+	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Disarmed, Names, Down, Silent,
 	Timeout, Clock, Instances, NPlusOne, Disks, Password,
 }
 

@@ -184,6 +184,15 @@ func TestFindings(t *testing.T) {
 		change   func(f *Facts)
 		want     []string
 	}{
+		// The death of a controller.
+		{"one supervisor of this version does not outlive its controller", nil, func(f *Facts) {
+			f.Cluster.Versions["ctl1"], f.Cluster.Versions["ctl2"] = "0.1.0", "0.1.0"
+		}, []string{"warning clone ctl1", "warning clone ctl2", "warning reconnect "}},
+		{"with Pacemaker 3 it need not", nil, func(f *Facts) {
+			f.Cluster.Versions["ctl1"], f.Cluster.Versions["ctl2"] = "0.1.0", "0.1.0"
+			f.Cluster.Config.FeatureSet = "3.20.0"
+		}, []string{"warning clone ctl1", "warning clone ctl2"}},
+
 		// The cloud.
 		{"a login that fails is the first finding, and says nothing of the cloud", nil, func(f *Facts) {
 			f.Cloud = &Cloud{Accounts: []Credentials{{Err: refusal(401)}}}

@@ -25,6 +25,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 		ck.connection(c.Config, n.name)
 	}
 	ck.patience(c, h)
+	ck.reconnect(c, h, f.Version)
 	ck.power(c, h, f.Supervisor)
 	ck.onlyBMC(c.Config, h.nodes)
 	ck.supervisors(c, f.Version)

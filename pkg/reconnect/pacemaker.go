@@ -1,0 +1,110 @@
+package reconnect
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+)
+
+// Pacemaker is the Cluster that this machine is a full member of.
+type Pacemaker struct{ cluster.Pacemaker }
+
+// exitNoQuorum is the exit code of corosync-quorumtool in a partition without quorum.
+const exitNoQuorum = 2
+
+// Membership asks corosync. Without quorum it lists no members.
+func (Pacemaker) Membership(ctx context.Context) (Membership, error) {
+	out, code, err := pacemaker.Run(ctx, 0, "corosync-quorumtool", "-s", "-i")
+	if code == exitNoQuorum {
+		return Membership{}, nil
+	}
+	return parseMembership(string(out)), err
+}
+
+// parseMembership reads the status that corosync-quorumtool prints. It ends with a table of the members.
+func parseMembership(out string) (m Membership) {
+	head, table, _ := strings.Cut(out, "Nodeid")
+	for line := range strings.Lines(head) {
+		if value, found := strings.CutPrefix(line, "Quorate:"); found {
+			m.Quorum = strings.TrimSpace(value) == "Yes"
+		}
+	}
+	for line := range strings.Lines(table) {
+		first, _, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if id, err := strconv.ParseUint(first, 10, 32); err == nil && id != 0 { // 0 is a quorum device
+			m.IDs = append(m.IDs, first)
+		}
+	}
+	return m
+}
+
+// CIB runs cibadmin.
+func (Pacemaker) CIB(ctx context.Context) ([]byte, error) {
+	out, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--query")
+	return out, err
+}
+
+// pauseID is the id of the set of meta attributes that pauses a host's connection.
+func pauseID(host string) string { return "nova-evac-wait-" + host }
+
+// pauseXML is a connection with nothing but a pause. Its score overrides the connection's own is-managed.
+func pauseXML(host string, until time.Time) string {
+	id := pauseID(host)
+	return cibconfig.NewElement("primitive", "id", host).Add(
+		cibconfig.NewElement("meta_attributes", "id", id, "score", "INFINITY").Add(
+			cibconfig.NewElement("rule", "id", id+"-rule", "score", "0").Add(
+				cibconfig.NewElement("date_expression", "id", id+"-expiry", "operation", "lt",
+					"end", until.UTC().Format(dateFormat))),
+			cibconfig.NewElement("nvpair", "id", id+"-is-managed", "name", "is-managed", "value", "false"))).String()
+}
+
+const dateFormat = "2006-01-02 15:04:05Z"
+
+// pauses returns when each pause in a CIB expires, by the id of its set.
+func pauses(cib *cibconfig.Element) map[string]time.Time {
+	expiries := map[string]time.Time{}
+	cib.Child("configuration").Child("resources").Each(func(set *cibconfig.Element) {
+		for _, date := range set.Find("rule", "date_expression") {
+			if until, err := time.Parse(dateFormat, date.Attr("end")); err == nil {
+				expiries[set.Attr("id")] = until
+			}
+		}
+	})
+	return expiries
+}
+
+// Pause adds a set of meta attributes to the connection. Pacemaker itself ignores the set when it has expired.
+func (Pacemaker) Pause(ctx context.Context, host string, until time.Time) error {
+	_, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--modify", "--scope", "resources", "--xml-text", pauseXML(host, until))
+	if err != nil {
+		return fmt.Errorf("pause the connection to %s: %w", host, err)
+	}
+	return nil
+}
+
+// Resume deletes what Pause has added.
+func (Pacemaker) Resume(ctx context.Context, host string) error {
+	set := cibconfig.NewElement("meta_attributes", "id", pauseID(host))
+	_, code, err := pacemaker.Run(ctx, 0, "cibadmin", "--delete", "--scope", "resources", "--xml-text", set.String())
+	if err != nil && code != pacemaker.ExitNoSuch {
+		return fmt.Errorf("resume the connection to %s: %w", host, err)
+	}
+	return nil
+}
+
+// CleanUp erases the connection's history on a controller. 'crm_resource --cleanup' would not: Pacemaker
+// monitors the unmanaged connection after its failed start, and "not running" counts as a failure only
+// when the connection is managed again (seen on Pacemaker 2.1.5).
+func (Pacemaker) CleanUp(ctx context.Context, host, controller string) error {
+	_, _, err := pacemaker.Run(ctx, 0, "crm_resource", "--refresh", "--resource", host, "--node", controller)
+	if err != nil {
+		return fmt.Errorf("clean up the connection to %s: %w", host, err)
+	}
+	return nil
+}

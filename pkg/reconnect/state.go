@@ -1,0 +1,124 @@
+package reconnect
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+// state is what the CIB says about the connections to remote nodes.
+type state struct {
+	connections []connection
+	// unfenced are the lost controllers that still have connections. Their fencing erases those.
+	unfenced []string
+}
+
+// connection is the cluster's connection to a remote node.
+type connection struct {
+	host, address string
+	// running and starting say what the last actions on the remaining controllers came to.
+	running, starting bool
+	// failedOn are the remaining controllers on which it has failed.
+	failedOn []string
+	// dropped is true if a monitor has failed on a remaining controller: the host was lost, not its controller.
+	dropped bool
+	// orphaned is true if the host counts as a member, though no remaining controller is connected to it.
+	// Only the loss of its controller leaves a host so: a stop or a fencing ends its membership.
+	orphaned bool
+	// pausedUntil is when its pause expires, zero if it has none.
+	pausedUntil time.Time
+}
+
+func (c connection) paused() bool { return !c.pausedUntil.IsZero() }
+
+const (
+	// remotePort is where pacemaker_remote listens by default.
+	remotePort = "3121"
+	// codePending is the result of an action that has not ended (PCMK_OCF_UNKNOWN).
+	codePending = 193
+)
+
+// parseState reads a whole CIB. members are the node ids of the remaining controllers, by corosync:
+// the CIB shows a loss only when there is a DC again.
+func parseState(cib []byte, members []string) (state, error) {
+	config, err := cibconfig.Parse(cib)
+	if err != nil {
+		return state{}, err
+	}
+	root, err := cibconfig.ParseElement(cib) // a Config has no rules
+	if err != nil {
+		return state{}, err
+	}
+	var s state
+	expiries := pauses(root)
+	results := cluster.Results(config.Status)
+	joined, starting := map[string]bool{}, map[string]map[string]bool{}
+	var controllers []*cibconfig.Element
+	for _, node := range config.Status.Find("node_state") {
+		// Later versions of Pacemaker write the time at which the node joined, or 0.
+		since, _ := strconv.ParseInt(node.Attr("in_ccm"), 10, 64)
+		joined[node.Attr("uname")] = since > 0 || cibconfig.Truth(node.Attr("in_ccm"))
+		if !cibconfig.Truth(node.Attr("remote_node")) {
+			controllers = append(controllers, node)
+			starting[node.Attr("uname")] = pendingStarts(node)
+		}
+	}
+	for _, p := range config.Primitives {
+		if !p.Connects() {
+			continue
+		}
+		server := cmp.Or(p.Parameters["server"], p.Parameters["addr"], p.ID)
+		c := connection{
+			host: p.ID, address: net.JoinHostPort(server, cmp.Or(p.Parameters["port"], remotePort)),
+			pausedUntil: expiries[pauseID(p.ID)],
+		}
+		for _, node := range controllers {
+			name := node.Attr("uname")
+			last, known := results[name][p.ID]
+			switch {
+			case !known:
+			// A controller that reboots quickly is in corosync again before its old results are erased.
+			case slices.Contains(members, node.Attr("id")) && node.Attr("join") == "member":
+				c.note(name, last, starting[name][p.ID])
+			case last.Runs() && !slices.Contains(s.unfenced, name):
+				s.unfenced = append(s.unfenced, name)
+			}
+		}
+		c.orphaned = joined[p.ID] && !c.running && !c.dropped
+		s.connections = append(s.connections, c)
+	}
+	return s, nil
+}
+
+// pendingStarts gives the ids of the resources that a node is starting.
+func pendingStarts(node *cibconfig.Element) map[string]bool {
+	ids := map[string]bool{}
+	for _, resource := range node.Find("lrm", "lrm_resources", "lrm_resource") {
+		for _, op := range resource.Find("lrm_rsc_op") {
+			if op.Attr("operation") == "start" && op.Attr("rc-code") == strconv.Itoa(codePending) {
+				ids[resource.Attr("id")] = true
+			}
+		}
+	}
+	return ids
+}
+
+// note takes in the last result of the connection on a remaining controller.
+func (c *connection) note(controller string, last cluster.Result, starting bool) {
+	switch {
+	case starting:
+		// The pending start has replaced the entry of the last stop, so last may be an older success.
+		c.starting = true
+	case last.Code == codePending:
+	case last.Runs() && last.Code == 0:
+		c.running = true
+	case last.Runs(), last.Reason != "": // the reason of a failure outlasts the stop that follows it
+		c.failedOn = append(c.failedOn, controller)
+		c.dropped = c.dropped || last.Runs() && last.Action == "monitor"
+	}
+}
