@@ -115,21 +115,21 @@ func TestTheDocumentationsProseIsWrapped(t *testing.T) {
 var budgets = map[string]int{
 	"README.md":            600,
 	"docs/check.md":        750,
-	"docs/configuring.md":  2000,
+	"docs/configuring.md":  2150,
 	"docs/glossary.md":     400,
 	"docs/how-it-works.md": 800,
 	"docs/installing.md":   1000,
 	"docs/limits.md":       900,
 	"docs/monitoring.md":   700,
 	"docs/moving-over.md":  500,
-	"docs/operating.md":    2400,
+	"docs/operating.md":    2600,
 	"docs/patience.md":     400,
 	"docs/recovery.md":     450,
 	"docs/security.md":     650,
 }
 
 // anHour is the most words of the whole manual: people read so many in an hour.
-const anHour = 10800
+const anHour = 11200
 
 // aRelease is the most words of a release in the changelog: what a user wants to know, and no diary.
 const aRelease = 450

@@ -30,6 +30,7 @@ type observed interface {
 // phases are all phases of a host. Each has a metric, also if no host is in it.
 var phases = []record.Phase{
 	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
+	status.Unprotected,
 }
 
 var (
@@ -46,7 +47,9 @@ var (
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
 		"1 while a person has to act for a host on record, else 0: nova-evac status says how.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
-		"Instances that are down with a host that the cluster could not fence. Where there is no such host, there is no such metric.", []string{"host", "node"}, nil)
+		"Instances of a host that the cluster has lost or fenced, and that has no record. Where there is no such host, there is no such metric.", []string{"host", "node", "cause"}, nil)
+	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
+		"1 for a host that would not be evacuated under the cluster's configuration; * is every host. Otherwise there is no such metric.", []string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
 		"1 for the controller that carries the evacuation of a host.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",
@@ -69,7 +72,7 @@ func newMetrics() *metrics {
 	m := &metrics{
 		registry: prometheus.NewRegistry(),
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_events_total",
-			Help: "Changes of state that this supervisor has seen, of hosts and of the instances that it carries: fenced, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced; sent, failed, doubtful, skipped, left."},
+			Help: "Changes of state that this supervisor has seen, of hosts and of the instances that it carries: fenced, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced, unprotected; sent, failed, doubtful, skipped, left."},
 			[]string{"event"}),
 		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
 			Help:    "From the request to evacuate an instance until Nova has it on another host, as this supervisor has seen both.",
@@ -100,7 +103,7 @@ func newMetrics() *metrics {
 // countedEvents have a counter each, which stands at 0 before the first event.
 var countedEvents = []event.Name{
 	event.Fenced, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
-	event.Returning, event.Gone, event.Unfenced,
+	event.Returning, event.Gone, event.Unfenced, event.Unprotected,
 	event.Sent, event.Failed, event.Doubtful, event.Skipped, event.Left,
 }
 
@@ -146,8 +149,12 @@ func (w watched) Collect(to chan<- prometheus.Metric) {
 	count := map[record.Phase]int{}
 	for _, h := range w.Status() {
 		count[h.Phase]++
+		if h.Phase == status.Unprotected {
+			gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
+			continue
+		}
 		if h.Phase == status.Unfenced {
-			gauge(unfencedDesc, float64(h.Total), h.Host, cmp.Or(h.Node, h.Host))
+			gauge(unfencedDesc, float64(h.Total), h.Host, cmp.Or(h.Node, h.Host), string(h.Cause))
 			continue // it was not fenced, and nobody evacuates it
 		}
 		for outcome, n := range map[string]int{"total": h.Total, "done": h.Done, "failed": h.Failed, "skipped": h.Skipped} {

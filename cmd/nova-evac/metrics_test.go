@@ -37,7 +37,8 @@ func (s shownSupervisor) Degraded() string      { return s.refused }
 var threeHosts = shownSupervisor{hosts: []status.Host{
 	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2}},
 	{Host: "compute-2", Phase: "held", Gen: 3, Since: at, WaitingFor: "<b>an operator</b>"},
-	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Since: at, Counts: record.Counts{Total: 7}, WaitingFor: "See to its power."},
+	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Cause: status.FencingFailed, Since: at, Counts: record.Counts{Total: 7}, WaitingFor: "See to its power."},
+	{Host: "*", Phase: status.Unprotected, Cause: status.FencingOff, Since: at, WaitingFor: "Switch fencing on."},
 }}
 
 func getMetrics(t *testing.T, m *metrics, s observed, path string) (int, string) {
@@ -80,7 +81,8 @@ func TestHostsAreCountedByPhase(t *testing.T) {
 		`nova_evac_host_waiting{host="compute-2"} 1`, `nova_evac_host_waiting{host="compute-1"} 0`,
 		`nova_evac_host_owned{host="compute-1",owner="ctl1"} 1`, `nova_evac_healthy 1`, `nova_evac_degraded 0`,
 		`nova_evac_host_fenced_timestamp_seconds{host="compute-1",phase="evacuating"} 1.7955756e+09`,
-		`nova_evac_hosts{phase="unfenced"} 1`, `nova_evac_unfenced_host_instances{host="compute-3",node="node-3"} 7`,
+		`nova_evac_hosts{phase="unfenced"} 1`, `nova_evac_unfenced_host_instances{cause="fencing_failed",host="compute-3",node="node-3"} 7`,
+		`nova_evac_unprotected{cause="fencing_off",host="*"} 1`,
 		`nova_evac_events_total{event="taken_over"} 0`,
 	} {
 		if !strings.Contains(text, line+"\n") {

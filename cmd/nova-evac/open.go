@@ -80,8 +80,8 @@ type backend struct {
 	fencings func(context.Context) ([]cluster.Fencing, error)
 	// nodeOf returns the node of the host that has one of these names, empty if there is none.
 	nodeOf func(ctx context.Context, names ...string) (string, error)
-	// plugs gives the names under which the hook records nodes: see cibconfig.Config.Plugs.
-	plugs func(context.Context) (map[string]string, error)
+	// coverage says how the cluster's configuration has nodes recorded.
+	coverage func(context.Context) (cluster.Coverage, error)
 }
 
 // store has the records, and what is disarmed.
@@ -97,7 +97,7 @@ func openBackend(path string) (backend, error) {
 	if path == "" {
 		return backend{
 			records: cib.Pacemaker{}, members: cluster.Pacemaker{},
-			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf, plugs: plugs,
+			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf, coverage: coverage,
 		}, nil
 	}
 	// The processes that share the file meet in a directory beside it. So all of them need its real path. If the file
@@ -117,9 +117,9 @@ func nodeOf(ctx context.Context, names ...string) (string, error) {
 	return identity.NodeIn(c, names...), err
 }
 
-func plugs(ctx context.Context) (map[string]string, error) {
+func coverage(ctx context.Context) (cluster.Coverage, error) {
 	c, err := clusterConfiguration(ctx)
-	return c.Plugs(), err
+	return cluster.CoverageOf(c), err
 }
 
 func clusterConfiguration(ctx context.Context) (cibconfig.Config, error) {

@@ -60,7 +60,7 @@ func showStatus(c *cli.Context) error {
 		if onCluster {
 			hosts = status.WithUnfenced(hosts, askedHosts(ctx))
 		}
-		return status.WithDisarmed(hosts, disarmed), nil
+		return status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts), nil
 	}
 	hosts, err := terminal(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {
@@ -77,7 +77,7 @@ func showStatus(c *cli.Context) error {
 	if onCluster {
 		if !supervisor.OK {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: no supervisor answers on this machine. "+
-				"Run this on a controller with one to see also the hosts that could not be fenced: crm_mon -1")
+				"Run this on a controller with one to see also the hosts that are lost and have no record: crm_mon -1")
 		}
 		for _, line := range olderSupervisors(c.Context) {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: "+line)

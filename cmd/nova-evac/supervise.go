@@ -121,7 +121,7 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	defer seen.flush()
 	options.Records, seen.Sinks = numbers.records(b.records), append(seen.Sinks, numbers.event)
 	options.Settings, options.Disarmings, options.Observer = cfg.Supervisor, b.records, seen
-	options.Fencings, options.Plugs = b.fencings, b.plugs
+	options.Fencings, options.Coverage = b.fencings, b.coverage
 	options.LoginRefused = client.LoginRefused
 	options.ShellGone = func() bool { return shellGone(stateDir) }
 	s = supervisor.New(options)

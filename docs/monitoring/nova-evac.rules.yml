@@ -5,12 +5,26 @@ groups:
   - name: nova-evac
     rules:
       - alert: NovaEvacHostNotFenced
-        expr: max by (host, node) (nova_evac_unfenced_host_instances) >= 0
+        expr: max by (host, node) (nova_evac_unfenced_host_instances{cause=~"fencing_failed|"}) >= 0
         labels:
           severity: critical
         annotations:
           summary: "the cluster could not cut the power of {{ $labels.host }}: {{ $value }} instances are on it"
           description: "Cut its power yourself, and check that it is off, then run on a controller: `stonith_admin --confirm={{ $labels.node }}`"
+      - alert: NovaEvacHostLost
+        expr: max by (host, cause) (nova_evac_unfenced_host_instances{cause!~"fencing_failed|"}) >= 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "the cluster has lost {{ $labels.host }} ({{ $labels.cause }}), and nobody recovers its {{ $value }} instances"
+          description: "On a controller, this says what to do: `nova-evac status {{ $labels.host }}`"
+      - alert: NovaEvacUnprotected
+        expr: max by (host, cause) (nova_evac_unprotected) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "host {{ $labels.host }} would not be evacuated if it died: {{ $labels.cause }}"
+          description: "`nova-evac status` on a controller says what is wrong, and what to do."
       # All else that a host may need a person for: it is held, on again, unknown to Nova, out of room.
       - alert: NovaEvacNeedsOperator
         expr: max by (host) (nova_evac_host_needs_operator) > 0

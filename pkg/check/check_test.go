@@ -166,6 +166,12 @@ func TestFindings(t *testing.T) {
 	hidden := &nova.Error{Op: "ask", Kind: nova.ErrRefused, Policy: "os_compute_api:os-extended-server-attributes",
 		Message: "hidden"}
 	level := `devices="bmc,fence-nova" id="fencing-2"` // of compute-1
+	// sbd gives the cluster watchdogs, and compute-1 a level with these devices.
+	sbd := func(devices string) edits {
+		return edits{level, `devices="` + devices + `" id="fencing-2"`, `name="have-watchdog" value="false"`,
+			`name="have-watchdog" value="true"/><nvpair name="stonith-watchdog-timeout" value="20s"`}
+	}
+	gated := func(f *Facts) { f.Supervisor.Refence = false }
 	// asked gives compute-1 a level that asks it before its power is cut, by a device with these parameters.
 	asked := func(parameters string, more ...string) edits {
 		return append(edits{`<primitive id="bmc" `,
@@ -356,8 +362,16 @@ func TestFindings(t *testing.T) {
 			[]string{"broken level compute-1"}},
 		{"a level may name a device that is not there", edits{level, `devices="ipmi,bmc,fence-nova" id="fencing-2"`}, nil,
 			[]string{"broken level compute-1"}},
-		{"the watchdog is a device that the CIB does not have",
-			edits{level, `devices="watchdog,fence-nova" id="fencing-2"`}, nil, nil},
+		{"a watchdog needs the gate", sbd("watchdog"), nil, []string{"broken gate compute-1"}},
+		{"a watchdog with refence=no may have it", sbd("watchdog"), gated, []string{"warning gate compute-1"}},
+		{"a hook behind the watchdog is never called", sbd("watchdog,fence-nova"), gated,
+			[]string{"broken level compute-1", "warning gate compute-1"}},
+		{"a hook before the watchdog comes too early", sbd("fence-nova,watchdog"), gated,
+			[]string{"broken level compute-1", "warning gate compute-1"}},
+		{"a watchdog's host that no hook is for is not recorded", append(sbd("watchdog"), "compute-1:compute-1;", ""), gated,
+			[]string{"broken level compute-1", "warning gate compute-1"}},
+		{"a watchdog on which the cluster does not rely fails", edits{level, `devices="watchdog" id="fencing-2"`}, gated,
+			[]string{"broken level compute-1", "warning gate compute-1"}},
 		{"a hook that is not for a node fails its level", edits{"compute-1:compute-1;", ""}, nil,
 			[]string{"broken level compute-1"}},
 		{"a power device that is not for a node fails its level",

@@ -7,11 +7,9 @@ import (
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
-
-// watchdog is a device that Pacemaker has by itself, for nodes with sbd.
-const watchdog = "watchdog"
 
 // levels looks at how a compute host is fenced.
 func (ck *checker) levels(c Cluster, n node) {
@@ -35,6 +33,8 @@ func (ck *checker) levels(c Cluster, n node) {
 		where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
 		hookAt, powerAt := ck.devices(c.Config, n, level, where)
 		switch {
+		case slices.Contains(level.Devices, cluster.Watchdog):
+			ck.watchdogLevel(c.Config, n, level, where, hookAt)
 		case hookAt < 0 && powerAt < 0:
 			ck.add(Broken, Level, n.name,
 				where+" cuts no power: Pacemaker takes the host for fenced, and its instances stay down",
@@ -62,7 +62,7 @@ func (ck *checker) devices(c cibconfig.Config, n node, level cibconfig.Level, wh
 	for at, id := range level.Devices {
 		device, known := c.Primitive(id)
 		switch {
-		case id == watchdog:
+		case id == cluster.Watchdog:
 			power = at
 			continue
 		case !known:
@@ -137,7 +137,7 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 				"pcmk_off_action=reboot on a power device that is for controllers alone")
 		}
 	}
-	if !off && len(h.nodes) > 0 {
+	if !ck.watchdogGate(c.Config, h.nodes, settings.Refence) && !off && len(h.nodes) > 0 {
 		ck.onAtOnce(c, option, action, settings.Refence)
 	}
 }
@@ -179,7 +179,7 @@ func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
 	for _, n := range nodes {
 		devices, _ := c.PowerOf(n.name)
 		another := slices.ContainsFunc(devices, func(p cibconfig.Primitive) bool { return !slices.Contains(bmcs, p.Type) }) ||
-			slices.ContainsFunc(c.LevelsOf(n.name), func(l cibconfig.Level) bool { return slices.Contains(l.Devices, watchdog) })
+			cluster.ByWatchdog(c, n.name)
 		if len(devices) > 0 && !another {
 			names = append(names, n.name)
 		}

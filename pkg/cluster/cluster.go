@@ -30,6 +30,8 @@ type Node struct {
 	// Pending: the node is joining, and Pacemaker does not know yet what runs there.
 	Pending bool
 	Remote  bool
+	// Maintenance: Pacemaker leaves the node alone.
+	Maintenance bool
 }
 
 // Live reports whether the node is a working member: it is online and has joined, and the cluster is sure of its state.

@@ -92,11 +92,12 @@ func parse(out []byte) (View, []Resource, error) {
 			Maintenance bool `xml:"maintenance-mode,attr"`
 		} `xml:"summary>cluster_options"`
 		Nodes []struct {
-			Name    string `xml:"name,attr"`
-			Online  bool   `xml:"online,attr"`
-			Unclean bool   `xml:"unclean,attr"`
-			Pending bool   `xml:"pending,attr"`
-			Type    string `xml:"type,attr"`
+			Name        string `xml:"name,attr"`
+			Online      bool   `xml:"online,attr"`
+			Unclean     bool   `xml:"unclean,attr"`
+			Pending     bool   `xml:"pending,attr"`
+			Type        string `xml:"type,attr"`
+			Maintenance bool   `xml:"maintenance,attr"`
 		} `xml:"nodes>node"`
 		Resources *cibconfig.Element `xml:"resources"`
 	}
@@ -115,7 +116,8 @@ func parse(out []byte) (View, []Resource, error) {
 		Supervisors: map[string]bool{},
 	}
 	for _, n := range m.Nodes {
-		v.Nodes[n.Name] = Node{Online: n.Online, Unclean: n.Unclean, Pending: n.Pending, Remote: n.Type == "remote"}
+		v.Nodes[n.Name] = Node{Online: n.Online, Unclean: n.Unclean, Pending: n.Pending, Remote: n.Type == "remote",
+			Maintenance: n.Maintenance}
 	}
 	all := resources(m.Resources)
 	for _, r := range all {

@@ -29,8 +29,10 @@ const (
 	Failed Name = "failed"
 	// Evacuated: every instance is on another host, or stays for a reason that is named.
 	Evacuated Name = "evacuated"
-	// Unfenced: the cluster could not fence the host; the reason says what to do.
+	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason says why, and what to do.
 	Unfenced Name = "unfenced"
+	// Unprotected: under the cluster's configuration the host, or with * every host, would not be evacuated.
+	Unprotected Name = "unprotected"
 	// LetIn: the host is back in service, or an operator had it forgotten.
 	LetIn Name = "let_in"
 )

@@ -93,7 +93,7 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		n.Name, n.own = Begun, true
 	case Failed:
 		n.Instance, n.InstanceName, n.own, which = e.Instance, e.InstanceName, true, e.Instance+" "+e.Why
-	case Unfenced: // the host has no record, and each controller has stamped the failure by its own clock
+	case Unfenced, Unprotected: // the host has no record, and each controller has stamped the failure by its own clock
 		which = e.Since.Round(clocksApart).UTC().Format(time.RFC3339) + " " + e.Why
 	default:
 		return n, false
@@ -131,7 +131,7 @@ func (n Notification) text() string {
 			cmp.Or(n.InstanceName, n.Instance), n.Host)
 	case Evacuated:
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
-	case Unfenced:
+	case Unfenced, Unprotected:
 		return n.Reason
 	case LetIn:
 		what = n.Host + " is back in service, or an operator had it forgotten."

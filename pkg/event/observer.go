@@ -164,13 +164,20 @@ var names = map[evacuate.State]Name{
 	evacuate.Failed: Failed, evacuate.Doubtful: Doubtful, evacuate.Skipped: Skipped,
 }
 
-// Unfenced takes in that the cluster could not fence a host, or that something else is wrong with it now.
+// Unfenced takes in that a lost host has no record, or that something else is wrong with it now.
 // late is true if it was so before the supervisor looked for the first time.
 func (o *Observer) Unfenced(h status.Host, late bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := record.Record{Host: h.Host, Node: h.Node, Counts: h.Counts}
 	o.tell(r, Event{Name: Unfenced, Late: late, Since: h.Since, Why: h.WaitingFor})
+}
+
+// Unprotected takes in that a host would not be evacuated under the cluster's configuration.
+func (o *Observer) Unprotected(h status.Host) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.tell(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Why: h.WaitingFor})
 }
 
 // tell gives the sinks an event of a host.

@@ -51,7 +51,7 @@ func Choose(r *record.Record, events []event.Event, gen int, here string) (Fenci
 		return of[k]
 	}
 	for _, e := range events {
-		if e.Name == event.Unfenced {
+		if e.Name == event.Unfenced || e.Name == event.Unprotected {
 			continue // this event belongs to no fencing
 		}
 		f := find(key{e.ID, e.Gen}, e.Node)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
 const (
@@ -85,6 +86,8 @@ func (b *builder) levelsToChange(c compute, hook string) (levels []cibconfig.Lev
 		switch {
 		case b.onlyAsks(devices): // no hook: if this level succeeds, the host answers, and runs on
 			all = append(all, wanted{devices: devices})
+		case slices.Contains(devices, cluster.Watchdog):
+			all = append(all, wanted{devices, whyWatchdog})
 		case len(b.power(l)) == 0:
 			all = append(all, wanted{devices, whyNever})
 		default:

@@ -108,6 +108,7 @@ func New(in Input) Proposal {
 	b.chooseHook()
 	b.choosePatience()
 	levels := b.levels()
+	b.watchdogs()
 	b.hook()
 	b.patience()
 	b.Steps = append(b.Steps, levels...)

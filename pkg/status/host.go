@@ -16,8 +16,10 @@ type Host struct {
 	Node string `json:"node,omitempty"`
 	// Phase is that of the record, or one of the phases below.
 	Phase record.Phase `json:"phase"`
-	Gen   int          `json:"gen"`
-	Owner string       `json:"owner"`
+	// Cause says why a host is Unfenced or Unprotected.
+	Cause Cause  `json:"cause,omitempty"`
+	Gen   int    `json:"gen"`
+	Owner string `json:"owner"`
 	// Power is off, on, or running: nova-compute was seen to run there.
 	Power string `json:"power"`
 	record.Counts
@@ -34,13 +36,34 @@ const (
 	Held record.Phase = "held"
 	// Malformed: nobody can read the record of the host.
 	Malformed record.Phase = "malformed"
-	// Unfenced: the cluster has lost the host, and could not fence it. The host has no record.
+	// Unfenced: the cluster has lost or fenced the host, and the host has no record.
 	Unfenced record.Phase = "unfenced"
+	// Unprotected: under the cluster's configuration the host would not be evacuated. It has no record.
+	Unprotected record.Phase = "unprotected"
 	// Asked: the host fell silent together with others, and fence_nova_patience asks it before its power is
 	// cut. The host has no record.
 	Asked record.Phase = "asked"
 	// Disarmed: an operator does not want the host to be evacuated. The host has no record.
 	Disarmed record.Phase = "disarmed"
+)
+
+// Cause is why a host has no record, or would get none.
+type Cause string
+
+// The causes. Their names never change.
+const (
+	// FencingFailed: no device could cut the host's power.
+	FencingFailed Cause = "fencing_failed"
+	// FencingOff: the cluster fences nobody.
+	FencingOff Cause = "fencing_off"
+	// NoQuorum: this part of the cluster may not fence.
+	NoQuorum Cause = "no_quorum"
+	// NoHook: the fencing succeeds without a call of the hook.
+	NoHook Cause = "no_hook"
+	// Watchdog: the watchdog's time is over, but not everything agrees that the host is off.
+	Watchdog Cause = "watchdog"
+	// Rebooted: the host is back, and its guests are off.
+	Rebooted Cause = "rebooted"
 )
 
 // Instance is one instance that is still on its host.
@@ -91,7 +114,7 @@ func (h Host) underWay() bool { return h.Phase == record.Fenced || h.Phase == re
 // down is how many instances are down with the host; counted is false if nobody has counted them yet.
 func (h Host) down() (n int, counted bool) {
 	switch {
-	case h.Phase == Disarmed:
+	case h.Phase == Disarmed, h.Phase == Unprotected:
 		return 0, true
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these do not run
 		return h.Failed, true
@@ -105,5 +128,5 @@ func (h Host) down() (n int, counted bool) {
 
 // mayRun is true if nobody knows whether the instances run: the host could not be powered off, or is on again.
 func (h Host) mayRun() bool {
-	return h.Phase == Unfenced || h.Phase == Held && (h.Power == "on" || h.Power == "running")
+	return h.Phase == Unfenced && h.Cause != Rebooted || h.Phase == Held && (h.Power == "on" || h.Power == "running")
 }

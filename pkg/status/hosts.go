@@ -40,6 +40,16 @@ func WithUnfenced(recorded, unfenced []Host) []Host {
 	return all
 }
 
+// WithUnprotected adds those of the known hosts that are unprotected. Whatever else is said of a host is more urgent.
+func WithUnprotected(hosts, known []Host) []Host {
+	for _, k := range known {
+		if k.Phase == Unprotected && len(Named(hosts, k.Host)) == 0 {
+			hosts = append(hosts, k)
+		}
+	}
+	return hosts
+}
+
 // WithDisarmed adds what an operator has disarmed: hosts, or the whole cloud. A host on record says itself
 // what it waits for.
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {

@@ -104,7 +104,12 @@ func circumstances(h Host, now time.Time) []string {
 	switch h.Phase {
 	case Asked:
 		return []string{"lost " + ago(now, h.Since)}
+	case Unprotected:
+		return []string{"noticed " + ago(now, h.Since)}
 	case Unfenced:
+		if h.Cause != "" && h.Cause != FencingFailed {
+			return []string{"noticed " + ago(now, h.Since)}
+		}
 		return []string{"its fencing failed " + ago(now, h.Since), "tried last " + ago(now, h.Updated)}
 	}
 	var parts []string
@@ -165,6 +170,8 @@ func line(h Host) string {
 func gone(h Host) string {
 	host := screen.OneLine(h.Host)
 	switch h.Phase {
+	case Unprotected:
+		return host + ": it is not unprotected any more"
 	case Unfenced:
 		return host + ": its power was cut after all, or it is back"
 	case Asked:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -33,6 +34,9 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 	s := sum{backKnown: true}
 	for _, h := range hosts {
 		name := screen.Abridge(screen.OneLine(h.Host), screen.Widest)
+		if h.Host == record.EveryHost {
+			name = "all hosts"
+		}
 		if h.NeedsOperator(now) {
 			s.toAct = append(s.toAct, name)
 		}

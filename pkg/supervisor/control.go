@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
@@ -77,7 +78,13 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 		h.Instances = on
 		hosts = append(hosts, h)
 	}
-	return status.WithUnfenced(hosts, *s.unfenced.Load())
+	unfenced := slices.Clone(*s.unfenced.Load())
+	for n := range unfenced {
+		if !instances {
+			unfenced[n].Instances = nil
+		}
+	}
+	return status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
 }
 
 // observed returns the instances that are still on a host that this supervisor does not evacuate, as Nova shows them.

@@ -1,8 +1,10 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/identity"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -17,59 +20,89 @@ import (
 )
 
 const (
-	// lossEvery is the pause between two looks at hosts that could not be fenced. lossOver is the pause if all of
-	// them have a record. Such a host may come back and die again: then nova-evac has to have seen that it was back.
+	// lossEvery is the pause between two looks at hosts that lack a record. lossOver is the pause if all hosts that are
+	// away have one. Such a host may come back and die again: then nova-evac has to have seen that it was back.
 	lossEvery, lossOver = 5 * time.Second, 30 * time.Second
 	// lossLeast is the least time from one look to the next, however many alerts come.
 	lossLeast = 500 * time.Millisecond
-	// plugsLife is how long the hook's names of nodes are kept. countLife is how long the number of
-	// instances on a dead host is kept.
-	plugsLife, countLife = time.Minute, time.Minute
+	// countLife is how long the number of instances on a dead host is kept.
+	countLife = time.Minute
+	// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off. Nova's
+	// report_interval is 10 seconds by default.
+	missedBeats = 25 * time.Second
 )
 
 // FencingEnded takes in an alert that a fencing is over. The supervisor asks the cluster how the fencing has ended.
 func (s *Supervisor) FencingEnded() { s.fencingEnded.give() }
 
-// lossWatch looks after the hosts whose fencing has failed. It names them to operators, and records a
-// host that is off for sure.
+// changed notes that the cluster's configuration or its membership may have changed.
+func (s *Supervisor) changed() {
+	s.coverageStale.Store(true)
+	s.clusterChanged.give()
+}
+
+// lossWatch looks after the compute hosts that the cluster has lost or fenced, and that have no record. It names them to
+// operators, and records a host that is off for sure.
 type lossWatch struct {
 	s *Supervisor
-	// alive is, by node, the end of the last fencing that was known when the node was seen alive.
-	alive map[string]time.Time
-	// plugs are the hook's names of nodes, as they were at plugged.
-	plugs   map[string]string
-	plugged time.Time
-	counts  map[string]headcount
-	// away is true while a host whose fencing has failed is not back.
-	away bool
+	// alive is, by node, the end of the last fencing that was known when the node was seen alive. settled is the end of
+	// the last success that needs nothing more, and answered that of the last one after which the machine has answered.
+	alive, settled, answered map[string]time.Time
+	// lost are the nodes that the cluster has lost, and that have not been back since.
+	lost map[string]loss
+	// comebacks are the hosts whose guests may be off, by node.
+	comebacks map[string]*comeback
+	// coverage is the cluster's configuration as it was at covered. disarmed is read when it is needed; nil: not yet.
+	coverage cluster.Coverage
+	covered  time.Time
+	disarmed []record.Disarmed
+	counts   map[string]headcount
+	// away is true while a host is not back that the watch has looked at. awaits is true while one may soon be named.
+	away, awaits bool
 	// states are the states of the nodes at the last look; nil: there was none.
 	states map[string]unfenced
 }
 
-// headcount is how many instances Nova had on a host at a moment.
+// headcount is how many instances Nova had on a host at a moment, and how many of them it took for running.
 type headcount struct {
-	n  int
-	at time.Time
+	n, running int
+	at         time.Time
 }
 
-// watchUnfenced looks after the hosts that could not be fenced until ctx ends: when an alert says that a fencing
-// is over, and now and then.
+// watchUnfenced looks after the hosts that lack a record until ctx ends: when an alert says that a fencing
+// is over, soon after another change, and now and then.
 func (s *Supervisor) watchUnfenced(ctx context.Context) {
-	w := &lossWatch{s: s, alive: map[string]time.Time{}, counts: map[string]headcount{}}
+	w := &lossWatch{s: s, alive: map[string]time.Time{}, settled: map[string]time.Time{}, answered: map[string]time.Time{},
+		lost: map[string]loss{}, comebacks: map[string]*comeback{}, counts: map[string]headcount{}}
 	var failing trouble
 	for told := (time.Time{}); ; {
 		looked := s.Now()
 		err := w.look(ctx)
-		failing.took(err, s.Log, "look after hosts that could not be fenced")
-		select {
-		case <-s.fencingEnded:
+		failing.took(err, s.Log, "look after hosts that the cluster has lost")
+		if w.rest(ctx, w.pause(err, told)) {
 			told = s.Now()
-		case <-time.After(w.pause(err, told)):
-		case <-ctx.Done():
 		}
 		// Pacemaker may repeat a fencing that is refused at once, again and again without a pause.
 		if !sleep(ctx, lossLeast-s.Now().Sub(looked)) {
 			return
+		}
+	}
+}
+
+// rest waits until the pause is over, or workingTick if the cluster changes: an evacuation changes the CIB every few
+// seconds. It returns true at once if a fencing ends.
+func (w *lossWatch) rest(ctx context.Context, pause time.Duration) (ended bool) {
+	began, changes := w.s.Now(), w.s.clusterChanged
+	for {
+		select {
+		case <-w.s.fencingEnded:
+			return true
+		case <-changes:
+			pause, changes = min(pause, workingTick), nil
+		case <-time.After(pause - w.s.Now().Sub(began)):
+			return false
+		case <-ctx.Done():
+			return false
 		}
 	}
 }
@@ -80,40 +113,81 @@ func (w *lossWatch) pause(err error, told time.Time) time.Duration {
 	switch {
 	case w.s.Now().Sub(told) < settling:
 		return lossLeast // the cluster may not show all of it yet
-	case err != nil, len(*w.s.unfenced.Load()) > 0:
+	case err != nil, w.awaits, len(*w.s.unfenced.Load()) > 0:
 		return lossEvery
+	case len(w.comebacks) > 0, !w.s.cluster.hears() && !w.away:
+		return workingTick
+	case w.unfencing(): // only the controller that has its connection gets an alert of a remote node's death
+		return workingTick
 	case w.away:
 		return lossOver
-	case w.s.cluster.hears():
-		return rarely
 	}
-	return workingTick
+	return rarely
+}
+
+// unfencing reports whether the cluster would not fence a host that dies now.
+func (w *lossWatch) unfencing() bool {
+	return len(w.coverage.Nodes) > 0 && (w.coverage.FencingOff || w.coverage.OutlivesQuorum && !w.s.cluster.last().Quorum)
 }
 
 func (w *lossWatch) look(ctx context.Context) error {
+	first := w.covered.IsZero()
+	if err := w.readCoverage(ctx); err != nil {
+		return err
+	}
+	if first {
+		w.suspectMembers()
+	}
+	w.awaits = false
 	all, err := w.gather(ctx, "")
 	if err != nil {
 		return err
 	}
 	var hosts []status.Host
 	var errs []error
-	states := map[string]unfenced{}
+	states, away := map[string]unfenced{}, map[string]bool{}
+	name := func(node string, state unfenced, h status.Host) {
+		states[node], hosts = state, append(hosts, h)
+		w.tell(node, state, h)
+	}
 	w.away = false
 	for _, l := range all {
+		away[l.name] = !l.back()
 		w.away = w.away || !l.back()
 		state := l.judge()
-		if state == confirmedOff {
-			errs = append(errs, w.record(ctx, l.name)) // the other hosts are named all the same
+		if before := w.states[l.name]; state == awaited && before > awaited && before != rebooted {
+			state = before // Pacemaker fences a dead remote node again after each attempt to connect
 		}
-		if state != notUnfenced {
-			states[l.name] = state
-			hosts = append(hosts, w.status(ctx, l, state))
-			w.tell(l.name, state, hosts[len(hosts)-1])
+		if state.off() {
+			errs = append(errs, w.record(ctx, l.name, state)) // the other hosts are named all the same
 		}
+		switch {
+		case state == notUnfenced, state > awaited && w.excused(ctx, l):
+		case state == awaited, state == resetOff && errs[len(errs)-1] == nil:
+			w.awaits = true
+		default:
+			name(l.name, state, w.status(ctx, l, state))
+		}
+	}
+	off, err := w.lookAtComebacks(ctx, away)
+	for _, node := range slices.Sorted(maps.Keys(off)) {
+		name(node, rebooted, off[node])
 	}
 	w.states = states
 	w.s.unfenced.Store(&hosts)
-	return errors.Join(errs...)
+	return errors.Join(append(errs, err)...)
+}
+
+// excused reports whether an operator has said that a host is being worked on, or has shut it down. Without fencing,
+// Pacemaker soon shows a remote node that was shut down just like one that died: its connection fails to start (seen on
+// 2.1.5). So a host counts as shut down if no instance was left running on it.
+func (w *lossWatch) excused(ctx context.Context, l unfencedHost) bool {
+	if l.judge() == lostWithoutFencing {
+		if known := w.count(ctx, l); !known.at.IsZero() && known.running == 0 {
+			return true
+		}
+	}
+	return w.s.cluster.last().Maintenance || l.node.Maintenance || w.isDisarmed(ctx, l.plug, l.name)
 }
 
 // tell tells operators about a host whose state has changed since the last look, if they can help.
@@ -123,15 +197,16 @@ func (w *lossWatch) tell(node string, state unfenced, h status.Host) {
 	}
 	w.s.Log.WithField("host", h.Host).Warn(h.WaitingFor)
 	if w.s.Observer != nil {
-		w.s.Observer.Unfenced(h, w.states == nil)
+		// If the outage has stopped all supervisors, none has told of it.
+		w.s.Observer.Unfenced(h, w.states == nil && state < awaited)
 	}
 }
 
-// lost returns the nodes whose fencing has failed since they were last seen alive, with their fencings since then.
-func (w *lossWatch) lost(history []cluster.Fencing) []unfencedHost {
+// fenced returns the nodes with a fencing that needs a look, with their fencings since they were last seen alive.
+func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 	var all []unfencedHost
 	for _, f := range history {
-		if !f.Completed.After(w.alive[f.Target]) {
+		if _, compute := w.coverage.Nodes[f.Target]; !compute || !f.Completed.After(w.alive[f.Target]) {
 			continue
 		}
 		n := slices.IndexFunc(all, func(l unfencedHost) bool { return l.name == f.Target })
@@ -140,20 +215,74 @@ func (w *lossWatch) lost(history []cluster.Fencing) []unfencedHost {
 		}
 		all[n].fencings = append(all[n].fencings, f)
 	}
-	return slices.DeleteFunc(all, func(l unfencedHost) bool { return l.failed().IsZero() })
+	return slices.DeleteFunc(all, func(l unfencedHost) bool {
+		if !l.failed().IsZero() {
+			return false
+		}
+		f, _ := l.fenced()
+		if of := cib.Plugged(w.s.known.all(), w.coverage.Nodes[l.name].Plug, l.name); len(of) > 0 {
+			// The ordinary case. A supervisor that starts cannot tell which of two clocks has stamped what.
+			if l.record = &of[0]; l.recorded() || f.Completed.Before(w.s.began) {
+				w.settled[l.name] = f.Completed
+			}
+		}
+		return !f.Completed.After(w.settled[l.name])
+	})
 }
 
-// gather asks for all that is known of the nodes whose fencing has failed. If only names a node, gather asks about
+// missed adds the nodes that the cluster may have lost without a fencing. It asks nothing where the cluster fences
+// every compute host that it loses.
+func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedHost, error) {
+	members := slices.ContainsFunc(slices.Collect(maps.Values(w.coverage.Nodes)), func(c cluster.Cover) bool { return c.Member })
+	maps.DeleteFunc(w.lost, func(node string, _ loss) bool { _, compute := w.coverage.Nodes[node]; return !compute })
+	if !w.unfencing() && !w.coverage.OutlivesQuorum && !members && len(w.lost) == 0 {
+		return all, nil
+	}
+	view, err := w.s.view(ctx, workingTick)
+	if err != nil {
+		return nil, err
+	}
+	var services []nova.Service
+	if w.coverage.FencingOff {
+		services, _ = w.s.Nova.Services(ctx) // without them the cluster's view has to do
+	}
+	cloud := w.s.cloud(services)
+	for _, node := range slices.Sorted(maps.Keys(w.coverage.Nodes)) {
+		// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
+		m, n := cloud.Named(w.coverage.Nodes[node].Plug), view.Nodes[node]
+		mute := m.State == identity.One && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
+		if n.Maintenance { // probes would fill the backlog of a pacemaker_remote that is blocked
+			continue
+		}
+		before, known := w.lost[node]
+		if n.Unclean || w.coverage.FencingOff && (!n.Online || mute) {
+			w.lost[node], known = loss{cmp.Or(before.at, w.s.Now()), before.fencingOff || w.coverage.FencingOff}, true
+		}
+		if known && !slices.ContainsFunc(all, func(l unfencedHost) bool { return l.name == node }) {
+			all = append(all, unfencedHost{name: node})
+		}
+	}
+	return all, nil
+}
+
+// gather asks for all that is known of the nodes that may lack a record. If only names a node, gather asks about
 // that node alone, and uses no older answer of the cluster.
 func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, error) {
+	fresh := only != ""
+	if fresh {
+		w.s.coverageStale.Store(true)
+		if err := w.readCoverage(ctx); err != nil {
+			return nil, err
+		}
+	}
 	history, err := w.s.Fencings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	fresh := only != ""
-	all := slices.DeleteFunc(w.lost(history), func(l unfencedHost) bool { return fresh && l.name != only })
+	all, err := w.missed(ctx, w.fenced(history))
+	all = slices.DeleteFunc(all, func(l unfencedHost) bool { return fresh && l.name != only })
 	if len(all) == 0 {
-		return nil, nil
+		return nil, err
 	}
 	var view cluster.View
 	var services []nova.Service
@@ -165,20 +294,17 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	first, now := errgroup.WithContext(ctx)
 	first.Go(func() (err error) { view, err = w.s.view(now, most); return err })
 	first.Go(func() error { services, unasked = w.s.Nova.Services(now); return nil })
-	if w.plugs == nil || fresh || w.s.Now().Sub(w.plugged) >= plugsLife {
-		first.Go(func() (err error) { w.plugs, err = w.s.Plugs(now); w.plugged = w.s.Now(); return err })
-	}
 	if fresh {
 		first.Go(func() (err error) { records, err = w.s.Records.Query(now); return err })
 	}
 	if err := first.Wait(); err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(l unfencedHost) bool { return w.plugs[l.name] == "" })
 	cloud, nodes := w.s.cloud(services), map[string]string{}
 	for n := range all {
 		l := &all[n]
-		l.plug, l.node, l.asked, l.clock = w.plugs[l.name], view.Nodes[l.name], unasked == nil, cloud.Clock
+		l.cover, l.lost, l.quorum = w.coverage.Nodes[l.name], w.lost[l.name], view.Quorum
+		l.plug, l.node, l.asked, l.clock = l.cover.Plug, view.Nodes[l.name], unasked == nil, cloud.Clock
 		l.now = w.s.Now()
 		l.nova = cloud.Named(l.plug)
 		if of := cib.Plugged(records, l.plug, l.name); len(of) > 0 {
@@ -196,30 +322,78 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	for n := range all {
 		l := &all[n]
 		l.answer, l.silent = answers[l.name], w.s.machines.isOff(l.name, w.s.Now())
-		if l.back() {
-			w.alive[l.name] = l.fencings[0].Completed
-		}
+		w.remember(l)
 	}
 	return all, nil
+}
+
+// remember keeps of a look at a host what later looks cannot see any more.
+func (w *lossWatch) remember(l *unfencedHost) {
+	f, fenced := l.fenced()
+	old := fenced && f.Completed.Before(w.s.began)
+	if fenced && l.answer.On() {
+		w.answered[l.name] = f.Completed
+	}
+	l.answered = fenced && w.answered[l.name].Equal(f.Completed)
+	switch {
+	case l.back():
+		_, named := w.states[l.name]
+		mayHaveBooted := named || fenced && !old || l.cover.Member && !l.lost.at.IsZero()
+		if mayHaveBooted && l.record == nil && w.comebacks[l.name] == nil {
+			w.comebacks[l.name] = &comeback{lost: l.since(), back: l.now}
+		}
+		if len(l.fencings) > 0 {
+			w.alive[l.name] = l.fencings[0].Completed
+		}
+		delete(w.lost, l.name)
+	case !l.failed().IsZero():
+	case l.recorded(), l.takenCareOf():
+		delete(w.lost, l.name)
+		fallthrough
+	case old && l.heardSince(f), fenced && f.MayRun && !f.ByHand && l.answer.On():
+		if len(l.fencings) > 0 {
+			w.settled[l.name], l.fencings = l.fencings[0].Completed, nil
+		}
+	}
+}
+
+// since returns when the host's trouble began: its first failed fencing, or else its last fencing or its loss.
+func (u unfencedHost) since() time.Time {
+	if f, fenced := u.fenced(); fenced && u.failed().IsZero() {
+		return f.Completed
+	}
+	return cmp.Or(u.failed(), u.lost.at)
+}
+
+// count returns the instances that Nova has on a host; zero: nobody knows.
+func (w *lossWatch) count(ctx context.Context, l unfencedHost) headcount {
+	if !l.asked || l.nova.State != identity.One {
+		return headcount{}
+	}
+	host := l.nova.Service.Host
+	if w.s.Now().Sub(w.counts[host].at) >= countLife {
+		if there, err := w.s.Nova.Servers(ctx, host); err == nil {
+			n := len(there)
+			running := slices.DeleteFunc(there, func(i nova.Server) bool { return !i.Partial && i.VMState != "active" })
+			w.counts[host] = headcount{n, len(running), w.s.Now()}
+		}
+	}
+	return w.counts[host]
 }
 
 func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) status.Host {
 	host, instances := l.plug, -1
 	if l.asked && l.nova.State == identity.One {
 		host = l.nova.Service.Host
-		known := w.counts[host]
-		if w.s.Now().Sub(known.at) >= countLife {
-			if there, err := w.s.Nova.Servers(ctx, host); err == nil {
-				known = headcount{len(there), w.s.Now()}
-				w.counts[host] = known
-			}
-		}
-		if !known.at.IsZero() {
-			instances = known.n
-		}
 	}
-	h := status.Host{Host: host, Phase: status.Unfenced, Since: l.failed(), Updated: l.fencings[0].Completed,
+	if known := w.count(ctx, l); !known.at.IsZero() {
+		instances = known.n
+	}
+	h := status.Host{Host: host, Phase: status.Unfenced, Cause: state.cause(), Since: l.since(), Updated: l.since(),
 		WaitingFor: record.Say(state.words(l.name, host, instances)).String()}
+	if len(l.fencings) > 0 {
+		h.Updated = l.fencings[0].Completed
+	}
 	h.Total = max(instances, 0)
 	if l.name != host {
 		h.Node = l.name
@@ -229,9 +403,9 @@ func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) 
 
 // record records a host that is off for sure, as the hook does. First it asks for everything again: the judgement may
 // be old, and another supervisor may have been quicker.
-func (w *lossWatch) record(ctx context.Context, node string) error {
+func (w *lossWatch) record(ctx context.Context, node string, state unfenced) error {
 	again, err := w.gather(ctx, node)
-	if err != nil || len(again) != 1 || again[0].judge() != confirmedOff {
+	if err != nil || len(again) != 1 || again[0].judge() != state {
 		return err
 	}
 	l, stamp := again[0], record.Stamp{At: w.s.Now(), By: w.s.Machine}
@@ -251,7 +425,11 @@ func (w *lossWatch) record(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	w.s.Log.WithField("host", l.plug).Warn("an operator has confirmed that the host is off, and it is silent: recorded as fenced")
+	proof := "an operator has confirmed that the host is off"
+	if state == resetOff {
+		proof = "the watchdog's time is over"
+	}
+	w.s.Log.WithField("host", l.plug).Warn(proof + ", and it is silent: recorded as fenced")
 	w.s.reread()
 	return w.s.Power.KeepApart(ctx, node)
 }

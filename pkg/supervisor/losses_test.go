@@ -17,8 +17,8 @@ import (
 func unfenceable(t *testing.T, n int, test func(w *world)) {
 	t.Helper()
 	powered(t, n, func(w *world, _ *hand) {
-		w.plugs = func(context.Context) (map[string]string, error) {
-			return map[string]string{"compute-1": "compute-1"}, nil
+		w.coverage = func(context.Context) (cluster.Coverage, error) {
+			return cluster.Coverage{Nodes: map[string]cluster.Cover{"compute-1": {Plug: "compute-1", Hooked: true}}}, nil
 		}
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.start(node)
@@ -198,6 +198,71 @@ func TestFencingsThatAreRefusedWithoutAPauseAreNoLoad(t *testing.T) {
 		}
 		if n := w.failures.questions() / len(w.running); n < 10 || n > 21 {
 			w.Errorf("each supervisor has read the history %d times in 10 s", n)
+		}
+	})
+}
+
+// withoutFencing is unfenceable after an operator has switched fencing off.
+func withoutFencing(t *testing.T, test func(w *world)) {
+	t.Helper()
+	powered(t, 12, func(w *world, _ *hand) {
+		w.coverage = func(context.Context) (cluster.Coverage, error) {
+			return cluster.Coverage{FencingOff: true, Option: "stonith-enabled",
+				Nodes: map[string]cluster.Cover{"compute-1": {Plug: "compute-1", Hooked: true}}}, nil
+		}
+		w.start("ctl1").Happened(true)
+		time.Sleep(time.Minute)
+		test(w)
+	})
+}
+
+func TestLostWithoutFencing(t *testing.T) {
+	for name, c := range map[string]struct {
+		node cluster.Node
+		want string
+	}{
+		"it is offline":                       {cluster.Node{Remote: true}, "compute-1"},
+		"it is shown online during a connect": {cluster.Node{Remote: true, Online: true}, "compute-1"},
+		"it is in maintenance, and not named": {cluster.Node{Remote: true, Maintenance: true}, "*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withoutFencing(t, func(w *world) {
+				if h := w.shown(); h.Host != "*" || h.Phase != status.Unprotected {
+					w.Errorf("before a host dies: %+v", h)
+				}
+				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+				w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = c.node })
+				time.Sleep(time.Minute)
+				if h := w.running["ctl1"].Status()[0]; h.Host != c.want || h.Cause != status.FencingOff || w.record().Phase != "" {
+					w.Errorf("%+v, %+v", h, w.record())
+				}
+			})
+		})
+	}
+}
+
+func TestLostHostsCostAnIdleClusterLittle(t *testing.T) {
+	unfenceable(t, 12, func(w *world) {
+		for _, p := range w.running {
+			p.Happened(true)
+		}
+		time.Sleep(10 * time.Minute)
+		views := w.members.count()
+		w.failures.questions()
+		time.Sleep(time.Hour)
+		if views, histories := (w.members.count()-views)/3, w.failures.questions()/3; views > 12 || histories > 12 {
+			w.Errorf("in an hour each supervisor asked for %d views, and %d times for the history", views, histories)
+		}
+	})
+}
+
+func TestLostHostThatWasSparedIsNotNamed(t *testing.T) {
+	unfenceable(t, 12, func(w *world) {
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
+		w.ends(cluster.Fencing{MayRun: true})
+		time.Sleep(2 * time.Minute)
+		if h := w.shown(); h.Host != "" {
+			w.Errorf("%+v", h)
 		}
 	})
 }

@@ -53,9 +53,11 @@ type Observer interface {
 	Saw(records []cib.Stored)
 	// Looked is given the evacuation's progress after each look at Nova.
 	Looked(r record.Record, p evacuate.Progress)
-	// Unfenced is given a host whose fencing has failed, each time its state changes. old is true if that was its state
+	// Unfenced is given a host that is lost or fenced and has no record, each time its state changes. old is true if that was its state
 	// already when the supervisor started.
 	Unfenced(h status.Host, old bool)
+	// Unprotected is given a host that would not be evacuated under the cluster's configuration, once for each cause.
+	Unprotected(h status.Host)
 }
 
 // Settings are what an operator may choose about the work of supervisors. A parameter in the table of package config
@@ -108,9 +110,9 @@ type Options struct {
 	ShellGone func() bool
 	// Fencings returns the cluster's fencing history. Optional.
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
-	// Plugs returns the nodes whose fencing levels have the hook, with the name under which the hook records each.
-	// Optional: without Plugs, the supervisor does not look after hosts whose fencing fails.
-	Plugs func(ctx context.Context) (map[string]string, error)
+	// Coverage returns how the cluster's configuration has hosts recorded.
+	// Optional: without Coverage, the supervisor does not look after hosts that have no record.
+	Coverage func(ctx context.Context) (cluster.Coverage, error)
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -162,10 +164,14 @@ type Supervisor struct {
 	stormed atomic.Int64
 	// awake are the hosts of held records whose nova-compute was alive at the watch's last look, by Nova's names.
 	awake atomic.Pointer[map[string]bool]
-	// unfenced are the hosts whose fencing has failed, as status shows them.
-	unfenced atomic.Pointer[[]status.Host]
+	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
+	// shows them.
+	unfenced, unprotected atomic.Pointer[[]status.Host]
 	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
 	fencingEnded wakeup
+	// clusterChanged wakes watchUnfenced after any other change. coverageStale is true until it has read the configuration.
+	clusterChanged wakeup
+	coverageStale  atomic.Bool
 
 	quorum *shared[bool]
 	views  *shared[cluster.View]
@@ -179,20 +185,22 @@ type Supervisor struct {
 // New makes a supervisor.
 func New(o Options) *Supervisor {
 	s := &Supervisor{
-		Options:      o,
-		began:        o.Now(),
-		wake:         make(wakeup, 1),
-		fencingEnded: make(wakeup, 1),
-		permit:       permit{refusal: errNotSeenYet},
-		machines:     machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		known:        knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{}},
-		claims:       claims{byHost: map[string]*claim{}},
-		ledgers:      ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
+		Options:        o,
+		began:          o.Now(),
+		wake:           make(wakeup, 1),
+		fencingEnded:   make(wakeup, 1),
+		clusterChanged: make(wakeup, 1),
+		permit:         permit{refusal: errNotSeenYet},
+		machines:       machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
+		known:          knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{}},
+		claims:         claims{byHost: map[string]*claim{}},
+		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
 	}
 	s.running, s.quit = context.WithCancel(context.Background())
 	s.asking, s.stopAsking = context.WithCancel(context.Background())
 	s.awake.Store(&map[string]bool{})
 	s.unfenced.Store(&[]status.Host{})
+	s.unprotected.Store(&[]status.Host{})
 	s.takeover = takeover{s: s, noted: map[string]record.Wait{}}
 	s.quorum = share(s, s.askQuorum)
 	s.views = share(s, s.askView)
@@ -215,7 +223,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.Only == nil {
 		watching.Go(func() { s.watchWitnesses(ctx) })
 	}
-	if s.Only == nil && s.Fencings != nil && s.Plugs != nil && s.Power != nil {
+	if s.Only == nil && s.Fencings != nil && s.Coverage != nil && s.Power != nil {
 		watching.Go(func() { s.watchUnfenced(ctx) })
 	}
 	if s.Only == nil && s.Reserve != "" {
@@ -293,6 +301,7 @@ func (s *Supervisor) reread() { s.wake.give() }
 func (s *Supervisor) told(changed bool) {
 	s.known.told(changed, s.Now())
 	if changed {
+		s.changed()
 		s.reread()
 	}
 }

@@ -52,7 +52,7 @@ type world struct {
 	only     func(host string) bool
 	fencings []cluster.Fencing // the cluster's history
 	failures failures          // replaces fencings in tests that change them while supervisors run
-	plugs    func(context.Context) (map[string]string, error)
+	coverage func(context.Context) (cluster.Coverage, error)
 	log      *logtest.Hook // of the supervisor that was started last
 
 	onForceDown func() // runs when a supervisor tells Nova that a host is down; nil: nothing does
@@ -308,7 +308,7 @@ func (w *world) start(node string) *process {
 		Flapping: w.flapping, HealthyDelay: w.healthy, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
 	o := supervisor.Options{Settings: settings, Owner: node, Records: mortalRecords{w.records, p, w.deaf}, Members: w.members,
 		Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands, Disarmings: w.records,
-		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.failures.or(w.fencings), nil }, Plugs: w.plugs, Log: logrus.NewEntry(logger)}
+		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.failures.or(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
 	if w.hand != nil {
 		o.Power = mortalPower{w.hand, p}
 	}

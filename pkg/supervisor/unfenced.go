@@ -12,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// unfencedHost is what is known of a compute host whose fencing has failed.
+// unfencedHost is what is known of a compute host that the cluster has lost or fenced, and that may lack a record.
 type unfencedHost struct {
 	// name is the cluster's name of the host, and plug the one under which the hook records it.
 	name, plug string
@@ -29,9 +29,24 @@ type unfencedHost struct {
 	asked bool
 	clock history.Clock
 	now   time.Time
+
+	// cover is how the cluster's configuration has the host recorded.
+	cover cluster.Cover
+	// lost is how the cluster has lost the node; zero: it was not seen to.
+	lost loss
+	// answered is true if its machine has answered after its last fencing.
+	answered bool
+	quorum   bool
 }
 
-// unfenced is the state of a host whose fencing has failed.
+// loss is when the cluster was first seen to be without a node. fencingOff is true if fencing has been off since.
+// Switching it on does not bring the host's instances back.
+type loss struct {
+	at         time.Time
+	fencingOff bool
+}
+
+// unfenced is the state of an unfencedHost.
 type unfenced int
 
 const (
@@ -52,6 +67,22 @@ const (
 	confirmedEarly
 	// confirmedOff: the host is confirmed to be off, and everything else agrees.
 	confirmedOff
+
+	// awaited: the host is being fenced or recorded, or has not been silent for long enough. Nothing is said yet.
+	awaited
+	// lostWithoutFencing and lostWithoutQuorum: the cluster has lost the host, and does not fence it.
+	lostWithoutFencing
+	lostWithoutQuorum
+	// notRecorded: a fencing has succeeded, and no hook was called.
+	notRecorded
+	// resetAlive: the watchdog's time is over, but the machine has answered since, or Nova has heard from the host.
+	resetAlive
+	// resetUnproven: the watchdog's time is over, but the machine or Nova cannot be asked, or Nova has the host up.
+	resetUnproven
+	// resetOff: the watchdog's time is over, and everything else agrees.
+	resetOff
+	// rebooted: the host is back without a record, and its guests are off.
+	rebooted
 )
 
 // judge returns the state of a host. Evacuating a host that runs does the worst harm that there is. No success in the
@@ -59,7 +90,7 @@ const (
 // operator has confirmed that it is off. Its machine is silent, and Nova has heard nothing from it since before the
 // failure.
 func (u unfencedHost) judge() unfenced {
-	told := u.asked && u.nova.State == identity.One && !u.nova.Service.Partial
+	told := u.told()
 	heard := history.Stamp(u.nova.Service.Updated)
 	_, confirmed := u.course(u.fencings)
 	failedSince, confirmedSince := u.course(slices.DeleteFunc(slices.Clone(u.fencings), func(f cluster.Fencing) bool {
@@ -69,8 +100,10 @@ func (u unfencedHost) judge() unfenced {
 		confirmed = confirmedSince
 	}
 	switch {
-	case u.failed().IsZero(), u.back(), u.recorded():
+	case u.back(), u.recorded():
 		return notUnfenced
+	case u.failed().IsZero():
+		return u.judgeUnrecorded()
 	case confirmed.IsZero() && u.answer.On():
 		return unconfirmedAnswers
 	case confirmed.IsZero():
@@ -83,11 +116,24 @@ func (u unfencedHost) judge() unfenced {
 		return confirmedUntold
 	case confirmedSince.IsZero():
 		return confirmedHeard
-	case !u.silent, u.nova.Service.Up, u.clock.Time(u.now).Sub(heard) < history.Life:
+	case !u.quiet():
 		return confirmedEarly
 	}
 	return confirmedOff
 }
+
+// told reports whether Nova has said when it last heard from the host.
+func (u unfencedHost) told() bool {
+	return u.asked && u.nova.State == identity.One && !u.nova.Service.Partial
+}
+
+// quiet reports whether the host's machine is silent, and Nova has not heard from the host for a minute.
+func (u unfencedHost) quiet() bool {
+	return u.silent && !u.nova.Service.Up && u.clock.Time(u.now).Sub(history.Stamp(u.nova.Service.Updated)) >= history.Life
+}
+
+// off reports whether a host in this state is to be recorded.
+func (u unfenced) off() bool { return u == confirmedOff || u == resetOff }
 
 // failed returns when a fencing first failed after the last success of a device; zero: none has.
 func (u unfencedHost) failed() time.Time {
@@ -166,5 +212,5 @@ func (u unfenced) words(node, host string, instances int) obstacle {
 	case confirmedEarly, confirmedOff:
 		return record.Goes(said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
 	}
-	return obstacle{}
+	return u.unrecordedWords(node, host, there)
 }

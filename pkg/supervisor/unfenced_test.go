@@ -47,11 +47,11 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"all agrees", func(*unfencedHost) {}, confirmedOff},
 		{"nobody has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30") }, unconfirmed},
 		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.answer = tried(t, "F30"), cluster.Answers }, unconfirmedAnswers},
-		{"no fencing has failed", func(l *unfencedHost) { l.fencings = tried(t, "H300") }, notUnfenced},
+		{"no fencing has failed", func(l *unfencedHost) { l.fencings = tried(t, "H300") }, notRecorded},
 		{"a human has confirmed before it failed", func(l *unfencedHost) { l.fencings = tried(t, "H20 F30") }, unconfirmed},
 		{"the cluster has tried again since", func(l *unfencedHost) { l.fencings = tried(t, "F30 H300 F310") }, confirmedOff},
-		{"a second try has succeeded", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90") }, notUnfenced},
-		{"a device has succeeded before a human has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90 H300") }, notUnfenced},
+		{"a second try has succeeded", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90") }, notRecorded},
+		{"a device has succeeded before a human has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90 H300") }, notRecorded},
 		{"a device has succeeded, and then it failed", func(l *unfencedHost) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
 		{"its machine answers", func(l *unfencedHost) { l.answer = cluster.Connectable }, confirmedAnswers},
 		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Answers }, confirmedAnswers},
@@ -84,21 +84,21 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 			l.record.Err = record.ErrMalformed
 		}, notUnfenced},
 		{"it was on the way back, and has died again", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 0) }, confirmedOff},
-		{"it was on the way back after all that", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 400) }, notUnfenced},
+		{"it was on the way back after all that", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 400) }, awaited},
 		{"it was confirmed before it was on the way back", func(l *unfencedHost) {
 			l.record, l.fencings = stored(record.Returning, record.BackOn, 400), tried(t, "F30 H300 F430")
 		}, unconfirmed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
-				answer: cluster.NoAnswer, silent: true, asked: true, now: after(500),
+				answer: cluster.NoAnswer, quorum: true, silent: true, asked: true, now: after(500),
 				nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
 			if got != c.want {
 				t.Errorf("%d, expected %d", got, c.want)
 			}
-			if said := got.words("node-1", "compute-1", 12); said.None() != (got == notUnfenced) {
+			if said := got.words("node-1", "compute-1", 12); said.None() != (got == notUnfenced || got == awaited) {
 				t.Errorf("it says %q", said)
 			}
 		})
@@ -121,7 +121,44 @@ func TestAnUnfencedHostIsNamedWithWhatIsDownAndTheCommandLast(t *testing.T) {
 			t.Errorf("%s\nexpected: %s", got, c.want)
 		}
 	}
-	for stand := unconfirmed; stand <= confirmedOff; stand++ {
-		wording.CheckMessage(t, stand.words("node-1", "compute-1", 12))
+	for stand := unconfirmed; stand <= resetOff; stand++ {
+		if stand != awaited {
+			wording.CheckMessage(t, stand.words("node-1", "compute-1", 12))
+		}
+	}
+	for _, m := range []obstacle{guestsAreOff("compute-1", 3), fencingIsOff("stonith-enabled"), levelHasNoHook("node-1", cluster.Cover{Level: 2})} {
+		wording.CheckMessage(t, m)
+	}
+}
+
+// TestWatchdogCountsOnlyWhereAllAgrees breaks each condition of a host that its watchdog has reset, one at a time.
+func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(l *unfencedHost)
+		want   unfenced
+	}{
+		{"all agrees", func(*unfencedHost) {}, resetOff},
+		{"its BMC has failed before", func(l *unfencedHost) { l.fencings = tried(t, "F10 S30") }, resetOff},
+		{"the watchdog's time is not over", func(l *unfencedHost) { l.fencings = nil }, notUnfenced},
+		{"it has no watchdog", func(l *unfencedHost) { l.cover.Watchdog = false }, notRecorded},
+		{"a human has ended the wait", func(l *unfencedHost) { l.fencings = tried(t, "H30") }, notRecorded},
+		{"its kernel answers", func(l *unfencedHost) { l.answer = cluster.Answers }, resetAlive},
+		{"its machine has answered since", func(l *unfencedHost) { l.answered = true }, resetAlive},
+		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, resetUnproven},
+		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.Unasked }, resetUnproven},
+		{"the cluster wants to fence it again", func(l *unfencedHost) { l.node.Unclean = true }, resetUnproven},
+		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, resetUnproven},
+		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
+		{"Nova has it up, shortly after", func(l *unfencedHost) { l.nova.Service.Up, l.now = true, after(50) }, awaited},
+		{"Nova has heard from it since", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, resetAlive},
+		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
+	} {
+		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
+			cover: cluster.Cover{Watchdog: true}, answer: cluster.NoAnswer, quorum: true, silent: true, asked: true, now: after(500),
+			nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+		if c.change(&l); l.judge() != c.want {
+			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)
+		}
 	}
 }

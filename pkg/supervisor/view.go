@@ -121,5 +121,6 @@ func (s *Supervisor) askView(ctx context.Context) (cluster.View, error) {
 // record.
 func (s *Supervisor) Happened(alert bool) {
 	s.cluster.happened(alert, s.Now())
+	s.changed()
 	s.reread()
 }

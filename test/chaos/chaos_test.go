@@ -324,6 +324,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 2},
 		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 31},
+		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -182,15 +182,6 @@ func (p *process) Fencings(context.Context) ([]cluster.Fencing, error) {
 	return all, nil
 }
 
-// Plugs returns the names under which the hook records the nodes.
-func (p *process) Plugs(context.Context) (map[string]string, error) {
-	plugs := map[string]string{}
-	for _, of := range p.w.names {
-		plugs[of.node] = of.plugs[0]
-	}
-	return plugs, p.ready()
-}
-
 // deviceHangs reports whether a host stays off although the cluster says that it has powered the host on. That
 // happens once for each host. When Pacemaker reboots a host, it ignores that the power device does not answer "on".
 // Pacemaker goes on to the hook, and reports success, also to others who ask for "on" meanwhile (seen on 2.1.5).

@@ -17,7 +17,8 @@ func (w *world) fencesLie(some some) {
 }
 
 func (w *world) lie(about string) {
-	host, found := w.livingHost(about, w.computeRuns)
+	// If the device lies about a machine that cannot be reached either, nothing shows that the host runs.
+	host, found := w.livingHost(about, func(host string) bool { return w.computeRuns(host) && !w.isCutOff(host) })
 	if !found {
 		return
 	}

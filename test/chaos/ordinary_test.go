@@ -24,6 +24,7 @@ var ordinary = []*struct {
 	{"fences", true, (*world).fencesLie},
 	{"shell", true, (*world).operatorFences},
 	{"devices", true, (*world).devicesDie},
+	{"watchdogs", true, (*world).watchdogsFence},
 	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},
 	{"nova", true, func(*world, some) {}}, // it has worlds of its own: see restoresNova
@@ -62,6 +63,8 @@ func (g guards) against() string {
 		return "moves"
 	case g.noMachine:
 		return "fences"
+	case g.noHeartbeats:
+		return "watchdogs"
 	case g.noDisconnect:
 		return "eager"
 	case g.noCutOff:

@@ -92,6 +92,7 @@ type guards struct {
 	noEphemeral  bool // a supervisor does not see that an instance has an ephemeral disk
 	noBindings   bool // a supervisor does not ask where ports and volumes are bound
 	noPurgeProof bool // a supervisor believes that any command after an evacuation has purged the queue
+	noHeartbeats bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
@@ -204,6 +205,7 @@ type machine struct {
 	holds            bool      // its gate says that it holds nova-compute back
 	let              time.Time // when the gate let nova-compute start, if the CIB had just gone back
 	died             bool      // the machine has died, and the cluster has not fenced it yet
+	cutOff           bool      // the machine runs and reaches Nova, but no controller reaches it
 	hung             time.Time // when the machine stayed off, although the cluster said that it had powered it on
 }
 
@@ -543,6 +545,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		}
 		if p.w.guards.noSource && s.ForcedDown {
 			services[n].Updated = p.w.novaBegan
+		}
+		if p.w.guards.noHeartbeats && p.w.isCutOff(s.Host) {
+			services[n].Up, services[n].Updated = false, p.w.novaBegan.Add(-time.Minute)
 		}
 		if p.w.guards.noWrites && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
@@ -1157,7 +1162,7 @@ func (p *process) Answer(_ context.Context, node string) (cluster.Answer, error)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case !on || w.guards.noSource || w.guards.noMachine && w.lies[host] || w.chance("answer lost "+id) < 0.02:
+	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachine && w.lies[host] || w.chance("answer lost "+id) < 0.02:
 		return cluster.NoAnswer, nil
 	case w.machines[host].up:
 		return cluster.Connectable, nil
@@ -1444,7 +1449,7 @@ func (w *world) start(n *node) {
 	w.dampens(&o)
 	o.Commands = p.commands()
 	if w.devices.dead != nil {
-		o.Fencings, o.Plugs = p.Fencings, p.Plugs
+		o.Fencings, o.Coverage = p.Fencings, p.Coverage
 	}
 	s := supervisor.New(o)
 	w.mu.Lock()

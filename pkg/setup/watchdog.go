@@ -1,0 +1,27 @@
+package setup
+
+import (
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+const whyWatchdog = "Pacemaker calls no device behind the watchdog: a supervisor records the host when that fencing is complete"
+
+// watchdogs sees to the compute hosts that fence themselves by sbd. A watchdog resets its machine, which then boots
+// while its instances are being evacuated.
+func (b *builder) watchdogs() {
+	nodes := slices.DeleteFunc(b.computeNodes(), func(node string) bool { return !cluster.ByWatchdog(b.c, node) })
+	if len(nodes) == 0 {
+		return
+	}
+	if !b.c.FencesItself() {
+		b.problem("%s: a fencing level has the watchdog, but the cluster does not rely on one, so that level always fails. "+
+			"Run sbd on all nodes and set %s, then run this again", abridged(nodes), b.c.Option("stonith-watchdog-timeout"))
+	}
+	if !b.gated() {
+		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. "+
+			"Install the gate on each (docs/configuring.md, \"The gate\"), set refence=no on %s, then run this again",
+			abridged(nodes), agentType)
+	}
+}

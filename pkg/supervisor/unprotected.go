@@ -1,0 +1,90 @@
+package supervisor
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// readCoverage reads the cluster's configuration again if it may have changed, and names the hosts that would not be
+// evacuated under it.
+func (w *lossWatch) readCoverage(ctx context.Context) error {
+	if !w.s.coverageStale.Swap(false) && !w.covered.IsZero() && w.s.Now().Sub(w.covered) < rarely {
+		return nil
+	}
+	coverage, err := w.s.Coverage(ctx)
+	if err != nil {
+		w.s.coverageStale.Store(true)
+		return err
+	}
+	w.dropStrangers(ctx, coverage)
+	w.coverage, w.covered, w.disarmed = coverage, w.s.Now(), nil
+	hosts := []status.Host{}
+	add := func(host, node string, cause status.Cause, says obstacle) {
+		if w.isDisarmed(ctx, host, node) {
+			return
+		}
+		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.covered, Updated: w.covered,
+			WaitingFor: record.Say(says).String()}
+		if node != host {
+			h.Node = node
+		}
+		hosts = append(hosts, w.tellUnprotected(h))
+	}
+	if coverage.FencingOff && len(coverage.Nodes) > 0 {
+		add(record.EveryHost, record.EveryHost, status.FencingOff, fencingIsOff(coverage.Option))
+	}
+	for _, node := range slices.Sorted(maps.Keys(coverage.Nodes)) {
+		if cover := coverage.Nodes[node]; cover.Gap {
+			add(cover.Plug, node, status.NoHook, levelHasNoHook(node, cover))
+		}
+	}
+	w.s.unprotected.Store(&hosts)
+	return nil
+}
+
+// dropStrangers drops the remote nodes that neither a hook nor Nova knows: they are no compute hosts. While Nova does
+// not answer, the last judgement stands.
+func (w *lossWatch) dropStrangers(ctx context.Context, coverage cluster.Coverage) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(coverage.Nodes)), func(c cluster.Cover) bool { return !c.Hooked }) {
+		return
+	}
+	services, err := w.s.Nova.Services(ctx)
+	if err != nil {
+		w.s.changed()
+	}
+	cloud := w.s.cloud(services)
+	maps.DeleteFunc(coverage.Nodes, func(node string, c cluster.Cover) bool {
+		_, before := w.coverage.Nodes[node]
+		return !c.Hooked && (err != nil && !before || err == nil && cloud.Named(c.Plug).State == identity.Unknown)
+	})
+}
+
+// tellUnprotected tells operators of a host, unless they know. It returns the host with the time of the first telling.
+func (w *lossWatch) tellUnprotected(h status.Host) status.Host {
+	for _, known := range *w.s.unprotected.Load() {
+		if known.Host == h.Host && known.WaitingFor == h.WaitingFor {
+			return known
+		}
+	}
+	w.s.Log.WithField("host", h.Host).Warn(h.WaitingFor)
+	if w.s.Observer != nil {
+		w.s.Observer.Unprotected(h)
+	}
+	return h
+}
+
+// isDisarmed reports whether an operator has disarmed a host. If that cannot be read, the host counts as armed.
+func (w *lossWatch) isDisarmed(ctx context.Context, host, node string) bool {
+	if w.disarmed == nil && w.s.Disarmings != nil {
+		if all, err := w.s.Disarmings.Disarmed(ctx); err == nil {
+			w.disarmed = append([]record.Disarmed{}, all...)
+		}
+	}
+	return !maintenance(w.disarmed, record.Record{Host: host, Node: node}, host).None()
+}

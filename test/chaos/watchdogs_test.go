@@ -1,0 +1,94 @@
+package chaos
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- hosts that fence themselves by sbd
+
+// hasWatchdogs reports whether the compute hosts have a second fencing level with the watchdog. They need the gate.
+func (w *world) hasWatchdogs() bool { return w.has("watchdogs") && w.mayHaveWatchdogs() }
+
+func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.gated }
+
+// Coverage returns how the cluster's configuration has the nodes recorded.
+func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
+	nodes := map[string]cluster.Cover{}
+	for _, of := range p.w.names {
+		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs()}
+	}
+	return cluster.Coverage{Nodes: nodes}, p.ready()
+}
+
+// watchdogsFence has the cluster lose hosts whose BMC does not answer. It waits for the watchdog's time, reports
+// success, and calls no hook.
+func (w *world) watchdogsFence(some some) {
+	if w.mayHaveWatchdogs() {
+		some("watchdog fences", 0.9, 1, 2, w.watchdogFences)
+	}
+}
+
+func (w *world) watchdogFences(about string) {
+	host, found := w.livingHost(about, func(host string) bool {
+		return w.computeRuns(host) && w.cuts(host) && time.Since(w.fencedLast(host)) >= 2*time.Minute
+	})
+	if !found {
+		return
+	}
+	sought := w.guards.against() == "watchdogs" // the run looks for nothing else
+	m, fails := w.machines[host], sought || w.chance("no reset "+about) < 0.3
+	m.busy <- struct{}{} // nobody else gives or cuts its power meanwhile
+	w.mu.Lock()
+	w.fenced[host], w.devices.dead[host] = time.Now(), true
+	m.linked, m.unlinked = time.Time{}, time.Time{}
+	m.cutOff = sought || fails && w.chance("cut off "+about) < 0.7
+	if !fails {
+		m.boot++
+		m.up, m.holds = false, false
+	}
+	w.mu.Unlock()
+	if fails {
+		w.count("a watchdog does not reset its host")
+		w.log("the cluster loses %s, whose watchdog does not reset it", host)
+	} else {
+		w.count("a watchdog resets its host")
+		w.log("the watchdog resets %s", host)
+		w.diesDisarmed(host)
+		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+	}
+	w.pause("watchdog's time "+about, 20*time.Second, 90*time.Second)
+	w.mu.Lock()
+	delete(w.devices.dead, host)
+	w.mu.Unlock()
+	w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
+	if fails {
+		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
+		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) {
+			w.refuse("%s is recorded, although its watchdog has not reset it", host)
+		}
+	} else {
+		w.awaitRecord(host)
+		w.pause("firmware "+about, 0, time.Minute) // it boots before, during or after its evacuation
+	}
+	w.mu.Lock()
+	w.fenced[host], m.cutOff = time.Now(), false
+	m.connection(time.Now())
+	w.mu.Unlock()
+	<-m.busy
+	if !fails {
+		w.carelessly(host) // nobody checks which messages wait for the host
+		w.switchOn(about, host, false)
+	}
+}
+
+// isCutOff reports whether a host runs, and no controller reaches its machine.
+func (w *world) isCutOff(host string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.machines[host]
+	return m != nil && m.cutOff
+}

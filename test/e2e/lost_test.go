@@ -1,0 +1,194 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// exampleWith is the shipped example for a lab with real IPMI, whose supervisors show their metrics. changes are pairs of
+// an old and a new text.
+func exampleWith(t *testing.T, changes ...string) string {
+	t.Helper()
+	shipped, err := os.ReadFile("../../crm-examples/nova-evac.crm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := lab.ExampleWithIPMI(string(shipped), lab.Novasim, 3)
+	changes = append(changes, supervisorParameters, supervisorParameters+"metrics=127.0.0.1:9817 ")
+	for n := 0; n < len(changes); n += 2 {
+		if !strings.Contains(text, changes[n]) {
+			t.Fatalf("the example has no %s any more", changes[n])
+		}
+		text = strings.Replace(text, changes[n], changes[n+1], 1)
+	}
+	return (&cluster{T: t}).file(text)
+}
+
+const supervisorParameters = "ocf:openstack:nova-evacuate \\\n    params "
+
+// named waits until status, the metrics and the events of every controller name a host with a phase and a cause.
+func (c *cluster) named(host string, phase record.Phase, cause status.Cause) status.Host {
+	c.Helper()
+	began := time.Now()
+	h := c.until(host, time.Minute, "to be "+string(phase), func(h status.Host) bool { return h.Phase == phase && h.Cause == cause })
+	c.Logf("%s is %s after %v: %s", host, phase, time.Since(began).Round(time.Second), h.WaitingFor)
+	c.must(lab.Wait(c.Context(), 30*time.Second, "all controllers to name "+host, func(ctx context.Context) error {
+		for _, node := range lab.Controllers {
+			page, err := c.Exec(ctx, node, "curl", "-sS", "--noproxy", "*", "http://127.0.0.1:9817/metrics")
+			if err != nil {
+				return err
+			}
+			if !strings.Contains(page, fmt.Sprintf(`{cause=%q,host=%q`, cause, host)) ||
+				strings.Contains(page, fmt.Sprintf("nova_evac_events_total{event=%q} 0", phase)) {
+				return fmt.Errorf("%s has no such metric, or no such event", node)
+			}
+		}
+		return nil
+	}))
+	if out, err := c.alive("nova-evac", "status"); err != nil || !strings.HasPrefix(out, "YOU HAVE TO ACT") {
+		c.Errorf("status: %s, %v", out, err)
+	}
+	return h
+}
+
+func (c *cluster) unnamed(text string) {
+	c.Helper()
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "status to be without "+text, func(context.Context) error { return c.statusWithout(text) }))
+}
+
+func (c *cluster) do(args ...string) {
+	c.Helper()
+	_, err := c.alive(args...)
+	c.must(err)
+}
+
+func (c *cluster) nothingEvacuated() {
+	c.Helper()
+	if r, err := c.sim.Check(c.Context()); err != nil || r.MostAccepted > 0 {
+		c.Errorf("something was evacuated: %+v, %v", r, err)
+	}
+}
+
+// TestLostWithoutRecord has hosts die that no hook records. ctl3 is hyperconverged: it is Nova's compute-4.
+func TestLostWithoutRecord(t *testing.T) {
+	c := upWith(t, lab.Options{IPMI: true, Config: exampleWith(t,
+		"compute-3:compute-3", "compute-3:compute-3;ctl3:compute-4", "ctl3: ipmi-ctl3", "ctl3: ipmi-ctl3,fence-nova")})
+	run := func(name string, test func(c *cluster)) {
+		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
+	}
+	run("a hyperconverged node dies without quorum, and is powered on by hand", func(c *cluster) {
+		c.must(c.RestartNovasim(c.Context(), "--instances", "compute-4=5", "--boot-time", "2s"))
+		hypervisor := func(power string) {
+			c.must(c.sim.ChangeHost(c.Context(), "compute-4", novasim.HostChange{Power: power}))
+		}
+		c.must(c.Kill(c.Context(), "ctl2", "power"))
+		c.must(c.Kill(c.Context(), "ctl3", "power"))
+		hypervisor("off")
+		c.must(lab.Wait(c.Context(), time.Minute, "the last supervisor to stop", func(ctx context.Context) error {
+			if _, err := c.Exec(ctx, "ctl1", "nova-evac", "ocf", "monitor"); err == nil {
+				return errors.New("it runs")
+			}
+			return nil
+		}))
+		c.must(c.Power(c.Context(), "on", "ctl3"))
+		hypervisor("on")
+		c.must(c.Power(c.Context(), "on", "ctl2"))
+		c.must(c.WaitOnline(c.Context(), lab.Controllers...))
+		if h := c.named("compute-4", status.Unfenced, status.Rebooted); h.Total != 5 {
+			c.Errorf("%+v", h)
+		}
+		out, err := c.alive("nova-evac", "status", "--instances", "compute-4")
+		if err != nil || strings.Count(out, "vm-") != 5 {
+			c.Errorf("status --instances: %s, %v", out, err)
+		}
+		c.nothingEvacuated()
+	})
+	run("fencing is switched off, and a host dies", func(c *cluster) {
+		c.fresh(map[string]int{"compute-1": 5})
+		c.unnamed("compute-")
+		c.do("crm_attribute", "--name", "stonith-enabled", "--update", "false")
+		c.named("*", status.Unprotected, status.FencingOff)
+		_, err := c.Exec(c.Context(), "compute-2", "node-svc", "stop") // it has no instances, and is shut down
+		c.must(err)
+		c.must(c.Kill(c.Context(), "compute-2", "power"))
+		c.must(c.Kill(c.Context(), "compute-1", "power"))
+		h := c.named("compute-1", status.Unfenced, status.FencingOff)
+		c.must(c.statusWithout("compute-2 "))
+		c.nothingEvacuated()
+		c.do(append(strings.Fields(h.WaitingFor[strings.LastIndex(h.WaitingFor, "nova-evac host"):]), "--detach")...)
+		c.evacuated("compute-1")
+		c.check(5)
+		c.do("crm_attribute", "--name", "stonith-enabled", "--update", "true")
+		c.unnamed("unprotected")
+	})
+	run("a level has no hook, and a host dies", func(c *cluster) {
+		c.fresh(map[string]int{"compute-3": 5})
+		c.do("cibadmin", "--replace", "--xpath", "//fencing-level[@target='compute-3']", "--xml-text",
+			`<fencing-level id="no-hook" target="compute-3" index="1" devices="ipmi-compute-3"/>`)
+		c.named("compute-3", status.Unprotected, status.NoHook)
+		c.must(c.Kill(c.Context(), "compute-3", "power"))
+		c.named("compute-3", status.Unfenced, status.NoHook)
+		c.nothingEvacuated()
+	})
+}
+
+// TestWatchdog has the compute hosts fence themselves by the real sbd. Its watchdog is /dev/null: the test cuts the power.
+func TestWatchdog(t *testing.T) {
+	config := exampleWith(t, "compute-1: ipmi-compute-1,fence-nova", "compute-1: watchdog",
+		"compute-2: ipmi-compute-2,fence-nova", "compute-2: watchdog,fence-nova", // as setup wrote it
+		"stonith-enabled=true", "stonith-enabled=true stonith-watchdog-timeout=20s",
+		supervisorParameters, supervisorParameters+"refence=no ")
+	c := upWith(t, lab.Options{IPMI: true})
+	c.must(c.StartSBD(c.Context()))
+	c.must(c.LoadConfig(c.Context(), config))
+	c.must(c.Gate(c.Context(), true))
+	run := func(name string, test func(c *cluster)) {
+		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
+	}
+	run("a host reboots in the middle of its evacuation", func(c *cluster) {
+		c.fresh(map[string]int{"compute-1": 40})
+		hold := func(hang bool) { // the first rebuilds do not end
+			for _, host := range []string{"compute-2", "compute-3", "compute-4"} {
+				c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{Hang: &hang}))
+			}
+		}
+		hold(true)
+		c.must(c.Kill(c.Context(), "compute-1", "power"))
+		died := time.Now()
+		c.until("compute-1", 3*time.Minute, "to be evacuated", func(h status.Host) bool { return h.Phase == record.Evacuating && h.Total == 40 })
+		c.Logf("its evacuation runs %v after its death", time.Since(died).Round(time.Second))
+		if out, err := c.alive("stonith_admin", "--history", "compute-1", "--output-as=xml"); err != nil || !strings.Contains(out, `status="success"`) {
+			c.Errorf("it is recorded before its fencing is complete: %s, %v", out, err)
+		}
+		c.must(c.Power(c.Context(), "on", "compute-1"))
+		c.until("compute-1", 2*time.Minute, "to be on", func(h status.Host) bool { return h.Power == "on" })
+		hold(false)
+		if h := c.evacuated("compute-1"); h.Done != 40 || h.Gen != 1 {
+			c.Errorf("%+v", h)
+		}
+		c.check(40, "compute-1")
+		c.once(40)
+		c.unnamed("compute-1 ")
+	})
+	run("a host is cut off, and its guests run on", func(c *cluster) {
+		c.fresh(map[string]int{"compute-2": 5})
+		c.must(c.Kill(c.Context(), "compute-2", "unplug")) // its nova-compute lives outside of the node
+		c.must(lab.Wait(c.Context(), 2*time.Minute, "the watchdog's time to be over", func(context.Context) error {
+			_, err := c.alive("sh", "-c", "stonith_admin --history compute-2 --output-as=xml | grep -q success")
+			return err
+		}))
+		c.named("compute-2", status.Unfenced, status.Watchdog)
+		c.nothingEvacuated()
+		c.check(5)
+	})
+}
