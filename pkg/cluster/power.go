@@ -68,8 +68,9 @@ const leaseAttribute Attribute = "nova-evac-gate-holds"
 // Power has the cluster power compute hosts on and off, and tells whether
 // they are on. Make one with NewPower; it is safe for concurrent use.
 type Power struct {
-	dial func(ctx context.Context, address string) error
-	now  func() time.Time
+	dial     func(ctx context.Context, address string) error
+	now      func() time.Time
+	resolver resolver
 
 	mu          sync.Mutex
 	addresses   map[string]string // of the remote nodes, by name
@@ -88,7 +89,8 @@ type lease struct {
 
 // NewPower makes a Power for the cluster that this machine belongs to.
 func NewPower(now func() time.Time) *Power {
-	return &Power{dial: dial, now: now, leases: map[string]lease{}}
+	return &Power{dial: dial, now: now, leases: map[string]lease{},
+		resolver: resolver{lookup: net.DefaultResolver.LookupHost, now: now}}
 }
 
 func dial(ctx context.Context, address string) error {
@@ -112,19 +114,24 @@ func (p *Power) Off(ctx context.Context, node string) error {
 	return err
 }
 
-// Answer asks a remote node's machine whether it is on.
+// Answer asks a remote node's machine whether it is on. With ErrUnresolved the answer is Unasked.
 func (p *Power) Answer(ctx context.Context, node string) (Answer, error) {
 	address, err := p.address(ctx, node)
 	if err != nil || address == "" {
 		return Unasked, err
 	}
-	switch err := p.dial(ctx, address); {
+	return p.probe(ctx, address)
+}
+
+// answerOf returns what the result of a dial says about a machine.
+func answerOf(err error) Answer {
+	switch {
 	case err == nil:
-		return Connectable, nil
+		return Connectable
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Answers, nil
+		return Answers
 	}
-	return NoAnswer, nil
+	return NoAnswer
 }
 
 // sshPort accepts or refuses connections on a machine that runs.
@@ -137,10 +144,7 @@ func Reach(ctx context.Context, address string) Answer {
 	if err != nil || ip.IsLoopback() || ip.IsUnspecified() {
 		return Unasked
 	}
-	if err := dial(ctx, net.JoinHostPort(address, sshPort)); err == nil || errors.Is(err, syscall.ECONNREFUSED) {
-		return Answers
-	}
-	return NoAnswer
+	return min(Answers, answerOf(dial(ctx, net.JoinHostPort(address, sshPort))))
 }
 
 // address gives the address of a remote node's pacemaker_remote.

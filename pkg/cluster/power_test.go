@@ -127,6 +127,9 @@ func TestTheGatesLeases(t *testing.T) {
 	}
 }
 
+// resolves stands in for the name server.
+func resolves(context.Context, string) ([]string, error) { return []string{"10.77.0.103"}, nil }
+
 func TestWhatAMachineAnswers(t *testing.T) {
 	tool := fakeTools(t)
 	tool.says("cibadmin", string(printed(t, "remotes.xml")), 0, "")
@@ -138,14 +141,14 @@ func TestWhatAMachineAnswers(t *testing.T) {
 	}{
 		{"its pacemaker_remote takes connections", "compute-1", "10.77.0.101:3121", nil, Connectable},
 		{"another port is its own", "compute-2", "[fd00::102]:3122", nil, Connectable},
-		{"a refusal is its kernel's", "compute-3", "compute-3:3121", refused, Answers},
+		{"a refusal is its kernel's", "compute-3", "10.77.0.103:3121", refused, Answers},
 		{"silence", "compute-1", "10.77.0.101:3121", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, NoAnswer},
 		{"nobody knows the way", "compute-1", "10.77.0.101:3121", os.NewSyscallError("connect", syscall.EHOSTUNREACH), NoAnswer},
-		{"nobody knows the name", "compute-3", "compute-3:3121", &net.DNSError{Err: "no such host"}, NoAnswer},
 		{"it is no remote node", "ctl1", "", nil, Unasked},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewPower(stoppedClock().now)
+			p.resolver.lookup = resolves
 			dialled := ""
 			p.dial = func(_ context.Context, address string) error { dialled = address; return c.err }
 			got, err := p.Answer(t.Context(), c.node)
@@ -174,7 +177,7 @@ func TestAddressesAreBelievedForAMinute(t *testing.T) {
 	tool, clock := fakeTools(t), stoppedClock()
 	tool.says("cibadmin", string(printed(t, "remote.xml")), 0, "")
 	p := NewPower(clock.now)
-	p.dial = func(context.Context, string) error { return nil }
+	p.dial, p.resolver.lookup = func(context.Context, string) error { return nil }, resolves
 	ask := func(node string) Answer {
 		answer, err := p.Answer(t.Context(), node)
 		if err != nil {
@@ -210,7 +213,7 @@ func TestAddressesAreBelievedForAMinute(t *testing.T) {
 func TestTheClusterIsAskedAgainAfterAnAnswerThatNobodyCanRead(t *testing.T) {
 	tool := fakeTools(t)
 	p := NewPower(stoppedClock().now)
-	p.dial = func(context.Context, string) error { return nil }
+	p.dial, p.resolver.lookup = func(context.Context, string) error { return nil }, resolves
 	tool.says("cibadmin", "<primitive", 0, "")
 	if _, err := p.Answer(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("half an answer: %v", err)

@@ -187,6 +187,9 @@ func (p *Patience) ask(ctx context.Context, node string, until time.Time, look t
 	looked := time.Now()
 	for asked := 1; ; asked++ {
 		answer, err := p.Answer(ctx, node)
+		if errors.Is(err, cluster.ErrUnresolved) { // the name server may be behind the same switch
+			answer, err = cluster.NoAnswer, nil
+		}
 		switch {
 		case err != nil:
 			return err

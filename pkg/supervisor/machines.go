@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -59,9 +60,12 @@ func (s *Supervisor) answers(ctx context.Context, nodes map[string]string) (map[
 }
 
 // askMachine asks the machine of a node whether it is on, at the address that the cluster has. If the cluster has
-// none, it uses the address that Nova has of the hypervisor on host, unless host is empty.
+// none, or a name that does not resolve, it uses the address that Nova has of the hypervisor on host, unless host is empty.
 func (s *Supervisor) askMachine(ctx context.Context, node, host string) (cluster.Answer, error) {
 	answer, err := s.Power.Answer(ctx, node)
+	if errors.Is(err, cluster.ErrUnresolved) {
+		err = nil
+	}
 	if err != nil || answer != cluster.Unasked || s.Reach == nil || host == "" {
 		return answer, err
 	}

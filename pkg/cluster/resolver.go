@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+)
+
+// ErrUnresolved means that a machine was not probed, because its name has no known address. That says nothing about its
+// power.
+var ErrUnresolved = errors.New("its name cannot be resolved")
+
+// lookupTimeout lets a resolver give up on two name servers, at its default of five seconds each (resolv.conf(5)).
+const lookupTimeout = 12 * time.Second
+
+// resolver resolves the names of machines apart from their probes, so that a slow name server does not make a running
+// machine look off. It keeps the last addresses of a name for as long as lookups fail.
+type resolver struct {
+	lookup func(ctx context.Context, name string) ([]string, error)
+	now    func() time.Time
+
+	running singleflight.Group
+	names   sync.Map // of resolution, by name
+}
+
+// resolution is the result of the last successful lookup of a name. It is empty if all have failed.
+type resolution struct {
+	ips []string
+	at  time.Time
+}
+
+// resolve returns the IP addresses of a name. Only the first lookup is waited for to its end. Later ones get as long as
+// a probe, and then go on in the background.
+func (r *resolver) resolve(ctx context.Context, name string) ([]string, error) {
+	if _, err := netip.ParseAddr(name); err == nil {
+		return []string{name}, nil
+	}
+	last, tried := r.last(name)
+	if len(last.ips) > 0 && r.now().Sub(last.at) <= addressLife {
+		return last.ips, nil
+	}
+	var impatient <-chan time.Time
+	if tried {
+		impatient = time.After(answerTime)
+	}
+	select {
+	case <-r.running.DoChan(name, func() (any, error) { r.refresh(name); return nil, nil }):
+	case <-impatient:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if last, _ = r.last(name); len(last.ips) == 0 {
+		return nil, fmt.Errorf("probe %s: %w", name, ErrUnresolved)
+	}
+	return last.ips, nil
+}
+
+func (r *resolver) last(name string) (last resolution, tried bool) {
+	stored, tried := r.names.Load(name)
+	last, _ = stored.(resolution)
+	return last, tried
+}
+
+func (r *resolver) refresh(name string) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	if ips, err := r.lookup(ctx, name); err == nil {
+		r.names.Store(name, resolution{ips, r.now()})
+	} else {
+		r.names.LoadOrStore(name, resolution{})
+	}
+}
+
+// probe connects to all addresses of a machine at once, and returns the strongest answer.
+func (p *Power) probe(ctx context.Context, address string) (Answer, error) {
+	name, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return Unasked, err
+	}
+	ips, err := p.resolver.resolve(ctx, name)
+	if err != nil {
+		return Unasked, err
+	}
+	answers := make(chan Answer, len(ips))
+	for _, ip := range ips {
+		go func() { answers <- answerOf(p.dial(ctx, net.JoinHostPort(ip, port))) }()
+	}
+	strongest := NoAnswer
+	for range ips {
+		if strongest = max(strongest, <-answers); strongest == Connectable {
+			break
+		}
+	}
+	return strongest, nil
+}
