@@ -50,9 +50,18 @@ func (conn connections) operator() supervisor.Operator {
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.
 func (conn connections) byHand() supervisor.ByHand {
-	return supervisor.ByHand{Records: conn.records, Nova: conn.nova,
+	return supervisor.ByHand{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
 		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
+}
+
+// probe asks the machine of a host whether it is on, at the address that Nova has of its hypervisor.
+func (conn connections) probe(ctx context.Context, host string) (string, cluster.Answer) {
+	h, err := conn.nova.Hypervisor(ctx, host)
+	if err != nil {
+		return "", cluster.Unasked
+	}
+	return h.Address, cluster.Reach(ctx, h.Address)
 }
 
 // supervisor returns the options that every supervisor has, also one in a shell.

@@ -25,6 +25,8 @@ type ByHand struct {
 	Records cib.Records
 	Domain  string
 	Now     func() time.Time
+	// Probe asks the machine of a host whether it is on, and returns the address that it has tried. Optional.
+	Probe func(ctx context.Context, host string) (address string, answer cluster.Answer)
 	// Fencings returns the cluster's fencing history; nil: there is no cluster.
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	// PoweredOff is the operator's word that the host is off.
@@ -188,8 +190,11 @@ func (f found) mayBe(r cib.Stored, name string) bool {
 // proof returns an error if nothing proves that a host is off.
 func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 	service, clock, heard := at.match.Service, at.cloud.Clock, history.Stamp(at.match.Service.Updated)
-	if b.PoweredOff || service.ForcedDown {
+	if service.ForcedDown {
 		return nil
+	}
+	if b.PoweredOff {
+		return b.silent(ctx, service.Host)
 	}
 	names := []string{host, service.Host, node}
 	if at.record != nil && at.record.Err == nil {
@@ -227,4 +232,18 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 	return fmt.Errorf("host %s: it is silent since %s, and nothing proves that it is off: %v; its instances may run, and would run twice. "+
 		"'nova-evac host --fence %[1]s' has it fenced first; if you have switched it off yourself, say so with --i-have-powered-it-off",
 		service.Host, seen, why)
+}
+
+// silent returns an error if the machine of a host answers. An operator may have mistyped the name.
+func (b ByHand) silent(ctx context.Context, host string) error {
+	if b.Probe == nil {
+		return nil
+	}
+	for range firstLooks {
+		if address, answer := b.Probe(ctx, host); answer.On() {
+			return &HostUpError{fmt.Errorf("host %s: its machine answers at %s, so its instances may run. If it is off, and something "+
+				"else answers there: openstack compute service set --down %[1]s nova-compute, then run this again", host, address)}
+		}
+	}
+	return nil
 }

@@ -673,6 +673,25 @@ func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
 	})
 }
 
+func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
+	simulate(t, 5, func(w *world) {
+		answers := []cluster.Answer{cluster.NoAnswer, cluster.Answers} // one packet is lost
+		hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true,
+			Probe: func(context.Context, string) (string, cluster.Answer) {
+				answers[0], answers[1] = answers[1], answers[0]
+				return "192.0.2.1", answers[1]
+			}}
+		_, err := hand.Record(w.Context(), "compute-1")
+		if all, _ := w.records.Query(w.Context()); err == nil || !strings.Contains(err.Error(), "answers at 192.0.2.1") || len(all) > 0 {
+			w.Errorf("%v; records: %v", err, all)
+		}
+		w.must(w.cloud.SetService("compute-1", nova.ServiceChange{ForcedDown: new(true)}))
+		if _, err := hand.Record(w.Context(), "compute-1"); err != nil {
+			w.Errorf("after the command that it names: %v", err)
+		}
+	})
+}
+
 func TestAMalformedRecordIsShownAndLeftAlone(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.records.Restore(map[string]string{"compute-9": "phase=dancing"})
