@@ -73,7 +73,7 @@ func (ck *checker) accounts(c *Cloud) {
 					cmp.Or(strings.Join(a.Roles, ", "), "none")),
 				roleAdmin)
 		case a.Err == nil:
-		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden:
+		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden && e.Proxy == "":
 			ck.refused(a.Err, Broken, "Nova refuses the user of "+of, "os_compute_api:os-services:list")
 		default:
 			ck.add(Broken, Login, of, "The login fails ("+oneLine(a.Err)+")", Advice(a.Err))
@@ -94,6 +94,8 @@ func Advice(err error) string {
 	switch known := errors.As(err, &e); {
 	case errors.Is(err, cluster.ErrUnavailable):
 		return "run this as root on a controller, or say how to log in"
+	case known && e.Proxy != "":
+		return bypassProxy(e.Proxy)
 	case known && e.Code == http.StatusUnauthorized:
 		return "check the user, its password, its project and their domains"
 	case known && e.Code == http.StatusForbidden:
@@ -106,12 +108,18 @@ func Advice(err error) string {
 	return "correct the parameters that say how to log in"
 }
 
+func bypassProxy(proxy string) string {
+	return "add the hosts of the cloud's APIs to no_proxy, or check the proxy " + proxy + " (http_proxy, https_proxy)"
+}
+
 // refused adds the finding of a question that Nova did not answer. It names a
 // policy only if Nova refused the question.
 func (ck *checker) refused(err error, s Severity, what, policy string) {
 	e := &nova.Error{}
 	_ = errors.As(err, &e) // all errors of package nova are of this type
 	switch {
+	case e.Proxy != "":
+		ck.add(s, NovaAnswers, "", what+": "+oneLine(err), bypassProxy(e.Proxy))
 	case e.Policy != "":
 		ck.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")", allowPolicy)
 	case e.Code == http.StatusForbidden:

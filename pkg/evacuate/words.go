@@ -495,6 +495,12 @@ func Trouble(err error) record.Message {
 			Next:    "nova-evac keeps trying.",
 			Do:      "If that goes on: crm_mon -1",
 		}
+	case e.Proxy != "":
+		return record.Message{
+			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, bare(e.Message)),
+			Next:    "nova-evac keeps trying.",
+			Do:      "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
+		}
 	case e.Code == http.StatusUnauthorized:
 		return record.Message{
 			Problem: fmt.Sprintf("Keystone refuses the login (%s).", bare(e.Message)),

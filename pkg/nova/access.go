@@ -80,7 +80,7 @@ func newAccess(o Options, identity string) (*access, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	kept := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
+		Proxy:               proxyFor,
 		DialContext:         dial,
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: 10 * time.Second,

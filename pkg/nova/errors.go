@@ -45,16 +45,23 @@ type Error struct {
 	Message string
 	// Policy is the policy of Nova that hides what was asked for. It is empty if none does.
 	Policy string
+	// Proxy is the address of the HTTP proxy that the environment has put in the request's way, if no OpenStack API has
+	// answered. Code is the proxy's then.
+	Proxy string
 
 	cause error // why there was no answer; nil if there was one
 }
 
 // Error gives one line: what was asked of whom, and what came of it.
 func (e *Error) Error() string {
-	if e.Code != 0 {
-		return fmt.Sprintf("%s: HTTP %d: %s", e.Op, e.Code, e.Message)
+	op := e.Op
+	if e.Proxy != "" {
+		op += ", through the proxy " + e.Proxy
 	}
-	return fmt.Sprintf("%s: %s", e.Op, e.Message)
+	if e.Code != 0 {
+		return fmt.Sprintf("%s: HTTP %d: %s", op, e.Code, e.Message)
+	}
+	return fmt.Sprintf("%s: %s", op, e.Message)
 }
 
 // Unwrap makes errors.Is find the kind.
@@ -84,7 +91,7 @@ func notSent(op string, err error) *Error {
 	if e.Op != op {
 		message = e.Op + ": " + message
 	}
-	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, cause: e.cause}
+	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy, cause: e.cause}
 }
 
 // badAnswer is the error of an answer that does not have what was asked for.

@@ -197,7 +197,7 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 		}
 		message := c.transportMessage(ctx, err)
 		log.Debug("nova: no answer: " + message)
-		return nil, &Error{Op: op, Kind: kind, Message: message, cause: err}
+		return nil, (&Error{Op: op, Kind: kind, Message: message, cause: err}).via(root, nil)
 	}
 	header := refused.ResponseHeader
 	if err == nil {
@@ -212,7 +212,7 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 		message, kind := verdict(refused.Actual, header, refused.Body)
 		message = c.noteQuiet(service, refused.Actual, header, c.clean(message, s.provider.Token()))
 		log.WithField("code", refused.Actual).Debug("nova: " + message)
-		return nil, &Error{Op: op, Kind: kind, Code: refused.Actual, Message: message}
+		return nil, (&Error{Op: op, Kind: kind, Code: refused.Actual, Message: message}).via(root, refused.Body)
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)

@@ -44,10 +44,10 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 	case errors.As(token.Err, &refused):
 		message, _ := verdict(refused.Actual, refused.ResponseHeader, refused.Body)
 		message = c.noteQuiet(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
-		return nil, &Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}
+		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
 	case token.Err != nil:
 		message := c.transportMessage(context.Background(), token.Err)
-		return nil, &Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}
+		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}).via(c.identity, nil)
 	}
 	fail := func(message string) (*session, error) {
 		return nil, &Error{Op: op, Kind: ErrNotSent, Message: c.clean(message)}
