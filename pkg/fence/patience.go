@@ -154,7 +154,8 @@ func (p *Patience) silent(ctx context.Context, nodes []string, but string) (sile
 			continue
 		}
 		asking.Go(func() error {
-			if answer, err := p.Answer(ctx, node); err == nil && answer == cluster.NoAnswer {
+			answer, err := p.Answer(ctx, node)
+			if err == nil && answer == cluster.NoAnswer || errors.Is(err, cluster.ErrUnresolved) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, node)
