@@ -143,6 +143,7 @@ type Bears struct {
 // Borne computes how many hosts the cloud can lose. told is false if placement did not answer.
 func Borne(f Facts) (b Bears, told bool) {
 	s, told := newStock(f)
+	voters, spare := votes(f)
 	for {
 		var dead *room // the fullest
 		for _, r := range s.rooms {
@@ -159,6 +160,12 @@ func Borne(f Facts) (b Bears, told bool) {
 			b.Short = short(left, zone)
 			return b, told
 		}
+		if voters[dead.host] {
+			if spare--; spare < 0 {
+				b.Short = []Shortage{{Resource: "the cluster's quorum"}}
+				return b, told
+			}
+		}
 		delete(s.guests, dead.host)
 		for host, guests := range placed {
 			s.guests[host] = append(s.guests[host], guests...)
@@ -166,6 +173,19 @@ func Borne(f Facts) (b Bears, told bool) {
 		s.rooms = append(zone, others...) // the dead host does not come back
 		b.Hosts++
 	}
+}
+
+// votes returns the compute hosts that are full members of the cluster, by Nova's names, and how many members the cluster
+// can lose. Two members are taken to have corosync's two_node, or a quorum device.
+func votes(f Facts) (voters map[string]bool, spare int) {
+	if f.Cluster == nil {
+		return nil, 0
+	}
+	voters = map[string]bool{}
+	for _, n := range computeNodes(f).nodes {
+		voters[n.match.Service.Host] = !n.remote
+	}
+	return voters, max(1, (len(f.Cluster.Config.Members())-1)/2)
 }
 
 // short returns what these hosts lack for instances that found no room on them.

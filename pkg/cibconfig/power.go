@@ -18,12 +18,27 @@ var powerless = []string{
 	"fence_scsi", "fence_mpath", "fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_sanbox2",
 }
 
+// unreliable are fence agents that look like power devices, and what is wrong with each. Charmed OpenStack uses both.
+var unreliable = map[string]string{
+	"null":          "does nothing, and succeeds",
+	"external/maas": "succeeds without waiting until the machine is off",
+}
+
+// Unreliable says why the success of a device that looks like a power device proves nothing, as the predicate of a
+// sentence. It is empty for all other devices.
+func (p Primitive) Unreliable() string {
+	if !p.Fences() {
+		return ""
+	}
+	return unreliable[p.Type]
+}
+
 // CutsPower reports whether a fencing device cuts the power of a machine. An agent
 // that does not must not offer the action reboot (fence-agents, doc/FenceAgentAPI.md).
 func (c Config) CutsPower(device Primitive) bool {
 	actions := c.FenceActions[device.Type]
 	switch {
-	case !device.Fences() || slices.Contains(powerless, device.Type):
+	case !device.Fences() || slices.Contains(powerless, device.Type) || device.Unreliable() != "":
 		return false
 	case slices.Contains(actions, "off"):
 		return slices.Contains(actions, "reboot")
@@ -88,3 +103,27 @@ func (c Config) FencesItself() bool {
 	d, known := Duration(limit)
 	return Truth(c.Property("have-watchdog")) && (strings.HasPrefix(limit, "-") || known && d > 0)
 }
+
+// MayFenceEachOther reports whether the cluster has two members that would fence each other at the same moment when the
+// link between them breaks: no power device of theirs has a delay. A quorum device prevents that, too, but the CIB does
+// not show one.
+func (c Config) MayFenceEachOther() bool {
+	members := c.Members()
+	if len(members) != 2 {
+		return false
+	}
+	first, _ := c.PowerOf(members[0])
+	second, _ := c.PowerOf(members[1])
+	return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(append(first, second...), delayed)
+}
+
+// delayed reports whether Pacemaker or the agent waits before a device fences.
+func delayed(device Primitive) bool {
+	return slices.ContainsFunc([]string{"pcmk_delay_base", "pcmk_delay_max", "delay"}, func(name string) bool {
+		delay, known := Duration(device.Parameters[name]) // pcmk_delay_base may also be a map of hosts
+		return delay > 0 || !known && device.Parameters[name] != ""
+	})
+}
+
+// FenceDelay is the delay that decides the race of two members. It is longer than a BMC takes to cut the power.
+const FenceDelay = "15s"

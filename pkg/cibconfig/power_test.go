@@ -12,6 +12,7 @@ func TestADeviceCutsThePowerOrDoesNot(t *testing.T) {
 	for kind, want := range map[string]bool{
 		"fence_pdu": true, "fence_switch": false, "fence_heuristics_ping": false, "external/ipmi": true,
 		"fence_kdump": false, "fence_scsi": false, "fence_nova_evac": false, "fence_nova_patience": false,
+		"null": false, "external/maas": false,
 		"fence_ipmilan": true, // an agent that is not installed
 	} {
 		if got := c.CutsPower(Primitive{Class: "stonith", Type: kind}); got != want {

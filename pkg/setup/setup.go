@@ -105,6 +105,7 @@ func New(in Input) Proposal {
 	b.schema()
 	b.fenceControllers()
 	b.keepOff()
+	b.devices()
 	b.chooseHook()
 	b.choosePatience()
 	levels := b.levels()

@@ -1,0 +1,62 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+)
+
+// hyperconverged returns the facts of a cluster whose members are the compute hosts, each with an instance.
+func hyperconverged(t *testing.T, agent string, names ...string) Facts {
+	t.Helper()
+	f, nodes := cloudOf(names...), ""
+	for _, name := range names {
+		f.Cloud.boot(name, "vm-"+name, 1, 1)
+		nodes += `<node id="` + name + `" uname="` + name + `"/>`
+	}
+	config, err := cibconfig.Parse([]byte(`<cib><configuration><nodes>` + nodes + `</nodes><resources>
+		<primitive id="bmc" class="stonith" type="` + agent + `"><instance_attributes id="a">
+		<nvpair id="l" name="pcmk_host_list" value="` + strings.Join(names, " ") + `"/></instance_attributes></primitive>
+		</resources></configuration></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Cluster = &Cluster{Config: config}
+	return *f
+}
+
+func TestDevicesThatFenceTooLittleOrTooMuch(t *testing.T) {
+	for _, c := range []struct {
+		agent string
+		hosts []string
+		want  []string
+	}{
+		{"fence_ipmilan", []string{"a", "b", "c"}, nil},
+		{"fence_ipmilan", []string{"a", "b"}, []string{"warning power a, b"}},
+		{"null", []string{"a", "b", "c"}, []string{"warning power bmc"}},
+		{"external/maas", []string{"a", "b", "c"}, []string{"warning power bmc"}},
+	} {
+		var ck checker
+		var got []string
+		f := hyperconverged(t, c.agent, c.hosts...)
+		ck.reliability(f.Cluster.Config, computeNodes(f))
+		for _, finding := range ck.findings {
+			readable(t, finding)
+			got = append(got, brief(finding))
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s for %v: %v", c.agent, c.hosts, got)
+		}
+	}
+}
+
+func TestHyperconvergedHostsMayFailOnlyWhileAQuorumIsLeft(t *testing.T) {
+	for hosts, want := range map[string]int{"a b c": 1, "a b c d": 1, "a b c d e": 2} {
+		got, _ := Borne(hyperconverged(t, "fence_ipmilan", strings.Fields(hosts)...))
+		if got.Hosts != want || listed(got.Short) != "the cluster's quorum" {
+			t.Errorf("%s: %+v", hosts, got)
+		}
+	}
+}
