@@ -240,6 +240,7 @@ func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credent
 		}
 	}
 	askRoom(ctx, client, &cloud, rules)
+	cloud.Masakari = answered(client.MasakariHosts(ctx, time.Now().Add(-check.MasakariMemory)))
 	cloud.Skew = client.Skew()
 	return cloud
 }

@@ -116,6 +116,8 @@ const (
 	// zone, server groups and aggregates. What is short; how many hosts may die one after another, the
 	// fullest first.
 	NPlusOne Topic = "n+1"
+	// Masakari: hosts that are in one of its failover segments, or that it has reported or disabled.
+	Masakari Topic = "masakari"
 	// Disarmed: hosts, or all, that are in maintenance.
 	Disarmed Topic = "disarmed"
 )
@@ -123,7 +125,7 @@ const (
 // topics are all topics, in the order in which findings of one severity are shown.
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
-	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Disarmed, Names, Down, Silent,
+	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Masakari, Disarmed, Names, Down, Silent,
 	Timeout, Clock, Instances, NPlusOne, Disks, Password,
 }
 
@@ -217,6 +219,8 @@ type Cloud struct {
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]
 	Groups     Asked[[]nova.Group]
+	// Masakari is empty if the cloud has none.
+	Masakari Asked[[]nova.MasakariHost]
 }
 
 // Findings looks at all facts. It gives the worst finding first, and those of one severity in the order of
@@ -230,6 +234,7 @@ func Findings(f Facts) []Finding {
 	ck.disarmed(f)
 	ck.names(f, h)
 	ck.services(f)
+	ck.masakari(f, h)
 	ck.instances(f)
 	ck.nPlusOne(f)
 	slices.SortStableFunc(ck.findings, func(a, b Finding) int {

@@ -383,6 +383,9 @@ func TestFindings(t *testing.T) {
 		{"a cluster without a hook learns nothing", edits{`type="fence_nova_evac"`, `type="fence_dummy"`}, nil,
 			[]string{"broken hook ", "broken level compute-1", "broken level compute-2", "broken level compute-3"}},
 
+		{"Masakari has a host in a segment", nil,
+			func(f *Facts) { f.Cloud.Masakari.Answer = []nova.MasakariHost{{Name: "compute-1"}} }, []string{"hint masakari "}},
+
 		// Devices.
 		{"a hook that is stopped is not used", edits{`<primitive id="fence-nova" class="stonith" type="fence_nova_evac">`,
 			`<primitive id="fence-nova" class="stonith" type="fence_nova_evac"><meta_attributes id="m">` +

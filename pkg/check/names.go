@@ -189,7 +189,7 @@ func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silenc
 				s.Host))
 	case !s.Enabled && s.Ours():
 		ck.add(Warning, Down, s.Host,
-			"nova-evac has disabled it, but has no record of it: it takes no instances",
+			"It was disabled when it failed, but nova-evac has no record of it: it takes no instances",
 			"'openstack compute service set --enable "+s.Host+" nova-compute', if it runs")
 	case !s.Up && silence > longSilent:
 		ck.add(Warning, Silent, s.Host, silent,

@@ -1,5 +1,5 @@
 // Package nova is nova-evac's client of OpenStack Nova, with the little that it needs of Keystone, placement,
-// Glance, Neutron and Cinder. It reads services, instances and evacuation records, tells Nova that a host is down, and
+// Glance, Neutron, Cinder and Masakari. It reads services, instances and evacuation records, tells Nova that a host is down, and
 // asks for evacuations.
 //
 // It decides nothing. Package history says what an answer means for an evacuation, and package evacuate decides

@@ -109,7 +109,8 @@ func (c *cloud) catalog() []map[string]any {
 		return map[string]any{"type": kind, "endpoints": endpoints}
 	}
 	return []map[string]any{service("compute", "/compute/v2.1"), service("placement", "/placement"),
-		service("image", "/image/v2"), service("network", "/network/v2.0"), service("block-storage", "/volume/v3")}
+		service("image", "/image/v2"), service("network", "/network/v2.0"), service("block-storage", "/volume/v3"),
+		service("instance-ha", "/instance-ha")}
 }
 
 // expire makes all tokens invalid, and gives them for restore.

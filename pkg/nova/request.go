@@ -31,6 +31,7 @@ const (
 	image        = "image"
 	network      = "network"
 	blockStorage = "block-storage" // or volumev3, its older name
+	instanceHA   = "instance-ha"   // Masakari
 )
 
 // request is one request to an API.

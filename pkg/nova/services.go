@@ -35,8 +35,11 @@ type Service struct {
 	Partial bool
 }
 
-// Ours reports whether nova-evac has disabled the service because the host was fenced. It is false if an operator has.
-func (s Service) Ours() bool { return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) }
+// Ours reports whether the service was disabled because its host was fenced, so that nova-evac enables it again. It is
+// false if an operator has disabled it. Masakari's reason counts, because it overwrites nova-evac's.
+func (s Service) Ours() bool {
+	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason
+}
 
 // service is a service in Nova's JSON.
 type service struct {

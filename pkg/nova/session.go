@@ -78,6 +78,7 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 	s.endpoints[image] = trailingVersion.ReplaceAllString(find(image), "/")
 	s.endpoints[network] = trailingVersion.ReplaceAllString(find(network), "/")
 	s.endpoints[blockStorage] = cmp.Or(find("volumev3"), find(blockStorage))
+	s.endpoints[instanceHA] = find(instanceHA)
 	return s, nil
 }
 

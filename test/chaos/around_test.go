@@ -125,6 +125,11 @@ func (s *surroundings) begin(strike func(about string, after time.Duration, do f
 		overtakes = 1
 	}
 	some("neighbour overtakes", overtakes, 1, 1, w.overtake)
+	masakari := 0.1
+	if w.guards.noMasakari { // the run looks for nothing else
+		masakari = 1
+	}
+	some("Masakari", masakari, 1, 2, w.masakariDisables)
 	stalls := 0.5
 	switch {
 	case w.guards.noStall, w.guards.noWrites: // the run looks for nothing else

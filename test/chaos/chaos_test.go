@@ -325,6 +325,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 2},
 		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 31},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
+		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -91,6 +91,7 @@ type guards struct {
 	noPeers      bool // a supervisor believes that all hosts share their disks if some do
 	noEphemeral  bool // a supervisor does not see that an instance has an ephemeral disk
 	noBindings   bool // a supervisor does not ask where ports and volumes are bound
+	noMasakari   bool // a supervisor takes the reason with which Masakari disables a host for an operator's
 	noPurgeProof bool // a supervisor believes that any command after an evacuation has purged the queue
 	noHeartbeats bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 

@@ -1,0 +1,90 @@
+package nova
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// MasakariReason is the default reason with which Masakari disables a host that has failed, whatever reason the service
+// had before (masakari/conf/engine_driver.py, service_disable_reason).
+const MasakariReason = "Masakari detected host failed."
+
+// MasakariHost is a compute host in an enabled failover segment of Masakari. No API tells whether a host monitor watches it.
+type MasakariHost struct {
+	Name string
+	// Maintenance is true if Masakari refuses notifications about it.
+	Maintenance bool
+	// Reported is true if a host monitor has reported it lately.
+	Reported bool
+}
+
+type segment struct {
+	UUID    string `json:"uuid"`
+	Enabled *bool  `json:"enabled"` // since Wallaby
+}
+
+func (s segment) id() string { return s.UUID }
+
+type segmentHost struct {
+	UUID        string `json:"uuid"`
+	Name        string `json:"name"`
+	Maintenance bool   `json:"on_maintenance"`
+}
+
+func (h segmentHost) id() string { return h.UUID }
+
+type notification struct {
+	UUID string `json:"notification_uuid"`
+	Host string `json:"source_host_uuid"`
+}
+
+func (n notification) id() string { return n.UUID }
+
+// masakariVersion finds the version in Masakari's endpoint. Some catalogues have one, and a project behind it.
+var masakariVersion = regexp.MustCompile(`/v1(\.\d+)?/`)
+
+// MasakariHosts lists the hosts that Masakari may evacuate. Reports count from since on. It returns nothing if the
+// catalogue has no Masakari.
+func (c *Client) MasakariHosts(ctx context.Context, since time.Time) ([]MasakariHost, error) {
+	const op = "list the hosts of Masakari"
+	s, err := c.login(ctx, nil)
+	if err != nil {
+		return nil, notSent(op, err)
+	}
+	if s.endpoints[instanceHA] == "" {
+		return nil, nil
+	}
+	at := func(path string, query url.Values) request {
+		if !masakariVersion.MatchString(s.endpoints[instanceHA]) {
+			path = "v1/" + path
+		}
+		return request{op: op, service: instanceHA, path: path, query: query}
+	}
+	segments, err := list[segment](ctx, c, at("segments", nil), "segments")
+	if err != nil {
+		return nil, err
+	}
+	recent := url.Values{"type": {"COMPUTE_HOST"}, "generated-since": {since.UTC().Format(time.RFC3339)}}
+	reports, err := list[notification](ctx, c, at("notifications", recent), "notifications")
+	if err != nil {
+		return nil, err
+	}
+	var all []MasakariHost
+	for _, segment := range segments {
+		if segment.Enabled != nil && !*segment.Enabled {
+			continue
+		}
+		hosts, err := list[segmentHost](ctx, c, at("segments/"+url.PathEscape(segment.UUID)+"/hosts", nil), "hosts")
+		if err != nil {
+			return nil, err
+		}
+		for _, h := range hosts {
+			reported := slices.ContainsFunc(reports, func(n notification) bool { return n.Host == h.UUID })
+			all = append(all, MasakariHost{Name: h.Name, Maintenance: h.Maintenance, Reported: reported})
+		}
+	}
+	return all, nil
+}
