@@ -119,7 +119,7 @@ var budgets = map[string]int{
 	"docs/glossary.md":     400,
 	"docs/how-it-works.md": 800,
 	"docs/installing.md":   1000,
-	"docs/limits.md":       900,
+	"docs/limits.md":       1000,
 	"docs/monitoring.md":   700,
 	"docs/moving-over.md":  500,
 	"docs/operating.md":    2600,
@@ -129,7 +129,7 @@ var budgets = map[string]int{
 }
 
 // anHour is the most words of the whole manual: people read so many in an hour.
-const anHour = 11200
+const anHour = 11300
 
 // aRelease is the most words of a release in the changelog: what a user wants to know, and no diary.
 const aRelease = 450

@@ -132,10 +132,15 @@ func (w *world) stayedLate(id string) bool {
 	return w.disks.late[id]
 }
 
+// lostByLimit reports whether an instance may be lost by a known limit (docs/limits.md).
+func (w *world) lostByLimit(id string) bool {
+	return w.stayedLate(id) || w.revertDropped(id) || w.around.lostByNeighbour(id) || w.lostUnseen(id)
+}
+
 // deleteLost has users delete the instances that were lost by a known limit.
 func (w *world) deleteLost() {
 	for _, i := range w.cloud.State().Instances {
-		if i.Condition == novasim.Lost && !i.Deleted && (w.stayedLate(i.ID) || w.revertDropped(i.ID) || w.around.lostByNeighbour(i.ID)) && w.up(i.Host) {
+		if i.Condition == novasim.Lost && !i.Deleted && w.lostByLimit(i.ID) && w.up(i.Host) {
 			w.log("a user deletes %s, whose disk is gone: %v", i.ID[:8], w.cloud.Delete(i.ID))
 		}
 	}

@@ -333,7 +333,7 @@ func (s *surroundings) notOurs(b novasim.Breach, all []novasim.Breach) bool {
 	switch {
 	case strings.HasPrefix(b.Request, foreign), s.blind[b.Request], s.byButton(b), s.startedTwice(b):
 		return true
-	case b.Kind == novasim.Lost && (s.first.stayedLate(b.Instance) || s.first.revertDropped(b.Instance) || s.lostByNeighbour(b.Instance)):
+	case b.Kind == novasim.Lost && s.first.lostByLimit(b.Instance):
 		return true
 	case b.Kind == novasim.DoubleSend && slices.ContainsFunc(all, func(other novasim.Breach) bool {
 		return other.Instance == b.Instance && other.Kind == novasim.DoubleSend && strings.HasPrefix(other.Request, foreign)

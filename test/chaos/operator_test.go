@@ -154,6 +154,9 @@ func (w *world) admit(about, host string, o supervisor.Operator) error {
 		_ = novasim.Direct{Cloud: w.cloud}.Reset(context.Background(), stuck.FindStringSubmatch(err.Error())[1], "error")
 	case strings.Contains(err.Error(), "nova-evac host --fence") && w.chance(w.nth("gives in "+about)) < 0.5:
 		return w.evacuateAfterAll(about, host, o)
+	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
+		peer := peerWanted.FindStringSubmatch(err.Error())[1]
+		w.log("an operator admits %s first: %v", peer, w.admit("peer "+about, peer, o))
 	case strings.Contains(err.Error(), "makes them one"):
 		if w.powered(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)

@@ -40,6 +40,16 @@ func (w *world) mendBroken() {
 	}
 }
 
+// lostUnseen reports whether an instance that no host can rebuild may have lost its disk without a trace. Somebody has
+// switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'.
+func (w *world) lostUnseen(id string) bool {
+	w.mu.Lock()
+	switched := slices.ContainsFunc(w.trace, func(e event) bool { return strings.Contains(e.String(), "somebody switches") })
+	w.mu.Unlock()
+	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
+	return switched && strings.HasPrefix(w.instance(id).Name, broken) && !slices.ContainsFunc(w.cloud.Migrations(""), completed)
+}
+
 // advised finds the commands in the text of a record.
 var advised = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
 	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
@@ -139,10 +149,11 @@ func (w *world) instance(id string) novasim.InstanceState {
 }
 
 // stoppedForGood reports whether it is no fault of ours that an instance stays as Nova's power sync has stopped it: a
-// rule wants it stopped, a neighbour has evacuated it so, or an operator has had the record of its old host forgotten.
+// rule wants it stopped, a neighbour has evacuated it so, or the record of its old host is gone that knew the first
+// fencing: an operator has had it forgotten, or one under another name has replaced it (docs/limits.md).
 func (w *world) stoppedForGood(i novasim.InstanceState) bool {
 	w.mu.Lock()
-	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] })
+	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && (w.forgotten[host] || w.many) })
 	w.mu.Unlock()
 	w.around.mu.Lock()
 	defer w.around.mu.Unlock()

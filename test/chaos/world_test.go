@@ -2030,7 +2030,7 @@ func (w *world) allReturn() string {
 func (w *world) reasoned(i novasim.InstanceState, recorded map[string]bool) bool {
 	return i.VMState == "shelved_offloaded" || i.VMState == "soft-delete" || i.TaskState == "deleting" || i.Host == "" && w.around.foundLate(i) ||
 		w.waits(i) && recorded[i.Host] && (!w.up(i.Host) || i.VMState == "error") || i.Condition == novasim.Lost &&
-		(w.stayedLate(i.ID) || w.revertDropped(i.ID) || w.around.lostByNeighbour(i.ID)) ||
+		w.lostByLimit(i.ID) ||
 		i.Condition == "astray" && w.around.sentByNeighbour(i.ID) || (i.VMState == "paused" || i.VMState == "resized") && recorded[i.Host] || i.VMState == "stopped" &&
 		i.Condition == "off" && w.up(i.Host)
 }
