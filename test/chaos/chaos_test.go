@@ -120,7 +120,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
-		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
+		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
 			g.noByID || g.noTaskReset || g.noSync || g.noBindings
 		calm, missing := time.Now(), ""
 		for missing = w.around.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.around.settled() {
@@ -312,14 +312,14 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
-		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 3},
+		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 2},
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 1},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 60},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
 		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
 		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 190},
-		{"who has stopped an instance", guards{noSync: true}, "has stopped it for good", 1},
+		{"who has stopped an instance", guards{noSync: true}, "has stopped it for good", 24},
 		{"which hosts share a disk", guards{noPeers: true}, "which does not reach its disk", 1},
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 2},

@@ -43,11 +43,18 @@ func (w *world) mendBroken() {
 // lostUnseen reports whether an instance that no host can rebuild may have lost its disk without a trace. Somebody has
 // switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'.
 func (w *world) lostUnseen(id string) bool {
-	w.mu.Lock()
-	switched := slices.ContainsFunc(w.trace, func(e event) bool { return strings.Contains(e.String(), "somebody switches") })
-	w.mu.Unlock()
 	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
-	return switched && strings.HasPrefix(w.instance(id).Name, broken) && !slices.ContainsFunc(w.cloud.Migrations(""), completed)
+	return w.happened("somebody switches") && strings.HasPrefix(w.instance(id).Name, broken) &&
+		!slices.ContainsFunc(w.cloud.Migrations(""), completed)
+}
+
+// happened reports whether the trace has an event with one of these texts.
+func (w *world) happened(texts ...string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.trace, func(e event) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(e.String(), text) })
+	})
 }
 
 // advised finds the commands in the text of a record.
@@ -152,6 +159,9 @@ func (w *world) instance(id string) novasim.InstanceState {
 // rule wants it stopped, a neighbour has evacuated it so, or the record of its old host is gone that knew the first
 // fencing: an operator has had it forgotten, or one under another name has replaced it (docs/limits.md).
 func (w *world) stoppedForGood(i novasim.InstanceState) bool {
+	if w.happened("a user has " + i.ID[:8] + ": rebuild") { // Nova leaves a stopped instance stopped when it rebuilds it
+		return true
+	}
 	w.mu.Lock()
 	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && (w.forgotten[host] || w.many) })
 	w.mu.Unlock()

@@ -67,7 +67,9 @@ func (w *world) watchdogFences(about string) {
 	w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	if fails {
 		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
-		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) {
+		// A host whose heartbeats Nova cannot store looks dead: a known limit (docs/configuring.md).
+		unheard := !sought && w.happened("freeze writes to the database", "the database is away", "the conductor is frozen")
+		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !unheard {
 			w.refuse("%s is recorded, although its watchdog has not reset it", host)
 		}
 	} else {
