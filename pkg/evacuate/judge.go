@@ -246,7 +246,9 @@ func (s Situation) guest(of history.Instance) history.Guest {
 
 // mayHaveBeenStopped reports whether an instance that Nova would start may have been stopped before its last
 // evacuation. If so, its actions have to tell. A rebuild makes a stopped instance active for a moment, and stops
-// it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between.
+// it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between, even
+// before the host's last fencing.
 func mayHaveBeenStopped(of history.Instance) bool {
-	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore)
+	unfinished := of.DiskInDoubt() // an evacuation from the host has neither failed nor moved it
+	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore || unfinished)
 }
