@@ -121,7 +121,7 @@ var budgets = map[string]int{
 	"docs/installing.md":   1000,
 	"docs/limits.md":       1000,
 	"docs/monitoring.md":   700,
-	"docs/moving-over.md":  500,
+	"docs/moving-over.md":  600,
 	"docs/operating.md":    2600,
 	"docs/patience.md":     400,
 	"docs/recovery.md":     450,

@@ -46,6 +46,7 @@ func (c *claim) letIn() error {
 	}
 	told, _ := record.ParseReason(service.DisabledReason)
 	if service.ForcedDown {
+		c.log.Info("the host is on again, and Nova has closed its evacuations: telling Nova that it is up")
 		if err := c.forceUp(service); err != nil {
 			return err
 		}
@@ -105,13 +106,25 @@ func (c *claim) forceUp(service nova.Service) error {
 	if err := c.s.May(); err != nil {
 		return err
 	}
-	c.log.Info("the host is on again, and Nova has closed its evacuations: telling Nova that it is up")
 	err := c.s.Nova.ForceUp(context.WithoutCancel(c.ctx), service)
 	if !errors.Is(err, nova.ErrUnknownOutcome) {
 		return err
 	}
 	time.Sleep(c.s.Policy.APITime)
 	return err
+}
+
+// clearForcedDown clears forced_down of a claimed host that is disabled, and gives the claim back.
+func (c *claim) clearForcedDown() {
+	service, err := c.service()
+	if err == nil && service.ForcedDown && !service.Enabled {
+		err = c.forceUp(service)
+	}
+	if err != nil {
+		c.log.Warnf("clear forced_down: %v. If TripleO's check-run-nova-compute waits for that, remove "+
+			"/var/lib/nova/instanceha/enabled on the host, and restart nova-compute", err)
+	}
+	c.giveBack(anyGeneration, func(*record.Record) {})
 }
 
 func (c *claim) service() (nova.Service, error) {

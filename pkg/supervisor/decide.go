@@ -27,6 +27,11 @@ const (
 	// stillOff is the pause between two looks at the instances that stayed on a host that is off. Somebody may have
 	// made room for them, or a user may have changed their state.
 	stillOff = 10 * time.Minute
+	// computeStartTime is how long the nova-compute of a host may be silent after the host has joined the cluster, before
+	// forced_down is cleared for it. One that starts with its host is seen alive well within that time.
+	computeStartTime = 2 * time.Minute
+	// forceUpRetry is the pause between two such attempts. Since Xena, Nova refuses them until nova-compute has started.
+	forceUpRetry = 10 * time.Minute
 )
 
 // decide returns the next step for a host, or the question that the step depends on.
@@ -181,6 +186,8 @@ func (h *host) letsIn() step {
 		return h.waits(h.answer(onTheirWay).because)
 	case !h.awake && h.wanted() && h.Back == record.NotBack && h.answer(stillSilent).yes:
 		return endsWish(h.stays(notStarted(name)))
+	case h.mayAwaitForceUp() && h.answer(computeOverdue).yes && h.now.Sub(h.forcedUp) >= forceUpRetry:
+		return h.planForceUp()
 	case !h.awake:
 		return h.stays(notStarted(name))
 	case h.Failed > 0 && !h.match.Service.ForcedDown: // the host is in service, with instances that are off
@@ -201,6 +208,38 @@ func (h *host) letsIn() step {
 		return h.stays(notWellYet(h.Host, h.options.HealthyDelay))
 	}
 	return h.admitted()
+}
+
+// mayAwaitForceUp returns whether the host's nova-compute may be waiting for forced_down to be cleared, as it does behind
+// TripleO's check-run-nova-compute. The host has to be disabled: then the scheduler ignores it until letIn enables it.
+func (h *host) mayAwaitForceUp() bool {
+	booted := h.Back != record.NotBack && h.silent.IsZero() && h.view.Nodes[h.NodeName()].Live()
+	return booted && !h.awake && h.Failed == 0 && h.match.Service.ForcedDown && !h.match.Service.Enabled
+}
+
+// planForceUp clears forced_down before nova-compute runs. That may start nova-compute, so it waits for whatever a start
+// would harm, as powersOn does. It also waits for the evacuations to the host, which count as over only while the host
+// is forced down.
+func (h *host) planForceUp() step {
+	purged := h.QueuePurged() || h.wanted() && asksToPurge(h.Wait)
+	switch {
+	case !h.answer(onTheirWay).because.None():
+		return h.waits(h.answer(onTheirWay).because)
+	case !h.wanted() && !h.answer(sentBefore).because.None():
+		return h.waits(h.answer(sentBefore).because)
+	case !h.answer(headedHere).because.None() && (h.answer(headedHere).yes || !h.wanted()):
+		return h.waits(h.answer(headedHere).because)
+	case !h.coming().None():
+		return h.waits(h.coming())
+	case !purged && !h.answer(itsMessages).because.None():
+		return endsWish(h.waits(h.answer(itsMessages).because))
+	case !h.answer(ourTurn).yes:
+		return step{}
+	case !h.fresh:
+		return step{ask: theCluster}
+	}
+	return step{next: h.Powering(h.options.Owner, h.now), do: clearForcedDown,
+		log: "the host is on, and its nova-compute is silent: clearing forced_down, for which it may wait; the host stays disabled"}
 }
 
 // restartsRest looks after a host that is in service, with instances that were down. It is let in once more if that
@@ -340,6 +379,8 @@ type hostMemory struct {
 	// although the host was on by its record.
 	tried   time.Time
 	retried fencing
+	// forcedUp is when this supervisor last tried to clear forced_down for a silent nova-compute.
+	forcedUp time.Time
 	// asked is when Nova was last asked whether instances that stayed on the host can leave it now.
 	asked time.Time
 	// since is when each question was first asked, if every look since then has asked it, too (see lasts).
@@ -383,6 +424,8 @@ const (
 	onTheirWay   question = "how many of its instances are on their way elsewhere?"
 	whatIsOff    question = "which of its instances are off, although it is in service, and can one be started now?"
 	stillSilent  question = "is its nova-compute silent long after an operator has wanted it let in?"
+
+	computeOverdue question = "is its nova-compute silent long after the host has joined the cluster?"
 )
 
 // fact is the answer to a question. Each question uses some of the fields.
@@ -429,4 +472,5 @@ const (
 	powerOn
 	letIn
 	forget
+	clearForcedDown
 )

@@ -49,6 +49,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			h.silent = h.Updated.Add(-before)
 		}
 	}
+	// Its nova-compute is silent, and it is forced down and disabled.
+	wrapped := func(h *host) { h.awake, h.match.Service.ForcedDown = false, true }
+	overdue := func(facts map[question]fact) map[question]fact { facts[computeOverdue] = fact{yes: true}; return facts }
 	free := record.ForSupervisor.Encode()
 	purge := record.Say(unreadMessage("compute-1", "compute-1", "web-1", "stop")).Encode()
 	const (
@@ -149,6 +152,20 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it has not been well for long", on, nil, yes(notWellLong), "", write, notWellYet("compute-1", 0)},
 		{"another supervisor lets it in", on, nil, map[question]fact{ourTurn: {}}, "", write, obstacle{}},
 
+		// The host is on, and its nova-compute may wait for forced_down to be cleared.
+		{"its nova-compute may still start", on, wrapped, nil, "", write, notStarted("compute-1")},
+		{"its nova-compute is overdue", on, wrapped, yes(computeOverdue), on + " owner=ctl1", clearForcedDown, obstacle{}},
+		{"overdue, and somebody has enabled it", on, func(h *host) { wrapped(h); h.match.Service.Enabled = true }, yes(computeOverdue), "", write, notStarted("compute-1")},
+		{"overdue, and its machine is silent", on, func(h *host) { wrapped(h); h.silent = h.now }, yes(computeOverdue), "", write, notStarted("compute-1")},
+		{"overdue, and it was tried lately", on, func(h *host) { wrapped(h); h.forcedUp = h.now.Add(time.Second - forceUpRetry) }, yes(computeOverdue), "", write, notStarted("compute-1")},
+		{"overdue, and instances are on their way from it", on, wrapped, overdue(because(onTheirWay)), "", write, cellDown("compute-1")},
+		{"overdue, and a rebuild is queued for it", on, wrapped, overdue(because(sentBefore)), "", write, cellDown("compute-1")},
+		{"overdue, and an instance is headed for it", on, wrapped, overdue(because(headedHere)), "", write, cellDown("compute-1")},
+		{"overdue, and an instance was being moved to it", on, wrapped, overdue(because(whoWasComing)), "", write, cellDown("compute-1")},
+		{"overdue, and a user's message is queued", on, wrapped, overdue(because(itsMessages)), "", write, cellDown("compute-1")},
+		{"overdue, and the operator has purged the queue", on + wish + " waiting_for=" + purge, wrapped, overdue(because(itsMessages)),
+			on + wish + " owner=ctl1 waiting_for=" + purge, clearForcedDown, obstacle{}},
+
 		// The host is in service again, and instances there are off.
 		{"what is off is named", on + " failed=1", nil, map[question]fact{whatIsOff: {because: cellDown("compute-1"), count: 1}}, "", write, cellDown("compute-1")},
 		{"one of them can be started now", on + " failed=1", nil, map[question]fact{whatIsOff: {because: cellDown("compute-1"), count: 1, yes: true}}, on + " failed=1 owner=ctl1", letIn, obstacle{}},
@@ -195,7 +212,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 				_, given := c.facts[q]
 				tested[q] = tested[q] || given
 			}
-			if (s.do == powerOn || s.do == letIn) && !slices.Contains(asked, theCluster) {
+			if (s.do == powerOn || s.do == letIn || s.do == clearForcedDown) && !slices.Contains(asked, theCluster) {
 				t.Error("what the cluster said before may be minutes old, and it is not asked again")
 			}
 			if waits, _ := s.turn.(obstacle); waits != c.waits || s.do != c.do {

@@ -217,7 +217,7 @@ func (p *process) lives() error {
 }
 
 // powered is simulate with a hand on the hosts' power. The hosts are remote nodes.
-func powered(t *testing.T, n int, test func(w *world, h *hand)) {
+func powered(t *testing.T, n int, test func(w *world, h *hand), configure ...func(*novasim.Config)) {
 	t.Helper()
 	simulate(t, n, func(w *world) {
 		w.hand = &hand{w: w, takes: 2 * time.Second, apart: map[string]bool{}}
@@ -228,7 +228,7 @@ func powered(t *testing.T, n int, test func(w *world, h *hand)) {
 			}
 		})
 		test(w, w.hand)
-	})
+	}, configure...)
 }
 
 // backOn powers compute-1 on by hand, and has the hook note that.

@@ -72,6 +72,8 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 		if a.yes = remembered.lasts(q, w.s.Now()) >= history.Life; a.yes {
 			delete(remembered.since, q) // an operator who repeats his wish waits anew
 		}
+	case computeOverdue:
+		a.yes = remembered.lasts(q, w.s.Now()) >= computeStartTime
 	default:
 		err = fmt.Errorf("nobody answers the question %q", q)
 	}

@@ -268,7 +268,7 @@ func (r mortalRecords) Replace(ctx context.Context, old cib.Stored, rec record.R
 }
 
 // simulate makes n instances on compute-1, and three controllers without supervisors.
-func simulate(t *testing.T, n int, test func(w *world)) {
+func simulate(t *testing.T, n int, test func(w *world), configure ...func(*novasim.Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{T: t, records: &cib.Memory{}, running: map[string]*process{}, members: &members{view: cluster.View{
@@ -276,9 +276,13 @@ func simulate(t *testing.T, n int, test func(w *world)) {
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.members.view.Nodes[node] = cluster.Node{Online: true}
 		}
-		w.cloud = novasim.New(novasim.Config{Hosts: []string{"compute-1", "compute-2", "compute-3"},
+		cfg := novasim.Config{Hosts: []string{"compute-1", "compute-2", "compute-3"},
 			RebuildTime: 5 * time.Second, MoveTime: 10 * time.Second, LandTime: 4 * time.Second, Now: time.Now,
-			Instances: slices.Repeat([]novasim.Batch{{Host: "compute-1"}}, n)})
+			Instances: slices.Repeat([]novasim.Batch{{Host: "compute-1"}}, n)}
+		for _, change := range configure {
+			change(&cfg)
+		}
+		w.cloud = novasim.New(cfg)
 		defer func() {
 			for _, p := range w.running {
 				p.stop()

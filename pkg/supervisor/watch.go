@@ -249,6 +249,9 @@ func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
 		go c.work(c.admit)
 	case s.do == forget:
 		go c.work(c.forget)
+	case s.do == clearForcedDown:
+		w.remembers(r.Host).forcedUp = w.s.Now()
+		go c.work(c.clearForcedDown)
 	}
 	return err
 }

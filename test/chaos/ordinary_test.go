@@ -27,7 +27,8 @@ var ordinary = []*struct {
 	{"watchdogs", true, (*world).watchdogsFence},
 	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},
-	{"nova", true, func(*world, some) {}}, // it has worlds of its own: see restoresNova
+	{"wrapper", true, func(*world, some) {}}, // it is part of the cloud: see wrapComputes
+	{"nova", true, func(*world, some) {}},    // it has worlds of its own: see restoresNova
 }
 
 // some has a fault strike between least and most times in a share of the worlds.
@@ -71,6 +72,8 @@ func (g guards) against() string {
 		return "results"
 	case g.noQueue:
 		return "queue"
+	case g.noEarlyForceUp:
+		return "wrapper"
 	case g.noPlacement:
 		return "nova"
 	}

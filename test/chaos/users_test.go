@@ -104,9 +104,9 @@ func (s *surroundings) foundLate(i novasim.InstanceState) bool {
 // purge finds the host whose queue a record asks to empty: messages wait for it, and it is off.
 var purge = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 
-// purges has an operator empty the queue of a host that is off.
+// purges has an operator empty the queue of a host that is off, or whose nova-compute a wrapper holds back.
 func (w *world) purges(host string) {
-	if (w.has("users") || w.has("moves")) && !w.powered(host) {
+	if (w.has("users") || w.has("moves")) && (!w.powered(host) || w.wrapped() && !w.computeRuns(host)) {
 		w.log("the queue of %s is emptied: %v", host, w.cloud.ChangeHost(host, novasim.HostChange{Queue: "purge"}))
 	}
 }

@@ -51,49 +51,51 @@ const (
 
 // guards says which guards of the code are off in a run. The simulation has to find the harm then.
 type guards struct {
-	noReadBack   bool // a supervisor believes that a host is forced down, whatever Nova says
-	noTakeover   bool // a supervisor does not see who owns a host, in the record or in Nova
-	noLook       bool // a supervisor takes a request without an answer for one that was not sent
-	noDisconnect bool // a supervisor has a host fenced again while the cluster is connected to it
-	noSource     bool // a supervisor does not see that the source runs again
-	oneClock     bool // a supervisor believes that all machines have one clock
-	noIDs        bool // only its time tells a fencing from another one
-	noNames      bool // a supervisor does not see that a host is recorded under another name, too
-	noOwnWitness bool // a supervisor takes the other cluster's hosts for its own
-	noUnlisted   bool // a supervisor does not wait for the evacuation record of an instance that is rebuilding
-	noRoles      bool // a supervisor does not see that a role hides something
-	noExtra      bool // a supervisor drops the keys that a newer version has written into a record
-	noRefusal    bool // a supervisor takes a list that was refused for an empty one
-	noRuns       bool // a supervisor does not ask whether an instance runs that stayed on its host
-	noStall      bool // while evacuations hang in the API, the API answers all other requests
-	noWrites     bool // a supervisor does not see that Nova's database takes no writes
-	noDoubt      bool // a supervisor forgets that a dead owner may have sent instances
-	noTurns      bool // no tier waits for the tier before it
-	noWord       bool // a supervisor does not ask which hosts operators have disarmed
-	noCommand    bool // no operator's command runs
-	noOthers     bool // a supervisor does not see that a neighbour evacuates from a host that it powers on
-	noSlots      bool // nothing bounds how many instances of all hosts are under way together
-	noQueue      bool // a message that waits for a dead destination counts as an hour old
-	noStopped    bool // a supervisor does not ask whether a user had stopped an instance
-	noElsewhere  bool // a supervisor does not ask for an instance's evacuations between other hosts
-	noUnread     bool // a supervisor powers a host on without asking whether users' messages wait for it
-	noMoving     bool // a supervisor does not ask whether an instance was being live-migrated
-	noMachine    bool // a supervisor sends instances without asking the fenced machine whether it is on
-	noProof      bool // a supervisor takes each list from Nova for complete
-	noReset      bool // a supervisor does not reset an instance to active that runs and is in error
-	noPlacement  bool // a supervisor does not ask placement where an instance was sent before
-	noCutOff     bool // a supervisor does not see that a rebuild has failed for want of Nova's database
-	noArrived    bool // a supervisor does not see which instances have left a host that an operator wants back
-	noByID       bool // a supervisor takes a list that lacks an instance for a failure of the database
-	noTaskReset  bool // a supervisor does not see that Nova refuses an instance for its task
-	noPostCopy   bool // a supervisor does not ask for live migrations in post-copy
-	noSync       bool // a supervisor takes the stop of Nova's power sync for a user's
-	noPeers      bool // a supervisor believes that all hosts share their disks if some do
-	noEphemeral  bool // a supervisor does not see that an instance has an ephemeral disk
-	noBindings   bool // a supervisor does not ask where ports and volumes are bound
-	noMasakari   bool // a supervisor takes the reason with which Masakari disables a host for an operator's
-	noPurgeProof bool // a supervisor believes that any command after an evacuation has purged the queue
-	noHeartbeats bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
+	// noEarlyForceUp: forced_down is cleared only for a nova-compute that runs.
+	noEarlyForceUp bool
+	noReadBack     bool // a supervisor believes that a host is forced down, whatever Nova says
+	noTakeover     bool // a supervisor does not see who owns a host, in the record or in Nova
+	noLook         bool // a supervisor takes a request without an answer for one that was not sent
+	noDisconnect   bool // a supervisor has a host fenced again while the cluster is connected to it
+	noSource       bool // a supervisor does not see that the source runs again
+	oneClock       bool // a supervisor believes that all machines have one clock
+	noIDs          bool // only its time tells a fencing from another one
+	noNames        bool // a supervisor does not see that a host is recorded under another name, too
+	noOwnWitness   bool // a supervisor takes the other cluster's hosts for its own
+	noUnlisted     bool // a supervisor does not wait for the evacuation record of an instance that is rebuilding
+	noRoles        bool // a supervisor does not see that a role hides something
+	noExtra        bool // a supervisor drops the keys that a newer version has written into a record
+	noRefusal      bool // a supervisor takes a list that was refused for an empty one
+	noRuns         bool // a supervisor does not ask whether an instance runs that stayed on its host
+	noStall        bool // while evacuations hang in the API, the API answers all other requests
+	noWrites       bool // a supervisor does not see that Nova's database takes no writes
+	noDoubt        bool // a supervisor forgets that a dead owner may have sent instances
+	noTurns        bool // no tier waits for the tier before it
+	noWord         bool // a supervisor does not ask which hosts operators have disarmed
+	noCommand      bool // no operator's command runs
+	noOthers       bool // a supervisor does not see that a neighbour evacuates from a host that it powers on
+	noSlots        bool // nothing bounds how many instances of all hosts are under way together
+	noQueue        bool // a message that waits for a dead destination counts as an hour old
+	noStopped      bool // a supervisor does not ask whether a user had stopped an instance
+	noElsewhere    bool // a supervisor does not ask for an instance's evacuations between other hosts
+	noUnread       bool // a supervisor powers a host on without asking whether users' messages wait for it
+	noMoving       bool // a supervisor does not ask whether an instance was being live-migrated
+	noMachine      bool // a supervisor sends instances without asking the fenced machine whether it is on
+	noProof        bool // a supervisor takes each list from Nova for complete
+	noReset        bool // a supervisor does not reset an instance to active that runs and is in error
+	noPlacement    bool // a supervisor does not ask placement where an instance was sent before
+	noCutOff       bool // a supervisor does not see that a rebuild has failed for want of Nova's database
+	noArrived      bool // a supervisor does not see which instances have left a host that an operator wants back
+	noByID         bool // a supervisor takes a list that lacks an instance for a failure of the database
+	noTaskReset    bool // a supervisor does not see that Nova refuses an instance for its task
+	noPostCopy     bool // a supervisor does not ask for live migrations in post-copy
+	noSync         bool // a supervisor takes the stop of Nova's power sync for a user's
+	noPeers        bool // a supervisor believes that all hosts share their disks if some do
+	noEphemeral    bool // a supervisor does not see that an instance has an ephemeral disk
+	noBindings     bool // a supervisor does not ask where ports and volumes are bound
+	noMasakari     bool // a supervisor takes the reason with which Masakari disables a host for an operator's
+	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
+	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
@@ -569,6 +571,9 @@ func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) 
 
 func (p *process) ForceUp(ctx context.Context, s nova.Service) error {
 	return p.ask(ctx, "service", s.Host, func() error {
+		if p.w.guards.noEarlyForceUp && !p.w.computeRuns(s.Host) {
+			return nil
+		}
 		err := p.direct().ForceUp(ctx, s)
 		p.w.log("%s forces %s up: %v", p.id, s.Host, err)
 		return err

@@ -65,6 +65,12 @@ type Config struct {
 	PostCopy bool
 	// RefusesTasks makes Nova refuse to evacuate an instance that has a task, as it did before Zed (bug 1978983).
 	RefusesTasks bool
+	// ForcesUpUnchecked makes Nova clear forced_down although evacuations from the host are done and not completed, as it
+	// did before Xena (bug 1922053).
+	ForcesUpUnchecked bool
+	// StartWrapper holds every nova-compute back while its host is forced down, as TripleO's check-run-nova-compute does.
+	// The real one also waits for the host's open migrations, so it never starts nova-compute earlier than this one.
+	StartWrapper bool
 	// Seed decides everything random: ids and jitter.
 	Seed uint64
 	// Now is the clock; nil is the wall clock.

@@ -249,6 +249,8 @@ const (
 	// silence is how long the broker still gives messages to a connection on which it hears nothing: two to three
 	// intervals of a minute (RabbitMQ, rabbit_heartbeat.erl).
 	silence = 150 * time.Second
+	// wrapperPoll is how often TripleO's wrapper asks Nova: see Config.StartWrapper.
+	wrapperPoll = 10 * time.Second
 )
 
 // ParseDuration reads a duration of the control API. An empty text gives was. A negative duration is an error.
@@ -281,6 +283,10 @@ func (c *Cloud) startCompute(h *host) {
 	}
 	if c.away || c.writes.frozen { // nova-compute comes up when it can read and write its evacuation records
 		c.startLater(h, time.Second)
+		return
+	}
+	if c.cfg.StartWrapper && h.forced {
+		c.startLater(h, wrapperPoll)
 		return
 	}
 	// nova/service.py starts the heartbeats after init_host, five seconds later.

@@ -129,7 +129,7 @@ func (c *Cloud) SetService(name string, change nova.ServiceChange) error {
 	if err := checkChange(change); err != nil {
 		return err
 	}
-	if change.ForcedDown != nil && !*change.ForcedDown {
+	if change.ForcedDown != nil && !*change.ForcedDown && !c.cfg.ForcesUpUnchecked {
 		if err := c.mayForceUp(h); err != nil {
 			return err
 		}

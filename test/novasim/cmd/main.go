@@ -50,6 +50,8 @@ func app() *cli.App {
 				Usage: "after how long a silent service is down"},
 			&cli.DurationFlag{Name: "boot-time", Usage: "how long a host boots until its nova-compute starts"},
 			&cli.BoolFlag{Name: "resume-guests", Usage: "have hosts start their guests when they boot"},
+			&cli.BoolFlag{Name: "start-wrapper", Usage: "hold nova-compute back while its host is forced down, as TripleO does"},
+			&cli.BoolFlag{Name: "forces-up-unchecked", Usage: "clear forced_down before nova-compute has started, as before Xena"},
 			&cli.DurationFlag{Name: "token-lifetime", Value: time.Hour, Usage: "how long a token is valid"},
 			&cli.DurationFlag{Name: "latency", Usage: "how long every request takes"},
 			&cli.StringFlag{Name: "max-microversion", Value: "2.93", Usage: "the highest that Nova speaks"},
@@ -72,6 +74,7 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 		RebuildTime: c.Duration("rebuild-time"), RebuildLimit: c.Int("rebuild-limit"),
 		ScheduleTime: c.Duration("schedule-time"), ClaimDelay: c.Duration("claim-delay"),
 		ServiceDownTime: c.Duration("service-down-time"), BootTime: c.Duration("boot-time"),
+		StartWrapper: c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
 	}
 	surface = api.Config{
 		TokenLifetime: c.Duration("token-lifetime"), Latency: c.Duration("latency"),
