@@ -151,6 +151,15 @@ func TestDecide(t *testing.T) {
 			want: "a:rebuilding",
 		},
 		{
+			name: "an evacuation from before the fencing that its named destination has not taken yet is under way, too",
+			s: at(func(s *scene) {
+				queued := evacuation(1, "a", "accepted", "d1")
+				queued.Created, queued.Updated = t0.Add(-2*time.Minute), t0.Add(-2*time.Minute)
+				s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{queued}
+			}),
+			want: "a:rebuilding",
+		},
+		{
 			name: "nothing is sent before the host is known to be down",
 			s: at(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown = false

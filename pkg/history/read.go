@@ -159,7 +159,8 @@ func (r *reader) counts(e Evacuation, i Instance) bool {
 // mayBeTaken reports whether a destination may still take an evacuation although the instance shows no task.
 // The failure of a live migration has cleared the task, and the conductor may have been frozen all the time.
 func (r *reader) mayBeTaken(e Evacuation) bool {
-	return !e.begun() && e.Dest == "" && e.Course.Err == "" && r.age(e) < conductorTime
+	open := e.Dest == "" || e.Status == nova.StatusAccepted // a completed record that names a host may have been claimed
+	return open && !e.begun() && e.Course.Err == "" && r.age(e) < conductorTime
 }
 
 // justClaimed reports whether a destination has claimed an evacuation so recently that it may not have looked at the
