@@ -57,6 +57,8 @@ type lossWatch struct {
 	covered  time.Time
 	disarmed []record.Disarmed
 	counts   map[string]headcount
+	// heartbeats are those of the other hosts, by the node of a host with a watchdog.
+	heartbeats map[string]history.Heartbeats
 	// away is true while a host is not back that the watch has looked at. awaits is true while one may soon be named.
 	away, awaits bool
 	// states are the states of the nodes at the last look; nil: there was none.
@@ -73,7 +75,8 @@ type headcount struct {
 // is over, soon after another change, and now and then.
 func (s *Supervisor) watchUnfenced(ctx context.Context) {
 	w := &lossWatch{s: s, alive: map[string]time.Time{}, settled: map[string]time.Time{}, answered: map[string]time.Time{},
-		lost: map[string]loss{}, comebacks: map[string]*comeback{}, counts: map[string]headcount{}}
+		lost: map[string]loss{}, comebacks: map[string]*comeback{}, counts: map[string]headcount{},
+		heartbeats: map[string]history.Heartbeats{}}
 	var failing trouble
 	for told := (time.Time{}); ; {
 		looked := s.Now()
@@ -173,6 +176,7 @@ func (w *lossWatch) look(ctx context.Context) error {
 	for _, node := range slices.Sorted(maps.Keys(off)) {
 		name(node, rebooted, off[node])
 	}
+	maps.DeleteFunc(w.heartbeats, func(node string, _ history.Heartbeats) bool { return !away[node] })
 	w.states = states
 	w.s.unfenced.Store(&hosts)
 	return errors.Join(append(errs, err)...)
@@ -307,6 +311,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 		l.plug, l.node, l.asked, l.clock = l.cover.Plug, view.Nodes[l.name], unasked == nil, cloud.Clock
 		l.now = w.s.Now()
 		l.nova = cloud.Named(l.plug)
+		l.othersHeard = l.cover.Watchdog && l.told() && w.othersHeard(l.name, l.nova.Service, services)
 		if of := cib.Plugged(records, l.plug, l.name); len(of) > 0 {
 			l.record = &of[0]
 		}
@@ -325,6 +330,20 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 		w.remember(l)
 	}
 	return all, nil
+}
+
+// othersHeard observes the heartbeats of all other hosts. It reports whether one of them is proven alive by heartbeats
+// that came after the last one of the lost host.
+func (w *lossWatch) othersHeard(node string, lost nova.Service, services []nova.Service) (heard bool) {
+	if w.heartbeats[node] == nil {
+		w.heartbeats[node] = history.Heartbeats{}
+	}
+	for _, other := range services {
+		if other.Host != lost.Host && w.heartbeats[node].Look(other, lost.Updated, w.s.Now()) == history.Alive {
+			heard = true
+		}
+	}
+	return heard
 }
 
 // remember keeps of a look at a host what later looks cannot see any more.

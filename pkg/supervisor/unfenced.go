@@ -36,7 +36,9 @@ type unfencedHost struct {
 	lost loss
 	// answered is true if its machine has answered after its last fencing.
 	answered bool
-	quorum   bool
+	// othersHeard is true if Nova has stored several heartbeats of another host since this host's last one.
+	othersHeard bool
+	quorum      bool
 }
 
 // loss is when the cluster was first seen to be without a node. fencingOff is true if fencing has been off since.

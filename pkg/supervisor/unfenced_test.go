@@ -150,13 +150,14 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"the cluster wants to fence it again", func(l *unfencedHost) { l.node.Unclean = true }, resetUnproven},
 		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, resetUnproven},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
+		{"Nova stores no host's heartbeats", func(l *unfencedHost) { l.othersHeard = false }, resetUnproven},
 		{"Nova has it up, shortly after", func(l *unfencedHost) { l.nova.Service.Up, l.now = true, after(50) }, awaited},
 		{"Nova has heard from it since", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, resetAlive},
 		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
 			cover: cluster.Cover{Watchdog: true}, answer: cluster.NoAnswer, quorum: true, silent: true, asked: true, now: after(500),
-			nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+			othersHeard: true, nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)
 		}

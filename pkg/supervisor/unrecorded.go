@@ -64,13 +64,14 @@ func (u unfencedHost) judgeUnrecorded() unfenced {
 }
 
 // judgeReset returns the state of a host whose watchdog's time is over. Pacemaker only assumes that the watchdog has
-// reset the machine, so everything else has to agree, as it has to with an operator's word.
+// reset the machine, so everything else has to agree. Missing heartbeats count only while Nova stores those of other
+// hosts: with a locked database or a stalled conductor, every host looks dead.
 func (u unfencedHost) judgeReset(f cluster.Fencing) unfenced {
 	state := resetUnproven
 	switch {
 	case u.answer.On(), u.answered, u.heardSince(f):
 		state = resetAlive
-	case u.answer != cluster.Unasked && u.told() && !u.node.Unclean && u.quiet():
+	case u.answer != cluster.Unasked && u.told() && !u.node.Unclean && u.quiet() && u.othersHeard:
 		return resetOff
 	}
 	if u.now.Sub(f.Completed) < resetTime {
@@ -117,7 +118,7 @@ func (u unfenced) unrecordedWords(node, host, there string) obstacle {
 			Next: "It has booted already, or was never reset. " + nothing, Do: byHand}
 	case resetUnproven, resetOff:
 		return obstacle{Problem: assumed + ". " + there + ".",
-			Next: "nova-evac evacuates it when its machine is silent and Nova has it down.", Do: byHand}
+			Next: "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Do: byHand}
 	}
 	return obstacle{}
 }

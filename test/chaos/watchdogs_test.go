@@ -67,9 +67,7 @@ func (w *world) watchdogFences(about string) {
 	w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	if fails {
 		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
-		// A host whose heartbeats Nova cannot store looks dead: a known limit (docs/configuring.md).
-		unheard := !sought && w.happened("freeze writes to the database", "the database is away", "the conductor is frozen")
-		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !unheard {
+		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) {
 			w.refuse("%s is recorded, although its watchdog has not reset it", host)
 		}
 	} else {
