@@ -1,7 +1,9 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +31,10 @@ type knownRecords struct {
 	// record again, although the host is alive.
 	letIn      map[life]record.Witness
 	reappeared []cib.Stored // records that the CIB shows again in this way
+	// vanished are the records that have disappeared from the CIB, as they were last seen, until they have been compared
+	// with Nova. onVanish is signalled for each.
+	vanished map[string]cib.Stored
+	onVanish wakeup
 }
 
 // life is the time from a host's first fencing until it is let in. All of it has one record.
@@ -64,8 +70,15 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 	}
 	k.read = asked
 	for _, r := range k.records {
-		if _, found := cib.Find(records, r.Host); !found && r.Err == nil && !r.Unfinished() {
+		if _, found := cib.Find(records, r.Host); found || r.Err != nil {
+			continue
+		}
+		if !r.Unfinished() {
 			k.letIn[lifeOf(r.Record)] = r.Witness()
+		}
+		if r.Wish != record.WishForget {
+			k.vanished[r.Host] = r
+			k.onVanish.give()
 		}
 	}
 	k.reappeared, k.records = nil, nil
@@ -109,6 +122,24 @@ func (k *knownRecords) again() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.reappeared
+}
+
+// vanishedRecords returns the records that have disappeared and were not compared with Nova yet, ordered by host.
+func (k *knownRecords) vanishedRecords() []cib.Stored {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.SortedFunc(maps.Values(k.vanished), func(a, b cib.Stored) int { return cmp.Compare(a.Host, b.Host) })
+}
+
+// dropVanished forgets vanished records that have been restored, or were deleted on purpose.
+func (k *knownRecords) dropVanished(records []cib.Stored) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range records {
+		if k.vanished[r.Host].Record == r.Record {
+			delete(k.vanished, r.Host)
+		}
+	}
 }
 
 // notLetIn forgets that the host of a record was let in.

@@ -192,9 +192,10 @@ func New(o Options) *Supervisor {
 		clusterChanged: make(wakeup, 1),
 		permit:         permit{refusal: errNotSeenYet},
 		machines:       machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		known:          knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{}},
-		claims:         claims{byHost: map[string]*claim{}},
-		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
+		known: knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{},
+			vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)},
+		claims:  claims{byHost: map[string]*claim{}},
+		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
 	}
 	s.running, s.quit = context.WithCancel(context.Background())
 	s.asking, s.stopAsking = context.WithCancel(context.Background())

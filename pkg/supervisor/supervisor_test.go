@@ -572,6 +572,30 @@ func TestARecordThatIsGoneIsWrittenAgain(t *testing.T) {
 	})
 }
 
+func TestVanishedRecordIsRestoredAsItWas(t *testing.T) {
+	for name, meanwhile := range map[string]func(w *world){
+		"Nova has its witness":           func(*world) {},
+		"Masakari overwrote the witness": func(w *world) { w.must(w.cloud.SetService("compute-1", nova.Disabled(nova.MasakariReason))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 20, func(w *world) {
+				w.start("ctl1")
+				w.fence()
+				w.until("begun", func(r record.Record) bool { return r.Done > 0 })
+				w.must(w.operator().Hold(w.Context(), "compute-1", "wait for me"))
+				before := w.until("released", func(r record.Record) bool { return r.Owner == "" })
+				time.Sleep(time.Second)
+				meanwhile(w)
+				w.records.Restore(nil)
+				time.Sleep(5 * time.Second)
+				if after := w.record(); after != before {
+					w.Errorf("before: %s\nafter: %s", before.Encode(), after.Encode())
+				}
+			})
+		})
+	}
+}
+
 func TestAHostThatIsFencedAgainStartsOver(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")

@@ -16,19 +16,36 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// witnessEvery is the pause between two comparisons of the records with Nova's service records. Records are lost so
-// rarely that a minute is soon enough, and a list of services every half minute is nothing to Nova.
-const witnessEvery = 30 * time.Second
+const (
+	// witnessEvery is the interval at which the records are compared with Nova's services. It matters only for a loss
+	// that this supervisor has not noticed, and a list of services every half minute is nothing to Nova.
+	witnessEvery = 30 * time.Second
+	// restoreDelay is how long a vanished record is left to its owner, which knows it best. It is also the retry interval.
+	restoreDelay = 2 * claimTick
+)
 
-// watchWitnesses writes records again that the CIB has lost. Nova's services still have the witnesses of these records.
-// A live owner is quicker, and writes its own record again.
+// watchWitnesses restores records that the CIB has lost, from memory or from their witnesses in Nova.
 func (s *Supervisor) watchWitnesses(ctx context.Context) {
 	compared, foreign := s.Fencings == nil, map[string]record.Witness{}
 	var failing trouble
-	for range every(ctx, witnessEvery, atOnce) {
+	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
-		if err := s.compareWitnesses(ctx, foreign); ctx.Err() == nil {
+		vanished := s.known.vanishedRecords()
+		err := s.compareWitnesses(ctx, vanished, foreign)
+		switch {
+		case err == nil:
+			s.known.dropVanished(vanished)
+		case len(vanished) > 0:
+			s.known.onVanish.give()
+		}
+		if ctx.Err() == nil {
 			failing.took(err, s.Log, "compare the records with Nova")
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(witnessEvery):
+		case <-s.known.onVanish:
+			sleep(ctx, restoreDelay)
 		}
 	}
 }
@@ -71,15 +88,17 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 }
 
 // compareWitnesses compares once. It asks Nova first: the hook writes the record before it tells Nova, so every witness
-// that Nova shows had a record. foreign has, by host, the witnesses of other clusters that the log has named.
-func (s *Supervisor) compareWitnesses(ctx context.Context, foreign map[string]record.Witness) error {
+// that Nova shows had a record. vanished are the records that this supervisor has seen disappear. foreign has, by
+// host, the witnesses of other clusters that the log has named.
+func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored, foreign map[string]record.Witness) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
 	cloud := s.cloud(services)
+	lastSeen := cloud.ByHost(vanished)
 	// If the records that were read last agree with Nova, the store need not be asked.
-	if len(lostRecords(services, cloud.ByHost(s.known.all()))) == 0 {
+	if len(lostRecords(services, cloud.ByHost(s.known.all()), lastSeen)) == 0 {
 		return nil
 	}
 	s.reread() // the store may not have reported that the records have changed
@@ -87,7 +106,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, foreign map[string]re
 	if err != nil {
 		return err
 	}
-	for _, lost := range lostRecords(services, cloud.ByHost(all)) {
+	for _, lost := range lostRecords(services, cloud.ByHost(all), lastSeen) {
 		log := s.Log.WithField("host", lost.host)
 		if r := lost.stored; r != nil && lost.witness.Same(r.Witness()) {
 			next := r.Record
@@ -98,10 +117,13 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, foreign map[string]re
 			continue
 		}
 		view, err := s.viewNow(ctx)
-		if err != nil || !view.Quorum {
+		switch {
+		case err != nil:
 			return err
+		case !view.Quorum:
+			return errNoQuorum
 		}
-		if !ownWitness(lost.witness, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
+		if lost.lastSeen == nil && !ownWitness(lost.witness, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
 			if foreign[lost.host] != lost.witness {
 				foreign[lost.host] = lost.witness
 				log.Warnf("nova-evac of another cluster has forced this host down (%s), and evacuates it. If there is no such cluster, run: nova-evac host %s",
@@ -116,7 +138,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, foreign map[string]re
 		case err != nil:
 			return err
 		}
-		log.Warnf("the record of fencing no. %d was lost; it was written again from what Nova knows", lost.witness.Gen)
+		log.Warnf("the record of fencing no. %d was lost; it was written again", lost.witness.Gen)
 	}
 	return nil
 }
@@ -140,31 +162,50 @@ func witnessOf(service nova.Service) (w record.Witness, fenced bool) {
 // lostRecord is a record of which Nova's witness knows more than the store.
 type lostRecord struct {
 	host    string // Nova's name
+	reason  string // the disabled_reason of its service
 	witness record.Witness
 	stored  *cib.Stored // nil: the store has no record of the host
+	// lastSeen is the record as it was before it vanished; nil: this supervisor did not see that, or Nova knows more.
+	lastSeen *cib.Stored
 }
 
 // lostRecords returns the records that are gone, went back in time, or lack only the cluster's name of the host.
-// records are the stored ones, by Nova's names of the hosts.
-func lostRecords(services []nova.Service, records map[string][]cib.Stored) []lostRecord {
+// records are the stored ones and vanished those that have disappeared, both by Nova's names of the hosts.
+func lostRecords(services []nova.Service, records, vanished map[string][]cib.Stored) []lostRecord {
 	var lost []lostRecord
 	for _, service := range services {
 		witness, fenced := witnessOf(service)
+		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, witness: witness}, records[service.Host]
+		if last := vanished[service.Host]; len(of) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
+			one.witness, one.lastSeen = last[0].Witness(), &last[0]
+			lost = append(lost, one)
+			continue
+		}
 		if !fenced {
 			continue
 		}
-		of := records[service.Host]
 		if len(of) == 0 {
-			lost = append(lost, lostRecord{service.Host, witness, nil})
+			lost = append(lost, one)
 			continue
 		}
 		r := of[0]
 		nameless := r.Node == "" && witness.Node != "" && witness.Node != r.Host && witness.Same(r.Witness())
 		if r.Err == nil && (nameless || laterInNova(witness, r.Record)) {
-			lost = append(lost, lostRecord{service.Host, witness, &r})
+			one.stored = &r
+			lost = append(lost, one)
 		}
 	}
 	return lost
+}
+
+// stillCurrent reports whether a record that has vanished still describes its host: Nova has the host down for that
+// very fencing and claim. If Masakari has overwritten the witness, nothing else tells of the fencing.
+func stillCurrent(r record.Record, service nova.Service) bool {
+	witness, fenced := witnessOf(service)
+	if !fenced {
+		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
+	}
+	return witness.Same(r.Witness()) && (witness.Claim == "" || witness.Claim == r.Claim)
 }
 
 // laterInNova returns whether a witness in Nova may be of a later fencing than the host's record. If the two have
@@ -179,7 +220,11 @@ func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view clust
 		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.Corrected(lost.witness, s.Now()))
 		return err
 	}
-	if err := s.stillFenced(ctx, lost.host, lost.witness); err != nil {
+	if err := s.stillFenced(ctx, lost); err != nil {
+		return err
+	}
+	if lost.lastSeen != nil { // unlike the witness, it has an operator's hold, and tells whether the host is on
+		_, err := s.Records.Create(ctx, lost.lastSeen.Record)
 		return err
 	}
 	r := record.Recovered(lost.host, lost.witness, s.Now())
@@ -195,16 +240,16 @@ var errLetIn = errors.New("the host was let in meanwhile")
 
 // stillFenced asks Nova again, and returns errLetIn if the host has returned to service. The host may have done so
 // after Nova was asked and before the records were read. Then its record is rightly gone.
-func (s *Supervisor) stillFenced(ctx context.Context, host string, found record.Witness) error {
+func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
-	m := s.cloud(services).Named(host)
+	m := s.cloud(services).Named(lost.host)
 	if m.State != identity.One {
 		return m.Err()
 	}
-	if again, fenced := witnessOf(m.Service); !fenced || again != found {
+	if !m.Service.ForcedDown || m.Service.DisabledReason != lost.reason {
 		return errLetIn
 	}
 	return nil

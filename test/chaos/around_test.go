@@ -81,11 +81,20 @@ func (w *world) count(fault string) {
 	w.around.counts[fault]++
 }
 
+// occurred reports whether a fault has been counted.
+func (s *surroundings) occurred(fault string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.counts[fault] > 0
+}
+
+const switchedOnAndDies = "host is switched on and dies again"
+
 // strikes are the kinds of world.strike, in words.
 var strikes = []string{"process dies", "process dies", "power of a controller", "cable of a controller", "process is frozen", "stop and start",
 	"trouble with the API", "trouble with the API", "trouble with the API", "trouble with the CIB", "the CIB goes back",
 	"destination dies", "destination dies",
-	"rebuilds fail", "no valid host", "host is switched on and dies again", "scheduler freezes", "conductor freezes",
+	"rebuilds fail", "no valid host", switchedOnAndDies, "scheduler freezes", "conductor freezes",
 	"nova-compute restarts", "database is away"}
 
 // countStrike counts a strike of a kind.

@@ -54,7 +54,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			counter: map[string]int{}, fenced: map[string]time.Time{}, operated: map[string]time.Time{},
 			insisted: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
 			names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{}, said: map[string]time.Time{},
-			waiting: map[string]bool{}, away: &atomic.Bool{}, verbose: verbose}
+			waiting: map[string]bool{}, splitRecord: map[string]bool{}, away: &atomic.Bool{}, verbose: verbose}
 		if w.has("devices") {
 			w.devices.dead = map[string]bool{}
 		}

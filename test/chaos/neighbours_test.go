@@ -22,7 +22,8 @@ func (w *world) addCluster(cfg *novasim.Config) {
 	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, around: s, away: w.away, stale: w.stale,
 		records: &cib.Memory{}, nodes: map[string]*node{}, counter: map[string]int{}, fenced: map[string]time.Time{},
 		operated: map[string]time.Time{}, insisted: map[string]bool{}, forgotten: map[string]bool{},
-		machines: map[string]*machine{}, names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{}}
+		machines: map[string]*machine{}, names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{},
+		splitRecord: map[string]bool{}}
 	o := s.second
 	o.keptOff, o.gated = o.chance("kept off") < 0.6, o.chance("gated") < 0.25
 	kind := o.chance("names")

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -44,17 +47,8 @@ func (w *world) mendBroken() {
 // switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'.
 func (w *world) lostUnseen(id string) bool {
 	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
-	return w.happened("somebody switches") && strings.HasPrefix(w.instance(id).Name, broken) &&
+	return w.around.occurred(switchedOnAndDies) && strings.HasPrefix(w.instance(id).Name, broken) &&
 		!slices.ContainsFunc(w.cloud.Migrations(""), completed)
-}
-
-// happened reports whether the trace has an event with one of these texts.
-func (w *world) happened(texts ...string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.trace, func(e event) bool {
-		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(e.String(), text) })
-	})
 }
 
 // advised finds the commands in the text of a record.
@@ -155,17 +149,28 @@ func (w *world) instance(id string) novasim.InstanceState {
 	return novasim.InstanceState{}
 }
 
-// stoppedForGood reports whether it is no fault of ours that an instance stays as Nova's power sync has stopped it: a
-// rule wants it stopped, a neighbour has evacuated it so, or the record of its old host is gone that knew the first
-// fencing: an operator has had it forgotten, or one under another name has replaced it (docs/limits.md).
+// stoppedForGood reports whether it is a known limit (docs/limits.md) that an instance stays as Nova's power sync has
+// stopped it. A rule wants it stopped, its user has asked for a rebuild, or a neighbour has evacuated it so. Or no
+// single record has all fencings of a host on which it ran.
 func (w *world) stoppedForGood(i novasim.InstanceState) bool {
-	if w.happened("a user has " + i.ID[:8] + ": rebuild") { // Nova leaves a stopped instance stopped when it rebuilds it
-		return true
+	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
+	rebuilt := slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" })
+	w.mu.Lock()
+	untracked := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] || w.splitRecord[host] })
+	w.mu.Unlock()
+	return rebuilt || untracked || w.cold(i) || w.around.sentByNeighbour(i.ID)
+}
+
+// noteSplitRecord notes a host that has got a second record before it returned to service: under another name, or because
+// the CIB had lost the first one a moment before.
+func (w *world) noteSplitRecord(host string, made record.Record) {
+	all, _ := w.records.Query(context.Background())
+	another := slices.ContainsFunc(all, func(r cib.Stored) bool { return w.host(r.Host) == host && r.ID != made.ID })
+	for _, h := range w.cloud.State().Hosts {
+		marker, _ := record.ParseReason(h.DisabledReason)
+		another = another || h.Name == host && h.ForcedDown && made.Gen == 1 && marker.ID != made.ID
 	}
 	w.mu.Lock()
-	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && (w.forgotten[host] || w.many) })
-	w.mu.Unlock()
-	w.around.mu.Lock()
-	defer w.around.mu.Unlock()
-	return forgotten || w.cold(i) || len(w.around.sends[i.ID]) > 0
+	defer w.mu.Unlock()
+	w.splitRecord[host] = w.splitRecord[host] || another
 }

@@ -149,7 +149,8 @@ type world struct {
 	operated map[string]time.Time
 	// insisted are the hosts on which an operator is at work, forgotten those that an operator has had forgotten.
 	insisted, forgotten map[string]bool
-	away                *atomic.Bool // whether the cell's database is away
+	splitRecord         map[string]bool // hosts whose fencings are spread over several records
+	away                *atomic.Bool    // whether the cell's database is away
 	stall               stall
 	trace               []event
 	refused             []string // breaches that the cloud does not know of
@@ -319,7 +320,10 @@ func (w *world) byHand(host string) {
 	at := w.controller(w.nth("by hand " + host))
 	byHand := supervisor.ByHand{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.machine(at),
 		PoweredOff: true, Node: w.nodeOf}
-	_, err := byHand.Record(context.Background(), host)
+	made, err := byHand.Record(context.Background(), host)
+	if err == nil {
+		w.noteSplitRecord(host, made.Record)
+	}
 	w.log("an operator has %s evacuated: %v", host, err)
 }
 
@@ -1381,6 +1385,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		w.pause("hook "+about, 10*time.Millisecond, 100*time.Millisecond)
 	}
 	w.log("the hook records %s %s", plug, s.Encode())
+	w.noteSplitRecord(host, s.Record)
 	if w.devices.dead != nil {
 		w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	}
