@@ -9,6 +9,7 @@ pcs cluster cib "$cib"
 pcs -f "$cib" property set stonith-enabled=true stonith-action=off stonith-timeout=60s concurrent-fencing=true load-threshold=0%
 
 # power: one device for each machine; a controller that is fenced is rebooted
+# password_script is an executable that prints the BMC's password, not a file that contains it.
 for host in ctl1 ctl2 ctl3 compute-1 compute-2 compute-3; do
     reboot=
     case $host in ctl*) reboot=pcmk_off_action=reboot;; esac

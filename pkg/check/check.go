@@ -281,6 +281,14 @@ func oneLine(err error) string {
 // some names a few, and says how many more there are.
 func some(names []string) string { return identity.Abridged(names, 4) }
 
+// sole returns the name if there is only one. A list would make the column ABOUT as wide as the cluster is large.
+func sole(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return ""
+}
+
 // number is a count with its noun.
 func number(n int, noun string) string { return plural(n, noun, noun+"s") }
 

@@ -185,9 +185,9 @@ func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
 		}
 	}
 	if len(names) > 0 {
-		ck.add(Hint, Power, strings.Join(names, ", "),
-			fmt.Sprintf("Nothing but a BMC cuts the power of %s. Where one dies with its host, the instances are down "+
-				"until a human has confirmed that the host is off", number(len(names), "compute host")),
+		ck.add(Hint, Power, sole(names),
+			"Only a BMC can cut the power of "+some(names)+". If it dies with its host, the instances are down "+
+				"until an operator confirms that the host is off",
 			"a second fencing level with a PDU: crm-examples/second-level.crm")
 	}
 }
