@@ -72,6 +72,12 @@ func sound(t *testing.T, change edits) Facts {
 		Cloud: c, Supervisor: supervisor.Settings{Refence: true}, Version: "1.0"}
 }
 
+// powerDevice is a fence device with the settings that setup gives it.
+func powerDevice(id, agent string) string {
+	return `<primitive id="` + id + `" class="stonith" type="` + agent + `">` +
+		`<instance_attributes><nvpair name="pcmk_off_retries" value="20"/></instance_attributes></primitive>`
+}
+
 // addHost adds a host to placement.
 func (c *Cloud) addHost(host string, total map[string]int64) {
 	p := &c.Placement.Answer
@@ -347,7 +353,7 @@ func TestFindings(t *testing.T) {
 				`value="ctl2 ctl3"`}, nil,
 			[]string{"warning power ctl1"}},
 		{"a hook between two power devices does, too", edits{level, `devices="bmc,fence-nova,bmc-2" id="fencing-2"`,
-			`<primitive id="bmc" `, `<primitive id="bmc-2" class="stonith" type="fence_lab"/><primitive id="bmc" `},
+			`<primitive id="bmc" `, powerDevice("bmc-2", "fence_lab") + `<primitive id="bmc" `},
 			func(f *Facts) {
 				f.Cluster.Resources = append(f.Cluster.Resources, cluster.Resource{ID: "bmc-2", Active: true})
 			}, []string{"broken level compute-1"}},
@@ -380,7 +386,7 @@ func TestFindings(t *testing.T) {
 		{"the hook of before beside ours tells Nova twice",
 			edits{`<primitive id="bmc" `, `<primitive id="old" class="stonith" type="fence_compute"/><primitive id="bmc" `,
 				level, `devices="bmc,old,fence-nova" id="fencing-2"`}, nil, []string{"warning level compute-1"}},
-		{"a cluster without a hook learns nothing", edits{`type="fence_nova_evac"`, `type="fence_dummy"`}, nil,
+		{"a cluster without a hook learns nothing", edits{`type="fence_nova_evac"`, `type="fence_kdump"`}, nil,
 			[]string{"broken hook ", "broken level compute-1", "broken level compute-2", "broken level compute-3"}},
 
 		{"Masakari has a host in a segment", nil,
@@ -424,12 +430,24 @@ func TestFindings(t *testing.T) {
 			nil, []string{"warning clone nova-evacuate"}},
 
 		// The power.
+		{"a device without retries fails when it is busy", edits{`name="pcmk_off_retries" value="20"`, `name="x" value="y"`},
+			nil, []string{"hint power "}},
+		{"a reboot has its own retries",
+			edits{`"stonith-action" value="off"`, `"stonith-action" value="reboot"`, `name="pcmk_reboot_retries"`, `name="x"`},
+			nil, []string{"warning power stonith-action", "hint power bmc-ctl"}},
+		{"an operator may choose fewer", edits{`name="pcmk_off_retries" value="20"`, `name="pcmk_off_retries" value="2"`},
+			nil, nil},
+		{"retries delay a fallback level",
+			edits{level, level + `/><fencing-level id="two" index="2" target="compute-1" devices="pdu,fence-nova"`,
+				`<primitive id="bmc" `, powerDevice("pdu", "fence_apc") + `<primitive id="bmc" `}, nil,
+			[]string{"hint power bmc"}},
 		{"a BMC may die with its host",
 			edits{`id="bmc" class="stonith" type="fence_lab"`, `id="bmc" class="stonith" type="fence_ipmilan"`}, nil,
 			[]string{"hint power "}},
 		{"a PDU in a second level does not",
 			edits{`<primitive id="bmc" class="stonith" type="fence_lab"`,
-				`<primitive id="pdu" class="stonith" type="fence_apc"/><primitive id="bmc" class="stonith" type="fence_ipmilan"`,
+				powerDevice("pdu", "fence_apc") + `<primitive id="bmc" class="stonith" type="fence_ipmilan"`,
+				`name="pcmk_off_retries" value="20" id="bmc-i`, `name="x" value="y" id="bmc-i`,
 				`<fencing-level target="compute-1"`,
 				`<fencing-level id="two" index="2" target="compute-1" devices="pdu,fence-nova"/>` +
 					`<fencing-level target="compute-1"`}, func(f *Facts) {

@@ -28,6 +28,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	ck.reconnect(c, h, f.Version)
 	ck.power(c, h, f.Supervisor)
 	ck.reliability(c.Config, h)
+	ck.retries(c.Config, h)
 	ck.onlyBMC(c.Config, h.nodes)
 	ck.supervisors(c, f.Version)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone, agents.Gate.Name: Gate} {

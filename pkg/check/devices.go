@@ -1,6 +1,7 @@
 package check
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,5 +21,34 @@ func (ck *checker) reliability(c cibconfig.Config, h hosts) {
 		ck.add(Warning, Power, strings.Join(c.Members(), ", "),
 			"If the link between the two breaks, they fence each other at the same moment, unless there is a quorum device",
 			"pcmk_delay_base="+cibconfig.FenceDelay+" on the power device of the node that is to survive")
+	}
+}
+
+// retries reports power devices that Pacemaker gives up on too soon, or retries while a fallback waits.
+func (ck *checker) retries(c cibconfig.Config, h hosts) {
+	var computes []string
+	for _, n := range h.nodes {
+		computes = append(computes, n.name)
+	}
+	unset, delaying := map[string][]string{}, map[string][]string{} // devices, by parameter
+	for _, r := range c.Retries(computes, c.Reboots()) {
+		switch {
+		case r.DelaysFallback():
+			delaying[r.Parameter] = append(delaying[r.Parameter], r.Device.ID)
+		case !r.HasFallback && r.Value() == "":
+			unset[r.Parameter] = append(unset[r.Parameter], r.Device.ID)
+		}
+	}
+	for _, parameter := range slices.Sorted(maps.Keys(unset)) {
+		ids := unset[parameter]
+		ck.add(Hint, Power, sole(ids),
+			"Pacemaker tries "+some(ids)+" only twice: a device that is busy for two seconds can delay an evacuation by a minute",
+			"set "+parameter+"="+cibconfig.FenceRetries+"; 'nova-evac setup' does that")
+	}
+	for _, parameter := range slices.Sorted(maps.Keys(delaying)) {
+		ids := delaying[parameter]
+		ck.add(Hint, Power, sole(ids),
+			"The retries of "+some(ids)+" delay the next fencing level",
+			"remove "+parameter+" from all devices but those of the last level")
 	}
 }

@@ -121,7 +121,7 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 	}
 	option := c.Config.Option("stonith-action")
 	action := c.Config.Property("stonith-action")
-	off := action == "off" || action == "poweroff"
+	off := !c.Config.Reboots()
 	for _, name := range c.Config.Members() {
 		devices, asked := c.Config.PowerOf(name)
 		devices = append(devices, asked...)

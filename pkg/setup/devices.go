@@ -1,6 +1,8 @@
 package setup
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
@@ -14,6 +16,26 @@ func (b *builder) devices() {
 		}
 	}
 	b.decideRace()
+	b.setRetries()
+}
+
+// setRetries has Pacemaker retry the power devices that have no fallback. It keeps any value that is set.
+func (b *builder) setRetries() {
+	var delaying []string
+	reboots := b.gated() && b.c.Reboots() // without the gate the plan sets stonith-action=off
+	for _, r := range b.c.Retries(b.computeNodes(), reboots) {
+		switch {
+		case r.DelaysFallback():
+			delaying = append(delaying, fmt.Sprintf("%s (%s=%s)", r.Device.ID, r.Parameter, r.Value()))
+		case !r.HasFallback:
+			b.parameter(r.Device, r.Parameter, cmp.Or(r.Value(), cibconfig.FenceRetries),
+				"a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute")
+		}
+	}
+	if len(delaying) > 0 {
+		b.note("The retries of these fence devices delay the next fencing level: %s. "+
+			"Remove the parameter unless you want that", abridged(delaying))
+	}
 }
 
 // decideRace sees to it that one of two members survives a split. With stonith-action=off, nobody would be left to power

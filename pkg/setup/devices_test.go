@@ -28,3 +28,48 @@ func TestTwoComputeHostsDoNotFenceEachOther(t *testing.T) {
 		}
 	}
 }
+
+// missingWith returns the missing changes of a plan that contain a text, one on each line.
+func missingWith(plan Proposal, text string) string {
+	var lines []string
+	for _, s := range plan.Missing() {
+		if what := s.Change.What(); strings.Contains(what, text) {
+			lines = append(lines, what)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestRetries(t *testing.T) {
+	bmc := func(more ...Pair) string {
+		return device("bmc", "fence_ipmilan", append(more, Pair{"pcmk_host_list", "n1"})...)
+	}
+	pdu, ctl := device("pdu", "fence_apc"), device("ctl", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1"})
+	gate := `<clone id="c">` + agent("s", "nova-evacuate", Pair{"refence", "no"}) + `</clone>`
+	const two = `<fencing-level id="a" target="n1" index="1" devices="bmc"/>` +
+		`<fencing-level id="b" target="n1" index="2" devices="pdu"/>`
+	for _, c := range []struct {
+		name, resources, levels, want string
+		noted                         bool
+	}{
+		{"the only device", bmc(), "", "bmc with pcmk_off_retries=20", false},
+		{"an operator's value", bmc(Pair{"pcmk_off_retries", "1"}), "", "", false},
+		{"a second level", bmc() + pdu, two, "pdu with pcmk_off_retries=20", false},
+		{"a second level that came later", bmc(Pair{"pcmk_off_retries", "20"}) + pdu, two,
+			"pdu with pcmk_off_retries=20", true},
+		{"a controller", bmc() + ctl, "", "ctl with pcmk_off_retries=20\nbmc with pcmk_off_retries=20", false},
+		{"a cluster that reboots", bmc() + ctl + gate, "",
+			"ctl with pcmk_reboot_retries=20\nbmc with pcmk_off_retries=20", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cluster := parse(t, []byte(cibWith("", remote("n1")+c.resources, "", c.levels)))
+			plan := New(Input{Cluster: cluster, Services: hosts("n1"), Parameters: credentials})
+			if got := missingWith(plan, "_retries"); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if noted := strings.Contains(strings.Join(plan.Notes, "\n"), "bmc (pcmk_off_retries=20)"); noted != c.noted {
+				t.Errorf("notes: %q", plan.Notes)
+			}
+		})
+	}
+}

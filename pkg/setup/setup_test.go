@@ -368,7 +368,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 				Pair{"pcmk_off_action", "reboot"})+device("pdu-b", "fence_apc", Pair{"pcmk_host_list", "ctl1"}), "",
 				`<fencing-level id="l" target="ctl1" index="1" devices="pdu-a,pdu-b"/>`),
 			in: Input{Services: hosts("n1")}, problem: "They are never off at the same time",
-			note: "ctl1 has several power devices", never: "pdu-b with"},
+			note: "ctl1 has several power devices", never: "pdu-b with pcmk_off_action"},
 		{name: "a hook that would be the only device of a node",
 			cib: cibWith("", bmc+remote("n1")+remote("n2")+remote("n3")+device("evac", "fence_nova_evac",
 				Pair{"pcmk_host_list", "n3"}), "", ""),

@@ -24,6 +24,8 @@
         <instance_attributes id="bmc-ctl-instance_attributes">
           <nvpair name="pcmk_host_list" value="ctl1 ctl2 ctl3" id="bmc-ctl-instance_attributes-pcmk_host_list"/>
           <nvpair name="pcmk_off_action" value="reboot" id="bmc-ctl-instance_attributes-pcmk_off_action"/>
+          <nvpair name="pcmk_off_retries" value="20" id="bmc-ctl-instance_attributes-pcmk_off_retries"/>
+          <nvpair name="pcmk_reboot_retries" value="20" id="bmc-ctl-instance_attributes-pcmk_reboot_retries"/>
         </instance_attributes>
         <operations>
           <op name="monitor" interval="60s" timeout="20s" id="bmc-ctl-monitor-60s"/>
@@ -32,6 +34,7 @@
       <primitive id="bmc" class="stonith" type="fence_lab">
         <instance_attributes id="bmc-instance_attributes">
           <nvpair name="pcmk_host_list" value="compute-1 compute-2 compute-3" id="bmc-instance_attributes-pcmk_host_list"/>
+          <nvpair name="pcmk_off_retries" value="20" id="bmc-instance_attributes-pcmk_off_retries"/>
         </instance_attributes>
         <operations>
           <op name="monitor" interval="60s" timeout="20s" id="bmc-monitor-60s"/>

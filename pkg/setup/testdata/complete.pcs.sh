@@ -11,6 +11,10 @@ cp "$dir/before.xml" "$dir/after.xml"
 # a fenced controller is rebooted: only compute hosts have to stay off
 # there already: bmc-ctl with pcmk_off_action=reboot
 
+# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+# there already: bmc-ctl with pcmk_off_retries=20
+# there already: bmc with pcmk_off_retries=20
+
 # the hook has to know every compute host, with its name in Nova
 # there already: fence-nova with
 # pcmk_host_map=compute-1:compute-1;compute-2:compute-2;compute-3:compute-3

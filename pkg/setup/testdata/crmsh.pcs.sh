@@ -13,6 +13,14 @@ pcs -f "$dir/after.xml" stonith update ipmi-ctl1 pcmk_off_action=reboot
 pcs -f "$dir/after.xml" stonith update ipmi-ctl2 pcmk_off_action=reboot
 pcs -f "$dir/after.xml" stonith update ipmi-ctl3 pcmk_off_action=reboot
 
+# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+pcs -f "$dir/after.xml" stonith update ipmi-ctl1 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-ctl2 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-ctl3 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-compute-1 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-compute-3 pcmk_off_retries=20
+
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1;compute-2:compute-2;compute-3:compute-3' \

@@ -19,9 +19,25 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="6">
+    <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
   <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="6">
+    <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/instance_attributes[@id='ipmi-compute-1-instance_attributes']" position="5">
+    <nvpair id="ipmi-compute-1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']" position="5">
+    <nvpair id="ipmi-compute-2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
   <!-- the cluster notices a dead host after interval and timeout together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/operations/op[@id='compute-1-monitor-20s']">

@@ -12,6 +12,12 @@ cp "$dir/before.xml" "$dir/after.xml"
 # ipmi-compute-2 without pcmk_off_action; now: reboot
 CIB_file="$dir/after.xml" crm resource param ipmi-compute-2 delete pcmk_off_action
 
+# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+CIB_file="$dir/after.xml" crm resource param pdu-a set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param pdu-b set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-compute-3 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-rack set pcmk_off_retries 20
+
 # the hook has to know every compute host, with its name in Nova
 # evac with
 # pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2;

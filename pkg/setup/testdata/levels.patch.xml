@@ -3,9 +3,25 @@
     <source admin_epoch="0" epoch="2" num_updates="0"/>
     <target admin_epoch="0" epoch="3" num_updates="0"/>
   </version>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']/instance_attributes[@id='pdu-a-instance_attributes']" position="2">
+    <nvpair id="pdu-a-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']/instance_attributes[@id='pdu-b-instance_attributes']" position="2">
+    <nvpair id="pdu-b-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
   <!-- a fenced compute host stays off until its instances have moved -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']/nvpair[@id='ipmi-compute-2-instance_attributes-pcmk_off_action']">
     <nvpair name="pcmk_off_action" value="reboot" id="ipmi-compute-2-instance_attributes-pcmk_off_action"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/instance_attributes[@id='ipmi-compute-3-instance_attributes']" position="2">
+    <nvpair id="ipmi-compute-3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/instance_attributes[@id='ipmi-rack-instance_attributes']" position="1">
+    <nvpair id="ipmi-rack-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
   <!-- the hook has to know every compute host, with its name in Nova -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']/nvpair[@id='evac-instance_attributes-pcmk_host_map']">

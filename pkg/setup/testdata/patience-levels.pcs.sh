@@ -12,6 +12,12 @@ cp "$dir/before.xml" "$dir/after.xml"
 # ipmi-compute-2 without pcmk_off_action; now: reboot
 pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_action=
 
+# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+pcs -f "$dir/after.xml" stonith update pdu-a pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update pdu-b pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-compute-3 pcmk_off_retries=20
+pcs -f "$dir/after.xml" stonith update ipmi-rack pcmk_off_retries=20
+
 # the hook has to know every compute host, with its name in Nova
 # evac with
 # pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2;

@@ -13,6 +13,14 @@ CIB_file="$dir/after.xml" crm resource param ipmi-ctl1 set pcmk_off_action reboo
 CIB_file="$dir/after.xml" crm resource param ipmi-ctl2 set pcmk_off_action reboot
 CIB_file="$dir/after.xml" crm resource param ipmi-ctl3 set pcmk_off_action reboot
 
+# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+CIB_file="$dir/after.xml" crm resource param ipmi-ctl1 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-ctl2 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-ctl3 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-compute-1 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-compute-2 set pcmk_off_retries 20
+CIB_file="$dir/after.xml" crm resource param ipmi-compute-3 set pcmk_off_retries 20
+
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down

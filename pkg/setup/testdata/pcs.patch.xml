@@ -24,13 +24,33 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="6">
+    <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
   <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="6">
+    <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
   <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl3-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="6">
+    <nvpair id="ipmi-ctl3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/instance_attributes[@id='ipmi-compute-1-instance_attributes']" position="5">
+    <nvpair id="ipmi-compute-1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']" position="5">
+    <nvpair id="ipmi-compute-2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
   <!-- with it Pacemaker first tries to connect again, and fences a dead host minutes later -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='compute-1']/instance_attributes[@id='compute-1-instance_attributes']/nvpair[@id='compute-1-instance_attributes-reconnect_interval']">

@@ -12,7 +12,8 @@ import (
 func Example(text, cloud string, remotes int) string {
 	return example(text, cloud, remotes, [][2]string{
 		{`stonith:fence_ipmilan`, `stonith:fence_lab`},
-		{`ip=ipmi-\S+ username=fence password_script=\S+ lanplus=1 `, ``},
+		// fence_lab fails only when a test wants it to, and retries would only make that test wait.
+		{`ip=ipmi-\S+ username=fence password_script=\S+ lanplus=1 (pcmk_off_retries=\d+ )?`, ``},
 	})
 }
 

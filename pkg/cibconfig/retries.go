@@ -1,0 +1,83 @@
+package cibconfig
+
+import "slices"
+
+// FenceRetries is how often Pacemaker should run a fence agent before the fencing fails. With the default of 2, a BMC
+// that refuses sessions for 1.6 s fails it, and Pacemaker tries to reconnect to the dead host for a minute before it
+// fences again (seen on 2.1.5). Attempts are a second apart, and none begins after 70% of the action's timeout
+// (update_remaining_timeout in lib/fencing).
+const FenceRetries = "20"
+
+// watchdog is the device in a fencing level that stands for sbd.
+const watchdog = "watchdog"
+
+// Retry is a parameter that sets how often Pacemaker tries a power device.
+type Retry struct {
+	Device Primitive
+	// Parameter is pcmk_off_retries or pcmk_reboot_retries.
+	Parameter string
+	// HasFallback is true if, for some node, another device is tried when this one fails. Retries delay that.
+	HasFallback bool
+}
+
+// Value is the configured number of attempts, empty for Pacemaker's default.
+func (r Retry) Value() string { return r.Device.Parameters[r.Parameter] }
+
+// Retries lists the retry parameters that apply when compute hosts and full members are fenced, each once. reboots
+// says whether the cluster's fencing action is reboot.
+//
+// The parameter is named after the action that Pacemaker requests, whatever pcmk_off_action makes of it. Pacemaker
+// turns a reboot into off and on in a level of several devices, which a compute host has because of the hook.
+func (c Config) Retries(computes []string, reboots bool) []Retry {
+	var all []Retry
+	index := map[[2]string]int{}
+	for _, node := range slices.Concat(c.Members(), computes) {
+		devices, _ := c.PowerOf(node)
+		last := c.lastResort(node, devices)
+		parameter := "pcmk_off_retries"
+		if reboots && len(last) <= 1 && !slices.Contains(computes, node) {
+			parameter = "pcmk_reboot_retries"
+		}
+		for _, device := range devices {
+			if device.ID == watchdog {
+				continue
+			}
+			key := [2]string{device.ID, parameter}
+			at, known := index[key]
+			if !known {
+				at, index[key] = len(all), len(all)
+				all = append(all, Retry{Device: device, Parameter: parameter})
+			}
+			all[at].HasFallback = all[at].HasFallback || !slices.Contains(last, device.ID)
+		}
+	}
+	return all
+}
+
+// lastResort returns the devices of a node's last level that cuts the power. power are all its power devices. Without
+// levels Pacemaker tries them in no fixed order, so only a single one is known to be the last.
+func (c Config) lastResort(node string, power []Primitive) []string {
+	ids := IDs(power)
+	cutsPower := func(id string) bool { return id == watchdog || slices.Contains(ids, id) }
+	for _, l := range slices.Backward(c.LevelsOf(node)) {
+		if slices.ContainsFunc(l.Devices, cutsPower) {
+			return l.Devices
+		}
+	}
+	if len(ids) == 1 {
+		return ids
+	}
+	return nil
+}
+
+// Reboots reports whether the cluster's fencing action is reboot.
+func (c Config) Reboots() bool {
+	action := c.Property("stonith-action")
+	return action != "off" && action != "poweroff"
+}
+
+// DelaysFallback reports whether the device is tried more often than by default, although it has a fallback.
+func (r Retry) DelaysFallback() bool {
+	const byDefault = 2
+	return r.HasFallback && score(r.Value()) > byDefault
+}
