@@ -315,6 +315,7 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 		start + sick + stop: {Action: "stop"},
 		failed + stop:       {Action: "stop", Reason: "no password"}, // Pacemaker stops what has failed
 		failed + stop + `<lrm_rsc_op operation="start" call-id="12" rc-code="0"/>`: {Action: "start"},
+		stop + `<lrm_rsc_op operation="start" call-id="-1" rc-code="193"/>`:        {Action: "stop", Starting: true},
 	} {
 		text := `<cib><status><node_state uname="ctl1"><lrm><lrm_resources><lrm_resource id="other">` + stop +
 			`</lrm_resource><lrm_resource id="s:0">` + actions +

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +71,7 @@ const leaseAttribute Attribute = "nova-evac-gate-holds"
 type Power struct {
 	dial     func(ctx context.Context, address string) error
 	now      func() time.Time
-	resolver resolver
+	resolver *Resolver
 
 	mu          sync.Mutex
 	addresses   map[string]string // of the remote nodes, by name
@@ -89,8 +90,7 @@ type lease struct {
 
 // NewPower makes a Power for the cluster that this machine belongs to.
 func NewPower(now func() time.Time) *Power {
-	return &Power{dial: dial, now: now, leases: map[string]lease{},
-		resolver: resolver{lookup: net.DefaultResolver.LookupHost, now: now}}
+	return &Power{dial: dial, now: now, leases: map[string]lease{}, resolver: NewResolver(now)}
 }
 
 func dial(ctx context.Context, address string) error {
@@ -172,20 +172,21 @@ func parseRemotes(out []byte) (map[string]string, error) {
 	connections, err := elements(out, "primitive")
 	addresses := map[string]string{}
 	for _, c := range connections {
-		id := c.Attr("id")
-		server, port := id, remotePort
+		parameters := map[string]string{}
 		for _, pair := range c.Find("instance_attributes", "nvpair") {
-			switch name, value := pair.Attr("name"), pair.Attr("value"); {
-			case value == "":
-			case name == "server" || name == "addr":
-				server = value
-			case name == "port":
-				port = value
+			if value := pair.Attr("value"); value != "" {
+				parameters[pair.Attr("name")] = value
 			}
 		}
-		addresses[id] = net.JoinHostPort(server, port)
+		addresses[c.Attr("id")] = RemoteAddress(c.Attr("id"), parameters)
 	}
 	return addresses, err
+}
+
+// RemoteAddress returns the host:port of a remote node's pacemaker_remote, given the id and the parameters of the node's
+// connection resource.
+func RemoteAddress(id string, parameters map[string]string) string {
+	return net.JoinHostPort(cmp.Or(parameters["server"], parameters["addr"], id), cmp.Or(parameters["port"], remotePort))
 }
 
 // elements gives the elements with a name in cibadmin's output, which may be empty.

@@ -19,14 +19,19 @@ var ErrUnresolved = errors.New("its name cannot be resolved")
 // lookupTimeout lets a resolver give up on two name servers, at its default of five seconds each (resolv.conf(5)).
 const lookupTimeout = 12 * time.Second
 
-// resolver resolves the names of machines apart from their probes, so that a slow name server does not make a running
+// Resolver resolves the names of machines apart from their probes, so that a slow name server does not make a running
 // machine look off. It keeps the last addresses of a name for as long as lookups fail.
-type resolver struct {
+type Resolver struct {
 	lookup func(ctx context.Context, name string) ([]string, error)
 	now    func() time.Time
 
 	running singleflight.Group
 	names   sync.Map // of resolution, by name
+}
+
+// NewResolver makes a Resolver that uses this machine's name servers. It is safe for concurrent use.
+func NewResolver(now func() time.Time) *Resolver {
+	return &Resolver{lookup: net.DefaultResolver.LookupHost, now: now}
 }
 
 // resolution is the result of the last successful lookup of a name. It is empty if all have failed.
@@ -35,9 +40,22 @@ type resolution struct {
 	at  time.Time
 }
 
-// resolve returns the IP addresses of a name. Only the first lookup is waited for to its end. Later ones get as long as
+// Resolve turns a host:port into an ip:port for each IP address of the host.
+func (r *Resolver) Resolve(ctx context.Context, address string) (resolved []string, err error) {
+	name, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := r.ips(ctx, name)
+	for _, ip := range ips {
+		resolved = append(resolved, net.JoinHostPort(ip, port))
+	}
+	return resolved, err
+}
+
+// ips returns the IP addresses of a name. Only the first lookup is waited for to its end. Later ones get as long as
 // a probe, and then go on in the background.
-func (r *resolver) resolve(ctx context.Context, name string) ([]string, error) {
+func (r *Resolver) ips(ctx context.Context, name string) ([]string, error) {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return []string{name}, nil
 	}
@@ -61,13 +79,13 @@ func (r *resolver) resolve(ctx context.Context, name string) ([]string, error) {
 	return last.ips, nil
 }
 
-func (r *resolver) last(name string) (last resolution, tried bool) {
+func (r *Resolver) last(name string) (last resolution, tried bool) {
 	stored, tried := r.names.Load(name)
 	last, _ = stored.(resolution)
 	return last, tried
 }
 
-func (r *resolver) refresh(name string) {
+func (r *Resolver) refresh(name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	if ips, err := r.lookup(ctx, name); err == nil {
@@ -79,20 +97,16 @@ func (r *resolver) refresh(name string) {
 
 // probe connects to all addresses of a machine at once, and returns the strongest answer.
 func (p *Power) probe(ctx context.Context, address string) (Answer, error) {
-	name, port, err := net.SplitHostPort(address)
+	resolved, err := p.resolver.Resolve(ctx, address)
 	if err != nil {
 		return Unasked, err
 	}
-	ips, err := p.resolver.resolve(ctx, name)
-	if err != nil {
-		return Unasked, err
-	}
-	answers := make(chan Answer, len(ips))
-	for _, ip := range ips {
-		go func() { answers <- answerOf(p.dial(ctx, net.JoinHostPort(ip, port))) }()
+	answers := make(chan Answer, len(resolved))
+	for _, address := range resolved {
+		go func() { answers <- answerOf(p.dial(ctx, address)) }()
 	}
 	strongest := NoAnswer
-	for range ips {
+	for range resolved {
 		if strongest = max(strongest, <-answers); strongest == Connectable {
 			break
 		}

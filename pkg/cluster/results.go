@@ -16,9 +16,14 @@ type Result struct {
 	Action string
 	Code   int
 	Reason string
+	// Starting is true while a start is pending. That has no call id yet, so the other fields may be of an older action.
+	Starting bool
 	// probe is true for a single monitor, by which Pacemaker finds out whether the resource runs on the node.
 	probe bool
 }
+
+// Pending reports whether the action has not ended (PCMK_OCF_UNKNOWN).
+func (r Result) Pending() bool { return r.Code == 193 }
 
 // Degraded reports whether the resource runs, but needs somebody's attention (OCF 1.1).
 func (r Result) Degraded() bool { return r.Code == 190 }
@@ -68,6 +73,7 @@ func last(actions []*cibconfig.Element) (r Result) {
 			r.Reason = reason
 		}
 		r.Code, _ = strconv.Atoi(a.Attr("rc-code"))
+		r.Starting = r.Starting || r.Action == "start" && r.Pending()
 		r.probe = r.Action == "monitor" && a.Attr("interval") == "0"
 	}
 	return r

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
 const (
@@ -82,9 +84,11 @@ type watched struct {
 }
 
 // New makes a Watcher.
-func New(cluster Cluster, log *logrus.Entry) *Watcher {
+func New(c Cluster, log *logrus.Entry) *Watcher {
+	names := cluster.NewResolver(time.Now)
 	return &Watcher{
-		cluster: cluster, log: log, now: time.Now, probe: startProbe,
+		cluster: c, log: log, now: time.Now,
+		probe:  func(ctx context.Context, address string) probe { return startProbe(ctx, names, address) },
 		alerts: make(chan struct{}, 1), active: true, hosts: map[string]*watched{},
 	}
 }

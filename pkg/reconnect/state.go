@@ -1,8 +1,6 @@
 package reconnect
 
 import (
-	"cmp"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -36,13 +34,6 @@ type connection struct {
 
 func (c connection) paused() bool { return !c.pausedUntil.IsZero() }
 
-const (
-	// remotePort is where pacemaker_remote listens by default.
-	remotePort = "3121"
-	// codePending is the result of an action that has not ended (PCMK_OCF_UNKNOWN).
-	codePending = 193
-)
-
 // parseState reads a whole CIB. members are the node ids of the remaining controllers, by corosync:
 // the CIB shows a loss only when there is a DC again.
 func parseState(cib []byte, members []string) (state, error) {
@@ -57,7 +48,7 @@ func parseState(cib []byte, members []string) (state, error) {
 	var s state
 	expiries := pauses(root)
 	results := cluster.Results(config.Status)
-	joined, starting := map[string]bool{}, map[string]map[string]bool{}
+	joined := map[string]bool{}
 	var controllers []*cibconfig.Element
 	for _, node := range config.Status.Find("node_state") {
 		// Later versions of Pacemaker write the time at which the node joined, or 0.
@@ -65,18 +56,13 @@ func parseState(cib []byte, members []string) (state, error) {
 		joined[node.Attr("uname")] = since > 0 || cibconfig.Truth(node.Attr("in_ccm"))
 		if !cibconfig.Truth(node.Attr("remote_node")) {
 			controllers = append(controllers, node)
-			starting[node.Attr("uname")] = pendingStarts(node)
 		}
 	}
 	for _, p := range config.Primitives {
 		if !p.Connects() {
 			continue
 		}
-		server := cmp.Or(p.Parameters["server"], p.Parameters["addr"], p.ID)
-		c := connection{
-			host: p.ID, address: net.JoinHostPort(server, cmp.Or(p.Parameters["port"], remotePort)),
-			pausedUntil: expiries[pauseID(p.ID)],
-		}
+		c := connection{host: p.ID, address: cluster.RemoteAddress(p.ID, p.Parameters), pausedUntil: expiries[pauseID(p.ID)]}
 		for _, node := range controllers {
 			name := node.Attr("uname")
 			last, known := results[name][p.ID]
@@ -84,7 +70,7 @@ func parseState(cib []byte, members []string) (state, error) {
 			case !known:
 			// A controller that reboots quickly is in corosync again before its old results are erased.
 			case slices.Contains(members, node.Attr("id")) && node.Attr("join") == "member":
-				c.note(name, last, starting[name][p.ID])
+				c.note(name, last)
 			case last.Runs() && !slices.Contains(s.unfenced, name):
 				s.unfenced = append(s.unfenced, name)
 			}
@@ -95,26 +81,13 @@ func parseState(cib []byte, members []string) (state, error) {
 	return s, nil
 }
 
-// pendingStarts gives the ids of the resources that a node is starting.
-func pendingStarts(node *cibconfig.Element) map[string]bool {
-	ids := map[string]bool{}
-	for _, resource := range node.Find("lrm", "lrm_resources", "lrm_resource") {
-		for _, op := range resource.Find("lrm_rsc_op") {
-			if op.Attr("operation") == "start" && op.Attr("rc-code") == strconv.Itoa(codePending) {
-				ids[resource.Attr("id")] = true
-			}
-		}
-	}
-	return ids
-}
-
 // note takes in the last result of the connection on a remaining controller.
-func (c *connection) note(controller string, last cluster.Result, starting bool) {
+func (c *connection) note(controller string, last cluster.Result) {
 	switch {
-	case starting:
+	case last.Starting:
 		// The pending start has replaced the entry of the last stop, so last may be an older success.
 		c.starting = true
-	case last.Code == codePending:
+	case last.Pending():
 	case last.Runs() && last.Code == 0:
 		c.running = true
 	case last.Runs(), last.Reason != "": // the reason of a failure outlasts the stop that follows it
