@@ -43,7 +43,7 @@ func disarmCommand() *cli.Command {
 			}
 			names := disarmable(c)
 			for n, name := range names { // find all names before any host is disarmed
-				if name != record.EveryHost {
+				if name != record.AllHosts {
 					if names[n], err = nameOf(c, b.members, name); err != nil {
 						return err
 					}
@@ -61,7 +61,7 @@ func disarmCommand() *cli.Command {
 				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", displayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, r := range recorded {
-					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.EveryHost || identity.Of(r.Record).Fit(name)) {
+					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || identity.Of(r.Record).Fit(name)) {
 						fmt.Fprintf(c.App.Writer, "%s: its evacuation goes on where it has begun; 'nova-evac hold %[1]s' stops it\n",
 							r.Host)
 					}
@@ -112,12 +112,12 @@ func disarmable(c *cli.Context) []string {
 	if c.Args().Present() {
 		return c.Args().Slice()
 	}
-	return []string{record.EveryHost}
+	return []string{record.AllHosts}
 }
 
 // displayName returns the name of a host, or of the whole cloud, as people read it.
 func displayName(host string) string {
-	if host == record.EveryHost {
+	if host == record.AllHosts {
 		return "the whole cloud"
 	}
 	return host
@@ -187,7 +187,7 @@ func disarmedAs(all []record.Disarmed, name string) (record.Disarmed, error) {
 		}
 		names = append(names, identity.Names{Host: d.Host})
 	}
-	cloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.EveryHost })
+	cloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
 	switch meant := identity.Pick(names, name); {
 	case len(meant) == 1:
 		return all[meant[0]], nil

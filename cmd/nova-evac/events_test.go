@@ -48,7 +48,7 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 		"OS_PROJECT_NAME=admin"}
 	// A record from before the supervisors' start is no news.
 	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-9", "",
-		record.Stamp{At: time.Now()}).Held(record.HeldByOperator, record.Wait{}, time.Now())); err != nil {
+		record.Stamp{At: time.Now()}).Held(record.HeldByOperator, record.Status{}, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	for _, node := range []string{"ctl1", "ctl2"} {

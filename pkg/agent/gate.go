@@ -210,7 +210,7 @@ func holds(r cib.Stored) closure {
 		return closure{r.Err.Error(), &r}
 	}
 	return closure{fmt.Sprintf("%d of %d instances have left %s; %s", r.Done, r.Total, r.Host,
-		cmp.Or(r.Wait.String(), "its record is "+string(r.Phase))), &r}
+		cmp.Or(r.Status.String(), "its record is "+string(r.Phase))), &r}
 }
 
 // sameInNova asks Nova whether one of the records is of this host. known

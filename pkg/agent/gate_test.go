@@ -46,7 +46,7 @@ func TestLook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := direct.ForceDown(t.Context(), services[0], fenced.Witness().Reason()); err != nil {
+	if err := direct.ForceDown(t.Context(), services[0], fenced.NovaMarker().DisabledReason()); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -81,7 +81,7 @@ func TestLook(t *testing.T) {
 		{name: "a machine in another domain than Nova, outside of the cluster, is not open", members: nodes("ctl1"), host: "compute-1.internal",
 			records: map[string]string{"compute-1.example.org": fenced.Encode()}, unknown: true},
 		{name: "a name that nobody knows is open where nothing is evacuated", members: nodes("compute-1 compute-2"), host: "web.internal",
-			records: map[string]string{"compute-1": fenced.Settled(now).Encode()}},
+			records: map[string]string{"compute-1": fenced.Finished(now).Encode()}},
 		{name: "a record whose node nobody knows may be of any host", members: nodes("node-1 node-2"), host: "node-2",
 			records: map[string]string{"compute-9": fenced.Encode()}, unknown: true},
 		{name: "a record that nobody can read, of a node that nobody knows, may be ours", members: nodes("node-1"), host: "node-1",
@@ -91,7 +91,7 @@ func TestLook(t *testing.T) {
 		{name: "Nova tells that two names are two hosts", members: joined, nova: true, host: "compute-2",
 			records: map[string]string{"compute-1.example.org": fenced.Encode()}},
 		{name: "once evacuated it is open", members: joined, host: "compute-1",
-			records: map[string]string{"compute-1": fenced.Settled(now).Encode()}},
+			records: map[string]string{"compute-1": fenced.Finished(now).Encode()}},
 		{name: "a record that nobody can read keeps it closed", members: joined, host: "compute-1",
 			records: map[string]string{"compute-1": "phase=dancing"}, held: "malformed"},
 		{name: "a node that has not joined the cluster may have records of the past", host: "compute-1", unknown: true},
@@ -198,7 +198,7 @@ func (g *ticket) passes(t *testing.T, steps ...func()) error {
 
 func (g *ticket) evacuated() {
 	_, _, _ = cib.Modify(context.Background(), g.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-		return r.Settled(time.Now()), true
+		return r.Finished(time.Now()), true
 	})
 }
 
@@ -282,7 +282,7 @@ func TestAClusterThatCannotBeToldIsNamedOnceAndChangesNothing(t *testing.T) {
 }
 
 func TestAGateWhoseRecordVanishesStaysClosedForAMinute(t *testing.T) {
-	earlier := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Unix(1e9, 0)}).Settled(time.Unix(1e9, 0))
+	earlier := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Unix(1e9, 0)}).Finished(time.Unix(1e9, 0))
 	for name, c := range map[string]struct {
 		instead map[string]string
 		again   time.Duration // when the record is written again

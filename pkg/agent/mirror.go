@@ -159,7 +159,7 @@ func (m *Mirror) record(ctx context.Context, host, value string) error {
 	// fence_compute disables a service without a reason. With our reason, the service is enabled when the host
 	// is let in. A reason of an operator's stays.
 	if service.ForcedDown && !service.Enabled && service.DisabledReason == "" {
-		if err := m.Hand.Nova.ForceDown(ctx, service, recorded.Witness().Reason()); err != nil {
+		if err := m.Hand.Nova.ForceDown(ctx, service, recorded.NovaMarker().DisabledReason()); err != nil {
 			return err
 		}
 	}

@@ -263,7 +263,7 @@ func (ck *checker) add(s Severity, t Topic, about, found, do string) {
 func (ck *checker) disarmed(f Facts) {
 	for _, d := range f.Disarmed {
 		about, what, arm := d.Host, "It is not evacuated if it dies", "nova-evac arm "+d.Host
-		if d.Host == record.EveryHost {
+		if d.Host == record.AllHosts {
 			about, what, arm = "", "No host that dies is evacuated", "nova-evac arm"
 		}
 		if !d.Until.IsZero() {

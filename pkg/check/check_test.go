@@ -299,7 +299,7 @@ func TestFindings(t *testing.T) {
 			[]string{"broken cib "}},
 
 		{"what is disarmed is named", nil, func(f *Facts) {
-			f.Disarmed = []record.Disarmed{{Host: record.EveryHost, Reason: "a new switch"},
+			f.Disarmed = []record.Disarmed{{Host: record.AllHosts, Reason: "a new switch"},
 				{Host: "compute-1", Until: noon, Reason: "a new disk"}}
 		}, []string{"warning disarmed ", "warning disarmed compute-1"}},
 

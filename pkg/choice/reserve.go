@@ -51,7 +51,7 @@ func ReserveInUse(name string, services []nova.Service, aggregates []nova.Aggreg
 
 // fenced reports whether the host is fenced by the word of a nova-evac, of this cluster or another.
 func fenced(s nova.Service) bool {
-	told, ours := record.ParseReason(s.DisabledReason)
+	told, ours := record.ParseMarker(s.DisabledReason)
 	return ours && s.ForcedDown && told.Gen > 0
 }
 

@@ -136,7 +136,7 @@ func NoteBack(ctx context.Context, store Records, plug, node string, now time.Ti
 		if !found || s.Err != nil {
 			return s.Record, false
 		}
-		return s.Seen(record.BackOn, now)
+		return s.WithPowerSeen(record.PowerOn, now)
 	})
 }
 

@@ -77,7 +77,7 @@ func TestRecordsAreCreatedOnceAndChangedByCompareAndSwap(t *testing.T) {
 		}
 		// Nova's messages have every kind of quote in them.
 		next := a.Claimed("ctl1", false, t0.Add(time.Second))
-		next.Wait = record.WaitFor(`Cannot 'evacuate' instance "x" <b> & it's 100% "'mixed'"`)
+		next.Status = record.WaitFor(`Cannot 'evacuate' instance "x" <b> & it's 100% "'mixed'"`)
 		b, err := store.Replace(ctx, a, next)
 		if err != nil {
 			t.Fatal(err)
@@ -85,7 +85,7 @@ func TestRecordsAreCreatedOnceAndChangedByCompareAndSwap(t *testing.T) {
 		if _, err := store.Replace(ctx, a, next); !errors.Is(err, ErrConflict) {
 			t.Errorf("replaced what is not there any more: %v", err)
 		}
-		if _, err := store.Replace(ctx, b, b.Settled(t0.Add(time.Minute))); err != nil {
+		if _, err := store.Replace(ctx, b, b.Finished(t0.Add(time.Minute))); err != nil {
 			t.Errorf("what was written cannot be replaced: %v", err)
 		}
 		all := query(t, store)
@@ -266,7 +266,7 @@ func TestARecordsFileIsReadAsItWasSavedWithinItsBound(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := record.NewlyFenced("compute-2", "", record.Stamp{At: time.Now()})
-	r.Wait = record.WaitFor(strings.Repeat("鍵", 600))
+	r.Status = record.WaitFor(strings.Repeat("鍵", 600))
 	if _, err := f.Create(t.Context(), r); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "could not be read again") {
 		t.Errorf("more than can be read was written: %v", err)
 	}

@@ -27,7 +27,7 @@ const disarmedName = "disarmed"
 
 // disarmedKey returns the name of the nvpair for a host.
 func disarmedKey(host string) string {
-	if host == record.EveryHost {
+	if host == record.AllHosts {
 		return disarmedName
 	}
 	return disarmedName + "-" + host

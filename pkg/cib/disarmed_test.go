@@ -31,7 +31,7 @@ func TestWhatIsDisarmedStandsBesideTheRecordsAndIsNone(t *testing.T) {
 			}
 		}
 		say("compute-1", `a <new> "PSU" & 'cables'`)
-		say(record.EveryHost, "the switch")
+		say(record.AllHosts, "the switch")
 		if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: t0})); err != nil {
 			t.Fatal(err)
 		}

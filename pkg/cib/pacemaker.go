@@ -63,7 +63,7 @@ func parseSet(out []byte) (records []Stored, disarmed []record.Disarmed, err err
 		} else if host, one := strings.CutPrefix(name, disarmedName+"-"); one {
 			disarmed = append(disarmed, record.ParseDisarmed(host, value))
 		} else if name == disarmedName {
-			disarmed = append(disarmed, record.ParseDisarmed(record.EveryHost, value))
+			disarmed = append(disarmed, record.ParseDisarmed(record.AllHosts, value))
 		}
 	}
 	sortByHost(records)

@@ -162,7 +162,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	}
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
-	e := &evacuate.Engine{Host: dead, Witness: record.Witness{Gen: 1, Since: time.Now(), Claim: "me/1"}, Nova: nova,
+	e := &evacuate.Engine{Host: dead, Witness: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, Nova: nova,
 		Policy: policy, Now: time.Now, Log: logrus.NewEntry(silent),
 		Poll: func() time.Duration { return time.Second }, May: func() error { return nil }, Report: func(evacuate.Progress) {}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -9,11 +9,11 @@ import (
 
 // Our claim is ctl1/b of generation 2. The record's earlier claim is ctl3/a.
 func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
-	gen := func(n int, claim string) record.Witness {
+	gen := func(n int, claim string) record.NovaMarker {
 		since := time.Date(2026, 3, 1, 3, n, 0, 0, time.UTC)
-		return record.Witness{Gen: n, ID: "a", Since: since, Claim: claim}
+		return record.NovaMarker{Gen: n, ID: "a", Since: since, Claim: claim}
 	}
-	other := func(n int, claim string) record.Witness {
+	other := func(n int, claim string) record.NovaMarker {
 		w := gen(n, claim)
 		w.ID = "b"
 		return w
@@ -22,14 +22,14 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 	for _, c := range []struct {
 		name             string
 		e                Engine
-		told             record.Witness
+		told             record.NovaMarker
 		superseded, lost bool
 	}{
 		{"the same", named, gen(2, "ctl1/b"), false, false},
 		{"none yet: the hook wrote it", fresh, gen(2, ""), false, false},
 		{"the one before", fresh, gen(2, "ctl3/a"), false, false},
 		{"one of an earlier fencing", named, gen(1, "ctl2/c"), false, false},
-		{"an operator's words", named, record.Witness{}, false, false},
+		{"an operator's words", named, record.NovaMarker{}, false, false},
 		{"one that the record has lost", fresh, gen(2, "ctl2/c"), false, true},
 		{"one that the record has lost, and that was counted", compared, gen(2, "ctl2/c"), false, false},
 		{"another one after ours", named, gen(2, "ctl2/c"), true, false},

@@ -791,7 +791,7 @@ func TestDecide(t *testing.T) {
 			}
 			words := Words(plan, c.s.situation())
 			checkWords(t, words)
-			if says := record.Say(words...).String(); !strings.Contains(says, c.wait) {
+			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
 			}
 		})
@@ -1341,7 +1341,7 @@ func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	if len(plan.Send) != 2 || plan.Send[0].ID != "b" || plan.Instances[0].Reason != ChoiceNotTold {
 		t.Errorf("%+v", plan)
 	}
-	if words := record.Say(Words(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not answer about the image of vm-a, by which a rule decides (no answer within 1m15s).") {
+	if words := record.Join(Words(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not answer about the image of vm-a, by which a rule decides (no answer within 1m15s).") {
 		t.Error(words)
 	}
 }

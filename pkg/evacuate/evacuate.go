@@ -71,13 +71,13 @@ type Engine struct {
 	// Host is Nova's name of the host, as package identity has found it.
 	Host string
 	// Witness and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
-	Witness record.Witness
+	Witness record.NovaMarker
 	Prior   string
 	Doubt   bool
 
 	// Fenced returns when the host was fenced, by Nova's clock. told is the witness
 	// in Nova's service of the host. nil: this machine has stamped Witness.Since.
-	Fenced func(clock history.Clock, told record.Witness) history.FencingTime
+	Fenced func(clock history.Clock, told record.NovaMarker) history.FencingTime
 
 	Nova   Nova
 	Policy Policy
@@ -215,7 +215,7 @@ var ErrUnanswered = errors.New("requests are still without an answer")
 // SupersededError is Run's error if Nova names a later fencing or another owner's claim, which the record has lost.
 type SupersededError struct {
 	Host  string
-	Found record.Witness
+	Found record.NovaMarker
 }
 
 // Error names the generation and the claim that Nova has.
@@ -372,7 +372,7 @@ func (e *Engine) noteTrouble(err error) {
 	if err != nil {
 		p := e.last
 		p.Wait = []record.Message{Trouble(err), unwritten(e.writes)}
-		text = record.Say(p.Wait...).String()
+		text = record.Join(p.Wait...).String()
 		e.tell(p)
 	}
 	if text != e.trouble {

@@ -74,7 +74,7 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 		logger.SetOutput(io.Discard)
 		policy := evacuate.DefaultPolicy
 		policy.MaxInFlight = 4
-		w.evac = &evacuate.Engine{Host: dead, Witness: record.Witness{Gen: 1, Since: time.Now(), Claim: "me/1"},
+		w.evac = &evacuate.Engine{Host: dead, Witness: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
 			Nova: w.nova, Policy: policy, Poll: func() time.Duration { return time.Second }, Now: time.Now,
 			May: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.may }, Log: logrus.NewEntry(logger),
 			Report: func(p evacuate.Progress) {
@@ -99,7 +99,7 @@ func (w *world) listen(text string) *string {
 }
 
 // said returns the line that a record has of a report.
-func said(p evacuate.Progress) string { return record.Say(p.Wait...).String() }
+func said(p evacuate.Progress) string { return record.Join(p.Wait...).String() }
 
 // reported returns the last report, while the evacuation runs.
 func (w *world) reported() evacuate.Progress {

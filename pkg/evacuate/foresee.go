@@ -30,7 +30,7 @@ type Foreseen struct {
 // Foresee says what would be done with the instances of a host if the host died now. host is its name
 // in Nova. Foresee takes a look at Nova, sets the host down in it, and asks Decide. It changes nothing.
 func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time.Time) ([]Foreseen, error) {
-	e := observer(n, host, record.Witness{Since: now()}, p, now)
+	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
 	look, err := e.look(ctx)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time
 
 // Observe returns the verdicts on the instances that are still on a dead host, and why an instance
 // is not under way. It is for a process that does not evacuate the host, and changes nothing.
-func Observe(ctx context.Context, n Nova, host string, fencing record.Witness, p Policy,
+func Observe(ctx context.Context, n Nova, host string, fencing record.NovaMarker, p Policy,
 	now func() time.Time) ([]Verdict, map[string]record.Message, error) {
 	e := observer(n, host, fencing, p, now)
 	look, err := e.look(ctx)
@@ -74,7 +74,7 @@ func Observe(ctx context.Context, n Nova, host string, fencing record.Witness, p
 }
 
 // observer returns an evacuation that only looks.
-func observer(n Nova, host string, fencing record.Witness, p Policy, now func() time.Time) *Engine {
+func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func() time.Time) *Engine {
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
 	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Witness: fencing,

@@ -32,7 +32,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	source := e.source()
 	look.Now, look.Clock, look.SeenOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
-		Now: look.Now, DisabledReason: e.fencing.Tell(e.Witness).Reason(), Heartbeat: e.heartbeat, Source: source,
+		Now: look.Now, DisabledReason: e.fencing.Tell(e.Witness).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
 		Doubt: e.late, Continued: e.Prior != "" || e.Doubt, Sent: e.Ledger.sent, WasDown: e.wasDown, Writes: e.writes,
 		History: history.Read(look), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
 	}
@@ -104,7 +104,7 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 	// Nova knows only what the hook told it, and yet updated_at is much later than the fencing. A
 	// heartbeat has moved it, or somebody's request: it is unclear whether the host has run. A late
 	// request of the hook may even come after our claim, so nothing is concluded once e.told is true.
-	told, ours := record.ParseReason(service.DisabledReason)
+	told, ours := record.ParseMarker(service.DisabledReason)
 	moved := e.fencing.OverBy(e.Policy.APITime, history.Stamp(service.Updated))
 	if !e.told && !e.wasDown && service.ForcedDown && ours && told.Claim == "" && moved {
 		e.suspect = e.Now().Add(history.Life)
@@ -133,7 +133,7 @@ func (e *Engine) source() SourceState {
 // compareWitness compares this owner's claim with the one that Nova's service of the host names. It
 // returns a SupersededError if Nova's is later, and notes a doubt if the record has lost an earlier one.
 func (e *Engine) compareWitness(ctx context.Context, service nova.Service) error {
-	found, _ := record.ParseReason(service.DisabledReason)
+	found, _ := record.ParseMarker(service.DisabledReason)
 	superseded, lost := e.compareClaim(found)
 	if superseded {
 		return &SupersededError{e.Host, found}
@@ -151,12 +151,12 @@ func (e *Engine) compareWitness(ctx context.Context, service nova.Service) error
 
 // compareClaim compares the claim with what Nova names. superseded is true if Nova knows of a later fencing or claim.
 // lost is true if Nova names an earlier claim that the record has lost.
-func (e *Engine) compareClaim(told record.Witness) (superseded, lost bool) {
+func (e *Engine) compareClaim(told record.NovaMarker) (superseded, lost bool) {
 	another := told.Claim != "" && told.Claim != e.Witness.Claim
 	switch {
-	case e.Witness.Later(told):
+	case e.Witness.LaterThan(told):
 		return false, false
-	case told.Later(e.Witness), another && e.wasDown: // Nova has named our claim before
+	case told.LaterThan(e.Witness), another && e.wasDown: // Nova has named our claim before
 		return true, false
 	}
 	return false, another && !e.compared && told.Claim != e.Prior
@@ -169,7 +169,7 @@ func (e *Engine) noteFencing(service nova.Service) {
 	case e.Fenced == nil:
 		e.fencing = e.clock().Fenced(e.Witness.Since)
 	default:
-		told, _ := record.ParseReason(service.DisabledReason)
+		told, _ := record.ParseMarker(service.DisabledReason)
 		e.fencing = e.Fenced(e.clock(), told)
 	}
 }

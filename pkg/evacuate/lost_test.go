@@ -26,7 +26,7 @@ func (w *world) takenOver(after time.Duration) {
 func (w *world) nextOwner() *evacuate.Engine {
 	before := w.evac
 	return &evacuate.Engine{Host: dead,
-		Witness: record.Witness{Gen: 1, Since: before.Witness.Since, Claim: "next/1"},
+		Witness: record.NovaMarker{Gen: 1, Since: before.Witness.Since, Claim: "next/1"},
 		Prior:   before.Witness.Claim, Doubt: true,
 		Nova: w.nova, Policy: before.Policy, Poll: before.Poll, Now: time.Now, May: before.May, Log: before.Log, Report: before.Report,
 		NoteDoubt: func(context.Context) error { return nil }}

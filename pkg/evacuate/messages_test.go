@@ -21,7 +21,7 @@ import (
 func checkWords(t *testing.T, words []record.Message) {
 	t.Helper()
 	for _, m := range words {
-		if !m.None() {
+		if !m.IsZero() {
 			wording.CheckMessage(t, m)
 		}
 	}

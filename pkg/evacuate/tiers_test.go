@@ -120,7 +120,7 @@ func TestTiersTakeTurns(t *testing.T) {
 			}
 			words := Words(plan, situation)
 			checkWords(t, words)
-			if says := record.Say(words...).String(); !strings.Contains(says, c.wait) {
+			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
 			}
 			if !plan.TierBegins.IsZero() && !plan.Until.Equal(plan.TierBegins) {

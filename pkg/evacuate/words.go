@@ -37,14 +37,14 @@ func Words(plan Plan, s Situation) []record.Message {
 func down(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
-		return record.Goes(fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
+		return record.NoActionNeeded(fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
 	case !plan.Service.ForcedDown:
 		// Somebody has cleared forced_down, and so believes that the host is alive.
 		// Its instances may run there: nothing is sent until forced_down is set again.
 		return record.Message{
 			Problem: fmt.Sprintf("forced_down of %s was cleared in Nova while instances are still on it.", host),
 			Next:    "nova-evac has stopped.",
-			Do:      "If the host is off: " + forceDown(host),
+			Action:  "If the host is off: " + forceDown(host),
 		}
 	}
 	return record.Message{}
@@ -68,7 +68,7 @@ func danger(plan Plan, s Situation) record.Message {
 		s.Source == SourceUnsure && plan.Held == 0:
 		return record.Message{}
 	case s.Source == SourceUnsure:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s may be on again.", host),
 			fmt.Sprintf("%s on hold until that is clear, within a minute.",
 				few(plan.Held, "instance is", "instances are")),
@@ -76,7 +76,7 @@ func danger(plan Plan, s Situation) record.Message {
 	case s.Source == SourceRuns:
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s is on again, and %s not moved.", host, few(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute runs.",
 		).Unless(BootTime, "nova-evac host --fence "+host)
@@ -85,14 +85,14 @@ func danger(plan Plan, s Situation) record.Message {
 		return record.Message{
 			Problem: fmt.Sprintf("DANGER: %s %s, and destroys the disks of instances that are on their way.",
 				host, signs),
-			Next: "nova-evac cannot stop it.",
-			Do:   "Stop it there now: systemctl stop nova-compute",
+			Next:   "nova-evac cannot stop it.",
+			Action: "Stop it there now: systemctl stop nova-compute",
 		}
 	}
 	return record.Message{
 		Problem: fmt.Sprintf("DANGER: %s %s, and %d of its instances may run there.", host, signs, plan.Held),
 		Next:    "nova-evac moves none of them, so that none runs twice.",
-		Do: record.Acts(
+		Action: record.Steps(
 			"To keep them there: nova-evac admit "+host,
 			"To power it off and move them, if its power device works: nova-evac host --fence "+host),
 	}
@@ -106,7 +106,7 @@ func unwritten(w history.Writes) record.Message {
 	return record.Message{
 		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", clock(w.None)),
 		Next:    "Evacuations continue when it does.",
-		Do:      "Look for a backup that locks it, a full disk, or no running nova-compute.",
+		Action:  "Look for a backup that locks it, a full disk, or no running nova-compute.",
 	}
 }
 
@@ -137,13 +137,13 @@ func slowest(plan Plan, s Situation) record.Message {
 		return record.Message{
 			Problem: problem,
 			Next:    "nova-compute does not run there.",
-			Do:      fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest),
+			Action:  fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest),
 		}
 	}
 	return record.Message{
 		Problem: problem,
 		Next:    "Wait while its disk is still being copied.",
-		Do: fmt.Sprintf("If nova-compute on %s or Nova's database was restarted meanwhile, %s is stuck. "+
+		Action: fmt.Sprintf("If nova-compute on %s or Nova's database was restarted meanwhile, %s is stuck. "+
 			"Only then, to start it again: openstack server set --state error %s", dest, called(oldest), oldest.ID),
 	}
 }
@@ -173,7 +173,7 @@ func underWay(plan Plan) record.Message {
 	if len(parts) == 0 {
 		return record.Message{}
 	}
-	return record.Goes("Instances: "+strings.Join(parts, ", ")+".", "")
+	return record.NoActionNeeded("Instances: "+strings.Join(parts, ", ")+".", "")
 }
 
 // laterTiers says what the instances of later tiers wait for.
@@ -183,7 +183,7 @@ func laterTiers(plan Plan) record.Message {
 		return record.Message{}
 	}
 	if !plan.TierBegins.IsZero() {
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("Tier %d starts at %s (tier_delay); %s for it.",
 				plan.Tier, clock(plan.TierBegins), few(n, "instance waits", "instances wait")),
 			"",
@@ -195,7 +195,7 @@ func laterTiers(plan Plan) record.Message {
 			first = append(first, called(i))
 		}
 	}
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s for tier %d to be back: %s.",
 			few(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
 		"",
@@ -230,7 +230,7 @@ func example(plan Plan, s Situation, state State) record.Message {
 		Skipped:  "stay on " + s.History.Host,
 	}[state]
 	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
-	return m.To("see all", fmt.Sprintf("nova-evac status %s --instances", s.History.Host))
+	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", s.History.Host))
 }
 
 // whys says, by instance, why an instance is not under way.
@@ -249,28 +249,28 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 	name, host := called(i), s.History.Host
 	// An instance that stays runs again when its host does.
 	stays := func(problem string, args ...any) record.Message {
-		m := record.Goes(fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
+		m := record.NoActionNeeded(fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
 		if !s.GoesHome {
-			m.Do = fmt.Sprintf("To start it, power %s on when all others have left.", host)
+			m.Action = fmt.Sprintf("To start it, power %s on when all others have left.", host)
 		}
 		return m
 	}
 	switch i.Reason {
 	case CameSince:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s came to %s after that was fenced.", name, host),
 			"The host is on again, and runs it.",
 		)
 	case LeftInError:
-		return record.Goes(fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
+		return record.NoActionNeeded(fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
 				name, host, of.Server.VMState),
 			"When the host is back, nova-evac names the command that starts it there.",
 		)
 	case BeingDeleted:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s is being deleted by its user.", name),
 			"An evacuation would bring it back, so it stays.",
 		)
@@ -296,13 +296,13 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 		return stays("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
 			name, i.Choice.Rule)
 	case AnswerLost:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("Nova's answer about %s was lost.", name),
 			fmt.Sprintf("nova-evac starts it again %s, unless Nova shows that it is starting.",
 				later(s.Attempts[i.ID].Lost, s.Now)),
 		)
 	case SentBefore:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%s may be starting elsewhere already: the controller that was evacuating it died.", name),
 			fmt.Sprintf("That is known %s.", later(s.Doubt, s.Now)),
 		)
@@ -322,7 +322,7 @@ func later(l history.Late, now time.Time) string {
 func sentFor(i Verdict, of history.Instance, s Situation) string {
 	switch state := of.Server.VMState; {
 	case i.Reason != NoReason:
-		return why(i, of, s).Told()
+		return why(i, of, s).Description()
 	case i.Choice.Stopped:
 		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Choice.Rule)
 	case state == "stopped" && of.Server.Starting():
@@ -345,15 +345,15 @@ func keptFor(i Verdict, of history.Instance, s Situation) string {
 	if i.State == Rebuilding {
 		return "Nova is rebuilding it already: what comes of that is waited for"
 	}
-	return why(i, of, s).Told()
+	return why(i, of, s).Description()
 }
 
 // failed says why the last attempt to evacuate an instance came to nothing.
 func failed(i Verdict, of history.Instance, s Situation) record.Message {
 	name := called(i)
-	m := record.Goes(fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
+	m := record.NoActionNeeded(fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
 	if s.Attempts[i.ID].Failures >= enoughTries {
-		m.Do = "Find out what is wrong: nova-evac check"
+		m.Action = "Find out what is wrong: nova-evac check"
 	}
 	switch i.Reason {
 	case RequestFailed:
@@ -366,21 +366,21 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
 			name, at, cmp.Or(bare(of.Server.Fault), "the evacuation ended as "+string(of.Last.Status)))
 		if strings.HasPrefix(of.Server.Fault, "No valid host") && !m.Calm() {
-			m.Do = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
+			m.Action = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
 			if of.Guest.Host != "" {
-				m.Do = fmt.Sprintf("Make room on %s: it may have a guest of %s, so no other host can start that.",
+				m.Action = fmt.Sprintf("Make room on %s: it may have a guest of %s, so no other host can start that.",
 					of.Guest.Host, name)
 			}
 		}
 		if of.Guest.Exists && of.Last.Dest != "" {
 			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-			m.Do = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
+			m.Action = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
 				of.Last.Dest, i.ID)
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)
 		if !s.GoesHome || !intact(of, s) {
-			m.Do = providePeer(s)
+			m.Action = providePeer(s)
 		}
 	case NotTold:
 		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
@@ -388,8 +388,8 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 		return record.Message{
 			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
 				name, s.History.Host, cmp.Or(bare(of.Server.Fault), "its cell does not answer")),
-			Next: "The host stays off until Nova does.",
-			Do:   "Check nova-api and the cell's database: openstack server show " + i.ID,
+			Next:   "The host stays off until Nova does.",
+			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
 	case ChoiceNotTold:
 		if i.Choice.Missing == choice.RootDisk {
@@ -418,10 +418,10 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 			"It may run on %s, which cannot be used now: nova-evac waits until that can be, or is fenced.",
 			i.GuestAt,
 		)
-		m.Do = fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt)
+		m.Action = fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt)
 	}
 	if !m.Calm() && intact(of, s) {
-		m.Do = record.Acts(m.Do, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
+		m.Action = record.Steps(m.Action, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
 	}
 	return m
 }
@@ -453,7 +453,7 @@ func unknown(problem string, err error) record.Message {
 	return record.Message{
 		Problem: problem + ".",
 		Next:    "nova-evac asks again by itself.",
-		Do:      "If that goes on: nova-evac check",
+		Action:  "If that goes on: nova-evac check",
 	}
 }
 
@@ -464,8 +464,8 @@ func returned(plan Plan, s Situation) record.Message {
 		return record.Message{
 			Problem: fmt.Sprintf("Nova heard from %s at %s, after it was fenced.",
 				service.Host, clock(service.Updated)),
-			Next: "Its instances may run there, so nova-evac does nothing.",
-			Do:   "If the host is off: " + forceDown(service.Host),
+			Next:   "Its instances may run there, so nova-evac does nothing.",
+			Action: "If the host is off: " + forceDown(service.Host),
 		}
 	}
 	var names []string
@@ -479,10 +479,10 @@ func returned(plan Plan, s Situation) record.Message {
 			Problem: fmt.Sprintf("%s is back, and Nova was never told that it had died.", service.Host),
 			Next: fmt.Sprintf("Nova has %s there, and does not know which of them run.",
 				few(len(s.History.Instances), "instance", "instances")),
-			Do: fmt.Sprintf("See that they run: %s. Then: nova-evac admit %s", abridged(names), service.Host),
+			Action: fmt.Sprintf("See that they run: %s. Then: nova-evac admit %s", abridged(names), service.Host),
 		}
 	}
-	return record.Goes(fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
+	return record.NoActionNeeded(fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
 }
 
 // Trouble says why an evacuation cannot go on: Nova, Keystone or the cluster did not answer as it should.
@@ -493,37 +493,37 @@ func Trouble(err error) record.Message {
 		return record.Message{
 			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", bare(err.Error())),
 			Next:    "nova-evac keeps trying.",
-			Do:      "If that goes on: crm_mon -1",
+			Action:  "If that goes on: crm_mon -1",
 		}
 	case e.Proxy != "":
 		return record.Message{
 			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, bare(e.Message)),
 			Next:    "nova-evac keeps trying.",
-			Do:      "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
+			Action:  "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
 		}
 	case e.Code == http.StatusUnauthorized:
 		return record.Message{
 			Problem: fmt.Sprintf("Keystone refuses the login (%s).", bare(e.Message)),
 			Next:    "nova-evac keeps trying.",
-			Do:      "Check username, password and project. Then: nova-evac check",
+			Action:  "Check username, password and project. Then: nova-evac check",
 		}
 	case errors.Is(err, nova.ErrRefused), errors.Is(err, nova.ErrNotFound):
 		return record.Message{
 			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", bare(e.Error())),
 			Next:    "nova-evac keeps trying.",
-			Do:      "Find out what is missing: nova-evac check",
+			Action:  "Find out what is missing: nova-evac check",
 		}
 	case e.Code != 0:
 		return record.Message{
 			Problem: fmt.Sprintf("Nova fails (%s).", bare(e.Error())),
 			Next:    "nova-evac keeps trying, every 10 seconds at most.",
-			Do:      "Check nova-api and its database.",
+			Action:  "Check nova-api and its database.",
 		}
 	}
 	return record.Message{
 		Problem: fmt.Sprintf("Nova does not answer (%s).", bare(e.Message)),
 		Next:    "nova-evac keeps trying, every 10 seconds at most.",
-		Do:      "Check nova-api and Keystone.",
+		Action:  "Check nova-api and Keystone.",
 	}
 }
 
@@ -532,7 +532,7 @@ func bare(text string) string { return strings.TrimRight(text, ". ") }
 
 // deleted says that a user has deleted an instance during its rebuild.
 func deleted(i Verdict) record.Message {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s was deleted while it was being started.", called(i)),
 		fmt.Sprintf("Its guest may stay on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),
 	)
@@ -540,7 +540,7 @@ func deleted(i Verdict) record.Message {
 
 // closing says that Nova has not marked some evacuations done yet.
 func closing(count int) record.Message {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s arrived; Nova is still writing that down.", few(count, "instance has", "instances have")),
 		"",
 	)
@@ -548,7 +548,7 @@ func closing(count int) record.Message {
 
 // toStop says that instances which were stopped when the host died are being stopped again.
 func toStop(count int) record.Message {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s being stopped again, as before the host died.", few(count, "instance is", "instances are")),
 		"",
 	)

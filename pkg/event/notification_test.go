@@ -83,7 +83,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 	claimed := fenced.Claimed("ctl1", false, t0)
 	held := claimed.Held(record.HeldByGuard, record.WaitFor("half of the cloud"), t0)
 	held.Owner = ""
-	free := held.Held("", record.ForSupervisor, t0)
+	free := held.Held("", record.AwaitingOwner, t0)
 	again := free.Claimed("ctl1", false, t0.Add(time.Second))
 	other := again.Claimed("ctl2", false, t0.Add(time.Minute))
 	other.Total = 2
@@ -119,7 +119,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		{"and for another one", fails("no disk"), "failed a"},
 		{"its owner dies", func() { sees(first, other); sees(second, other) }, "taken_over"},
 		{"and the next one goes on", func() { second.Looked(other, one(evacuate.Sent, "")) }, ""},
-		{"it is evacuated", func() { sees(first, other.Settled(t0)); sees(second, other.Settled(t0)) }, "evacuated"},
+		{"it is evacuated", func() { sees(first, other.Finished(t0)); sees(second, other.Finished(t0)) }, "evacuated"},
 		{"and let in", func() { sees(first); sees(second) }, "let_in"},
 	} {
 		step.do()

@@ -87,12 +87,12 @@ func (o *Observer) saw(r record.Record) {
 func changesOfHost(before, now record.Record) []Event {
 	var events []Event
 	if !sameFencing(before, now) {
-		events = append(events, Event{Name: Fenced, Since: now.Since, By: now.By})
+		events = append(events, Event{Name: Fenced, Since: now.Since, By: now.StampedBy})
 		before = record.Record{Phase: record.Fenced, Owner: before.Owner, Claim: before.Claim}
 	}
 	switch {
 	case held(now) && (!held(before) || now.Hold != before.Hold):
-		events = append(events, Event{Name: Held, Claim: now.Claim, Hold: now.Hold, Why: now.Wait.String()})
+		events = append(events, Event{Name: Held, Claim: now.Claim, Hold: now.Hold, Why: now.Status.String()})
 	case held(before) && !held(now) && now.Unfinished():
 		events = append(events, Event{Name: Resumed, Claim: before.Claim})
 	}
@@ -105,7 +105,7 @@ func changesOfHost(before, now record.Record) []Event {
 	switch {
 	case now.Phase == before.Phase:
 	case now.Phase == record.Evacuated:
-		events = append(events, Event{Name: Evacuated, Why: now.Wait.String()})
+		events = append(events, Event{Name: Evacuated, Why: now.Status.String()})
 	case now.Phase == record.Returning:
 		events = append(events, Event{Name: Returning})
 	}

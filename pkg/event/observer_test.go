@@ -42,11 +42,11 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 	fenced := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 	claimed := fenced.Claimed("ctl1", false, t0)
 	more := claimed
-	more.Done, more.Wait = 7, record.WaitFor("3 rebuilding")
+	more.Done, more.Status = 7, record.WaitFor("3 rebuilding")
 	again := more.Claimed("ctl2", false, t0.Add(time.Second))
 	held := again.Held(record.HeldByGuard, record.WaitFor("half of the cloud"), t0)
-	evacuated := again.Settled(t0)
-	back, _ := evacuated.Seen(record.BackOn, t0)
+	evacuated := again.Finished(t0)
+	back, _ := evacuated.WithPowerSeen(record.PowerOn, t0)
 	second := again
 	second.Gen, second.Phase, second.Owner = 2, record.Fenced, ""
 	for _, c := range []struct {
@@ -164,7 +164,7 @@ func TestAnEventSaysHowLongItTook(t *testing.T) {
 		if took[Left] != 0 {
 			t.Errorf("nobody has seen when it was sent: %v", took[Left])
 		}
-		after(60, func() { o.Saw([]cib.Stored{{Record: r.Settled(t0)}}) })
+		after(60, func() { o.Saw([]cib.Stored{{Record: r.Finished(t0)}}) })
 		if want := map[bool]time.Duration{false: time.Minute}[late]; took[Evacuated] != want {
 			t.Errorf("from the fencing to the end (late: %v): %v", late, took[Evacuated])
 		}

@@ -53,7 +53,7 @@ type Hook struct {
 	// Recorded is called after a host was recorded. Optional.
 	Recorded func()
 	Now      func() time.Time
-	// Machine names this machine, whose clock Now is (see record.Record.By).
+	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
 	Machine string
 	// CloudsDirs are the directories to look for clouds.yaml in; nil is the usual ones.
 	CloudsDirs []string
@@ -289,9 +289,9 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 
 // witness is what the hook tells Nova of a fencing. If this machine
 // has stamped the fencing, the witness has its time by Nova's clock.
-func (c *call) witness(r record.Record, service nova.Service, clock history.Clock) record.Witness {
-	told, _ := record.ParseReason(service.DisabledReason)
-	return clock.Recorded(r, told, c.Machine, history.Appeared{Before: c.Now()}).Tell(r.Witness())
+func (c *call) witness(r record.Record, service nova.Service, clock history.Clock) record.NovaMarker {
+	told, _ := record.ParseMarker(service.DisabledReason)
+	return clock.Recorded(r, told, c.Machine, history.Appeared{Before: c.Now()}).Tell(r.NovaMarker())
 }
 
 func (c *call) connect() (Nova, config.Config, error) {
@@ -340,7 +340,7 @@ func (c *call) on(ctx context.Context) int {
 	for {
 		select {
 		case <-waiting.Done():
-			return c.fail(fmt.Errorf("on: host %s is not evacuated after on_wait=%v: %s", c.host, c.onWait, s.Wait))
+			return c.fail(fmt.Errorf("on: host %s is not evacuated after on_wait=%v: %s", c.host, c.onWait, s.Status))
 		case <-tick.C:
 		}
 		all, err := c.records.Query(waiting)

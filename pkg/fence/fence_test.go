@@ -122,7 +122,7 @@ func TestOffRecordsTheHostAndTellsNova(t *testing.T) {
 		t.Errorf("%+v %+v", r, s)
 	}
 	if diff := cmp.Diff([]string{"compute-1.example.org: " +
-		record.NewlyFenced("compute-1.example.org", "node-1", record.Stamp{At: t0}).Witness().Reason()},
+		record.NewlyFenced("compute-1.example.org", "node-1", record.Stamp{At: t0}).NovaMarker().DisabledReason()},
 		n.forced); diff != "" {
 		t.Error(diff)
 	}
@@ -313,7 +313,7 @@ func TestOnNotesTheReturnAndSucceedsAtOnce(t *testing.T) {
 	if r := hook(t, dir, &cloud{hang: true}, "action=on\nplug=compute-1\n"); r.code != 0 {
 		t.Errorf("%+v", r)
 	}
-	if s, _ := stored(t, dir, "compute-1"); s.Back != record.BackOn || s.Phase != record.Fenced {
+	if s, _ := stored(t, dir, "compute-1"); s.Power != record.PowerOn || s.Phase != record.Fenced {
 		t.Errorf("%s", s.Encode())
 	}
 	if r := hook(t, dir, up(), "action=on\nplug=compute-1\non_wait=0.05\n"); r.code != 1 || !strings.Contains(r.stderr, "on_wait") {
@@ -508,7 +508,7 @@ func TestOnFindsTheRecordUnderAnotherName(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := hook(t, dir, up(), "action=on\nplug=compute-1\nnodename=node-1\n"+cloudParams)
-			if s, found := stored(t, dir, r.Host); got.code != 0 || !found || s.Back != record.BackOn {
+			if s, found := stored(t, dir, r.Host); got.code != 0 || !found || s.Power != record.PowerOn {
 				t.Errorf("%+v %s", got, s.Encode())
 			}
 		})

@@ -86,25 +86,25 @@ func (c Clock) Fenced(ours time.Time) FencingTime {
 // The first process that told Nova of the fencing knew the moment by Nova's clock.
 // If none has told Nova, and this process has not seen the record appear, only the
 // record's stamp is left. That is as good as the clock of the machine that made it.
-func (c Clock) Recorded(r record.Record, told record.Witness, here string, appeared Appeared) FencingTime {
+func (c Clock) Recorded(r record.Record, told record.NovaMarker, here string, appeared Appeared) FencingTime {
 	f := c.lastFencing(r, told, here, appeared)
 	if f.first = f.from; f.again || !f.proven { // only the clock of some controller tells
-		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.ClocksApart)
+		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
 	}
 	return f
 }
 
-func (c Clock) lastFencing(r record.Record, told record.Witness, here string, appeared Appeared) FencingTime {
+func (c Clock) lastFencing(r record.Record, told record.NovaMarker, here string, appeared Appeared) FencingTime {
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
-	case !told.At.IsZero() && told.Same(r.Witness()):
-		return FencingTime{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true, again: r.Gen > 1}
-	case r.By != "" && r.By == here:
+	case !told.FencedAt.IsZero() && told.SameFencing(r.NovaMarker()):
+		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true, again: r.Gen > 1}
+	case r.StampedBy != "" && r.StampedBy == here:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():
 		first = earlier(r.Since, appeared.Before)
 		last, proven = first, false
-	case r.By == "": // the record was lost, and written again, perhaps long after the fencing
+	case r.StampedBy == "": // the record was lost, and written again, perhaps long after the fencing
 		first, proven = earlier(r.Since, appeared.After), false
 	}
 	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, again: r.Gen > 1}
@@ -118,9 +118,9 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // Tell adds the moment to the witness that Nova gets, if it is proven.
-func (f FencingTime) Tell(w record.Witness) record.Witness {
+func (f FencingTime) Tell(w record.NovaMarker) record.NovaMarker {
 	if f.proven {
-		w.At, w.Span = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
+		w.FencedAt, w.Uncertainty = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
 	}
 	return w
 }
@@ -137,9 +137,9 @@ func (f FencingTime) Assumed() FencingTime {
 // fencedBy returns the fencing that a service's disabled_reason
 // names. It returns false if nova-evac has not written the reason.
 func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
-	told, ours := record.ParseReason(disabledReason)
-	if !told.At.IsZero() {
-		return FencingTime{from: Stamp(told.At), to: Stamp(told.At.Add(told.Span)), proven: true}, ours
+	told, ours := record.ParseMarker(disabledReason)
+	if !told.FencedAt.IsZero() {
+		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true}, ours
 	}
 	fenced := c.Fenced(told.Since)
 	fenced.proven = false // another machine may have stamped it

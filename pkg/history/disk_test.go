@@ -19,7 +19,7 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 		return time.Date(2026, 3, 2, day.Hour(), day.Minute(), 0, 0, time.UTC)
 	}
 	fencing := func(by string) FencingTime {
-		return Clock{}.Recorded(record.Record{Since: at("03:00:00"), By: by}, record.Witness{}, "here", Appeared{Before: at("03:10:00")})
+		return Clock{}.Recorded(record.Record{Since: at("03:00:00"), StampedBy: by}, record.NovaMarker{}, "here", Appeared{Before: at("03:10:00")})
 	}
 	for _, c := range []struct {
 		name             string

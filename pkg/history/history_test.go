@@ -68,14 +68,14 @@ type scene struct {
 	*testing.T
 	look     Look
 	record   record.Record // the record of src
-	told     record.Witness
+	told     record.NovaMarker
 	appeared Appeared
 	err      error
 }
 
 func newScene(t *testing.T) *scene {
 	s := &scene{T: t, look: Look{Host: "src", Back: map[string]bool{}, Headed: map[string][]string{}, Courses: map[int]nova.Course{}}}
-	s.record, s.look.Now = record.Record{Gen: 1, Since: s.moment("03:00:00"), By: "here"}, s.moment("03:01:00")
+	s.record, s.look.Now = record.Record{Gen: 1, Since: s.moment("03:00:00"), StampedBy: "here"}, s.moment("03:01:00")
 	s.look.Services = []nova.Service{{Host: "src", ForcedDown: true}}
 	return s
 }
@@ -143,7 +143,7 @@ func (s *scene) take(words []string) {
 func (s *scene) fenced(since string, facts map[string]string) {
 	s.record.Since, s.appeared.Before = s.moment(since), s.look.Now
 	if by := facts["by"]; by != "" {
-		s.record.By = by
+		s.record.StampedBy = by
 	}
 	if before := facts["appeared"]; before != "" {
 		s.appeared.Before = s.moment(before)
@@ -152,7 +152,7 @@ func (s *scene) fenced(since string, facts map[string]string) {
 		s.appeared.After = s.moment(after)
 	}
 	if at := facts["told"]; at != "" {
-		s.told = record.Witness{Gen: 1, Since: s.record.Since, At: s.moment(at)}
+		s.told = record.NovaMarker{Gen: 1, Since: s.record.Since, FencedAt: s.moment(at)}
 	}
 }
 
@@ -160,14 +160,14 @@ func (s *scene) host(name, state string, facts map[string]string) {
 	one := nova.Service{Host: name, Up: state == "up", ForcedDown: state == "down",
 		Enabled: state == "up" && facts["disabled"] == "", Partial: facts["partial"] != ""}
 	if fenced := facts["fenced"]; fenced != "" {
-		one.DisabledReason = record.Witness{Gen: 1, Since: s.moment(fenced)}.Reason()
+		one.DisabledReason = record.NovaMarker{Gen: 1, Since: s.moment(fenced)}.DisabledReason()
 	}
 	if told := facts["told"]; told != "" {
 		at, span := s.moment(told), time.Duration(0)
 		if until := facts["until"]; until != "" {
 			span = s.moment(until).Sub(at)
 		}
-		one.DisabledReason = record.Witness{Gen: 1, Since: s.moment("12:00:00"), At: at, Span: span}.Reason()
+		one.DisabledReason = record.NovaMarker{Gen: 1, Since: s.moment("12:00:00"), FencedAt: at, Uncertainty: span}.DisabledReason()
 	}
 	if facts["forgotten"] != "" {
 		one.DisabledReason = nova.DisownedReason

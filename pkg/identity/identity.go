@@ -128,12 +128,12 @@ func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{})
 // that decides. (The time alone is no proof: in a storm, several hosts are fenced within one second.)
 func (c Directory) Of(r record.Record) Match {
 	m := c.Fenced(r.Host, r.Since)
-	if r.Named && (m.State == Stale || m.State == One) {
+	if r.NameConfirmed && (m.State == Stale || m.State == One) {
 		m.State, m.Silent = One, false
 	}
 	for _, s := range m.Fitting {
-		told, ours := record.ParseReason(s.DisabledReason)
-		if ours && s.ForcedDown && r.Node != "" && told.Node == r.Node && told.Same(r.Witness()) {
+		told, ours := record.ParseMarker(s.DisabledReason)
+		if ours && s.ForcedDown && r.Node != "" && told.Node == r.Node && told.SameFencing(r.NovaMarker()) {
 			m.State, m.Service, m.Silent = One, s, false
 			break
 		}

@@ -102,7 +102,7 @@ func TestTheErrorNamesWhatNovaKnows(t *testing.T) {
 func TestAServiceThatWasToldOfTheFencingIsTheHost(t *testing.T) {
 	r := record.NewlyFenced("c1", "node-1", record.Stamp{At: t0})
 	of := services(t, "c1.a.org c1.b.org")
-	of[1].ForcedDown, of[1].DisabledReason = true, r.Witness().Reason()
+	of[1].ForcedDown, of[1].DisabledReason = true, r.NovaMarker().DisabledReason()
 	if m := NewCloud(of, "", history.Clock{}).Of(r); m.State != One || m.Service.Host != "c1.b.org" {
 		t.Errorf("%+v", m)
 	}

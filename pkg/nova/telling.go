@@ -15,9 +15,9 @@ func (s Service) Telling(reason string) (disable string, needed bool) {
 // ToldByHook is Telling for the fence hook. If Nova has a claim that the record lacks, the hook does not
 // overwrite that claim: the cluster has lost it, and the claim's owner may have sent instances. The next owner
 // learns so from Nova alone.
-func (s Service) ToldByHook(w record.Witness) (disable string, needed bool) {
-	if told, ours := record.ParseReason(s.DisabledReason); ours && told.Claim != "" && told.Claim != w.Claim {
+func (s Service) ToldByHook(w record.NovaMarker) (disable string, needed bool) {
+	if told, ours := record.ParseMarker(s.DisabledReason); ours && told.Claim != "" && told.Claim != w.Claim {
 		return "", !s.ForcedDown
 	}
-	return s.Telling(w.Reason())
+	return s.Telling(w.DisabledReason())
 }

@@ -33,21 +33,21 @@ func TestNovaIsToldNothingThatTakesAnOperatorsDisableAway(t *testing.T) {
 
 // The CIB can lose a record whose owner has died with requests under way.
 func TestTheHookLeavesAClaimInNovaThatTheRecordHasLost(t *testing.T) {
-	fenced := record.Witness{Gen: 1, ID: "new"}
+	fenced := record.NovaMarker{Gen: 1, ID: "new"}
 	claimed := fenced
 	claimed.Claim = "ctl1/1"
 	for _, c := range []struct {
 		name    string
 		told    string
 		down    bool
-		record  record.Witness
+		record  record.NovaMarker
 		disable string
 		needed  bool
 	}{
 		{"the record has lost it", "nova-evac gen=1 id=old claim=ctl1/1", true, fenced, "", false},
 		{"the record has lost it, and forced_down was cleared", "nova-evac gen=1 id=old claim=ctl1/1", false, fenced, "", true},
-		{"the record has it", "nova-evac gen=1 id=old claim=ctl1/1", true, claimed, claimed.Reason(), true},
-		{"nobody had claimed the host", "nova-evac gen=1 id=old", true, fenced, fenced.Reason(), true},
+		{"the record has it", "nova-evac gen=1 id=old claim=ctl1/1", true, claimed, claimed.DisabledReason(), true},
+		{"nobody had claimed the host", "nova-evac gen=1 id=old", true, fenced, fenced.DisabledReason(), true},
 		{"an operator's disable stays", "bad DIMM", false, fenced, "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {

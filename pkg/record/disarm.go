@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// EveryHost is the Host of a Disarmed for the whole cloud. No host has this name.
-const EveryHost = "*"
+// AllHosts is the Host of a Disarmed for the whole cloud. No host has this name.
+const AllHosts = "*"
 
 // Disarmed is an operator's maintenance window. Hosts that die
 // in it are fenced and recorded, and evacuated when it is over.
 type Disarmed struct {
-	// Host is one of the names of the host, or EveryHost.
+	// Host is one of the names of the host, or AllHosts.
 	Host string
 	// At is when the operator began the window, and Until when it ends, both by the clock of By. Until is zero
 	// if somebody has edited it so that it cannot be read. Then the window ends when an operator ends it.
@@ -60,14 +60,14 @@ func ParseDisarmed(host, value string) Disarmed {
 	return d
 }
 
-// ClocksApart is how far apart the clocks of two controllers are taken to be at most.
-const ClocksApart = 30 * time.Minute
+// MaxClockSkew is how far apart the clocks of two controllers are taken to be at most.
+const MaxClockSkew = 30 * time.Minute
 
-// Over reports whether the window has ended for sure. now is the time by the clock of machine,
+// Expired reports whether the window has ended for sure. now is the time by the clock of machine,
 // and seen is when machine saw the window appear, by the same clock; zero: it did not. If it did,
 // machine measures how long ago that was, however wrong its clock is. The machine on which the
-// window was begun has the right time by definition. Any other one waits for ClocksApart more.
-func (d Disarmed) Over(now time.Time, machine string, seen time.Time) bool {
+// window was begun has the right time by definition. Any other one waits for MaxClockSkew more.
+func (d Disarmed) Expired(now time.Time, machine string, seen time.Time) bool {
 	switch {
 	case d.Until.IsZero():
 		return false
@@ -76,19 +76,19 @@ func (d Disarmed) Over(now time.Time, machine string, seen time.Time) bool {
 	case machine != "" && machine == d.By:
 		return !now.Before(d.Until)
 	}
-	return now.Sub(d.Until) >= ClocksApart
+	return now.Sub(d.Until) >= MaxClockSkew
 }
 
 // Message says what becomes of a host that dies in the window.
 func (d Disarmed) Message() Message {
 	host, command := d.Host, "nova-evac arm "+d.Host
-	if host == EveryHost {
+	if host == AllHosts {
 		host, command = "a compute host", "nova-evac arm"
 	}
 	until := "an operator ends that"
 	if !d.Until.IsZero() {
-		until = Moment(d.Until)
+		until = FormatTime(d.Until)
 	}
-	return Goes(fmt.Sprintf("Maintenance (%s).", d.Reason),
-		fmt.Sprintf("If %s dies, its instances stay down until %s.", host, until)).To("end it early", command)
+	return NoActionNeeded(fmt.Sprintf("Maintenance (%s).", d.Reason),
+		fmt.Sprintf("If %s dies, its instances stay down until %s.", host, until)).WithCommand("end it early", command)
 }

@@ -31,8 +31,8 @@ func TestAReasonIsKeptInWhateverScriptItIs(t *testing.T) {
 
 func TestWhatCannotBeReadDisarmsUntilAnOperatorEndsIt(t *testing.T) {
 	for _, value := range []string{"", "until=tomorrow at=2026-03-01T03:00:00Z", "until=2026-03-01T05:00:00Z", "nonsense"} {
-		if d := ParseDisarmed(EveryHost, value); d.Over(disarmedAt.AddDate(10, 0, 0), "ctl1", time.Time{}) ||
-			d.Over(disarmedAt.AddDate(10, 0, 0), "ctl1", disarmedAt) || d.Encode() != value {
+		if d := ParseDisarmed(AllHosts, value); d.Expired(disarmedAt.AddDate(10, 0, 0), "ctl1", time.Time{}) ||
+			d.Expired(disarmedAt.AddDate(10, 0, 0), "ctl1", disarmedAt) || d.Encode() != value {
 			t.Errorf("%q: %+v", value, d)
 		}
 	}
@@ -51,12 +51,12 @@ func TestItEndsWhenAMachineCanTell(t *testing.T) {
 		{"by the clock by which it was said, not yet", disarmedAt.Add(time.Hour - time.Second), "ctl1", time.Time{}, false},
 		{"by the clock by which it was said, over", disarmedAt.Add(time.Hour), "ctl1", time.Time{}, true},
 		{"a clock that is ahead does not end it", ahead.Add(time.Hour), "ctl2", time.Time{}, false},
-		{"one that cannot be wrong by so much does", disarmedAt.Add(time.Hour + ClocksApart), "ctl2", time.Time{}, true},
+		{"one that cannot be wrong by so much does", disarmedAt.Add(time.Hour + MaxClockSkew), "ctl2", time.Time{}, true},
 		{"who saw it appear counts, and not yet", ahead.Add(time.Hour - time.Second), "ctl2", ahead, false},
 		{"who saw it appear counts, and it is over", ahead.Add(time.Hour), "ctl2", ahead, true},
 		{"machines without a name are not the same", disarmedAt.Add(time.Hour), "", time.Time{}, false},
 	} {
-		if got := d.Over(c.now, c.machine, c.seen); got != c.want {
+		if got := d.Expired(c.now, c.machine, c.seen); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}

@@ -17,100 +17,100 @@ type Message struct {
 	Problem string
 	// Next is what nova-evac does about it, and until when.
 	Next string
-	// Do is what the operator can do, with the command at its end. It begins with
+	// Action is what the operator can do, with the command at its end. It begins with
 	// NothingToDo if the matter ends by itself. Acts makes one Do of several acts.
-	Do string
+	Action string
 }
 
-// Moment formats a time for a Message.
-func Moment(t time.Time) string { return t.UTC().Format("15:04 UTC on 2006-01-02") }
+// FormatTime formats a time for a Message.
+func FormatTime(t time.Time) string { return t.UTC().Format("15:04 UTC on 2006-01-02") }
 
-// Acts joins things that an operator can do, or has to do one after the other.
+// Steps joins things that an operator can do, or has to do one after the other.
 // Each gets its own line on a screen, so that its command can be copied.
-func Acts(acts ...string) string { return strings.Join(acts, between) }
+func Steps(acts ...string) string { return strings.Join(acts, separator) }
 
 // NothingToDo begins the Do of a Message if nobody has to act.
 const NothingToDo = "Nothing to do"
 
-// Goes returns the message about something that goes on by itself.
-func Goes(problem, next string) Message {
-	return Message{Problem: problem, Next: next, Do: NothingToDo + "."}
+// NoActionNeeded returns the message about something that goes on by itself.
+func NoActionNeeded(problem, next string) Message {
+	return Message{Problem: problem, Next: next, Action: NothingToDo + "."}
 }
 
 // Unless adds what to do if something that goes on by itself takes too long.
 func (m Message) Unless(takes time.Duration, do string) Message {
-	m.Do = fmt.Sprintf("%s, unless that takes more than %d minutes: %s", NothingToDo, int(takes.Minutes()), do)
+	m.Action = fmt.Sprintf("%s, unless that takes more than %d minutes: %s", NothingToDo, int(takes.Minutes()), do)
 	return m
 }
 
-// To adds a command and its purpose, which begins with a verb. If
+// WithCommand adds a command and its purpose, which begins with a verb. If
 // the message already has something to do, To changes nothing.
-func (m Message) To(purpose, command string) Message {
+func (m Message) WithCommand(purpose, command string) Message {
 	switch {
-	case m.Do == "":
-		m.Do = "To " + purpose + ": " + command
-	case m.Do == NothingToDo+".":
-		m.Do = NothingToDo + "; to " + purpose + ": " + command
+	case m.Action == "":
+		m.Action = "To " + purpose + ": " + command
+	case m.Action == NothingToDo+".":
+		m.Action = NothingToDo + "; to " + purpose + ": " + command
 	}
 	return m
 }
 
-// HeldByHand returns the message that an operator holds a host's evacuation, for a reason or none.
-func HeldByHand(host, reason string) Message {
+// OperatorHoldMessage returns the message that an operator holds a host's evacuation, for a reason or none.
+func OperatorHoldMessage(host, reason string) Message {
 	m := Message{Problem: "An operator holds the evacuation.", Next: "It waits until an operator continues it."}
 	if reason != "" {
 		m.Problem = fmt.Sprintf("An operator holds the evacuation (%s).", reason)
 	}
-	return m.To("continue", "nova-evac resume "+host)
+	return m.WithCommand("continue", "nova-evac resume "+host)
 }
 
-// None reports whether there is nothing to say.
-func (m Message) None() bool { return m == Message{} }
+// IsZero reports whether there is nothing to say.
+func (m Message) IsZero() bool { return m == Message{} }
 
 // Calm reports whether nobody has to act.
-func (m Message) Calm() bool { return strings.HasPrefix(m.Do, NothingToDo) }
+func (m Message) Calm() bool { return strings.HasPrefix(m.Action, NothingToDo) }
 
-// Told returns the message without what an operator can do.
-func (m Message) Told() string { return sentences(m.Problem, m.Next) }
+// Description returns the message without what an operator can do.
+func (m Message) Description() string { return sentences(m.Problem, m.Next) }
 
 // String returns the whole message.
-func (m Message) String() string { return sentences(m.Problem, m.Next, m.Do) }
+func (m Message) String() string { return sentences(m.Problem, m.Next, m.Action) }
 
 func sentences(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), " ")
 }
 
-// between separates two messages in the one line of a record, so that it shows where a command ends.
-const between = " | "
+// separator separates two messages in the one line of a record, so that it shows where a command ends.
+const separator = " | "
 
-// Say joins messages into the one line of a record, the most important first.
+// Join joins messages into the one line of a record, the most important first.
 // If somebody has to act, what goes on by itself comes last. Messages for which
 // there is no room are left out, but the first one always keeps its command.
-func Say(messages ...Message) Wait {
+func Join(messages ...Message) Status {
 	var lines []string
 	var calm Message
 	for _, m := range messages {
 		switch {
-		case m.None():
+		case m.IsZero():
 		case m.Calm():
-			calm = Message{Problem: sentences(calm.Problem, m.Told()), Do: cmp.Or(calm.Do, m.Do)}
+			calm = Message{Problem: sentences(calm.Problem, m.Description()), Action: cmp.Or(calm.Action, m.Action)}
 		default:
 			lines = append(lines, line(m))
 		}
 	}
-	if !calm.None() {
+	if !calm.IsZero() {
 		if len(lines) > 0 {
-			calm.Do = ""
+			calm.Action = ""
 		}
 		lines = append(lines, line(calm))
 	}
 	text := ""
 	for n, one := range lines {
-		if n > 0 && len([]rune(text+between+one)) > maxWait {
+		if n > 0 && len([]rune(text+separator+one)) > maxStatusLength {
 			break
 		}
 		if n > 0 {
-			text += between
+			text += separator
 		}
 		text += one
 	}
@@ -120,8 +120,8 @@ func Say(messages ...Message) Wait {
 // line returns a message as one line that fits into a record. If it
 // is too long, line cuts what the message tells, not what to do.
 func line(m Message) string {
-	told, do := []rune(WaitFor(strings.ReplaceAll(m.Told(), between, " / ")).text), WaitFor(m.Do).text
-	if room := maxWait - len([]rune(do)) - len("... "); len(told) > room && room > 0 {
+	told, do := []rune(WaitFor(strings.ReplaceAll(m.Description(), separator, " / ")).text), WaitFor(m.Action).text
+	if room := maxStatusLength - len([]rune(do)) - len("... "); len(told) > room && room > 0 {
 		told = []rune(strings.TrimRight(string(told[:room]), " ") + "...")
 	}
 	return sentences(string(told), do)
@@ -129,8 +129,8 @@ func line(m Message) string {
 
 // After returns the text for a reader who sees it after it has stood for some time. The text may say that there
 // is nothing to do unless something takes longer than a limit. Once it has, After replaces that by what to do.
-func (w Wait) After(stood time.Duration) Wait {
-	return Wait{unless.ReplaceAllStringFunc(w.text, func(text string) string {
+func (w Status) After(stood time.Duration) Status {
+	return Status{unless.ReplaceAllStringFunc(w.text, func(text string) string {
 		minutes, err := strconv.Atoi(unless.FindStringSubmatch(text)[1])
 		if err != nil || stood <= time.Duration(minutes)*time.Minute {
 			return text
@@ -140,11 +140,11 @@ func (w Wait) After(stood time.Duration) Wait {
 }
 
 // Lines returns the messages of a text, and each act of an operator by itself.
-func (w Wait) Lines() []string {
+func (w Status) Lines() []string {
 	if w.text == "" {
 		return nil
 	}
-	return strings.Split(w.text, between)
+	return strings.Split(w.text, separator)
 }
 
 // unless matches for how long there is nothing to do.
@@ -155,7 +155,7 @@ var ease = regexp.MustCompile(NothingToDo + `(?:, unless that takes more than (\
 
 // Calm reports whether the end of a text says that nobody has to act, after the text
 // has stood for some time. The texts of versions without Messages never say so.
-func (w Wait) Calm(stood time.Duration) bool {
+func (w Status) Calm(stood time.Duration) bool {
 	found := ease.FindStringSubmatch(w.text)
 	if found == nil || strings.Contains(strings.TrimSuffix(found[0], "."), ". ") {
 		return false

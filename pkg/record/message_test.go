@@ -6,7 +6,7 @@ import (
 )
 
 func TestWhatHasTakenTooLongIsSaidSo(t *testing.T) {
-	waits := Say(Goes("The host boots.", "It returns by itself.").Unless(15*time.Minute, "look at its console."))
+	waits := Join(NoActionNeeded("The host boots.", "It returns by itself.").Unless(15*time.Minute, "look at its console."))
 	for _, c := range []struct {
 		stood time.Duration
 		want  string
@@ -21,7 +21,7 @@ func TestWhatHasTakenTooLongIsSaidSo(t *testing.T) {
 }
 
 func TestEachActHasItsOwnLine(t *testing.T) {
-	says := Say(Message{Problem: "It is on again.", Do: Acts("To keep it: admit", "To move it: fence")})
+	says := Join(Message{Problem: "It is on again.", Action: Steps("To keep it: admit", "To move it: fence")})
 	if got := says.Lines(); len(got) != 2 || got[0] != "It is on again. To keep it: admit" || got[1] != "To move it: fence" {
 		t.Errorf("%q", got)
 	}

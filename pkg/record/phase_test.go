@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// An evacuated host that is on is returning. Code that sets a phase without Record.To forgets that.
+// An evacuated host that is on is returning. Code that sets a phase without Record.WithPhase forgets that.
 func TestAPhaseIsChangedByToAlone(t *testing.T) {
 	files, err := filepath.Glob("../*/*.go")
 	if err != nil || len(files) == 0 {

@@ -54,34 +54,36 @@ const (
 	Resumed Hold = "resumed"
 )
 
-// Wish is what an operator wants to become of a host besides its evacuation. The
+// OperatorRequest is what an operator wants to become of a host besides its evacuation. The
 // supervisors carry it out. If they cannot, they take it off the record, and Wait says why.
 // A wish ends with its generation. An older version keeps it, and does nothing about it.
-type Wish string
+type OperatorRequest string
 
 const (
-	// WishAdmit: let the host in with the instances that are still on it.
-	WishAdmit Wish = "admit"
-	// WishForget: delete the record. In Nova the host stays down, in the operator's name.
-	WishForget Wish = "forget"
+	// RequestAdmit: let the host in with the instances that are still on it.
+	RequestAdmit OperatorRequest = "admit"
+	// RequestForget: delete the record. In Nova the host stays down, in the operator's name.
+	RequestForget OperatorRequest = "forget"
 )
 
-// Back is the strongest sign of life that was seen of a host since
+// PowerSeen is the strongest sign of life that was seen of a host since
 // it was fenced. Until the next fencing, only WentOff takes it back.
-type Back string
+type PowerSeen string
 
 const (
-	// NotBack: nothing says that the host is on.
-	NotBack Back = ""
-	// BackOn: the host was powered on.
-	BackOn Back = "yes"
-	// BackRunning: its nova-compute was seen to run. Guests that were not
+	// PowerOff: nothing says that the host is on.
+	PowerOff PowerSeen = ""
+	// PowerOn: the host was powered on.
+	PowerOn PowerSeen = "yes"
+	// ComputeRunning: its nova-compute was seen to run. Guests that were not
 	// evacuated by then may run there, even after nova-compute has stopped again.
-	BackRunning Back = "running"
+	ComputeRunning PowerSeen = "running"
 )
 
-// Beyond reports whether b says more than other.
-func (b Back) Beyond(other Back) bool { return b != other && (other == NotBack || b == BackRunning) }
+// StrongerThan reports whether b says more than other.
+func (b PowerSeen) StrongerThan(other PowerSeen) bool {
+	return b != other && (other == PowerOff || b == ComputeRunning)
+}
 
 // Counts count the instances of a host.
 type Counts struct {
@@ -102,40 +104,40 @@ type Record struct {
 	Host string
 	// Node is the cluster's name of the host; empty: it is Host.
 	Node string
-	// Named is true if an operator has said that Host is the host's name in
+	// NameConfirmed is true if an operator has said that Host is the host's name in
 	// Nova. Nova's service of that name was silent long before the fencing.
-	Named bool
-	Phase Phase
+	NameConfirmed bool
+	Phase         Phase
 	// Gen rises with every fencing of the host, from 1.
 	Gen int
 	// ID tells the record from every other record of the host, because the clocks of
 	// two controllers do not tell which one is later. It is made when a host without
 	// a record is fenced, and all generations keep it. An older version makes none.
 	ID string
-	// By is the machine whose clock has stamped Since; empty: it is not known.
-	By string
+	// StampedBy is the machine whose clock has stamped Since; empty: it is not known.
+	StampedBy string
 	// Owner evacuates the host. It is the supervisor on the cluster node of this
 	// name, or "shell@node", a nova-evac that an operator runs. Empty: nobody does.
 	Owner string
 	// Claim identifies the owner's claim, or the last one. The owner writes it into
 	// Nova, too (see Witness). That shows whether the record has gone back in time.
 	Claim string
-	// Doubt is true if a dead owner may have sent instances that Nova does not show yet.
-	Doubt bool
+	// Unconfirmed is true if a dead owner may have sent instances that Nova does not show yet.
+	Unconfirmed bool
 	// Since is when this generation began, by the clock of By.
 	Since time.Time
 	Counts
 	// Updated is when the record was last written.
 	Updated time.Time
-	// Back is what was seen of the host in this generation.
-	Back Back
+	// Power is what was seen of the host in this generation.
+	Power PowerSeen
 	// Refenced is the generation in which nova-evac decided to fence the host
 	// again, because it was on before its instances had left; 0: it never did.
 	Refenced int
 	// Hold says whether the evacuation may begin and go on.
 	Hold Hold
-	// Wish is what an operator wants to become of the host; empty: nothing but its evacuation.
-	Wish Wish
+	// Request is what an operator wants to become of the host; empty: nothing but its evacuation.
+	Request OperatorRequest
 	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
 	PurgedUnder string
 	// Selective is true if the supervisor that wrote the record has parameters that leave instances on their host.
@@ -143,8 +145,8 @@ type Record struct {
 	// Extra holds the fields that this version does not know, as they
 	// were read. A newer version has written them, and reads them again.
 	Extra string
-	// Wait says what the evacuation waits for, or why instances stay.
-	Wait Wait
+	// Status says what the evacuation waits for, or why instances stay.
+	Status Status
 }
 
 // timeFormat has whole seconds: no more is needed, and people read it.
@@ -164,18 +166,18 @@ func (r Record) Encode() string {
 	if r.Node != r.Host {
 		put("node", r.Node)
 	}
-	if r.Named {
+	if r.NameConfirmed {
 		put("named", "yes")
 	}
 	put("owner", r.Owner)
 	put("claim", r.Claim)
-	if r.Doubt {
-		put("doubt", strconv.Itoa(everything))
+	if r.Unconfirmed {
+		put("doubt", strconv.Itoa(allInstances))
 	} else if r.Owner != "" && r.Unfinished() {
 		put("doubt", strconv.Itoa(unreleased))
 	}
 	put("since", r.Since.UTC().Format(timeFormat))
-	put("by", r.By)
+	put("by", r.StampedBy)
 	put("id", r.ID)
 	for _, n := range r.counts() {
 		if r.Phase != Fenced || *n.value > 0 {
@@ -183,13 +185,13 @@ func (r Record) Encode() string {
 		}
 	}
 	put("updated", r.Updated.UTC().Format(timeFormat))
-	put("back", string(r.Back))
+	put("back", string(r.Power))
 	if r.Refenced > 0 {
 		put("refenced", strconv.Itoa(r.Refenced))
 	}
 	put("hold", string(r.Hold))
-	if r.Wish != "" {
-		put("wish", string(r.Wish)+"/"+strconv.Itoa(r.Gen))
+	if r.Request != "" {
+		put("wish", string(r.Request)+"/"+strconv.Itoa(r.Gen))
 	}
 	if r.QueuePurged() {
 		put("purged", r.PurgedUnder)
@@ -205,7 +207,7 @@ func (r Record) Encode() string {
 		fields = append(fields, "owner="+cmp.Or(r.Owner, lastOwner)) // even if it is empty
 		put("hold", string(HeldByGuard))
 	}
-	put("waiting_for", r.Wait.Encode())
+	put("waiting_for", r.Status.Encode())
 	return strings.Join(fields, " ")
 }
 
@@ -219,13 +221,13 @@ func (r *Record) counts() []countField {
 }
 
 const (
-	// everything is the value of doubt for every instance: more than a host can
+	// allInstances is the value of doubt for every instance: more than a host can
 	// have. 2cb2d71 and older versions read there how many instances a dead owner
 	// may have sent unseen, counted from the first in the order of sending.
-	everything = 1 << 20
+	allInstances = 1 << 20
 	// unreleased is the value of doubt while an owner without a doubt is at work. If the owner
 	// dies, be46dcd takes this number: it cannot tell how many instances the owner may have sent.
-	unreleased = everything - 1
+	unreleased = allInstances - 1
 )
 
 // forOlder is the key behind which the values for older versions stand. Older
@@ -260,9 +262,9 @@ func Parse(host, value string) (Record, error) {
 		bad = cmp.Or(bad, err)
 	}
 	r.Since, r.Updated = r.Since.UTC(), r.Updated.UTC()
-	wish, gen, _ := strings.Cut(string(r.Wish), "/")
-	if r.Wish = Wish(wish); gen != strconv.Itoa(r.Gen) { // an older version has kept the wish of an earlier generation
-		r.Wish = ""
+	wish, gen, _ := strings.Cut(string(r.Request), "/")
+	if r.Request = OperatorRequest(wish); gen != strconv.Itoa(r.Gen) { // an older version has kept the wish of an earlier generation
+		r.Request = ""
 	}
 	if r.Node == r.Host {
 		r.Node = ""
@@ -283,11 +285,11 @@ func (r *Record) set(key, val string) (err error) {
 	case "id":
 		r.ID = val
 	case "by":
-		r.By = val
+		r.StampedBy = val
 	case "node":
 		r.Node = val
 	case "named":
-		r.Named = val == "yes"
+		r.NameConfirmed = val == "yes"
 	case "owner":
 		r.Owner = val
 	case "claim":
@@ -295,25 +297,25 @@ func (r *Record) set(key, val string) (err error) {
 	case "doubt":
 		var n int
 		n, err = number(val)
-		r.Doubt = n > 0 && n != unreleased
+		r.Unconfirmed = n > 0 && n != unreleased
 	case "since":
 		r.Since, err = time.Parse(timeFormat, val)
 	case "updated":
 		r.Updated, err = time.Parse(timeFormat, val)
 	case "back":
-		r.Back = Back(val)
+		r.Power = PowerSeen(val)
 	case "refenced":
 		r.Refenced, err = number(val)
 	case "hold":
 		r.Hold = Hold(val)
 	case "wish":
-		r.Wish = Wish(val)
+		r.Request = OperatorRequest(val)
 	case "purged":
 		r.PurgedUnder = val
 	case forOlder:
 		r.Selective = true
 	case "waiting_for":
-		r.Wait = WaitFor(val)
+		r.Status = WaitFor(val)
 	default:
 		for _, n := range r.counts() {
 			if n.key == key {
@@ -335,8 +337,8 @@ func (r Record) check() error {
 		return fmt.Errorf("unknown phase %q", r.Phase)
 	case !slices.Contains([]Hold{"", HeldByGuard, HeldByOperator, HeldBySource, HeldByName, Resumed}, r.Hold):
 		return fmt.Errorf("hold=%s: it can be guard, operator, source, name or resumed", r.Hold)
-	case !slices.Contains([]Back{NotBack, BackOn, BackRunning}, r.Back):
-		return fmt.Errorf("back=%s: it can be yes or running", r.Back)
+	case !slices.Contains([]PowerSeen{PowerOff, PowerOn, ComputeRunning}, r.Power):
+		return fmt.Errorf("back=%s: it can be yes or running", r.Power)
 	case r.Gen < 1:
 		return errors.New("gen must be 1 or more")
 	case r.Since.IsZero():

@@ -16,9 +16,9 @@ import (
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 
 func TestARecordIsOneReadableLine(t *testing.T) {
-	r := Record{Host: "compute-1.example.org", Node: "compute-1", Phase: Evacuating, Gen: 2, Owner: "ctl1", Doubt: true,
+	r := Record{Host: "compute-1.example.org", Node: "compute-1", Phase: Evacuating, Gen: 2, Owner: "ctl1", Unconfirmed: true,
 		Since: t0, Counts: Counts{Total: 60, Done: 20, Failed: 1}, Updated: t0.Add(90 * time.Second),
-		Wait: WaitFor("3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host")}
+		Status: WaitFor("3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host")}
 	want := "phase=evacuating gen=2 node=compute-1 owner=ctl1 doubt=1048576 since=2026-03-01T03:00:00Z total=60 done=20 failed=1 skipped=0 " +
 		"updated=2026-03-01T03:01:30Z waiting_for=3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host"
 	if diff := cmp.Diff(want, r.Encode()); diff != "" {
@@ -28,7 +28,7 @@ func TestARecordIsOneReadableLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(r, got, cmpopts.EquateComparable(Wait{})); diff != "" {
+	if diff := cmp.Diff(r, got, cmpopts.EquateComparable(Status{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -40,15 +40,15 @@ func TestAnEncodedRecordIsParsedBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := Record{
 			Host: "h", Node: rapid.OneOf(rapid.Just(""), word).Filter(func(s string) bool { return s != "h" }).Draw(t, "node"),
-			Phase: rapid.SampledFrom([]Phase{Fenced, Evacuating, Evacuated, Returning}).Draw(t, "phase"),
-			Gen:   rapid.IntRange(1, 1<<20).Draw(t, "gen"),
-			Owner: rapid.OneOf(rapid.Just(""), word).Draw(t, "owner"),
-			Doubt: rapid.Bool().Draw(t, "doubt"), Since: moment.Draw(t, "since"), Updated: moment.Draw(t, "updated"),
+			Phase:       rapid.SampledFrom([]Phase{Fenced, Evacuating, Evacuated, Returning}).Draw(t, "phase"),
+			Gen:         rapid.IntRange(1, 1<<20).Draw(t, "gen"),
+			Owner:       rapid.OneOf(rapid.Just(""), word).Draw(t, "owner"),
+			Unconfirmed: rapid.Bool().Draw(t, "doubt"), Since: moment.Draw(t, "since"), Updated: moment.Draw(t, "updated"),
 			Counts:    Counts{Total: count.Draw(t, "total"), Done: count.Draw(t, "done"), Failed: count.Draw(t, "failed"), Skipped: count.Draw(t, "skipped")},
 			Hold:      rapid.SampledFrom([]Hold{"", HeldByGuard, HeldByOperator, Resumed}).Draw(t, "hold"),
-			Selective: rapid.Bool().Draw(t, "selective"), Named: rapid.Bool().Draw(t, "named"),
-			Back:     rapid.SampledFrom([]Back{NotBack, BackOn, BackRunning}).Draw(t, "back"),
-			Refenced: rapid.IntRange(0, 9).Draw(t, "refenced"), Wait: WaitFor(rapid.String().Draw(t, "wait")),
+			Selective: rapid.Bool().Draw(t, "selective"), NameConfirmed: rapid.Bool().Draw(t, "named"),
+			Power:    rapid.SampledFrom([]PowerSeen{PowerOff, PowerOn, ComputeRunning}).Draw(t, "back"),
+			Refenced: rapid.IntRange(0, 9).Draw(t, "refenced"), Status: WaitFor(rapid.String().Draw(t, "wait")),
 		}
 		value := r.Encode()
 		if strings.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
@@ -58,7 +58,7 @@ func TestAnEncodedRecordIsParsedBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(r, got, cmpopts.EquateComparable(Wait{})); diff != "" {
+		if diff := cmp.Diff(r, got, cmpopts.EquateComparable(Status{})); diff != "" {
 			t.Fatalf("%q: %s", value, diff)
 		}
 	})
@@ -71,13 +71,13 @@ func TestTextsOfAllScriptsStandInARecordWhole(t *testing.T) {
 		"خادم قاعدة":              "%D8%AE%D8%A7%D8%AF%D9%85 %D9%82%D8%A7%D8%B9%D8%AF%D8%A9",
 		"👩‍💻 100% of %20 %C3 %zz": "%F0%9F%91%A9%E2%80%8D%F0%9F%92%BB 100% of %20 %C3 %zz",
 	} {
-		r := Record{Host: "h", Phase: Fenced, Gen: 1, Since: t0, Updated: t0, Wait: WaitFor(text)}
+		r := Record{Host: "h", Phase: Fenced, Gen: 1, Since: t0, Updated: t0, Status: WaitFor(text)}
 		value := r.Encode()
 		if !strings.HasSuffix(value, " waiting_for="+want) {
 			t.Errorf("%s is written as %s", text, value)
 		}
-		if read, err := Parse("h", value); err != nil || read.Wait.String() != text {
-			t.Errorf("%s is read as %s, %v", text, read.Wait, err)
+		if read, err := Parse("h", value); err != nil || read.Status.String() != text {
+			t.Errorf("%s is read as %s, %v", text, read.Status, err)
 		}
 	}
 	for text, want := range map[string]string{
@@ -122,7 +122,7 @@ func TestKeysOfANewerVersionAreKept(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 	for name, next := range map[string]Record{
-		"claimed": r.Claimed("ctl1", false, t0), "fenced again": r.NextGeneration("", Stamp{At: t0}), "settled": r.Claimed("ctl1", false, t0).Settled(t0),
+		"claimed": r.Claimed("ctl1", false, t0), "fenced again": r.NextGeneration("", Stamp{At: t0}), "settled": r.Claimed("ctl1", false, t0).Finished(t0),
 	} {
 		again, err := Parse("h", next.Encode())
 		if err != nil || again.Extra != r.Extra || next != again {
@@ -167,7 +167,7 @@ func TestAnOlderVersionDoubtsEveryInstance(t *testing.T) {
 func TestTheDoubtOfAnOlderVersionIsRead(t *testing.T) {
 	for text, want := range map[string]bool{"": false, " doubt=0": false, " doubt=20": true, " doubt=1048576": true} {
 		r, err := Parse("h", "phase=evacuating gen=1 owner=ctl1 claim=ctl1/mmy7f3k1/20.1a2b3 since=2026-03-01T03:00:00Z"+text)
-		if err != nil || r.Doubt != want || r.Claim != "ctl1/mmy7f3k1/20.1a2b3" {
+		if err != nil || r.Unconfirmed != want || r.Claim != "ctl1/mmy7f3k1/20.1a2b3" {
 			t.Errorf("%q: %+v, %v", text, r, err)
 		}
 	}
@@ -175,7 +175,7 @@ func TestTheDoubtOfAnOlderVersionIsRead(t *testing.T) {
 
 func TestAFencingTellsTheNodeToARecordThatLacksIt(t *testing.T) {
 	byHand := NewlyFenced("h", "", Stamp{At: t0})
-	if r, changed := byHand.FencedAgain("n", Stamp{At: t0.Add(time.Second)}); !changed || r.Node != "n" || r.Witness().Later(byHand.Witness()) {
+	if r, changed := byHand.FencedAgain("n", Stamp{At: t0.Add(time.Second)}); !changed || r.Node != "n" || r.NovaMarker().LaterThan(byHand.NovaMarker()) {
 		t.Errorf("%v, %s", changed, r.Encode())
 	}
 	for _, node := range []string{"", "h"} {
@@ -188,8 +188,8 @@ func TestAFencingTellsTheNodeToARecordThatLacksIt(t *testing.T) {
 func TestFencing(t *testing.T) {
 	fenced := NewlyFenced("h", "n", Stamp{t0, "ctl1"})
 	evacuating := fenced.Claimed("ctl1", false, t0.Add(time.Second))
-	evacuated := evacuating.Settled(t0.Add(2 * time.Second))
-	back := func(r Record) Record { r, _ = r.Seen(BackOn, t0.Add(3*time.Second)); return r }
+	evacuated := evacuating.Finished(t0.Add(2 * time.Second))
+	back := func(r Record) Record { r, _ = r.WithPowerSeen(PowerOn, t0.Add(3*time.Second)); return r }
 	for _, c := range []struct {
 		name  string
 		from  Record
@@ -216,11 +216,11 @@ func TestFencing(t *testing.T) {
 			if got.Gen != c.gen || changed != c.again {
 				t.Fatalf("gen %d, changed %v", got.Gen, changed)
 			}
-			if changed && (got.Phase != Fenced || got.Since != t0.Add(c.after) || got.By != c.by || got.ID != c.from.ID ||
-				got.Owner != c.from.Owner || got.Back != NotBack) {
+			if changed && (got.Phase != Fenced || got.Since != t0.Add(c.after) || got.StampedBy != c.by || got.ID != c.from.ID ||
+				got.Owner != c.from.Owner || got.Power != PowerOff) {
 				t.Errorf("%+v", got)
 			}
-			if got.Witness().Later(c.from.Witness()) != changed || c.from.Witness().Later(got.Witness()) {
+			if got.NovaMarker().LaterThan(c.from.NovaMarker()) != changed || c.from.NovaMarker().LaterThan(got.NovaMarker()) {
 				t.Error("the generations have another order")
 			}
 		})
@@ -239,16 +239,16 @@ func TestTenOffCallsAreOneGeneration(t *testing.T) {
 
 func TestClaims(t *testing.T) {
 	r := NewlyFenced("h", "", Stamp{At: t0})
-	if r = r.Claimed("ctl1", false, t0); r.Doubt || r.Owner != "ctl1" || r.Phase != Evacuating {
+	if r = r.Claimed("ctl1", false, t0); r.Unconfirmed || r.Owner != "ctl1" || r.Phase != Evacuating {
 		t.Errorf("a claim of a record that nobody held leaves no doubt: %s", r.Encode())
 	}
-	if r = r.Claimed("ctl2", true, t0); !r.Doubt {
+	if r = r.Claimed("ctl2", true, t0); !r.Unconfirmed {
 		t.Errorf("what a dead owner sent is in doubt: %s", r.Encode())
 	}
-	if kept := r.Released(false, t0); !kept.Doubt || kept.Owner != "" || kept.Phase != Evacuating {
+	if kept := r.Released(false, t0); !kept.Unconfirmed || kept.Owner != "" || kept.Phase != Evacuating {
 		t.Errorf("a release says nothing of an earlier owner's requests: %s", kept.Encode())
 	}
-	if r = r.Released(true, t0); r.Doubt {
+	if r = r.Released(true, t0); r.Unconfirmed {
 		t.Errorf("%s", r.Encode())
 	}
 }
@@ -267,14 +267,14 @@ func TestAPurgeCountsOnlyUnderItsClaim(t *testing.T) {
 
 func TestAHostThatIsBackReturnsOnceItIsEvacuated(t *testing.T) {
 	r := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0)
-	r, changed := r.Seen(BackOn, t0)
+	r, changed := r.WithPowerSeen(PowerOn, t0)
 	if !changed || r.Phase != Evacuating {
 		t.Errorf("%s", r.Encode())
 	}
-	if again, changed := r.Seen(BackOn, t0.Add(time.Hour)); changed {
+	if again, changed := r.WithPowerSeen(PowerOn, t0.Add(time.Hour)); changed {
 		t.Errorf("said twice: %s", again.Encode())
 	}
-	if r = r.Settled(t0); r.Phase != Returning || r.Owner != "" {
+	if r = r.Finished(t0); r.Phase != Returning || r.Owner != "" {
 		t.Errorf("%s", r.Encode())
 	}
 }
@@ -282,130 +282,130 @@ func TestAHostThatIsBackReturnsOnceItIsEvacuated(t *testing.T) {
 func TestSignsOfAHostOnlyGrow(t *testing.T) {
 	r := NewlyFenced("h", "", Stamp{At: t0})
 	for _, c := range []struct {
-		seen, want Back
+		seen, want PowerSeen
 		changed    bool
 	}{
-		{NotBack, NotBack, false}, {BackOn, BackOn, true}, {BackOn, BackOn, false},
-		{BackRunning, BackRunning, true}, {BackOn, BackRunning, false}, {NotBack, BackRunning, false},
+		{PowerOff, PowerOff, false}, {PowerOn, PowerOn, true}, {PowerOn, PowerOn, false},
+		{ComputeRunning, ComputeRunning, true}, {PowerOn, ComputeRunning, false}, {PowerOff, ComputeRunning, false},
 	} {
-		next, changed := r.Seen(c.seen, t0)
-		if r = next; r.Back != c.want || changed != c.changed {
-			t.Errorf("%q seen: %q, changed %v", c.seen, r.Back, changed)
+		next, changed := r.WithPowerSeen(c.seen, t0)
+		if r = next; r.Power != c.want || changed != c.changed {
+			t.Errorf("%q seen: %q, changed %v", c.seen, r.Power, changed)
 		}
 	}
-	if r, _ = r.FencedAgain("", Stamp{At: t0.Add(time.Second)}); r.Back != NotBack {
+	if r, _ = r.FencedAgain("", Stamp{At: t0.Add(time.Second)}); r.Power != PowerOff {
 		t.Errorf("fenced again: %s", r.Encode())
 	}
 }
 
 func TestResumedEndsWhenTheHostIsSeenOn(t *testing.T) {
-	resumed := NewlyFenced("h", "", Stamp{At: t0}).Held(Resumed, Wait{}, t0)
-	if resumed.Overruled() {
+	resumed := NewlyFenced("h", "", Stamp{At: t0}).Held(Resumed, Status{}, t0)
+	if resumed.PowerOverridden() {
 		t.Error("resumed while the host was off: that is the guard overruled, not the danger")
 	}
-	on, _ := resumed.Seen(BackOn, t0)
-	if on.Hold != "" || on.Overruled() {
+	on, _ := resumed.WithPowerSeen(PowerOn, t0)
+	if on.Hold != "" || on.PowerOverridden() {
 		t.Errorf("the host came on after the word: %s", on.Encode())
 	}
-	if again := on.Held(HeldBySource, Wait{}, t0).Held(Resumed, Wait{}, t0); !again.Overruled() || again.OnHold() {
+	if again := on.Held(HeldBySource, Status{}, t0).Held(Resumed, Status{}, t0); !again.PowerOverridden() || again.OnHold() {
 		t.Errorf("resumed although the host is on: %s", again.Encode())
 	}
-	if held := on.Held(HeldBySource, Wait{}, t0); held.OnHold() || held.Settled(t0).Hold != "" {
+	if held := on.Held(HeldBySource, Status{}, t0); held.OnHold() || held.Finished(t0).Hold != "" {
 		t.Errorf("held by its source is carried, and over when nothing is left: %s", held.Encode())
 	}
 }
 
 func TestAHostIsFencedAgainOnceByItself(t *testing.T) {
-	r, may := NewlyFenced("h", "", Stamp{At: t0}).Refencing(BackOn, t0)
-	if !may || r.Refenced != 1 || r.Back != BackOn {
+	r, may := NewlyFenced("h", "", Stamp{At: t0}).Refencing(PowerOn, t0)
+	if !may || r.Refenced != 1 || r.Power != PowerOn {
 		t.Fatalf("%s", r.Encode())
 	}
-	if _, may = r.Refencing(BackRunning, t0); !may {
+	if _, may = r.Refencing(ComputeRunning, t0); !may {
 		t.Error("a fencing that failed may be tried again")
 	}
 	if r, _ = r.FencedAgain("", Stamp{At: t0.Add(time.Second)}); r.Gen != 2 || r.Refenced != 1 {
 		t.Fatalf("%s", r.Encode())
 	}
-	if _, may = r.Refencing(BackOn, t0); may {
+	if _, may = r.Refencing(PowerOn, t0); may {
 		t.Error("on again after that: an operator's to decide")
 	}
 }
 
 func TestAReasonIsAWitness(t *testing.T) {
-	full := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0).Witness()
-	told := Witness{Gen: 7, ID: "a1", Since: t0, At: t0.Add(time.Hour), Span: 9 * time.Second, Claim: "ctl1/x"}
+	full := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0).NovaMarker()
+	told := NovaMarker{Gen: 7, ID: "a1", Since: t0, FencedAt: t0.Add(time.Hour), Uncertainty: 9 * time.Second, Claim: "ctl1/x"}
 	for text, want := range map[string]struct {
-		witness Witness
+		witness NovaMarker
 		ours    bool
 	}{
-		full.Reason():                           {full, true},
-		Witness{Gen: 7, Since: t0}.Reason():     {Witness{Gen: 7, Since: t0}, true},
-		told.Reason():                           {told, true},
-		"nova-evac":                             {Witness{}, true},
-		"nova-evac: gen=3 is what I left here":  {Witness{}, true},
-		"disk being replaced":                   {Witness{}, false},
-		"":                                      {Witness{}, false},
-		"nova-evac gen=x since=then claim=a/b:": {Witness{Claim: "a/b:"}, true},
+		full.DisabledReason():                          {full, true},
+		NovaMarker{Gen: 7, Since: t0}.DisabledReason(): {NovaMarker{Gen: 7, Since: t0}, true},
+		told.DisabledReason():                          {told, true},
+		"nova-evac":                                    {NovaMarker{}, true},
+		"nova-evac: gen=3 is what I left here":         {NovaMarker{}, true},
+		"disk being replaced":                          {NovaMarker{}, false},
+		"":                                             {NovaMarker{}, false},
+		"nova-evac gen=x since=then claim=a/b:":        {NovaMarker{Claim: "a/b:"}, true},
 	} {
-		if witness, ours := ParseReason(text); witness != want.witness || ours != want.ours {
+		if witness, ours := ParseMarker(text); witness != want.witness || ours != want.ours {
 			t.Errorf("%q: %+v %v", text, witness, ours)
 		}
 	}
 	for _, node := range []string{"", "node-1", strings.Repeat("n", 200)} {
-		w := Witness{Gen: 1 << 30, ID: newID(t0), Since: t0, At: t0, Span: 24 * time.Hour,
+		w := NovaMarker{Gen: 1 << 30, ID: newID(t0), Since: t0, FencedAt: t0, Uncertainty: 24 * time.Hour,
 			Claim: strings.Repeat("n", 64) + "/mmmmmmmmm/1000.zzzzzzz", Node: node}
-		if n := len(w.Reason()); n > 255 {
+		if n := len(w.DisabledReason()); n > 255 {
 			t.Errorf("%d characters: Nova takes 255", n)
 		}
 		if len(node) > 100 {
 			w.Node = "" // there is no room for it
 		}
-		if read, _ := ParseReason(w.Reason()); read != w {
+		if read, _ := ParseMarker(w.DisabledReason()); read != w {
 			t.Errorf("read back: %+v", read)
 		}
 	}
 }
 
 func TestAnOperatorsHoldEndsWhenTheHostReturnsAndStaysWhenItIsFencedAgain(t *testing.T) {
-	held := NewlyFenced("h", "", Stamp{At: t0}).Held(HeldByOperator, Say(HeldByHand("h", "the disks")), t0)
+	held := NewlyFenced("h", "", Stamp{At: t0}).Held(HeldByOperator, Join(OperatorHoldMessage("h", "the disks")), t0)
 	if got := held.Returned("", t0); got.Hold != "" || got.OnHold() {
 		t.Errorf("returned: %s", got.Encode())
 	}
-	if got := held.NextGeneration("", Stamp{At: t0}); got.Hold != HeldByOperator || got.Wait != held.Wait {
+	if got := held.NextGeneration("", Stamp{At: t0}); got.Hold != HeldByOperator || got.Status != held.Status {
 		t.Errorf("fenced again: %s", got.Encode())
 	}
-	held.Wish, held.Wait = WishForget, WaitFor("Nova does not answer")
-	if got := held.NextGeneration("", Stamp{At: t0}); got.Wait != Say(HeldByHand("h", "")) {
+	held.Request, held.Status = RequestForget, WaitFor("Nova does not answer")
+	if got := held.NextGeneration("", Stamp{At: t0}); got.Status != Join(OperatorHoldMessage("h", "")) {
 		t.Errorf("fenced again while an operator wanted something else: %s", got.Encode())
 	}
 }
 
 func TestALaterWitnessCorrectsARecord(t *testing.T) {
 	r := NewlyFenced("h", "n", Stamp{At: t0}).Claimed("ctl1", false, t0)
-	found := Witness{Gen: 3, ID: r.ID, Since: t0.Add(time.Hour), Claim: "ctl2/x", Node: "n"}
-	got := r.Corrected(found, t0.Add(2*time.Hour))
-	if got.Witness() != found || got.Owner != "" || got.Phase != Fenced || !got.Doubt || got.Node != "n" {
+	found := NovaMarker{Gen: 3, ID: r.ID, Since: t0.Add(time.Hour), Claim: "ctl2/x", Node: "n"}
+	got := r.CorrectedFrom(found, t0.Add(2*time.Hour))
+	if got.NovaMarker() != found || got.Owner != "" || got.Phase != Fenced || !got.Unconfirmed || got.Node != "n" {
 		t.Errorf("%s", got.Encode())
 	}
 	nameless := r
 	nameless.Node = ""
-	if got := nameless.Corrected(found, t0); got.Node != "n" {
+	if got := nameless.CorrectedFrom(found, t0); got.Node != "n" {
 		t.Errorf("the node that Nova names is lost: %s", got.Encode())
 	}
 	found.Gen, found.Since = 1, t0
-	if got := r.Corrected(found, t0); got.Gen != 1 || got.Phase != Evacuating || got.Claim != "ctl2/x" || got.Owner != "" || !got.Since.Equal(t0) {
+	if got := r.CorrectedFrom(found, t0); got.Gen != 1 || got.Phase != Evacuating || got.Claim != "ctl2/x" || got.Owner != "" || !got.Since.Equal(t0) {
 		t.Errorf("%s", got.Encode())
 	}
-	other := Witness{Gen: 1, ID: "other", Since: t0.Add(-time.Hour), Claim: "ctl2/x", Node: "n"}
-	if got := r.Corrected(other, t0); got.Gen != 1 || got.ID != r.ID || got.Phase != Evacuating || got.Claim != "ctl2/x" || !got.Doubt {
+	other := NovaMarker{Gen: 1, ID: "other", Since: t0.Add(-time.Hour), Claim: "ctl2/x", Node: "n"}
+	if got := r.CorrectedFrom(other, t0); got.Gen != 1 || got.ID != r.ID || got.Phase != Evacuating || got.Claim != "ctl2/x" || !got.Unconfirmed {
 		t.Errorf("another record's, while this one is carried: %s", got.Encode())
 	}
-	back, _ := r.Settled(t0).Seen(BackRunning, t0)
+	back, _ := r.Finished(t0).WithPowerSeen(ComputeRunning, t0)
 	back.Refenced = 1 // that was about the other fencing
-	if got := back.Corrected(other, t0); got.Witness() != other || got.Phase != Fenced || !got.Doubt || got.Back != BackRunning || got.Refenced != 0 {
+	if got := back.CorrectedFrom(other, t0); got.NovaMarker() != other || got.Phase != Fenced || !got.Unconfirmed || got.Power != ComputeRunning || got.Refenced != 0 {
 		t.Errorf("another record's, when this one is finished: %s", got.Encode())
 	}
-	if got := Recovered("h", found, t0); got.Witness() != found || got.NodeName() != "n" || got.Phase != Fenced || !got.Doubt {
+	if got := FromMarker("h", found, t0); got.NovaMarker() != found || got.NodeName() != "n" || got.Phase != Fenced || !got.Unconfirmed {
 		t.Errorf("%s", got.Encode())
 	}
 }
@@ -418,7 +418,7 @@ func TestAHoldOutlivesAFencingOnlyIfAnOperatorMadeIt(t *testing.T) {
 		}
 	}
 	held := r.Claimed("ctl1", false, t0).Held(HeldByOperator, WaitFor("disks are looked at"), t0).Released(true, t0)
-	if !held.OnHold() || held.Owner != "" || held.Wait != WaitFor("disks are looked at") {
+	if !held.OnHold() || held.Owner != "" || held.Status != WaitFor("disks are looked at") {
 		t.Errorf("%s", held.Encode())
 	}
 }
@@ -448,19 +448,19 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%q was parsed, its encoding %q is refused: %v", value, r.Encode(), err)
 		}
-		if diff := cmp.Diff(r, again, cmpopts.EquateComparable(Wait{})); diff != "" {
+		if diff := cmp.Diff(r, again, cmpopts.EquateComparable(Status{})); diff != "" {
 			t.Fatal(diff)
 		}
 	})
 }
 
 func TestWhichOfTwoWitnessesIsLater(t *testing.T) {
-	at := func(gen int, id string, minute int) Witness {
-		return Witness{Gen: gen, ID: id, Since: t0.Add(time.Duration(minute) * time.Minute)}
+	at := func(gen int, id string, minute int) NovaMarker {
+		return NovaMarker{Gen: gen, ID: id, Since: t0.Add(time.Duration(minute) * time.Minute)}
 	}
 	for _, c := range []struct {
 		name               string
-		w, than            Witness
+		w, than            NovaMarker
 		later, other, same bool
 	}{
 		{"the same fencing", at(1, "a", 0), at(1, "a", 0), false, false, true},
@@ -470,11 +470,11 @@ func TestWhichOfTwoWitnessesIsLater(t *testing.T) {
 		{"of an older version, later", at(1, "", 9), at(2, "a", 0), true, false, false},
 		{"of an older version, earlier", at(2, "", -9), at(1, "a", 0), false, false, false},
 		{"of an older version, the same", at(1, "", 0), at(1, "a", 0), false, false, true},
-		{"without a time, a later generation", Witness{Gen: 2}, at(1, "", 0), true, false, false},
+		{"without a time, a later generation", NovaMarker{Gen: 2}, at(1, "", 0), true, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.w.Later(c.than) != c.later || c.w.Other(c.than) != c.other || c.w.Same(c.than) != c.same {
-				t.Errorf("later %v, other %v, same %v", c.w.Later(c.than), c.w.Other(c.than), c.w.Same(c.than))
+			if c.w.LaterThan(c.than) != c.later || c.w.OtherRecord(c.than) != c.other || c.w.SameFencing(c.than) != c.same {
+				t.Errorf("later %v, other %v, same %v", c.w.LaterThan(c.than), c.w.OtherRecord(c.than), c.w.SameFencing(c.than))
 			}
 		})
 	}
@@ -485,7 +485,7 @@ func TestAnOlderNextOwnerDoubtsAllInstances(t *testing.T) {
 	if !strings.Contains(r.Encode(), " doubt=1048575 ") {
 		t.Errorf("an older version counts by ids: %s", r.Encode())
 	}
-	if again, err := Parse(r.Host, r.Encode()); err != nil || again.Doubt {
+	if again, err := Parse(r.Host, r.Encode()); err != nil || again.Unconfirmed {
 		t.Errorf("the owner itself has no doubt: %+v, %v", again, err)
 	}
 	if released := r.Released(true, r.Since); strings.Contains(released.Encode(), "doubt") {
@@ -499,26 +499,26 @@ func TestAWishIsOfOneGeneration(t *testing.T) {
 	const text = "phase=evacuating gen=2 since=2026-03-01T03:00:00Z total=0 done=0 failed=0 skipped=0 updated=2026-03-01T03:00:00Z hold=operator wish=admit/"
 	now := time.Date(2026, 3, 1, 4, 0, 0, 0, time.UTC)
 	r, err := Parse("compute-1", text+"2")
-	if err != nil || r.Wish != WishAdmit || r.OnHold() || r.Encode() != text+"2" {
+	if err != nil || r.Request != RequestAdmit || r.OnHold() || r.Encode() != text+"2" {
 		t.Errorf("%v, %s", err, r.Encode())
 	}
-	if r.Wished("", now).Hold != HeldByOperator || !r.Wished("", now).OnHold() {
+	if r.WithRequest("", now).Hold != HeldByOperator || !r.WithRequest("", now).OnHold() {
 		t.Error("the hold is forgotten")
 	}
-	if r, err = Parse("compute-1", text+"1"); err != nil || r.Wish != "" || !r.OnHold() {
+	if r, err = Parse("compute-1", text+"1"); err != nil || r.Request != "" || !r.OnHold() {
 		t.Errorf("it is of the fencing before: %v, %s", err, r.Encode())
 	}
-	r = r.Wished(WishAdmit, now)
-	if next := r.NextGeneration("", Stamp{At: now}); next.Wish != "" {
+	r = r.WithRequest(RequestAdmit, now)
+	if next := r.NextGeneration("", Stamp{At: now}); next.Request != "" {
 		t.Errorf("it has outlived a fencing: %s", next.Encode())
 	}
-	if done := r.Settled(now); done.Wish != WishAdmit || done.Hold != "" {
+	if done := r.Finished(now); done.Request != RequestAdmit || done.Hold != "" {
 		t.Errorf("%s", done.Encode())
 	}
-	if held := r.Held(HeldByOperator, Wait{}, now); held.Wish != "" {
+	if held := r.Held(HeldByOperator, Status{}, now); held.Request != "" {
 		t.Errorf("an operator has held it since: %s", held.Encode())
 	}
-	if held := r.Wished(WishForget, now).Held(HeldByName, Wait{}, now); held.Wish != WishForget || held.OnHold() {
+	if held := r.WithRequest(RequestForget, now).Held(HeldByName, Status{}, now); held.Request != RequestForget || held.OnHold() {
 		t.Errorf("nobody knows which host it is, and it is not forgotten: %s", held.Encode())
 	}
 }
@@ -542,11 +542,11 @@ func TestASelectiveRecordIsOwnedAndHeldForOlderVersions(t *testing.T) {
 	}{
 		{"an owner evacuates it", owned, "ctl1", "guard"},
 		{"its owner was stopped", released, "ctl1", "guard"},
-		{"the guard holds it", released.Held(HeldByGuard, Wait{}, t0), "ctl1", "guard"},
-		{"an operator has resumed it", released.Held(Resumed, Wait{}, t0), "ctl1", "guard"},
-		{"an operator holds it", released.Held(HeldByOperator, Wait{}, t0), "", "operator"},
+		{"the guard holds it", released.Held(HeldByGuard, Status{}, t0), "ctl1", "guard"},
+		{"an operator has resumed it", released.Held(Resumed, Status{}, t0), "ctl1", "guard"},
+		{"an operator holds it", released.Held(HeldByOperator, Status{}, t0), "", "operator"},
 		{"it was fenced again", owned.NextGeneration("", Stamp{At: t0}), "ctl1", "guard"},
-		{"it is evacuated", owned.Settled(t0), "ctl1", "guard"},
+		{"it is evacuated", owned.Finished(t0), "ctl1", "guard"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := c.r.Encode()

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// SameFencing is how long after a fencing another `off` counts as its repetition, if the host was
+// RepeatedFencingWindow is how long after a fencing another `off` counts as its repetition, if the host was
 // not seen back. Pacemaker repeats a fencing up to ten times in a row when a device of the level
 // fails. No compute host boots, takes up instances, fails and is fenced again in less time.
-const SameFencing = time.Minute
+const RepeatedFencingWindow = time.Minute
 
 // clockStep is the most that a clock is set back at once while something like NTP keeps its time.
 const clockStep = 5 * time.Second
@@ -26,7 +26,7 @@ type Stamp struct {
 
 // NewlyFenced returns the record of a host that was fenced and had none before.
 func NewlyFenced(host, node string, now Stamp) Record {
-	return Record{Host: host, Node: node, Phase: Fenced, Gen: 1, ID: newID(now.At), By: now.By,
+	return Record{Host: host, Node: node, Phase: Fenced, Gen: 1, ID: newID(now.At), StampedBy: now.By,
 		Since: now.At, Updated: now.At}
 }
 
@@ -50,7 +50,7 @@ func (r Record) FirstFenced() time.Time {
 func (r Record) FencedAgain(node string, now Stamp) (Record, bool) {
 	// If another machine's clock has stamped Since, the difference does not tell how long ago that was.
 	ago := now.At.Sub(r.Since)
-	same := r.Back == NotBack && r.By == now.By && ago >= -clockStep && ago < SameFencing
+	same := r.Power == PowerOff && r.StampedBy == now.By && ago >= -clockStep && ago < RepeatedFencingWindow
 	if same && r.Unfinished() {
 		if r.Node != "" || node == "" || node == r.Host {
 			return r, false
@@ -68,72 +68,72 @@ func (r Record) FencedAgain(node string, now Stamp) (Record, bool) {
 // part. It keeps what was read: an owner may be at work. Under any claim, instances may have been sent.
 func (r Record) FencedUnreadable(node string, now Stamp) Record {
 	next := r.NextGeneration(node, now)
-	next.Doubt = r.Doubt || r.Owner != "" || r.Claim != ""
+	next.Unconfirmed = r.Unconfirmed || r.Owner != "" || r.Claim != ""
 	return next
 }
 
 // NextGeneration returns the record of the host's next fencing.
 func (r Record) NextGeneration(node string, now Stamp) Record {
-	hold, wait := r.Hold, r.Wait
+	hold, wait := r.Hold, r.Status
 	switch {
 	case hold != HeldByOperator:
-		hold, wait = "", Wait{} // the hold was about the last fencing
-	case !r.OnHold() || wait == Wait{}: // the text was about an operator's wish
-		wait = Say(HeldByHand(r.Host, ""))
+		hold, wait = "", Status{} // the hold was about the last fencing
+	case !r.OnHold() || wait == Status{}: // the text was about an operator's wish
+		wait = Join(OperatorHoldMessage(r.Host, ""))
 	}
 	since := now.At
 	if r.ID == "" && !since.After(r.Since) { // without an ID, only Since tells the generations apart: see Later
 		since = r.Since.Add(time.Second)
 	}
-	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, By: now.By, Since: since,
-		Updated: now.At, Hold: hold, Wait: wait,
-		Refenced: r.Refenced, Extra: r.Extra, Selective: r.Selective, Named: r.Named,
+	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
+		Updated: now.At, Hold: hold, Status: wait,
+		Refenced: r.Refenced, Extra: r.Extra, Selective: r.Selective, NameConfirmed: r.NameConfirmed,
 		// An owner that is still at work keeps the host, and the doubt about
 		// its requests. Without them another owner could begin beside it.
-		Owner: r.Owner, Claim: r.Claim, Doubt: r.Doubt}
+		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
 }
 
-// To returns the record in a phase. Nothing else changes the
+// WithPhase returns the record in a phase. Nothing else changes the
 // phase of a record. An evacuated host that is on is Returning.
-func (r Record) To(phase Phase) Record {
-	if phase == Evacuated && r.Back != NotBack {
+func (r Record) WithPhase(phase Phase) Record {
+	if phase == Evacuated && r.Power != PowerOff {
 		phase = Returning
 	}
 	r.Phase = phase
 	return r
 }
 
-// Seen notes a sign that the host is on. It returns false if the sign is known
+// WithPowerSeen notes a sign that the host is on. It returns false if the sign is known
 // already. It ends an operator's Resumed, which was about a host that was off.
-func (r Record) Seen(back Back, now time.Time) (Record, bool) {
-	if !back.Beyond(r.Back) {
+func (r Record) WithPowerSeen(back PowerSeen, now time.Time) (Record, bool) {
+	if !back.StrongerThan(r.Power) {
 		return r, false
 	}
-	r.Back, r.Updated = back, now
-	r = r.To(r.Phase)
+	r.Power, r.Updated = back, now
+	r = r.WithPhase(r.Phase)
 	if r.Hold == Resumed {
 		r.Hold = ""
 	}
 	return r, true
 }
 
-// Overruled reports whether an operator wants the host evacuated although it is known to be on.
-func (r Record) Overruled() bool { return r.Back != NotBack && r.Hold == Resumed }
+// PowerOverridden reports whether an operator wants the host evacuated although it is known to be on.
+func (r Record) PowerOverridden() bool { return r.Power != PowerOff && r.Hold == Resumed }
 
 // WentOff notes that a host which was known to be on is off.
 // An operator's Resumed stays until the host is seen on again.
 func (r Record) WentOff(now time.Time) Record {
-	r.Back, r.Updated = NotBack, now
+	r.Power, r.Updated = PowerOff, now
 	return r
 }
 
 // Refencing notes that the host is to be fenced again in this generation.
 // It returns false if that was already done in an earlier generation.
-func (r Record) Refencing(back Back, now time.Time) (Record, bool) {
+func (r Record) Refencing(back PowerSeen, now time.Time) (Record, bool) {
 	if r.Refenced != 0 && r.Refenced != r.Gen {
 		return r, false
 	}
-	r, _ = r.Seen(back, now)
+	r, _ = r.WithPowerSeen(back, now)
 	r.Refenced, r.Updated = r.Gen, now
 	return r, true
 }
@@ -141,42 +141,42 @@ func (r Record) Refencing(back Back, now time.Time) (Record, bool) {
 // Claimed returns the record with a new owner. inDoubt is true if
 // the last owner may have sent instances that Nova does not show.
 func (r Record) Claimed(owner string, inDoubt bool, now time.Time) Record {
-	r = r.To(Evacuating)
-	r.Doubt = r.Doubt || inDoubt
+	r = r.WithPhase(Evacuating)
+	r.Unconfirmed = r.Unconfirmed || inDoubt
 	r.Owner, r.Updated = owner, now
 	// No owner claims one host twice within a millisecond.
-	r.Claim = fmt.Sprintf("%s/%s/%d", owner, strconv.FormatInt(now.UnixMilli(), 36), everything)
+	r.Claim = fmt.Sprintf("%s/%s/%d", owner, strconv.FormatInt(now.UnixMilli(), 36), allInstances)
 	return r
 }
 
-// Corrected returns the record of a host for which Nova names a later claim or a later
+// CorrectedFrom returns the record of a host for which Nova names a later claim or a later
 // fencing. It has no owner, and a doubt: instances may have been sent that Nova does not show.
-func (r Record) Corrected(found Witness, now time.Time) Record {
-	if back := r.Back; found.Later(r.Witness()) || found.Other(r.Witness()) && !r.Unfinished() {
-		other := found.Other(r.Witness())
+func (r Record) CorrectedFrom(found NovaMarker, now time.Time) Record {
+	if back := r.Power; found.LaterThan(r.NovaMarker()) || found.OtherRecord(r.NovaMarker()) && !r.Unfinished() {
+		other := found.OtherRecord(r.NovaMarker())
 		r = r.NextGeneration(cmp.Or(found.Node, r.Node), Stamp{now, ""})
 		r.Gen = found.Gen
 		if !found.Since.IsZero() {
 			r.Since = found.Since
 		}
 		if other { // nobody knows which of the two fencings is the later one
-			r.ID, r.Back, r.Refenced = found.ID, back, 0
+			r.ID, r.Power, r.Refenced = found.ID, back, 0
 		}
 	}
 	r.Owner, r.Claim, r.Updated = "", found.Claim, now
-	r.Doubt, r.Wait = true, ForSupervisor
+	r.Unconfirmed, r.Status = true, AwaitingOwner
 	return r
 }
 
-// Recovered returns a record for a host whose record is lost, made from its witness in
+// FromMarker returns a record for a host whose record is lost, made from its witness in
 // Nova. If the witness names a claim, any of the host's instances may have been sent.
-func Recovered(host string, found Witness, now time.Time) Record {
+func FromMarker(host string, found NovaMarker, now time.Time) Record {
 	r := NewlyFenced(host, found.Node, Stamp{now, ""})
 	r.Gen, r.ID, r.Claim = max(found.Gen, 1), found.ID, found.Claim
 	if !found.Since.IsZero() {
 		r.Since = found.Since
 	}
-	r.Doubt = found.Claim != ""
+	r.Unconfirmed = found.Claim != ""
 	return r
 }
 
@@ -185,10 +185,10 @@ func Recovered(host string, found Witness, now time.Time) Record {
 func (r Record) Released(doubtOver bool, now time.Time) Record {
 	r.Owner, r.Updated = "", now
 	if doubtOver {
-		r.Doubt = false
+		r.Unconfirmed = false
 	}
 	if !r.OnHold() {
-		r.Wait = ForSupervisor
+		r.Status = AwaitingOwner
 	}
 	return r
 }
@@ -197,17 +197,17 @@ func (r Record) Released(doubtOver bool, now time.Time) Record {
 // evacuated, the owner may have sent instances that Nova does not show.
 func (r Record) Disowned(now time.Time) Record {
 	r.Owner, r.Updated = "", now
-	r.Doubt = r.Doubt || r.Unfinished()
+	r.Unconfirmed = r.Unconfirmed || r.Unfinished()
 	if !r.OnHold() && r.Unfinished() {
-		r.Wait = ForSupervisor
+		r.Status = AwaitingOwner
 	}
 	return r
 }
 
-// Settled returns the record when nothing is left to evacuate.
-func (r Record) Settled(now time.Time) Record {
-	r = r.To(Evacuated)
-	r.Owner, r.Doubt, r.Updated = "", false, now
+// Finished returns the record when nothing is left to evacuate.
+func (r Record) Finished(now time.Time) Record {
+	r = r.WithPhase(Evacuated)
+	r.Owner, r.Unconfirmed, r.Updated = "", false, now
 	if r.Hold != Resumed { // an operator's wish may have ended the evacuation in spite of a hold
 		r.Hold = ""
 	}
@@ -216,13 +216,13 @@ func (r Record) Settled(now time.Time) Record {
 
 // Reopened returns the record of an evacuated host from which more instances leave.
 func (r Record) Reopened(now time.Time) Record {
-	r = r.To(Evacuating)
-	r.Updated, r.Wait = now, ForSupervisor
+	r = r.WithPhase(Evacuating)
+	r.Updated, r.Status = now, AwaitingOwner
 	return r
 }
 
-// Powering returns the record of an evacuated host while owner powers the host on.
-func (r Record) Powering(owner string, now time.Time) Record {
+// WithOwner returns the record of an evacuated host while owner powers the host on.
+func (r Record) WithOwner(owner string, now time.Time) Record {
 	r.Owner, r.Updated = owner, now
 	return r
 }
@@ -230,36 +230,36 @@ func (r Record) Powering(owner string, now time.Time) Record {
 // Returned returns the record of a host that is on again and was evacuated,
 // or is back with its instances. owner, if any, is about to let it in.
 func (r Record) Returned(owner string, now time.Time) Record {
-	r, _ = r.Seen(BackOn, now)
-	r = r.To(Returning)
-	r.Hold, r.Owner, r.Updated, r.Wait = "", owner, now, Wait{}
+	r, _ = r.WithPowerSeen(PowerOn, now)
+	r = r.WithPhase(Returning)
+	r.Hold, r.Owner, r.Updated, r.Status = "", owner, now, Status{}
 	return r
 }
 
 // Held returns the record with a hold and the reason for it. The record's owner, if
 // there is one, then releases it. A host that the guard holds counts as not begun. An
 // earlier wish ends, except for the wish to forget a host whose name in Nova is unclear.
-func (r Record) Held(by Hold, why Wait, now time.Time) Record {
+func (r Record) Held(by Hold, why Status, now time.Time) Record {
 	if by == HeldByGuard {
-		r = r.To(Fenced)
+		r = r.WithPhase(Fenced)
 	}
-	if by != HeldByName || r.Wish != WishForget {
-		r.Wish = ""
+	if by != HeldByName || r.Request != RequestForget {
+		r.Request = ""
 	}
-	r.Hold, r.Wait, r.Updated = by, why, now
+	r.Hold, r.Status, r.Updated = by, why, now
 	return r
 }
 
-// Wished returns the record with an operator's wish, which counts more than
+// WithRequest returns the record with an operator's wish, which counts more than
 // any hold. An empty wish takes the last one back, and the hold counts again.
-func (r Record) Wished(wish Wish, now time.Time) Record {
-	r.Wish, r.Updated = wish, now
+func (r Record) WithRequest(wish OperatorRequest, now time.Time) Record {
+	r.Request, r.Updated = wish, now
 	return r
 }
 
-// HeldFor sets HeldBySource if source says that instances may
+// WithSourceHold sets HeldBySource if source says that instances may
 // run on the host, and clears it if not. Any other hold stays.
-func (r Record) HeldFor(source bool) Record {
+func (r Record) WithSourceHold(source bool) Record {
 	switch {
 	case source && r.Hold == "":
 		r.Hold = HeldBySource
@@ -272,7 +272,7 @@ func (r Record) HeldFor(source bool) Record {
 // OnHold reports whether no owner may evacuate the host now. A host with
 // HeldBySource has an owner, which follows the instances that were sent.
 func (r Record) OnHold() bool {
-	if r.Wish == WishAdmit || r.Wish == WishForget {
+	if r.Request == RequestAdmit || r.Request == RequestForget {
 		return false
 	}
 	return r.Hold == HeldByGuard || r.Hold == HeldByOperator || r.Hold == HeldByName
@@ -319,17 +319,17 @@ var hostName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
 // disable from an operator's.
 const ReasonPrefix = "nova-evac"
 
-// Witness is the part of a record that also stands in Nova, as the disabled_reason of the host's service. When
+// NovaMarker is the part of a record that also stands in Nova, as the disabled_reason of the host's service. When
 // two partitions of a cluster merge, the CIB can lose acknowledged writes. A comparison with Nova shows that.
-type Witness struct {
+type NovaMarker struct {
 	// Gen, ID and Since are those of the record.
 	Gen   int
 	ID    string
 	Since time.Time
-	// At is when the host was fenced at the earliest, by Nova's clock. It may have been
+	// FencedAt is when the host was fenced at the earliest, by Nova's clock. It may have been
 	// up to Span later, in whole seconds. Zero: nobody who told Nova knew the moment.
-	At   time.Time
-	Span time.Duration
+	FencedAt    time.Time
+	Uncertainty time.Duration
 	// Claim is the last claim under which anything was sent; empty: nothing was.
 	Claim string
 	// Node is the cluster's name of the host; empty: it is the record's. If the record
@@ -337,23 +337,23 @@ type Witness struct {
 	Node string
 }
 
-// Witness returns the witness that Nova should hold for this record.
-func (r Record) Witness() Witness {
-	return Witness{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node}
+// NovaMarker returns the witness that Nova should hold for this record.
+func (r Record) NovaMarker() NovaMarker {
+	return NovaMarker{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node}
 }
 
-// Other reports whether two witnesses are of different records of the host. Then
+// OtherRecord reports whether two witnesses are of different records of the host. Then
 // the host was let in between the two, and nothing tells which one is later.
-func (w Witness) Other(than Witness) bool {
+func (w NovaMarker) OtherRecord(than NovaMarker) bool {
 	return w.ID != "" && than.ID != "" && w.ID != than.ID
 }
 
-// Later reports whether w is about a later fencing than another witness of the
+// LaterThan reports whether w is about a later fencing than another witness of the
 // same record. If a version that makes no IDs has written one of them, the clocks
 // decide. Gen does not, because it begins at 1 again after the host was let in.
-func (w Witness) Later(than Witness) bool {
+func (w NovaMarker) LaterThan(than NovaMarker) bool {
 	switch {
-	case w.Other(than):
+	case w.OtherRecord(than):
 		return false
 	case w.ID != "" && w.ID == than.ID:
 		return w.Gen > than.Gen
@@ -363,21 +363,21 @@ func (w Witness) Later(than Witness) bool {
 	return w.Since.Truncate(time.Second).After(than.Since.Truncate(time.Second))
 }
 
-// Same reports whether two witnesses are about one fencing.
-func (w Witness) Same(as Witness) bool {
-	return !w.Other(as) && w.Gen == as.Gen && w.Since.Truncate(time.Second).Equal(as.Since.Truncate(time.Second))
+// SameFencing reports whether two witnesses are about one fencing.
+func (w NovaMarker) SameFencing(as NovaMarker) bool {
+	return !w.OtherRecord(as) && w.Gen == as.Gen && w.Since.Truncate(time.Second).Equal(as.Since.Truncate(time.Second))
 }
 
-// Reason returns the witness as a disabled_reason.
-func (w Witness) Reason() string {
+// DisabledReason returns the witness as a disabled_reason.
+func (w NovaMarker) DisabledReason() string {
 	text := fmt.Sprintf("%s gen=%d", ReasonPrefix, w.Gen)
 	if w.ID != "" {
 		text += " id=" + w.ID
 	}
 	text += " since=" + w.Since.UTC().Format(timeFormat)
-	if !w.At.IsZero() {
-		text += " at=" + w.At.UTC().Format(timeFormat)
-		if seconds := int(w.Span / time.Second); seconds > 0 {
+	if !w.FencedAt.IsZero() {
+		text += " at=" + w.FencedAt.UTC().Format(timeFormat)
+		if seconds := int(w.Uncertainty / time.Second); seconds > 0 {
 			text += " span=" + strconv.Itoa(seconds)
 		}
 	}
@@ -394,8 +394,8 @@ func (w Witness) Reason() string {
 // maxReason is the longest disabled_reason that Nova takes.
 const maxReason = 255
 
-// ParseReason reads a witness from a disabled_reason. ours is false if somebody else has disabled the service.
-func ParseReason(reason string) (w Witness, ours bool) {
+// ParseMarker reads a witness from a disabled_reason. ours is false if somebody else has disabled the service.
+func ParseMarker(reason string) (w NovaMarker, ours bool) {
 	text, ours := strings.CutPrefix(reason, ReasonPrefix)
 	if !ours {
 		return w, false
@@ -411,10 +411,10 @@ func ParseReason(reason string) (w Witness, ours bool) {
 		case "since":
 			w.Since, _ = time.Parse(timeFormat, value)
 		case "at":
-			w.At, _ = time.Parse(timeFormat, value)
+			w.FencedAt, _ = time.Parse(timeFormat, value)
 		case "span":
 			seconds, _ := number(value)
-			w.Span = time.Duration(seconds) * time.Second
+			w.Uncertainty = time.Duration(seconds) * time.Second
 		case "claim":
 			w.Claim = value
 		case "node":

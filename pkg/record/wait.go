@@ -10,13 +10,13 @@ import (
 	"unicode/utf8"
 )
 
-// Wait is a text that says what an evacuation waits for, or why instances stay. The zero Wait says
+// Status is a text that says what an evacuation waits for, or why instances stay. The zero Wait says
 // nothing. Two equal Waits are written alike, which shows whether a record has to be written anew.
-type Wait struct{ text string }
+type Status struct{ text string }
 
 // WaitFor makes a Wait of any text, also of one that stands in a record. A Wait is one line of
-// at most maxWait characters. It has no double quotes, because crmsh cannot read them back.
-func WaitFor(text string) Wait {
+// at most maxStatusLength characters. It has no double quotes, because crmsh cannot read them back.
+func WaitFor(text string) Status {
 	text = strings.Map(func(c rune) rune {
 		switch {
 		case c == '"':
@@ -29,17 +29,17 @@ func WaitFor(text string) Wait {
 		return c
 	}, escaped.ReplaceAllStringFunc(text, unescape))
 	text = strings.Join(strings.Fields(text), " ")
-	if all := []rune(text); len(all) > maxWait {
-		text = strings.TrimRight(string(all[:maxWait-len("...")]), " ") + "..."
+	if all := []rune(text); len(all) > maxStatusLength {
+		text = strings.TrimRight(string(all[:maxStatusLength-len("...")]), " ") + "..."
 	}
-	return Wait{text}
+	return Status{text}
 }
 
 // Encode returns the text as it stands in a record, in printable ASCII. Pacemaker 2.1 prints
 // any other character as octal escapes (crm_xml_escape): the value read would differ from the
 // value written, and no compare-and-swap could match it. Other characters are percent-encoded
 // by their bytes, as in an address. An older version keeps the encoding, and shows it.
-func (w Wait) Encode() string { return escape(w.text) }
+func (w Status) Encode() string { return escape(w.text) }
 
 // escape percent-encodes the characters that the CIB or crmsh would change.
 func escape(text string) string {
@@ -77,11 +77,11 @@ func unescape(text string) string {
 }
 
 // String returns the text.
-func (w Wait) String() string { return w.text }
+func (w Status) String() string { return w.text }
 
-// maxWait is the longest Wait, in characters. It keeps a record to one readable line; the CIB would take far more.
-const maxWait = 600
+// maxStatusLength is the longest Wait, in characters. It keeps a record to one readable line; the CIB would take far more.
+const maxStatusLength = 600
 
-// ForSupervisor is the Wait of a record without an owner.
-var ForSupervisor = Say(Goes("No controller evacuates the host yet.", "One begins within seconds.").
+// AwaitingOwner is the Wait of a record without an owner.
+var AwaitingOwner = Join(NoActionNeeded("No controller evacuates the host yet.", "One begins within seconds.").
 	Unless(2*time.Minute, "see whether nova-evacuate runs: crm_mon -1"))

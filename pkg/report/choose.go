@@ -76,7 +76,7 @@ func Choose(r *record.Record, events []event.Event, gen int, here string) (Fenci
 		k := key{r.ID, r.Gen}
 		f := find(k, r.NodeName())
 		order = append(slices.DeleteFunc(order, func(o key) bool { return o == k }), k)
-		f.Node, f.Since, f.By, f.Record, f.Until = r.NodeName(), r.Since, r.By, r, time.Time{}
+		f.Node, f.Since, f.By, f.Record, f.Until = r.NodeName(), r.Since, r.StampedBy, r, time.Time{}
 	}
 	for _, k := range slices.Backward(order) {
 		if gen == 0 || k.gen == gen {

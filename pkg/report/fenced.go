@@ -22,7 +22,7 @@ func ahead(s nova.Skew) time.Duration {
 
 // moment is when the host was fenced, by Nova's clock.
 func (f Facts) moment() (at time.Time, lacks []string) {
-	told, ours := record.ParseReason(f.Service.DisabledReason)
+	told, ours := record.ParseMarker(f.Service.DisabledReason)
 	since, here := f.Fencing.Since, f.Fencing.By == f.Fencing.Here
 	by := cmp.Or(f.Fencing.By, "whoever recorded it")
 	same := ours && told.Gen == f.Fencing.Gen && told.ID == f.Fencing.ID && f.Fencing.Gen > 0
@@ -32,10 +32,10 @@ func (f Facts) moment() (at time.Time, lacks []string) {
 	case since.IsZero():
 		first := slices.MinFunc(f.Migrations, func(a, b nova.Migration) int { return a.Created.Compare(b.Created) })
 		return first.Created.Add(half), []string{fmt.Sprintf(lacksFencing, clockTime(first.Created))}
-	case same && !told.At.IsZero() && !near(since, told.At, told.Span):
+	case same && !told.FencedAt.IsZero() && !near(since, told.FencedAt, told.Uncertainty):
 		// The clocks are apart. The hook or supervisor that told Nova has compared them.
-		return told.At.Add((told.Span + time.Second) / 2), nil
-	case same && !told.At.IsZero(), here:
+		return told.FencedAt.Add((told.Uncertainty + time.Second) / 2), nil
+	case same && !told.FencedAt.IsZero(), here:
 		if here {
 			since = f.nova(since)
 		}

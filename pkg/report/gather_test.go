@@ -76,7 +76,7 @@ func TestAReportIsOfOneFencing(t *testing.T) {
 		evacuated(4, "second", "compute-1", 30), evacuated(5, "came-here", "compute-3", 40), evacuated(6, "fenced-again", "compute-1", 900),
 	}
 	now := record.NewlyFenced("compute-1", "", record.Stamp{At: t0})
-	over := now.Settled(after(100))
+	over := now.Finished(after(100))
 	fenced := Fencing{Gen: 1, Since: t0}
 	for _, c := range []struct {
 		name  string
@@ -139,7 +139,7 @@ func TestTheClustersHistoryTellsWhenNothingElseDoes(t *testing.T) {
 }
 
 func TestWhatNovaDoesNotTellIsSaid(t *testing.T) {
-	over := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Settled(after(100))
+	over := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(after(100))
 	completed := evacuated(3, "completed", "compute-1", 6)
 	completed.Status, completed.Updated = nova.StatusCompleted, after(500)
 	rebuilt := completed

@@ -150,9 +150,9 @@ func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
 	told := func(gen int, at time.Time) nova.Service {
 		r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 		r.Gen, r.ID = gen, "id"
-		w := r.Witness()
-		w.At, w.Span = at, time.Second
-		return nova.Service{ForcedDown: true, DisabledReason: w.Reason()}
+		w := r.NovaMarker()
+		w.FencedAt, w.Uncertainty = at, time.Second
+		return nova.Service{ForcedDown: true, DisabledReason: w.DisabledReason()}
 	}
 	here := Fencing{Gen: 1, ID: "id", Since: t0, By: "ctl1", Here: "ctl1"}
 	there := Fencing{Gen: 1, ID: "id", Since: t0, By: "ctl1", Here: "ctl2"}

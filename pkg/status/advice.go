@@ -20,7 +20,7 @@ func advice(h Host, view Viewer) string {
 }
 
 // silence is what an operator has to know while Nova has not said which instances a host has.
-var silence = record.Say(record.Goes("Nova has not answered yet.", "nova-evac keeps asking.").
+var silence = record.Join(record.NoActionNeeded("Nova has not answered yet.", "nova-evac keeps asking.").
 	Unless(silentFor, "check nova-api and its database."))
 
 // advice has each command at the end of a line, and on a line of its own if it has no room beside its purpose.
@@ -29,7 +29,7 @@ func (h Host) advice(view Viewer) []string {
 	switch {
 	case h.WaitingFor != "":
 	case h.Phase == record.Fenced && h.Owner == "":
-		says = record.ForSupervisor
+		says = record.AwaitingOwner
 	case h.Phase == record.Evacuating && h.Total == 0:
 		says = silence
 	}

@@ -87,10 +87,10 @@ func OfRecord(r record.Record, malformed error) Host {
 	if (r.OnHold() || r.Hold == record.HeldBySource) && r.Unfinished() {
 		phase = Held
 	}
-	power := map[record.Back]string{record.NotBack: "off", record.BackOn: "on", record.BackRunning: "running"}
+	power := map[record.PowerSeen]string{record.PowerOff: "off", record.PowerOn: "on", record.ComputeRunning: "running"}
 	return Host{
-		Host: r.Host, Node: r.Node, Phase: phase, Gen: r.Gen, Owner: r.Owner, Power: power[r.Back],
-		Counts: r.Counts, Since: r.Since, Updated: r.Updated, WaitingFor: r.Wait.String(),
+		Host: r.Host, Node: r.Node, Phase: phase, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
+		Counts: r.Counts, Since: r.Since, Updated: r.Updated, WaitingFor: r.Status.String(),
 	}
 }
 

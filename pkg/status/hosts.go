@@ -56,7 +56,7 @@ func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	for _, d := range disarmed {
 		if len(Named(hosts, d.Host)) == 0 {
 			hosts = append(hosts, Host{
-				Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At, WaitingFor: record.Say(d.Message()).String(),
+				Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At, WaitingFor: record.Join(d.Message()).String(),
 			})
 		}
 	}

@@ -34,7 +34,7 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 	s := sum{backKnown: true}
 	for _, h := range hosts {
 		name := screen.Abridge(screen.OneLine(h.Host), screen.Widest)
-		if h.Host == record.EveryHost {
+		if h.Host == record.AllHosts {
 			name = "all hosts"
 		}
 		if h.NeedsOperator(now) {

@@ -29,10 +29,10 @@ func (c *claim) admit() {
 	c.log.Warnf("the host could not return to service: %v", err)
 	c.giveBack(anyGeneration, func(r *record.Record) {
 		if !r.Unfinished() {
-			r.Wait = record.Say(notAdmitted(r.Host, err))
+			r.Status = record.Join(notAdmitted(r.Host, err))
 		}
 		if errors.Is(err, nova.ErrRefused) {
-			r.Wish = ""
+			r.Request = ""
 		}
 	})
 }
@@ -44,7 +44,7 @@ func (c *claim) letIn() error {
 	if err != nil {
 		return err
 	}
-	told, _ := record.ParseReason(service.DisabledReason)
+	told, _ := record.ParseMarker(service.DisabledReason)
 	if service.ForcedDown {
 		c.log.Info("the host is on again, and Nova has closed its evacuations: telling Nova that it is up")
 		if err := c.forceUp(service); err != nil {
@@ -75,7 +75,7 @@ func (c *claim) letIn() error {
 		c.log.Warnf("the host is back, and its record stays; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
-			r.Failed, r.Wish, r.Wait = len(down), "", record.Say(instancesOff(r.Host, down))
+			r.Failed, r.Request, r.Status = len(down), "", record.Join(instancesOff(r.Host, down))
 		})
 	}
 	if err := c.deleteRecord(); err != nil {
@@ -162,7 +162,7 @@ func (c *claim) awaitService(not string, is func(nova.Service) bool) (service no
 // powerOn powers a claimed host on, and gives the claim back. If this supervisor dies, another one does it
 // again: twice does no harm.
 func (c *claim) powerOn() {
-	node, again := c.node(), c.stored().Back != record.NotBack
+	node, again := c.node(), c.stored().Power != record.PowerOff
 	err := c.s.May()
 	if err == nil {
 		c.log.Info("its instances have moved: powering the host on")
@@ -176,10 +176,10 @@ func (c *claim) powerOn() {
 	// If the host's fencing level has the hook, the hook has already noted that the host is on.
 	c.giveBack(sameGeneration, func(r *record.Record) {
 		if err == nil {
-			*r, _ = r.Seen(record.BackOn, c.s.Now())
+			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if !again && (r.Skipped == 0 || err != nil) {
-			r.Wait = record.Say(says)
+			r.Status = record.Join(says)
 		}
 	})
 }

@@ -36,7 +36,7 @@ type ByHand struct {
 	// Node returns the cluster's node of a host that has one of these names, or an empty string if there is none;
 	// nil: there is no cluster.
 	Node func(ctx context.Context, names ...string) (string, error)
-	// Machine names this machine, whose clock Now is (see record.Record.By).
+	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
 	Machine string
 }
 
@@ -80,7 +80,7 @@ func (b ByHand) Record(ctx context.Context, host string) (cib.Stored, error) {
 			return r.Record, false
 		case !readable && fenced: // the record is lost, and instances may have been sent under it
 			told.Node = cmp.Or(told.Node, node)
-			next = record.Recovered(name, told, now.At)
+			next = record.FromMarker(name, told, now.At)
 		case !readable:
 			next = record.NewlyFenced(name, node, now)
 		}
@@ -104,9 +104,9 @@ func (b ByHand) node(ctx context.Context, names ...string) (string, error) {
 // replaces; nil: there is none.
 func (b ByHand) begin(r record.Record, unclear *cib.Stored) record.Record {
 	if unclear != nil {
-		r.Doubt = r.Doubt || unclear.Doubt
+		r.Unconfirmed = r.Unconfirmed || unclear.Unconfirmed
 		if !b.PoweredOff {
-			r, _ = r.Seen(unclear.Back, b.Now())
+			r, _ = r.WithPowerSeen(unclear.Power, b.Now())
 		}
 	}
 	if b.Unseen {
@@ -203,7 +203,7 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 	if at.unclear != nil {
 		names = append(names, at.unclear.NodeName())
 		// While Nova has the nova-compute up, the clock of another machine proves nothing.
-		ours := at.unclear.By != "" && at.unclear.By == b.Machine
+		ours := at.unclear.StampedBy != "" && at.unclear.StampedBy == b.Machine
 		if (ours || !service.Up) && !clock.Fenced(at.unclear.Since).MayBeOver(heard) {
 			return nil // the host was fenced, and only its name in Nova was unclear
 		}

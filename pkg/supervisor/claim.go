@@ -110,7 +110,7 @@ func (c *claim) listed() []status.Instance {
 func (c *claim) mine() mine {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return mine{c.s.Owner, c.record.Witness(), c.deleting, c.releasing}
+	return mine{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing}
 }
 
 // follow compares the record in the store with the claim. It ends the work if the claim is lost.
@@ -127,7 +127,7 @@ func (c *claim) follow(r cib.Stored, found bool) {
 		return
 	case ended != nil:
 		c.cancel(ended)
-	case r.Unfinished() && r.Wish != c.stored().Wish: // the next claim fulfils the wish
+	case r.Unfinished() && r.Request != c.stored().Request: // the next claim fulfils the wish
 		c.cancel(errWish)
 	}
 	c.saw(r)

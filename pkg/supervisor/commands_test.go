@@ -66,7 +66,7 @@ func TestNothingIsSentBeforeTheOperatorsCommandHasSucceeded(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.until("told why", func(r record.Record) bool {
-			return strings.HasPrefix(r.Wait.String(), "The command of before_evacuation fails (exit status 1: no monitor answers).")
+			return strings.HasPrefix(r.Status.String(), "The command of before_evacuation fails (exit status 1: no monitor answers).")
 		})
 		time.Sleep(time.Hour)
 		if n := w.accepted(); n > 0 {
@@ -91,7 +91,7 @@ func TestAHostIsEvacuatedWhenTheOperatorsLastCommandHasSucceeded(t *testing.T) {
 		w.until("begun", func(record.Record) bool { return w.accepted() > 0 })
 		commands.do = func() error { return errors.New("exit status 1") }
 		w.until("told why", func(r record.Record) bool {
-			return strings.HasPrefix(r.Wait.String(), "The command of after_evacuation fails") && r.Done == 5
+			return strings.HasPrefix(r.Status.String(), "The command of after_evacuation fails") && r.Done == 5
 		})
 		time.Sleep(time.Hour)
 		if r := w.record(); r.Phase != record.Evacuating {
@@ -99,7 +99,7 @@ func TestAHostIsEvacuatedWhenTheOperatorsLastCommandHasSucceeded(t *testing.T) {
 		}
 		commands.do = func() error { return nil }
 		w.evacuated(5)
-		if wait := w.record().Wait.String(); wait != "" {
+		if wait := w.record().Status.String(); wait != "" {
 			w.Errorf("evacuated, and waiting for %s", wait)
 		}
 	})
@@ -127,7 +127,7 @@ func TestNoCommandOfAnOperatorsBeginsWithoutQuorum(t *testing.T) {
 		commands.do = func() error { return errors.New("exit status 1") }
 		w.start("ctl1")
 		w.fence()
-		w.until("told why", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "(exit status 1)") })
+		w.until("told why", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(exit status 1)") })
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		time.Sleep(time.Minute)
 		before := len(commands.calls)

@@ -60,11 +60,11 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 }
 
 // endMaintenance arms hosts again when their maintenance is over. Every supervisor does so as soon as it can tell by
-// its clock: see record.Disarmed.Over.
+// its clock: see record.Disarmed.Expired.
 func (w *watch) endMaintenance(ctx context.Context) error {
 	for _, d := range w.configuration.disarmed {
 		appeared := w.configuration.appeared[[2]string{d.Host, d.Encode()}]
-		if w.s.Only != nil || !d.Over(w.s.Now(), w.s.Machine, appeared) {
+		if w.s.Only != nil || !d.Expired(w.s.Now(), w.s.Machine, appeared) {
 			continue
 		}
 		if view, err := w.s.viewNow(ctx); err != nil || !view.Quorum {
@@ -84,7 +84,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 func maintenance(disarmed []record.Disarmed, r record.Record, host string) obstacle {
 	for _, d := range disarmed {
 		// A short name may fit two hosts. Then neither is evacuated.
-		if d.Host == record.EveryHost || identity.Of(r).Fit(d.Host) || identity.Fit(d.Host, host) {
+		if d.Host == record.AllHosts || identity.Of(r).Fit(d.Host) || identity.Fit(d.Host, host) {
 			return duringMaintenance(d)
 		}
 	}

@@ -24,7 +24,7 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 		delete(w.configuration.unrecorded, r.NodeName())
 	}
 	off := slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
-		return r.Err != nil || r.Back != record.NotBack
+		return r.Err != nil || r.Power != record.PowerOff
 	})
 	answers, err := w.s.answers(ctx, nodes)
 	if err != nil {
@@ -93,7 +93,7 @@ func (w *watch) connection(ctx context.Context, r cib.Stored, answer cluster.Ans
 	case answer.On() && w.s.cannotBeBack(r.Record):
 	case answer.On() && r.Owner == "":
 		w.s.Log.WithField("host", r.Host).Info("the machine answers: the host is on again")
-		next, _ := r.Seen(record.BackOn, w.s.Now())
+		next, _ := r.WithPowerSeen(record.PowerOn, w.s.Now())
 		return w.s.change(ctx, r, next)
 	case !answer.On() && !apart:
 		if err := w.s.ensureMay(ctx); err != nil {

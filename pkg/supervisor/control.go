@@ -64,7 +64,7 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 		rec := r.Record
 		var on []status.Instance
 		if c := s.claims.of(r.Host); c != nil {
-			if current := c.current(); current.Witness().Same(r.Witness()) {
+			if current := c.current(); current.NovaMarker().SameFencing(r.NovaMarker()) {
 				rec = current
 				if instances {
 					on = c.listed()
@@ -113,7 +113,7 @@ func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Ins
 // observe asks Nova for the instances of a host: those that are down if it has returned, and all otherwise.
 func (s *Supervisor) observe(ctx context.Context, r record.Record, service nova.Service) ([]status.Instance, error) {
 	if r.Phase != record.Returning {
-		instances, why, err := evacuate.Observe(ctx, s.Nova, service.Host, r.Witness(), s.Policy, s.Now)
+		instances, why, err := evacuate.Observe(ctx, s.Nova, service.Host, r.NovaMarker(), s.Policy, s.Now)
 		return listed(instances, why), err
 	}
 	down, err := s.stillDown(ctx, r, service)

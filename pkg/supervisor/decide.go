@@ -44,20 +44,20 @@ func decide(h host) step {
 
 func (h *host) decide() step {
 	evacuated := h.Phase == record.Evacuated || h.wanted()
-	off := evacuated && h.Back == record.NotBack && !h.awake
+	off := evacuated && h.Power == record.PowerOff && !h.awake
 	switch {
 	case h.claimed, h.owner.state == busy:
 		return step{}
 	case h.owner.state == orphaned:
 		gone := "the evacuation is held, and the controller that had it is gone: "
 		return step{next: h.Disowned(h.now), log: gone + h.owner.why}
-	case h.Wish == record.WishForget && (!h.Unfinished() || h.Hold == record.HeldByName):
+	case h.Request == record.RequestForget && (!h.Unfinished() || h.Hold == record.HeldByName):
 		return h.forgotten()
 	case h.Unfinished() && h.Hold == record.HeldByName:
 		return h.holds(record.HeldByName, h.answer(itsName).because)
-	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Wish == "" && h.awake && h.Gen == 1:
+	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "" && h.awake && h.Gen == 1:
 		return h.letsIn() // the host is back with its instances: none was ever sent from it
-	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Wish == "":
+	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "":
 		return h.holds(record.HeldByGuard, h.advice.against(h.Record, h.match.Service.Host))
 	case h.Unfinished():
 		return h.evacuates()
@@ -75,7 +75,7 @@ func (h *host) decide() step {
 	case h.staysSilent() && h.answer(sentByOther).yes:
 		return h.followsOthers()
 	case h.staysSilent():
-		return step{next: h.Powering(h.options.Owner, h.now), do: powerOn,
+		return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn,
 			log: "the host is on by its record, and does not answer: powering it on again"}
 	}
 	return h.letsIn()
@@ -88,7 +88,7 @@ func (h *host) evacuates() step {
 	if h.Owner != "" {
 		s.log += fmt.Sprintf(", and continues for %s: %s", h.Owner, h.owner.why)
 	}
-	if (h.Phase == record.Fenced || h.Total == 0) && h.Hold != record.Resumed && h.Wish == "" {
+	if (h.Phase == record.Fenced || h.Total == 0) && h.Hold != record.Resumed && h.Request == "" {
 		s.do = begin
 	}
 	s.next = h.Claimed(h.options.Owner, h.owner.doubt, h.now)
@@ -104,7 +104,7 @@ func (h *host) powersOn() step {
 		return h.stays(powerOnByHand(h.NodeName()))
 	case h.view.Maintenance:
 		return h.stays(powerInMaintenance())
-	case !h.answer(sentBefore).because.None():
+	case !h.answer(sentBefore).because.IsZero():
 		return h.stays(h.answer(sentBefore).because)
 	}
 	switch {
@@ -113,7 +113,7 @@ func (h *host) powersOn() step {
 	case !h.fresh:
 		return step{ask: theCluster}
 	case h.Phase == record.Returning: // an operator wants the host back, and nobody has had it evacuated
-		if on := h.answer(onTheirWay).because; !on.None() {
+		if on := h.answer(onTheirWay).because; !on.IsZero() {
 			return h.waits(on)
 		}
 	case h.answer(sentByOther).yes:
@@ -123,12 +123,12 @@ func (h *host) powersOn() step {
 			log: "instances have come to the host since it was evacuated: they are evacuated, too"}
 	}
 	switch {
-	case !h.coming().None():
+	case !h.coming().IsZero():
 		return h.waits(h.coming())
-	case h.mayHaveMessages() && !h.answer(itsMessages).because.None():
+	case h.mayHaveMessages() && !h.answer(itsMessages).because.IsZero():
 		return endsWish(h.waits(h.answer(itsMessages).because))
 	}
-	return step{next: h.Powering(h.options.Owner, h.now), do: powerOn}
+	return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn}
 }
 
 // followsOthers reopens the record of a host from which Nova shows evacuations that no owner follows: somebody else has
@@ -157,7 +157,7 @@ func (h *host) staysSilent() bool {
 
 // isSilent returns whether the host is on by its record, and its machine has not answered for long.
 func (h *host) isSilent() bool {
-	return h.Back == record.BackOn && !h.awake && !h.silent.IsZero() && h.now.Sub(h.silent) >= powerAgain
+	return h.Power == record.PowerOn && !h.awake && !h.silent.IsZero() && h.now.Sub(h.silent) >= powerAgain
 }
 
 // mayHaveMessages returns whether a user's request may wait in the host's queue. The operator's command
@@ -171,7 +171,7 @@ func (h *host) mayHaveMessages() bool {
 
 // asksToPurge returns whether the record asks an operator to empty the host's queue. The record goes on to say that
 // while the host is off, whatever else the host waits for.
-func (h *host) asksToPurge() bool { return h.Back == record.NotBack && asksToPurge(h.Wait) }
+func (h *host) asksToPurge() bool { return h.Power == record.PowerOff && asksToPurge(h.Status) }
 
 // letsIn returns the host to service if it is on, and if nothing speaks against it. A host that was on again before
 // Nova was told of its death has never left service. Its evacuation deletes the record, so letsIn does not see it.
@@ -182,9 +182,9 @@ func (h *host) letsIn() step {
 		return h.stays(cellDown(name))
 	case !h.wanted() && h.isNode() && !h.view.Nodes[h.NodeName()].Live():
 		return h.stays(notMember(h.NodeName()))
-	case h.wanted() && !h.answer(onTheirWay).because.None(): // the start of its nova-compute destroys their guests
+	case h.wanted() && !h.answer(onTheirWay).because.IsZero(): // the start of its nova-compute destroys their guests
 		return h.waits(h.answer(onTheirWay).because)
-	case !h.awake && h.wanted() && h.Back == record.NotBack && h.answer(stillSilent).yes:
+	case !h.awake && h.wanted() && h.Power == record.PowerOff && h.answer(stillSilent).yes:
 		return endsWish(h.stays(notStarted(name)))
 	case h.mayAwaitForceUp() && h.answer(computeOverdue).yes && h.now.Sub(h.forcedUp) >= forceUpRetry:
 		return h.planForceUp()
@@ -193,16 +193,16 @@ func (h *host) letsIn() step {
 	case h.Failed > 0 && !h.match.Service.ForcedDown: // the host is in service, with instances that are off
 		return h.restartsRest()
 	case len(h.unfinished()) > 0:
-		return endsWish(h.stays(evacuationsOpen(name, h.Back, h.unfinished())))
-	case !h.answer(headedHere).because.None() && (h.answer(headedHere).yes || !h.wanted()):
+		return endsWish(h.stays(evacuationsOpen(name, h.Power, h.unfinished())))
+	case !h.answer(headedHere).because.IsZero() && (h.answer(headedHere).yes || !h.wanted()):
 		return h.stays(h.answer(headedHere).because)
-	case h.tried.Before(h.fenced) && !h.coming().None(): // otherwise powersOn has waited for that
+	case h.tried.Before(h.fenced) && !h.coming().IsZero(): // otherwise powersOn has waited for that
 		return h.waits(h.coming())
 	case h.wanted(): // the operator overrules what follows
 		return h.admitted()
 	case h.options.ManualReturn:
 		return h.stays(admitByHand(h.Host))
-	case !h.options.Flapping.bound(h.Host, name, h.answer(evacuations).evacuations).None():
+	case !h.options.Flapping.bound(h.Host, name, h.answer(evacuations).evacuations).IsZero():
 		return h.stays(h.options.Flapping.bound(h.Host, name, h.answer(evacuations).evacuations))
 	case h.answer(notWellLong).yes:
 		return h.stays(notWellYet(h.Host, h.options.HealthyDelay))
@@ -213,7 +213,7 @@ func (h *host) letsIn() step {
 // mayAwaitForceUp returns whether the host's nova-compute may be waiting for forced_down to be cleared, as it does behind
 // TripleO's check-run-nova-compute. The host has to be disabled: then the scheduler ignores it until letIn enables it.
 func (h *host) mayAwaitForceUp() bool {
-	booted := h.Back != record.NotBack && h.silent.IsZero() && h.view.Nodes[h.NodeName()].Live()
+	booted := h.Power != record.PowerOff && h.silent.IsZero() && h.view.Nodes[h.NodeName()].Live()
 	return booted && !h.awake && h.Failed == 0 && h.match.Service.ForcedDown && !h.match.Service.Enabled
 }
 
@@ -221,24 +221,24 @@ func (h *host) mayAwaitForceUp() bool {
 // would harm, as powersOn does. It also waits for the evacuations to the host, which count as over only while the host
 // is forced down.
 func (h *host) planForceUp() step {
-	purged := h.QueuePurged() || h.wanted() && asksToPurge(h.Wait)
+	purged := h.QueuePurged() || h.wanted() && asksToPurge(h.Status)
 	switch {
-	case !h.answer(onTheirWay).because.None():
+	case !h.answer(onTheirWay).because.IsZero():
 		return h.waits(h.answer(onTheirWay).because)
-	case !h.wanted() && !h.answer(sentBefore).because.None():
+	case !h.wanted() && !h.answer(sentBefore).because.IsZero():
 		return h.waits(h.answer(sentBefore).because)
-	case !h.answer(headedHere).because.None() && (h.answer(headedHere).yes || !h.wanted()):
+	case !h.answer(headedHere).because.IsZero() && (h.answer(headedHere).yes || !h.wanted()):
 		return h.waits(h.answer(headedHere).because)
-	case !h.coming().None():
+	case !h.coming().IsZero():
 		return h.waits(h.coming())
-	case !purged && !h.answer(itsMessages).because.None():
+	case !purged && !h.answer(itsMessages).because.IsZero():
 		return endsWish(h.waits(h.answer(itsMessages).because))
 	case !h.answer(ourTurn).yes:
 		return step{}
 	case !h.fresh:
 		return step{ask: theCluster}
 	}
-	return step{next: h.Powering(h.options.Owner, h.now), do: clearForcedDown,
+	return step{next: h.WithOwner(h.options.Owner, h.now), do: clearForcedDown,
 		log: "the host is on, and its nova-compute is silent: clearing forced_down, for which it may wait; the host stays disabled"}
 }
 
@@ -249,7 +249,7 @@ func (h *host) restartsRest() step {
 	switch {
 	case off.count == 0, off.yes, h.wanted():
 		return h.admitted()
-	case off.because.None():
+	case off.because.IsZero():
 		return step{}
 	}
 	s := h.waits(off.because)
@@ -273,11 +273,11 @@ func (h *host) forgotten() step {
 	if !h.answer(ourTurn).yes {
 		return step{}
 	}
-	return step{next: h.Powering(h.options.Owner, h.now), do: forget}
+	return step{next: h.WithOwner(h.options.Owner, h.now), do: forget}
 }
 
 // wanted returns whether an operator wants the host let in.
-func (h *host) wanted() bool { return h.Wish == record.WishAdmit }
+func (h *host) wanted() bool { return h.Request == record.RequestAdmit }
 
 func (h *host) isNode() bool {
 	_, known := h.view.Nodes[h.NodeName()]
@@ -298,17 +298,17 @@ func (h *host) unfinished() (instances []string) {
 
 // holds keeps the evacuation from beginning if there is an obstacle, and has it begin otherwise.
 func (h *host) holds(by record.Hold, because obstacle) step {
-	if !because.None() {
+	if !because.IsZero() {
 		return step{next: held(h.Record, by, because, h.now), turn: because}
 	}
 	s := step{turn: by, log: "the evacuation is not held any more"}
 	if by == record.HeldByName {
 		s.log = "it is clear now which host this is: the evacuation is not held any more"
 	}
-	if by = ""; h.Back != record.NotBack { // its instances may run there
+	if by = ""; h.Power != record.PowerOff { // its instances may run there
 		by = record.HeldBySource
 	}
-	s.next = h.Held(by, record.ForSupervisor, h.now)
+	s.next = h.Held(by, record.AwaitingOwner, h.now)
 	return s
 }
 
@@ -317,13 +317,13 @@ func held(r record.Record, by record.Hold, because obstacle, now time.Time) reco
 	if by == record.HeldByGuard {
 		because = resumable(because, r.Host)
 	}
-	return r.Held(by, record.Say(because), now)
+	return r.Held(by, record.Join(because), now)
 }
 
 // stays has the record say what the host waits for, unless the record says why instances stayed on the
 // host. That text is worth more while the host is off, or boots.
 func (h *host) stays(because obstacle) step {
-	if h.Skipped > 0 && !h.awake && !h.isSilent() && h.Wish == "" {
+	if h.Skipped > 0 && !h.awake && !h.isSilent() && h.Request == "" {
 		return step{}
 	}
 	return h.waits(because)
@@ -332,21 +332,21 @@ func (h *host) stays(because obstacle) step {
 // waits has the record say what the host waits for. If the nova-compute of the host runs, the record
 // says that the host returns.
 func (h *host) waits(because obstacle) step {
-	next, wait := h.Record, record.Say(because)
+	next, wait := h.Record, record.Join(because)
 	switch {
 	case h.awake:
 		next = next.Returned("", h.now)
-	case h.asksToPurge() && !asksToPurge(wait) && h.Owner == "" && h.Wish == "":
+	case h.asksToPurge() && !asksToPurge(wait) && h.Owner == "" && h.Request == "":
 		return step{}
 	}
-	next.Wait, next.Owner, next.Updated = wait, "", h.now
+	next.Status, next.Owner, next.Updated = wait, "", h.now
 	return step{next: next, turn: because}
 }
 
 // endsWish takes an operator's wish off the record, because only the operator can remove the obstacle. The operator's
 // command shows the text of the record, and ends.
 func endsWish(s step) step {
-	s.next.Wish = ""
+	s.next.Request = ""
 	return s
 }
 

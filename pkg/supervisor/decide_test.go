@@ -52,8 +52,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 	// Its nova-compute is silent, and it is forced down and disabled.
 	wrapped := func(h *host) { h.awake, h.match.Service.ForcedDown = false, true }
 	overdue := func(facts map[question]fact) map[question]fact { facts[computeOverdue] = fact{yes: true}; return facts }
-	free := record.ForSupervisor.Encode()
-	purge := record.Say(unreadMessage("compute-1", "compute-1", "web-1", "stop")).Encode()
+	free := record.AwaitingOwner.Encode()
+	purge := record.Join(unreadMessage("compute-1", "compute-1", "web-1", "stop")).Encode()
 	const (
 		off = "phase=evacuated"
 		on  = "phase=returning back=yes"
@@ -83,8 +83,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"the guard has passed, whatever the words are", "phase=fenced hold=guard waiting_for=" + free, nil, nil, "phase=fenced waiting_for=" + free, write, obstacle{}},
 		{"the guard has passed, and the host is on", "phase=fenced hold=guard back=yes", nil, nil, "phase=fenced back=yes hold=source waiting_for=" + free, write, obstacle{}},
 		{"the guard holds it", "phase=fenced hold=guard", func(h *host) { h.advice.guard = inMaintenance() }, nil, "", write, inMaintenance()},
-		{"an operator has disarmed it", "phase=fenced hold=guard", func(h *host) { h.advice.disarmed = []record.Disarmed{{Host: record.EveryHost, Reason: "work"}} }, nil, "", write,
-			duringMaintenance(record.Disarmed{Host: record.EveryHost, Reason: "work"})},
+		{"an operator has disarmed it", "phase=fenced hold=guard", func(h *host) { h.advice.disarmed = []record.Disarmed{{Host: record.AllHosts, Reason: "work"}} }, nil, "", write,
+			duringMaintenance(record.Disarmed{Host: record.AllHosts, Reason: "work"})},
 		{"it is back with its instances", "phase=fenced hold=guard", func(h *host) { h.awake, h.advice.guard = true, inMaintenance() }, nil, on + " owner=ctl1", letIn, obstacle{}},
 		{"it is known which host it is", "phase=fenced hold=name", nil, nil, "phase=fenced waiting_for=" + free, write, obstacle{}},
 		{"it is not known which host it is", "phase=fenced hold=name", nil, because(itsName), "", write, cellDown("compute-1")},
@@ -142,9 +142,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it is silent, and an operator powers it on", on, func(h *host) { silent(powerAgain, time.Second)(h); h.options.KeepOff = true }, nil, "", write, notMember("compute-1")},
 		{"it is silent during maintenance", on, func(h *host) { silent(powerAgain, time.Second)(h); h.view.Maintenance = true }, nil, "", write, notMember("compute-1")},
 		{"evacuations of it are not completed", on, nil, from("compute-1", nova.StatusDone, nova.StatusCompleted, nova.StatusAccepted, nova.StatusPreMigrating), "", write,
-			evacuationsOpen("compute-1", record.BackOn, []string{"a", "c", "d"})},
+			evacuationsOpen("compute-1", record.PowerOn, []string{"a", "c", "d"})},
 		{"and it ran meanwhile", "phase=returning back=running", nil, from("compute-1", nova.StatusDone, nova.StatusDone), "", write,
-			evacuationsOpen("compute-1", record.BackRunning, []string{"a", "b"})},
+			evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b"})},
 		{"an instance of another host is headed for it", on, nil, because(headedHere), "", write, cellDown("compute-1")},
 		{"it has rebooted while an instance was being moved to it", on, nil, because(whoWasComing), "", write, cellDown("compute-1")},
 		{"an operator lets it in", on, func(h *host) { h.options.ManualReturn = true }, nil, "", write, admitByHand("compute-1")},
@@ -181,9 +181,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			map[question]fact{headedHere: {because: cellDown("compute-1"), yes: true}}, "", write, cellDown("compute-1")},
 		{"and instances are on their way from it", on + wish, nil, map[question]fact{onTheirWay: {because: leaving(2, "compute-1")}}, "", write, leaving(2, "compute-1")},
 		{"an operator who wants it back has to restart its nova-compute", on + wish, nil, from("compute-1", nova.StatusDone),
-			on + " waiting_for=" + record.Say(evacuationsOpen("compute-1", record.BackOn, []string{"a"})).Encode(), write, evacuationsOpen("compute-1", record.BackOn, []string{"a"})},
+			on + " waiting_for=" + record.Join(evacuationsOpen("compute-1", record.PowerOn, []string{"a"})).Encode(), write, evacuationsOpen("compute-1", record.PowerOn, []string{"a"})},
 		{"an operator who wants it back has to switch it on", "phase=returning" + wish, func(h *host) { h.view.Nodes, h.awake = nil, false }, yes(stillSilent),
-			"phase=returning waiting_for=" + record.Say(notStarted("compute-1")).Encode(), write, notStarted("compute-1")},
+			"phase=returning waiting_for=" + record.Join(notStarted("compute-1")).Encode(), write, notStarted("compute-1")},
 		{"it may have been switched on a moment ago", "phase=returning" + wish, func(h *host) { h.view.Nodes, h.awake = nil, false }, nil, "", write, notStarted("compute-1")},
 		{"an operator has it forgotten", on + " wish=forget/1", nil, nil, on + " owner=ctl1 wish=forget/1", forget, obstacle{}},
 		{"nobody knows which host it is, and it is forgotten", "phase=fenced hold=name wish=forget/1", nil, nil, "phase=fenced hold=name owner=ctl1 wish=forget/1", forget, obstacle{}},
@@ -203,7 +203,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			}
 			h := host{Record: parse(c.record), options: &Options{Owner: "ctl1", Power: noPower{}}, now: t0, fenced: t0, owner: ownership{state: claimable}, match: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1"}}}
 			h.view = cluster.View{Quorum: true, Nodes: map[string]cluster.Node{"compute-1": {Online: true, Remote: true}}}
-			h.awake = h.Back != record.NotBack && !h.Unfinished()
+			h.awake = h.Power != record.PowerOff && !h.Unfinished()
 			if c.known != nil {
 				c.known(&h)
 			}
@@ -218,9 +218,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			if waits, _ := s.turn.(obstacle); waits != c.waits || s.do != c.do {
 				t.Errorf("%#v, act %d: expected %#v, act %d", waits, s.do, c.waits, c.do)
 			}
-			if c.record == on && !c.waits.None() {
+			if c.record == on && !c.waits.IsZero() {
 				wanted := h
-				wanted.Wish = record.WishAdmit
+				wanted.Request = record.RequestAdmit
 				s, _ := decided(wanted, c.facts)
 				if listed := slices.Contains(overruled, c.name); listed != (s.do == letIn) {
 					t.Errorf("an operator who wants it back overrules this: %v; overruled has it: %v", !listed, listed)
@@ -235,7 +235,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			if s.next.Updated = t0; c.next != "" && s.next != parse(c.next) {
 				t.Errorf("%s\nexpected %s", s.next.Encode(), parse(c.next).Encode())
 			}
-			if c.next == "" && c.waits.None() && s.next != (record.Record{Updated: t0}) {
+			if c.next == "" && c.waits.IsZero() && s.next != (record.Record{Updated: t0}) {
 				t.Errorf("%s, and nothing was to be done", s.next.Encode())
 			}
 		})

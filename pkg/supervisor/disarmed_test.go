@@ -23,7 +23,7 @@ func TestAHostThatDiesWhileItIsDisarmedWaits(t *testing.T) {
 	}{
 		{"until it is armed", "compute-1", func(w *world, d record.Disarmed) { w.must(w.records.Arm(w.Context(), d)) }},
 		{"under another of its names", "COMPUTE-1.example.org", func(w *world, d record.Disarmed) { w.must(w.records.Arm(w.Context(), d)) }},
-		{"with the whole cloud", record.EveryHost, func(w *world, d record.Disarmed) { w.must(w.records.Arm(w.Context(), d)) }},
+		{"with the whole cloud", record.AllHosts, func(w *world, d record.Disarmed) { w.must(w.records.Arm(w.Context(), d)) }},
 		{"until an operator resumes it", "compute-1", func(w *world, _ record.Disarmed) { w.must(w.operator().Resume(w.Context(), "compute-1")) }},
 		{"until the time is over", "compute-1", func(w *world, d record.Disarmed) { time.Sleep(time.Until(d.Until)) }},
 	} {
@@ -35,8 +35,8 @@ func TestAHostThatDiesWhileItIsDisarmedWaits(t *testing.T) {
 				time.Sleep(time.Minute)
 				w.fence()
 				r := w.until("held", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
-				if !strings.Contains(r.Wait.String(), d.Reason) || !strings.Contains(r.Wait.String(), "Evacuation starts at "+record.Moment(d.Until)) {
-					w.Errorf("it waits for %s", r.Wait)
+				if !strings.Contains(r.Status.String(), d.Reason) || !strings.Contains(r.Status.String(), "Evacuation starts at "+record.FormatTime(d.Until)) {
+					w.Errorf("it waits for %s", r.Status)
 				}
 				w.dies("ctl1")
 				w.start("ctl2")
@@ -47,7 +47,7 @@ func TestAHostThatDiesWhileItIsDisarmedWaits(t *testing.T) {
 				}
 				c.goesOn(w, d)
 				if c.name == "until the time is over" { // ctl2 and ctl3 have not seen it begin
-					time.Sleep(record.ClocksApart)
+					time.Sleep(record.MaxClockSkew)
 				}
 				w.evacuated(5)
 			})
@@ -77,7 +77,7 @@ func TestWhatHasBegunGoesOnAlthoughTheHostIsDisarmed(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.owned()
-		w.disarms(record.EveryHost, time.Hour)
+		w.disarms(record.AllHosts, time.Hour)
 		w.dies("ctl1")
 		w.start("ctl2")
 		w.evacuated(12)

@@ -19,18 +19,18 @@ import (
 // evacuator evacuates one claimed host, and writes its record.
 type evacuator struct {
 	*claim
-	fresh   bool          // the evacuation has not begun before, so the guard is asked
-	claimed record.Record // the record as it was claimed
-	warned  record.Back   // what the log has said of the host's power
-	steps   *steps        // how long it took until the first instance was sent
-	purged  bool          // the command after the evacuation has purged the host's RPC queue
+	fresh   bool             // the evacuation has not begun before, so the guard is asked
+	claimed record.Record    // the record as it was claimed
+	warned  record.PowerSeen // what the log has said of the host's power
+	steps   *steps           // how long it took until the first instance was sent
+	purged  bool             // the command after the evacuation has purged the host's RPC queue
 
 	// A host can have a second record: see snapshot.otherFirst.
 
 	// doubt is true if the second record says that instances may have been sent unseen.
 	doubt bool
 	// others is what the records said of the host's return when the work began, by their names.
-	others map[string]record.Back
+	others map[string]record.PowerSeen
 
 	// The claim's mutex guards these.
 
@@ -90,7 +90,7 @@ func (e *evacuator) run() {
 	err := engine.Run(e.ctx)
 	e.s.ledgers.giveBack(host)
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
-	if (err == nil || returned) && e.stored().Wish == "" {
+	if (err == nil || returned) && e.stored().Request == "" {
 		lines, ok := e.succeeds("after_evacuation", e.s.Commands.After, host)
 		if e.purged = slices.Contains(lines, QueuePurged); !ok {
 			err, returned = e.ctx.Err(), false
@@ -110,10 +110,10 @@ func (e *evacuator) run() {
 
 func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
 	claimed := e.stored()
-	forgets := claimed.Wish == record.WishForget
+	forgets := claimed.Request == record.RequestForget
 	var engine *evacuate.Engine
 	engine = &evacuate.Engine{
-		Host: host, Witness: claimed.Witness(), Prior: e.prior, Doubt: claimed.Doubt || e.doubt, Fenced: e.fenced,
+		Host: host, Witness: claimed.NovaMarker(), Prior: e.prior, Doubt: claimed.Unconfirmed || e.doubt, Fenced: e.fenced,
 		Nova: e.s.Nova, Policy: e.s.Policy, Poll: e.s.novaPoll, Now: e.s.Now, May: e.s.May,
 		Slots: func(destinations int) int {
 			if forgets {
@@ -135,7 +135,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			return back, living
 		},
 		Ledger: ledger, Log: e.log, GoesHome: e.goesHome, MachineOff: e.machineOff,
-		WantedBack: claimed.Wish == record.WishAdmit,
+		WantedBack: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
 		engine.First = func() { e.succeeds("before_evacuation", before, host) } // the engine sees if the work ends
@@ -158,7 +158,7 @@ func (e *evacuator) goesHome() bool {
 }
 
 // fenced returns when the host was fenced, by Nova's clock.
-func (c *claim) fenced(clock history.Clock, told record.Witness) history.FencingTime {
+func (c *claim) fenced(clock history.Clock, told record.NovaMarker) history.FencingTime {
 	r := c.stored().Record
 	return clock.Recorded(r, told, c.s.Machine, c.s.known.appearance(r))
 }
@@ -173,7 +173,7 @@ func (e *evacuator) end(err, cause error, doubtOver bool) {
 		e.settle()
 	case errors.As(err, &superseded):
 		e.log.Warn(err)
-		err := e.update(sameGeneration, func(r *record.Record) { *r = r.Corrected(superseded.Found, e.s.Now()) })
+		err := e.update(sameGeneration, func(r *record.Record) { *r = r.CorrectedFrom(superseded.Found, e.s.Now()) })
 		if err != nil {
 			e.log.Warnf("correct the record: %v", err)
 		}
@@ -218,14 +218,14 @@ func (e *evacuator) says(m record.Message) { e.report(evacuate.Progress{Wait: []
 func (e *evacuator) newestOf(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
-		r.Counts, r.Wait = p.Counts, record.Say(p.Wait...)
-		r = r.HeldFor(p.Held > 0 && p.Source.On())
+		r.Counts, r.Status = p.Counts, record.Join(p.Wait...)
+		r = r.WithSourceHold(p.Held > 0 && p.Source.On())
 	}
-	if !e.waits.None() {
-		r.Wait = record.Say(e.waits)
+	if !e.waits.IsZero() {
+		r.Status = record.Join(e.waits)
 	}
-	if e.seen.back.Beyond(r.Back) {
-		r, _ = r.Seen(e.seen.back, r.Updated)
+	if e.seen.back.StrongerThan(r.Power) {
+		r, _ = r.WithPowerSeen(e.seen.back, r.Updated)
 	}
 	return r
 }
@@ -245,7 +245,7 @@ func listed(instances []evacuate.Verdict, why map[string]record.Message) []statu
 
 // noteDoubt notes in the record that another owner may have sent instances.
 func (e *evacuator) noteDoubt(context.Context) error {
-	return e.update(sameGeneration, func(r *record.Record) { r.Doubt = true })
+	return e.update(sameGeneration, func(r *record.Record) { r.Unconfirmed = true })
 }
 
 // writeProgress writes the record every few seconds while it changes, and less often with many hosts.
@@ -285,16 +285,16 @@ func (e *evacuator) settle() {
 	for {
 		withdrawn := false
 		err := e.update(sameGeneration, func(r *record.Record) {
-			r.Counts, r.Wait = final.Counts, final.Wait
-			*r, _ = r.Seen(final.Back, e.s.Now())
+			r.Counts, r.Status = final.Counts, final.Status
+			*r, _ = r.WithPowerSeen(final.Power, e.s.Now())
 			if e.purged {
 				r.PurgedUnder = r.Claim
 			}
 			// Under admit the engine has left instances on the host, which the operator wants evacuated after all.
-			if withdrawn = e.claimed.Wish != "" && r.Wish != e.claimed.Wish; withdrawn {
+			if withdrawn = e.claimed.Request != "" && r.Request != e.claimed.Request; withdrawn {
 				*r = r.Released(false, e.s.Now())
 			} else {
-				*r = r.Settled(e.s.Now())
+				*r = r.Finished(e.s.Now())
 			}
 		})
 		if err == nil && withdrawn {
@@ -304,7 +304,7 @@ func (e *evacuator) settle() {
 		if err == nil {
 			e.log.Infof("evacuated: %d of %d instances on other hosts", final.Done, final.Total)
 			if final.Skipped > 0 {
-				e.log.Warn(final.Wait)
+				e.log.Warn(final.Status)
 			}
 			return
 		}

@@ -23,8 +23,8 @@ func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		r := w.held()
-		if !strings.Contains(r.Wait.String(), "has switched off another machine, or none") {
-			w.Errorf("it says: %s", r.Wait)
+		if !strings.Contains(r.Status.String(), "has switched off another machine, or none") {
+			w.Errorf("it says: %s", r.Status)
 		}
 		time.Sleep(10 * time.Minute)
 		w.unharmed(20)
@@ -89,7 +89,7 @@ func TestARecordOfAnotherDayHasNoLivingHostFenced(t *testing.T) {
 			begin(w)
 			time.Sleep(time.Hour)
 			down, status, at := true, "disabled", time.Now().Add(-30*time.Hour)
-			reason := record.Witness{Gen: 1, ID: "76xfrfcl13b4", Since: at, At: at, Claim: "ctl2/c2wfp7n4/5"}.Reason()
+			reason := record.NovaMarker{Gen: 1, ID: "76xfrfcl13b4", Since: at, FencedAt: at, Claim: "ctl2/c2wfp7n4/5"}.DisabledReason()
 			w.must(w.cloud.SetService("compute-1", nova.ServiceChange{ForcedDown: &down, Status: &status, DisabledReason: &reason}))
 			alive(w, h)
 		})

@@ -28,9 +28,9 @@ func TestAHostThatIsFencedAgainAndAgainWaitsForAnOperator(t *testing.T) {
 			w.must(err)
 		}
 		dies()
-		r := w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "(flapping)") })
-		if want := "compute-1 was fenced 3 times within 1h (flapping)."; !strings.HasPrefix(r.Wait.String(), want) {
-			w.Errorf("it waits for %s", r.Wait)
+		r := w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(flapping)") })
+		if want := "compute-1 was fenced 3 times within 1h (flapping)."; !strings.HasPrefix(r.Status.String(), want) {
+			w.Errorf("it waits for %s", r.Status)
 		}
 		w.dies("ctl1")
 		w.start("ctl2") // it has seen none of the fencings
@@ -56,7 +56,7 @@ func TestAHostIsLetInWhenItHasBeenWellForLong(t *testing.T) {
 		w.power()
 		online(true)
 		waits := func(r record.Record) bool {
-			return strings.Contains(r.Wait.String(), "when it has been well for 5m (healthy_delay)")
+			return strings.Contains(r.Status.String(), "when it has been well for 5m (healthy_delay)")
 		}
 		w.until("observed", waits)
 		time.Sleep(4 * time.Minute)

@@ -74,7 +74,7 @@ func (s *Supervisor) mayBegin(ctx context.Context, now snapshot) (obstacle, erro
 	if now.view.Maintenance {
 		return inMaintenance(), nil
 	}
-	if storm := s.Guard.storm(now.down(*s.awake.Load(), s.Now())); !storm.None() {
+	if storm := s.Guard.storm(now.down(*s.awake.Load(), s.Now())); !storm.IsZero() {
 		s.stormed.Store(s.Now().UnixNano())
 		return storm, nil
 	}
@@ -149,7 +149,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 		}
 	}
 	switch {
-	case silent > 0 && !s.Guard.storm(now.down(nil, s.Now())).None():
+	case silent > 0 && !s.Guard.storm(now.down(nil, s.Now())).IsZero():
 		return unnoticed{noticeTime, silent, true}
 	case believed > 0:
 		return unnoticed{noticeTime, believed, false}
@@ -177,7 +177,7 @@ func (e *evacuator) passes(host string, advised <-chan advice) bool {
 		pause := time.Second
 		begins := fenced.Add(a.others.least)
 		against := a.against(e.stored().Record, host)
-		if err == nil && !against.None() {
+		if err == nil && !against.IsZero() {
 			if err = e.hold(record.HeldByGuard, against); err == nil {
 				return false
 			}
@@ -207,7 +207,7 @@ func (e *evacuator) hold(by record.Hold, because obstacle) error {
 		e.setReleasing(false)
 		return err
 	}
-	e.log.Warnf("held: %s", held(e.stored().Record, by, because, e.s.Now()).Wait)
+	e.log.Warnf("held: %s", held(e.stored().Record, by, because, e.s.Now()).Status)
 	return nil
 }
 

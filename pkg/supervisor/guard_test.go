@@ -16,7 +16,7 @@ import (
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 
 func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
-	ours := record.Witness{Gen: 1, Since: t0}.Reason()
+	ours := record.NovaMarker{Gen: 1, Since: t0}.DisabledReason()
 	service := func(host string, change func(*nova.Service)) nova.Service {
 		s := nova.Service{Host: host, Up: true, Enabled: true}
 		if change != nil {
@@ -25,8 +25,8 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		return s
 	}
 	forced := func(s *nova.Service) { s.Up, s.Enabled, s.ForcedDown, s.DisabledReason = false, false, true, ours }
-	fenced := func(back record.Back) []cib.Stored {
-		return []cib.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Back: back}}}
+	fenced := func(back record.PowerSeen) []cib.Stored {
+		return []cib.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}}
 	}
 	node := func(n cluster.Node) cluster.View { return cluster.View{Nodes: map[string]cluster.Node{"a": n}} }
 	for _, c := range []struct {
@@ -45,11 +45,11 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		{"the cluster has lost it", service("a", nil), nil, node(cluster.Node{}), false, 1, 2},
 		{"the cluster wants to fence it", service("a", nil), nil, node(cluster.Node{Online: true, Unclean: true}), false, 1, 2},
 		{"it is joining the cluster", service("a", nil), nil, node(cluster.Node{Online: true, Pending: true}), false, 1, 2},
-		{"it was fenced, and is no node", service("a", nil), fenced(record.NotBack), cluster.View{}, false, 1, 2},
-		{"it was fenced, and the cluster tries to connect", service("a", forced), fenced(record.NotBack),
+		{"it was fenced, and is no node", service("a", nil), fenced(record.PowerOff), cluster.View{}, false, 1, 2},
+		{"it was fenced, and the cluster tries to connect", service("a", forced), fenced(record.PowerOff),
 			node(cluster.Node{Online: true, Remote: true}), false, 1, 2},
-		{"it was fenced, and is back", service("a", forced), fenced(record.BackOn), node(cluster.Node{Online: true, Remote: true}), false, 0, 2},
-		{"it was fenced, and its nova-compute runs", service("a", forced), fenced(record.BackOn), cluster.View{}, true, 0, 2},
+		{"it was fenced, and is back", service("a", forced), fenced(record.PowerOn), node(cluster.Node{Online: true, Remote: true}), false, 0, 2},
+		{"it was fenced, and its nova-compute runs", service("a", forced), fenced(record.PowerOn), cluster.View{}, true, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := identity.NewCloud([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})

@@ -37,7 +37,7 @@ func TestWhatNoOtherHostTakesGoesHome(t *testing.T) {
 		died := time.Now()
 		w.must(h.cut("compute-1"))
 		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		if r.Done != 5 || r.Skipped != 1 || !strings.Contains(r.Wait.String(), "No other host takes ") {
+		if r.Done != 5 || r.Skipped != 1 || !strings.Contains(r.Status.String(), "No other host takes ") {
 			w.Errorf("%s", r.Encode())
 		}
 		w.letIn()
@@ -111,13 +111,13 @@ func TestAHostIsAdmittedInTheMiddleOfItsEvacuation(t *testing.T) {
 func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 	powered(t, 3, func(w *world, h *hand) {
 		w.must(h.cut("compute-1"))
-		wish := func(wish record.Wish) {
+		wish := func(wish record.OperatorRequest) {
 			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-				return r.Wished(wish, time.Now()), true
+				return r.WithRequest(wish, time.Now()), true
 			})
 			w.must(err)
 		}
-		wish(record.WishAdmit)
+		wish(record.RequestAdmit)
 		w.onForceDown = func() { wish("") }
 		w.deaf = true
 		w.start("ctl1")

@@ -29,7 +29,7 @@ type knownRecords struct {
 	appeared map[fencing]history.Appeared
 	// letIn has the last witness of each record whose host was let in. The CIB may go back in time and show the
 	// record again, although the host is alive.
-	letIn      map[life]record.Witness
+	letIn      map[life]record.NovaMarker
 	reappeared []cib.Stored // records that the CIB shows again in this way
 	// vanished are the records that have disappeared from the CIB, as they were last seen, until they have been compared
 	// with Nova. onVanish is signalled for each.
@@ -74,16 +74,16 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 			continue
 		}
 		if !r.Unfinished() {
-			k.letIn[lifeOf(r.Record)] = r.Witness()
+			k.letIn[lifeOf(r.Record)] = r.NovaMarker()
 		}
-		if r.Wish != record.WishForget {
+		if r.Request != record.RequestForget {
 			k.vanished[r.Host] = r
 			k.onVanish.give()
 		}
 	}
 	k.reappeared, k.records = nil, nil
 	for _, r := range records {
-		if then, known := k.letIn[lifeOf(r.Record)]; known && r.Err == nil && !r.Witness().Later(then) {
+		if then, known := k.letIn[lifeOf(r.Record)]; known && r.Err == nil && !r.NovaMarker().LaterThan(then) {
 			k.reappeared = append(k.reappeared, r)
 			continue
 		}
@@ -159,7 +159,7 @@ func (k *knownRecords) appearance(r record.Record) history.Appeared {
 // fencedBy returns the latest moment, by this machine's clock, at which the host of a record can have been fenced.
 // fencedAt may be earlier, by the pause between two reads. If nobody can tell, both are the same.
 func (s *Supervisor) fencedBy(r record.Record) time.Time {
-	if seen := s.known.appearance(r); !seen.After.IsZero() && (r.By == "" || r.By != s.Machine) {
+	if seen := s.known.appearance(r); !seen.After.IsZero() && (r.StampedBy == "" || r.StampedBy != s.Machine) {
 		return seen.Before
 	}
 	return s.fencedAt(r)
@@ -168,7 +168,7 @@ func (s *Supervisor) fencedBy(r record.Record) time.Time {
 // fencedAt returns the earliest moment, by this machine's clock, at which the host of a record can have been fenced.
 func (s *Supervisor) fencedAt(r record.Record) time.Time {
 	switch seen := s.known.appearance(r); {
-	case r.By == s.Machine && r.By != "", seen.After.IsZero() && r.Since.Before(seen.Before):
+	case r.StampedBy == s.Machine && r.StampedBy != "", seen.After.IsZero() && r.Since.Before(seen.Before):
 		return r.Since
 	case seen.After.IsZero():
 		return seen.Before

@@ -409,7 +409,7 @@ func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) 
 		instances = known.n
 	}
 	h := status.Host{Host: host, Phase: status.Unfenced, Cause: state.cause(), Since: l.since(), Updated: l.since(),
-		WaitingFor: record.Say(state.words(l.name, host, instances)).String()}
+		WaitingFor: record.Join(state.words(l.name, host, instances)).String()}
 	if len(l.fencings) > 0 {
 		h.Updated = l.fencings[0].Completed
 	}

@@ -140,7 +140,7 @@ func (m *machines) neverOff(r record.Record) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last, known := m.off[fencingOf(r)]
-	return last.IsZero() && (known || r.Back == record.NotBack)
+	return last.IsZero() && (known || r.Power == record.PowerOff)
 }
 
 // unreadTime is more than a supervisor takes to read a new record.
@@ -155,9 +155,9 @@ func (s *Supervisor) living(cloud identity.Directory) map[string]bool {
 	}
 	nodes := slices.Collect(maps.Keys(s.cluster.last().Nodes))
 	for _, service := range cloud.Services { // its record may be lost, or this supervisor has not read it yet
-		told, ours := record.ParseReason(service.DisabledReason)
+		told, ours := record.ParseMarker(service.DisabledReason)
 		living[service.Host] = ours && (ownWitness(told, service.Host, nodes) ||
-			cloud.Clock.Time(s.Now()).Sub(history.Stamp(told.At)) < unreadTime)
+			cloud.Clock.Time(s.Now()).Sub(history.Stamp(told.FencedAt)) < unreadTime)
 	}
 	for _, r := range s.known.all() {
 		for _, service := range toldOf(cloud, r.Record) {

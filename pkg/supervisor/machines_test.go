@@ -14,19 +14,19 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 	on, silent := cluster.Answers, cluster.NoAnswer
 	for _, c := range []struct {
 		name             string
-		back             record.Back
+		back             record.PowerSeen
 		answers          []cluster.Answer // one every 5 seconds, since it was fenced
 		wasOff, neverOff bool
 	}{
-		{"nobody has asked it", record.NotBack, nil, false, true},
-		{"it has answered ever since", record.NotBack, []cluster.Answer{on, on, on}, false, true},
-		{"one answer was lost", record.NotBack, []cluster.Answer{on, silent, on}, false, true},
-		{"it went off", record.NotBack, []cluster.Answer{on, silent, silent, silent}, true, false},
-		{"it was off, and is on again", record.BackOn, []cluster.Answer{silent, silent, silent, on}, true, false},
-		{"it is on by its record, and nobody has asked it", record.BackOn, nil, false, false},
+		{"nobody has asked it", record.PowerOff, nil, false, true},
+		{"it has answered ever since", record.PowerOff, []cluster.Answer{on, on, on}, false, true},
+		{"one answer was lost", record.PowerOff, []cluster.Answer{on, silent, on}, false, true},
+		{"it went off", record.PowerOff, []cluster.Answer{on, silent, silent, silent}, true, false},
+		{"it was off, and is on again", record.PowerOn, []cluster.Answer{silent, silent, silent, on}, true, false},
+		{"it is on by its record, and nobody has asked it", record.PowerOn, nil, false, false},
 	} {
 		m := machines{silences: map[string]silence{}, off: map[fencing]time.Time{}}
-		r := record.Record{Host: "compute-1", Gen: 1, Back: c.back}
+		r := record.Record{Host: "compute-1", Gen: 1, Power: c.back}
 		for n, answer := range c.answers {
 			now := time.Unix(0, 0).Add(time.Duration(n) * watchEvery)
 			m.answered(r.Host, answer, now)
@@ -44,7 +44,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	s := &Supervisor{Options: Options{Power: struct{ Power }{}, Now: func() time.Time { return now }}}
 	s.cluster.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {
-		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.Witness{Gen: 1, At: at, Claim: claim}.Reason()}
+		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.NovaMarker{Gen: 1, FencedAt: at, Claim: claim}.DisabledReason()}
 	}
 	long, lately := now.Add(-time.Hour), now.Add(-10*time.Second)
 	for _, c := range []struct {

@@ -34,8 +34,8 @@ func TestAnInstanceThatWasLiveMigratedWhenItsHostDiedRunsOnce(t *testing.T) {
 					if i.ID == id && (len(i.GuestsOn) != 1 || i.GuestsOn[0] != "compute-2") {
 						w.Errorf("%+v; the record: %s", i, w.record().Encode())
 					}
-					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Wait.String(), "remove the guest that it has already") {
-						w.Errorf("it runs where Nova does not have it, and the record says: %s", w.record().Wait)
+					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Status.String(), "remove the guest that it has already") {
+						w.Errorf("it runs where Nova does not have it, and the record says: %s", w.record().Status)
 					}
 				}
 			})
@@ -84,7 +84,7 @@ func TestAnInstanceThatStaysOnItsHostIsNotStartedThereBesideItsMovedGuest(t *tes
 			w.Errorf("%s: %s", b.Kind, b.What)
 		}
 		if w.cloud.State().Hosts[0].Status != "enabled" {
-			w.Errorf("the host is not back, and the record says: %s", w.record().Wait)
+			w.Errorf("the host is not back, and the record says: %s", w.record().Status)
 		}
 	})
 }
@@ -130,8 +130,8 @@ func TestAHostStaysOffWhileAUsersMessageWaitsForIt(t *testing.T) {
 				r := w.waits("waits in the queue of compute-1")
 				for _, text := range []string{"A user's '" + name + "' of instance " + id,
 					"rabbitmqctl purge_queue compute.compute-1", "nova-evac admit compute-1"} {
-					if !strings.Contains(r.Wait.String(), text) {
-						w.Errorf("%q is not in: %s", text, r.Wait)
+					if !strings.Contains(r.Status.String(), text) {
+						w.Errorf("%q is not in: %s", text, r.Status)
 					}
 				}
 				time.Sleep(time.Hour)
@@ -185,7 +185,7 @@ func TestAnAdmittedHostStaysOffWhileSomebodyEvacuatesAnInstanceFromIt(t *testing
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(true)}))
 		w.must(w.cloud.Evacuate(w.cloud.State().Instances[0].ID, "compute-2", false, "req-somebody"))
 		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-			r.Phase, r.Wish = record.Returning, record.WishAdmit
+			r.Phase, r.Request = record.Returning, record.RequestAdmit
 			return r.Record, true
 		})
 		w.must(err)

@@ -143,16 +143,16 @@ func (e *evacuator) identifyNow() (host string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if !because.None() {
+	if !because.IsZero() {
 		return "", e.hold(record.HeldByName, because)
 	}
 	host = now.cloud.Of(r).Service.Host
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.others = map[string]record.Back{}
+	e.others = map[string]record.PowerSeen{}
 	for _, other := range now.byHost[host] {
-		e.doubt = e.doubt || other.Doubt
-		e.others[other.Host] = other.Back
+		e.doubt = e.doubt || other.Unconfirmed
+		e.others[other.Host] = other.Power
 	}
 	return host, nil
 }
@@ -163,8 +163,8 @@ func (e *evacuator) heedOthers(cloud identity.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range cloud.ByHost(e.s.known.all())[host] {
-		if r.Host != e.host && r.Back.Beyond(e.others[r.Host]) && r.Back.Beyond(e.seen.back) {
-			e.seen.back = r.Back
+		if r.Host != e.host && r.Power.StrongerThan(e.others[r.Host]) && r.Power.StrongerThan(e.seen.back) {
+			e.seen.back = r.Power
 		}
 	}
 }

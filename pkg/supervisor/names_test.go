@@ -56,7 +56,7 @@ func (w *world) tellNova(host string, r record.Record) {
 	w.must(err)
 	for _, s := range services {
 		if s.Host == host {
-			disable, _ := s.Telling(r.Witness().Reason())
+			disable, _ := s.Telling(r.NovaMarker().DisabledReason())
 			w.must(cloud.ForceDown(w.Context(), s, disable))
 		}
 	}
@@ -214,7 +214,7 @@ func TestWhatAnotherRecordSaysOfTheHostCountsWhileTheHostIsEvacuated(t *testing.
 		w.members.set(func(v *cluster.View) { v.Supervisors["ctl2"] = true })
 		time.Sleep(4 * time.Second)
 		again := record.NewlyFenced("compute-1", "node-1", record.Stamp{At: time.Now(), By: "ctl2"}).Claimed("ctl2", false, time.Now())
-		again, _ = again.Seen(record.BackOn, time.Now())
+		again, _ = again.WithPowerSeen(record.PowerOn, time.Now())
 		_, err = w.records.Create(w.Context(), again)
 		w.must(err)
 		time.Sleep(3 * time.Second)
@@ -231,7 +231,7 @@ func TestTheDoubtOfAnotherRecordCounts(t *testing.T) {
 	named(t, 3, full, func(w *world) {
 		w.off("compute-1.x.org")
 		doubtful := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: time.Now()})
-		doubtful.Doubt = true
+		doubtful.Unconfirmed = true
 		_, err := w.records.Create(w.Context(), doubtful)
 		w.must(err)
 		w.hookOfBefore("compute-1", "")
@@ -267,7 +267,7 @@ func TestTheDoubtThatAnOlderVersionMergesIntoARecordCounts(t *testing.T) {
 			time.Sleep(after)
 			mine, _ = cib.Find(w.all(), "compute-1")
 			next := mine.NextGeneration("", record.Stamp{At: time.Now()})
-			next.Doubt = true
+			next.Unconfirmed = true
 			_, err = w.records.Replace(w.Context(), mine, next)
 			w.must(err)
 			w.must(w.records.Delete(w.Context(), merged))
@@ -350,7 +350,7 @@ func TestTheOwnerOfAFinishedRecordHasDied(t *testing.T) {
 			named(t, 5, full, func(w *world) {
 				w.off("compute-1.x.org")
 				now := time.Now()
-				finished := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: now, By: "ctl2"}).Settled(now)
+				finished := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: now, By: "ctl2"}).Finished(now)
 				finished.Owner = "ctl3"
 				w.records.Restore(map[string]string{"compute-1": c.other(now).Encode(), "compute-1.x.org": finished.Encode()})
 				w.members.set(func(v *cluster.View) { v.Nodes["ctl2"], v.Nodes["ctl3"] = cluster.Node{}, cluster.Node{} })
@@ -400,8 +400,8 @@ func TestAServiceOfBeforeARenamingIsNotTakenForTheHost(t *testing.T) {
 		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
 		for _, part := range []string{"can be two hosts in Nova: compute-1, silent since 2000-01-01T00:00",
 			"and compute-1.x.org", ": nova-evac host compute-1.x.org |", "openstack compute service delete"} {
-			if !strings.Contains(r.Wait.String(), part) {
-				w.Errorf("it does not say %q: %s", part, r.Wait)
+			if !strings.Contains(r.Status.String(), part) {
+				w.Errorf("it does not say %q: %s", part, r.Status)
 			}
 		}
 		writes := w.records.Writes()
@@ -441,8 +441,8 @@ func TestNothingOfNothingIsNoSuccessWhereTheServiceWasSilentForLong(t *testing.T
 				w.off("hv-1")
 				w.hook("compute-1", "")
 				r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
-				if !strings.Contains(r.Wait.String(), "compute-1 was silent long before it was fenced") {
-					w.Error(r.Wait)
+				if !strings.Contains(r.Status.String(), "compute-1 was silent long before it was fenced") {
+					w.Error(r.Status)
 				}
 				c.do(w)
 				w.one("at its end", c.is)
@@ -457,8 +457,8 @@ func TestANameThatFitsTwoHostsWaitsForTheRightOne(t *testing.T) {
 		w.off("compute-1.a.org")
 		w.hook("compute-1", "")
 		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
-		if !strings.Contains(r.Wait.String(), "fits compute-1.a.org and compute-1.b.org in Nova") {
-			w.Error(r.Wait)
+		if !strings.Contains(r.Status.String(), "fits compute-1.a.org and compute-1.b.org in Nova") {
+			w.Error(r.Status)
 		}
 		time.Sleep(time.Minute)
 		if _, err := w.byHand("compute-1"); err == nil {
@@ -481,9 +481,9 @@ func TestARecordOfAHostThatNovaDoesNotKnowCostsLittleAndCanBeDropped(t *testing.
 		w.start("ctl1")
 		w.hook("compute-9", "node-9")
 		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
-		if !strings.Contains(r.Wait.String(), "compute-9 was fenced, but Nova has no host of that name") ||
-			!strings.Contains(r.Wait.String(), "nova-evac forget compute-9") {
-			w.Error(r.Wait)
+		if !strings.Contains(r.Status.String(), "compute-9 was fenced, but Nova has no host of that name") ||
+			!strings.Contains(r.Status.String(), "nova-evac forget compute-9") {
+			w.Error(r.Status)
 		}
 		time.Sleep(time.Minute)
 		asked := func() int {

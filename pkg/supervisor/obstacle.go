@@ -18,7 +18,7 @@ type obstacle = record.Message
 
 // resumable adds to the obstacle of a held host the command that starts its evacuation all the same.
 func resumable(o obstacle, host string) obstacle {
-	return o.To("start now", "nova-evac resume "+host)
+	return o.WithCommand("start now", "nova-evac resume "+host)
 }
 
 // What may stand in the way of a new evacuation. A held record shows these obstacles with the command of resumable.
@@ -48,7 +48,7 @@ func tooManyDown(o outage, limit string) obstacle {
 }
 
 func stormedLately(calm time.Duration) obstacle {
-	return record.Goes("Too many compute hosts were down a moment ago.",
+	return record.NoActionNeeded("Too many compute hosts were down a moment ago.",
 		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", span(calm)))
 }
 
@@ -56,9 +56,9 @@ func stormedLately(calm time.Duration) obstacle {
 func duringMaintenance(d record.Disarmed) obstacle {
 	died := fmt.Sprintf("The host died during maintenance (%s).", d.Reason)
 	if !d.Until.IsZero() {
-		return record.Goes(
+		return record.NoActionNeeded(
 			died,
-			fmt.Sprintf("Evacuation starts at %s.", record.Moment(d.Until)),
+			fmt.Sprintf("Evacuation starts at %s.", record.FormatTime(d.Until)),
 		)
 	}
 	return obstacle{Problem: died, Next: "Evacuation starts when an operator ends that."}
@@ -67,14 +67,14 @@ func duringMaintenance(d record.Disarmed) obstacle {
 // serviceMissing: Nova lacks live services without which no evacuation succeeds.
 func serviceMissing(names []string) obstacle {
 	return obstacle{Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
-		Next: "Evacuation starts by itself when one does.", Do: "On a controller, start " + names[0] + "."}
+		Next: "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
 }
 
 // What may keep a host from being evacuated under its record.
 
 // hostUnknown: Nova knows no such host. maybe are the hosts that it can be.
 func hostUnknown(host string, maybe []string) obstacle {
-	do := record.Acts("Find its name in Nova: openstack compute service list", "Then evacuate it: nova-evac host NAME")
+	do := record.Steps("Find its name in Nova: openstack compute service list", "Then evacuate it: nova-evac host NAME")
 	switch {
 	case len(maybe) == 1:
 		do = fmt.Sprintf("If it is %s: nova-evac host %[1]s", maybe[0])
@@ -83,7 +83,7 @@ func hostUnknown(host string, maybe []string) obstacle {
 			identity.Abridged(maybe, mostNamed))
 	}
 	return obstacle{Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
-		Do: record.Acts(do,
+		Action: record.Steps(do,
 			"Correct pcmk_host_map of the fence device. Then drop this record: nova-evac forget "+host)}
 }
 
@@ -93,7 +93,7 @@ func ambiguous(m identity.Match) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s was fenced, and that name fits %s in Nova.", m.Name, strings.Join(names, " and ")),
 		Next:    "Nothing is evacuated yet.",
-		Do: "Correct pcmk_host_map of the fence device. Then run this with the right name: " +
+		Action: "Correct pcmk_host_map of the fence device. Then run this with the right name: " +
 			"nova-evac host " + names[0],
 	}
 }
@@ -105,7 +105,7 @@ func stale(m identity.Match) obstacle {
 		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
 			m.Name, host, silentSince(m), other),
 		Next: "Nothing is evacuated yet.",
-		Do: record.Acts(
+		Action: record.Steps(
 			fmt.Sprintf("If it is %s: nova-evac host %[1]s", other),
 			"Then delete the other one: openstack compute service delete "+m.Service.ID,
 			fmt.Sprintf("If it is %s: nova-evac resume %s", host, m.Name)),
@@ -120,7 +120,7 @@ func hostEmpty(m identity.Match) obstacle {
 		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
 			m.Service.Host, silentSince(m)),
 		Next: "It may have another name there now.",
-		Do: record.Acts(
+		Action: record.Steps(
 			"If so, evacuate it by that name: nova-evac host NAME",
 			"Then drop this record: nova-evac forget "+m.Name,
 			"If not: nova-evac resume "+m.Name),
@@ -129,7 +129,7 @@ func hostEmpty(m identity.Match) obstacle {
 
 // sameHost: the host has another record, which goes first.
 func sameHost(recorded, other string) obstacle {
-	return record.Goes(fmt.Sprintf("%s and %s are the same host.", recorded, other),
+	return record.NoActionNeeded(fmt.Sprintf("%s and %s are the same host.", recorded, other),
 		fmt.Sprintf("This record waits until %s is finished.", other))
 }
 
@@ -139,12 +139,12 @@ func powerOnByHand(node string) obstacle {
 	return obstacle{
 		Problem: node + " is evacuated, and off.",
 		Next:    "nova-evac powers no host on (power_on=never).",
-		Do:      "When the host may return, power it on.",
+		Action:  "When the host may return, power it on.",
 	}
 }
 
 func powerInMaintenance() obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		"The host is evacuated, and off.",
 		"It is powered on when the cluster leaves its maintenance mode.",
 	)
@@ -152,15 +152,15 @@ func powerInMaintenance() obstacle {
 
 // queuedHere: a request to rebuild an instance of another host may wait in this host's queue.
 func queuedHere(instance, source, host string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
 		"An older request to rebuild that instance here may still be queued.",
-	).To("power it on at once", "nova-evac admit "+host)
+	).WithCommand("power it on at once", "nova-evac admit "+host)
 }
 
 // comingHere: an instance was being moved to the host when the host died.
 func comingHere(instance, from, host string) obstacle {
-	return record.Goes(fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
+	return record.NoActionNeeded(fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
 		"The host stays out of service until Nova has ended that move.")
 }
 
@@ -169,7 +169,7 @@ func unreadMessage(recorded, host, instance, action string) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("A user's '%s' of instance %s waits in the queue of %s.", action, instance, host),
 		Next:    "The host stays off: it would carry that out, although the instance runs elsewhere now.",
-		Do: record.Acts(
+		Action: record.Steps(
 			"Purge it, with -p VHOST if Nova has its own: "+purgeQueue+" compute."+host,
 			"When 'rabbitmqctl list_queues' shows it empty or gone: nova-evac admit "+recorded,
 		)}
@@ -180,7 +180,7 @@ const purgeQueue = "rabbitmqctl purge_queue"
 
 // asksToPurge returns whether a record's text has the command of unreadMessage. No field of the record could tell that.
 // An operator does only what he has read, and a supervisor of any version may have replaced the text.
-func asksToPurge(wait record.Wait) bool { return strings.Contains(wait.String(), purgeQueue) }
+func asksToPurge(wait record.Status) bool { return strings.Contains(wait.String(), purgeQueue) }
 
 // What may stand in the way of the return of a host.
 
@@ -189,7 +189,7 @@ func notListed(host string) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("Nova does not list %s any more.", host),
 		Next:    "The host returns to service when it does.",
-		Do:      "If the host is gone for good: nova-evac forget " + host,
+		Action:  "If the host is gone for good: nova-evac forget " + host,
 	}
 }
 
@@ -197,13 +197,13 @@ func cellDown(host string) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("The database of the cell of %s does not answer Nova.", host),
 		Next:    "The host returns to service when it does.",
-		Do:      "Check the cell's database.",
+		Action:  "Check the cell's database.",
 	}
 }
 
 // notMember: the host's node is no live member of the cluster.
 func notMember(node string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
 		"It returns to service by itself when it is.",
 	).Unless(evacuate.BootTime, "check its power, and pacemaker_remote there.")
@@ -211,7 +211,7 @@ func notMember(node string) obstacle {
 
 // notStarted: the host's nova-compute does not run.
 func notStarted(host string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
 		"The host returns to service by itself when it does.",
 	).Unless(evacuate.BootTime, "run there: systemctl start nova-compute")
@@ -221,17 +221,17 @@ func notStarted(host string) obstacle {
 const mostNamed = 3
 
 // evacuationsOpen: evacuations of these instances are not completed in Nova.
-func evacuationsOpen(host string, back record.Back, instances []string) obstacle {
+func evacuationsOpen(host string, back record.PowerSeen, instances []string) obstacle {
 	m := obstacle{
 		Problem: fmt.Sprintf(
 			"%d evacuations from %s ended after its nova-compute had started; Nova closes them at its next start.",
 			len(instances),
 			host,
 		),
-		Next: "The host returns to service after that.",
-		Do:   "Run there: systemctl restart nova-compute",
+		Next:   "The host returns to service after that.",
+		Action: "Run there: systemctl restart nova-compute",
 	}
-	if back == record.BackRunning { // nova-compute may have started guests there before their instances were sent
+	if back == record.ComputeRunning { // nova-compute may have started guests there before their instances were sent
 		m.Problem = fmt.Sprintf("DANGER: instances may run twice, on %s and elsewhere: %s.",
 			host, identity.Abridged(instances, mostNamed))
 		m.Next = "A start of nova-compute ends those on this host."
@@ -241,7 +241,7 @@ func evacuationsOpen(host string, back record.Back, instances []string) obstacle
 
 // sentHere: an evacuation of another host has sent an instance here, and is still open.
 func sentHere(instance, source string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		"The host returns to service when that instance was sent elsewhere.",
 	)
@@ -253,20 +253,20 @@ func sentFromWaiting(instance, source, host string) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		Next:    fmt.Sprintf("Nobody evacuates %s now, so this host stays out of service.", source),
-		Do:      "To let it return now: nova-evac admit " + host,
+		Action:  "To let it return now: nova-evac admit " + host,
 	}
 }
 
 // notTold: Nova or placement did not answer a question that has to be answered first.
 func notTold(question, answer string) obstacle {
 	return obstacle{Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, answer),
-		Next: "nova-evac asks again every few seconds.", Do: "If that goes on, check nova-api and placement."}
+		Next: "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
 }
 
 // leaving: instances are on their way from a host that an operator wants back. The start of its nova-compute would
 // destroy their disks there.
 func leaving(count int, host string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTime, "nova-evac host --fence "+host)
@@ -276,7 +276,7 @@ func admitByHand(host string) obstacle {
 	return obstacle{
 		Problem: host + " is ready.",
 		Next:    "It returns to service when an operator says so (manual_return).",
-	}.To(
+	}.WithCommand(
 		"let it return",
 		"nova-evac admit "+host,
 	)
@@ -287,13 +287,13 @@ func flaps(host string, times int, within time.Duration) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, span(within)),
 		Next:    "It runs, and gets no new instances.",
-		Do:      "Find out why it fails. Then return it to service: nova-evac admit " + host,
+		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
 	}
 }
 
 // notWellYet: the host has to be well for a while.
 func notWellYet(host string, delay time.Duration) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		host+" is ready.",
 		fmt.Sprintf("It returns to service when it has been well for %s (healthy_delay).", span(delay)),
 	)
@@ -315,7 +315,7 @@ func span(d time.Duration) string {
 
 // delayed: the evacuation begins so long after the fencing.
 func delayed(delay time.Duration) obstacle {
-	return record.Goes(fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", span(delay)), "")
+	return record.NoActionNeeded(fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", span(delay)), "")
 }
 
 // maybeMore: hosts may have died of which the cluster or Nova does not know yet.
@@ -323,15 +323,15 @@ func maybeMore(others unnoticed, until time.Time) obstacle {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
 	case others.silent == 0:
-		return record.Goes(fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", span(settleTime)), "")
+		return record.NoActionNeeded(fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", span(settleTime)), "")
 	case others.storm:
-		return record.Goes(
+		return record.NoActionNeeded(
 			fmt.Sprintf("%d more hosts do not respond; with them, too many are down to start (storm_share, storm_hosts).",
 				others.silent),
 			fmt.Sprintf("nova-evac decides by %s.", by),
 		)
 	}
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("Other hosts do not respond (%d), and Nova would still start instances there.", others.silent),
 		fmt.Sprintf("Evacuation starts when they respond or are fenced, by %s at the latest.", by),
 	)
@@ -339,7 +339,7 @@ func maybeMore(others unnoticed, until time.Time) obstacle {
 
 // commandRuns and commandFails: an operator's command has to succeed first.
 func commandRuns(parameter string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("The command of %s is running.", parameter),
 		"nova-evac goes on when it has succeeded.",
 	)
@@ -349,7 +349,7 @@ func commandFails(parameter string, err error) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("The command of %s fails (%v).", parameter, err),
 		Next:    "nova-evac repeats it until it succeeds.",
-		Do:      "Correct what it complains about.",
+		Action:  "Correct what it complains about.",
 	}
 }
 
@@ -366,7 +366,7 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) obstacle {
 	switch state {
 	case cluster.OwnerNodeUnknown:
 		o.Next = "The cluster knows no such node any more, so nobody can say whether it is off."
-		o.Do = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
+		o.Action = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
 	case cluster.OwnerNodeUnfenced:
 		o.Problem += " It is offline, and not fenced yet."
 		o = o.Unless(
@@ -375,7 +375,7 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) obstacle {
 		)
 	default:
 		o.Problem += " It is joining the cluster, or about to be fenced."
-		o.Do = record.NothingToDo + "."
+		o.Action = record.NothingToDo + "."
 	}
 	return o
 }
@@ -385,7 +385,7 @@ func notRefenced(node string, err error) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s could not be fenced again (%v).", node, err),
 		Next:    "nova-evac goes on trying to power it off.",
-		Do:      "Check its power device.",
+		Action:  "Check its power device.",
 	}
 }
 
@@ -396,15 +396,15 @@ func neverOff(node string) obstacle {
 			"%s answers since it was fenced: its power device has switched off another machine, or none.",
 			node,
 		),
-		Next: "nova-evac moves nothing from it.",
-		Do:   "Check the fence device, and which machines are off.",
+		Next:   "nova-evac moves nothing from it.",
+		Action: "Check the fence device, and which machines are off.",
 	}
 }
 
 // What may become of an evacuated host.
 
 func wasPoweredOn(node string) obstacle {
-	return record.Goes(
+	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
 	).Unless(evacuate.BootTime, "look at its console.")
@@ -414,7 +414,7 @@ func staysOff(node string, err error) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%v).", node, err),
 		Next:    fmt.Sprintf("nova-evac tries again every %s.", span(powerEvery)),
-		Do:      "Check its power device, or power it on by hand.",
+		Action:  "Check its power device, or power it on by hand.",
 	}
 }
 
@@ -423,6 +423,6 @@ func notAdmitted(host string, err error) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaSays(err)),
 		Next:    "nova-evac tries again by itself.",
-		Do:      "If that goes on, check nova-compute there, and nova-api.",
+		Action:  "If that goes on, check nova-compute there, and nova-api.",
 	}
 }

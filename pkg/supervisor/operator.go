@@ -50,9 +50,9 @@ func (o Operator) Hold(ctx context.Context, host, reason string) error {
 			return r, fmt.Errorf("it is %s: there is nothing to hold", r.Phase)
 		}
 		if r.Hold == record.HeldByName { // an operator's hold would hide that nobody knows which host it is
-			return r, fmt.Errorf("it is held already. %s", r.Wait)
+			return r, fmt.Errorf("it is held already. %s", r.Status)
 		}
-		return r.Held(record.HeldByOperator, record.Say(record.HeldByHand(r.Host, reason)), o.Now()), nil
+		return r.Held(record.HeldByOperator, record.Join(record.OperatorHoldMessage(r.Host, reason)), o.Now()), nil
 	})
 }
 
@@ -68,7 +68,7 @@ func (o Operator) Resume(ctx context.Context, host string) error {
 		}
 	}
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
-		held := r.OnHold() || r.Hold == record.HeldBySource || r.Unfinished() && r.Wish != ""
+		held := r.OnHold() || r.Hold == record.HeldBySource || r.Unfinished() && r.Request != ""
 		lost := r.Owner != "" && o.Members != nil && view.Owner(r.Owner) == cluster.OwnerNodeUnknown
 		if !held && !lost {
 			return r, errors.New("it is not held")
@@ -80,10 +80,10 @@ func (o Operator) Resume(ctx context.Context, host string) error {
 			if !strings.EqualFold(host, r.Host) {
 				return r, notKnownYet(host, r.Host)
 			}
-			r.Named = true
+			r.NameConfirmed = true
 		}
 		if held {
-			r = r.Held(record.Resumed, record.ForSupervisor, o.Now())
+			r = r.Held(record.Resumed, record.AwaitingOwner, o.Now())
 		}
 		return r, nil
 	})
@@ -182,7 +182,7 @@ func (o Operator) Admit(ctx context.Context, host string) error {
 			return err
 		}
 	}
-	return o.wish(ctx, host, f, service, record.WishAdmit)
+	return o.wish(ctx, host, f, service, record.RequestAdmit)
 }
 
 // movedAway returns an error if an instance was being live-migrated from a host when that host died. The instance may
@@ -208,14 +208,14 @@ func (o Operator) Forget(ctx context.Context, host string) error {
 	if err != nil || f.record == nil && (service.Enabled || !service.Ours()) {
 		return err
 	}
-	return o.wish(ctx, host, f, service, record.WishForget)
+	return o.wish(ctx, host, f, service, record.RequestForget)
 }
 
 // wish writes a wish into all records of a host, and waits until it is carried out.
-func (o Operator) wish(ctx context.Context, host string, f found, service nova.Service, wish record.Wish) error {
+func (o Operator) wish(ctx context.Context, host string, f found, service nova.Service, wish record.OperatorRequest) error {
 	for _, other := range f.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
-			return r.Wished(wish, o.Now()), found && r.Err == nil
+			return r.WithRequest(wish, o.Now()), found && r.Err == nil
 		})
 		if err != nil {
 			return err
@@ -240,7 +240,7 @@ func (o Operator) wish(ctx context.Context, host string, f found, service nova.S
 		case r.Err != nil:
 			next = r.FencedUnreadable(r.Node, record.Stamp{At: o.Now()})
 		}
-		return next.Wished(wish, o.Now()), true
+		return next.WithRequest(wish, o.Now()), true
 	})
 	if err != nil || !written {
 		return err
@@ -257,13 +257,13 @@ func (o Operator) wish(ctx context.Context, host string, f found, service nova.S
 func unrecorded(service nova.Service, node string, now time.Time) record.Record {
 	if told, fenced := witnessOf(service); fenced {
 		told.Node = cmp.Or(told.Node, node)
-		return record.Recovered(service.Host, told, now)
+		return record.FromMarker(service.Host, told, now)
 	}
 	r := record.NewlyFenced(service.Host, node, record.Stamp{At: now.Add(-longDown)})
 	if r.Updated = now; service.ForcedDown { // its instances may be on their way, and have to arrive first
 		return r
 	}
-	return r.To(record.Returning) // Nova was not told that the host is dead, so its instances stay on it
+	return r.WithPhase(record.Returning) // Nova was not told that the host is dead, so its instances stay on it
 }
 
 // longDown is how long a host without a record may have been down. Before it is let in, the supervisors look at the
@@ -290,22 +290,22 @@ func (o Operator) follow(ctx context.Context, host string, r cib.Stored) error {
 		case err != nil:
 		case !found:
 			return nil
-		case now.Wish != r.Wish && now.Phase == record.Returning && now.Failed > 0: // the host is in service
+		case now.Request != r.Request && now.Phase == record.Returning && now.Failed > 0: // the host is in service
 			if o.Notice != nil {
-				o.Notice(now.Wait.String())
+				o.Notice(now.Status.String())
 			}
 			return nil
-		case now.Gen != r.Gen && now.Wish != r.Wish:
+		case now.Gen != r.Gen && now.Request != r.Request:
 			return fmt.Errorf("host %s: it was fenced again", host)
-		case now.Wish != r.Wish:
-			return fmt.Errorf("host %s: %s", host, now.Wait)
-		case late && now.Phase == last.Phase && now.Done == last.Done && now.Back == last.Back:
-			return fmt.Errorf("host %s: %s The supervisors go on: 'nova-evac status' shows it", host, now.Wait)
+		case now.Request != r.Request:
+			return fmt.Errorf("host %s: %s", host, now.Status)
+		case late && now.Phase == last.Phase && now.Done == last.Done && now.Power == last.Power:
+			return fmt.Errorf("host %s: %s The supervisors go on: 'nova-evac status' shows it", host, now.Status)
 		default:
-			if o.Notice != nil && now.Wait != last.Wait && now.Wait != record.ForSupervisor && now.Wait != (record.Wait{}) {
-				o.Notice(now.Wait.String())
+			if o.Notice != nil && now.Status != last.Status && now.Status != record.AwaitingOwner && now.Status != (record.Status{}) {
+				o.Notice(now.Status.String())
 			}
-			if now.Phase != last.Phase || now.Done != last.Done || now.Back != last.Back {
+			if now.Phase != last.Phase || now.Done != last.Done || now.Power != last.Power {
 				changed = o.Now()
 			}
 			last = now

@@ -50,7 +50,7 @@ var states = []struct {
 		w.manual = true
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
-		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "nova-evac admit") })
+		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
 	}},
 }
 
@@ -100,7 +100,7 @@ func TestNoOrderOfCommandsLosesAnInstance(t *testing.T) {
 				}
 				service := w.service()
 				forgotten := r.Host == "" && service.ForcedDown && service.DisabledReason == nova.DisownedReason
-				named := r.Host != "" && strings.Contains(r.Wait.String(), "'")
+				named := r.Host != "" && strings.Contains(r.Status.String(), "'")
 				for _, i := range w.cloud.State().Instances {
 					if i.Condition != "running" && !named && !forgotten {
 						w.Errorf("%s is %s on %s (%s %s)", i.Name, i.Condition, i.Host, i.VMState, i.TaskState)

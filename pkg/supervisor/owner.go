@@ -64,7 +64,7 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) ownership {
 // mine is what has to be known of a claim of this supervisor to compare it with the record in the store.
 type mine struct {
 	owner   string
-	claimed record.Witness // of the record that was claimed
+	claimed record.NovaMarker // of the record that was claimed
 	// deleting and releasing are the claim's fields of these names.
 	deleting, releasing bool
 }
@@ -72,12 +72,12 @@ type mine struct {
 // compare compares a claim with the record as it stands in the store. lost is true if the store has lost the claim: the
 // record has to be written again. ended says why the claim does not count any more; nil: it does.
 func (m mine) compare(r cib.Stored, found bool) (lost bool, ended error) {
-	switch now := r.Witness(); {
+	switch now := r.NovaMarker(); {
 	case !found:
 		return !m.deleting, nil
 	case r.Err != nil: // an operator has edited it; our next write fails, and says so
 		return false, nil
-	case m.claimed.Later(now):
+	case m.claimed.LaterThan(now):
 		return true, nil
 	case another(now, m.claimed) && r.Owner == m.owner:
 		return false, errAgain
@@ -108,8 +108,10 @@ func (m mine) mayWrite(r cib.Stored, found bool, which generation) bool {
 	if !found || r.Err != nil || r.Owner != m.owner {
 		return false
 	}
-	return which == anyGeneration || !another(r.Witness(), m.claimed)
+	return which == anyGeneration || !another(r.NovaMarker(), m.claimed)
 }
 
 // another returns whether a witness is of a later fencing than the claimed one, or of another record of the host.
-func another(w, claimed record.Witness) bool { return w.Later(claimed) || w.Other(claimed) }
+func another(w, claimed record.NovaMarker) bool {
+	return w.LaterThan(claimed) || w.OtherRecord(claimed)
+}

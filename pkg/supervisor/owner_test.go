@@ -11,19 +11,19 @@ import (
 )
 
 // gen is the witness of a generation under a claim. Generations are a minute apart.
-func gen(n int, claim string) record.Witness {
-	return record.Witness{Gen: n, ID: "a", Since: t0.Add(time.Duration(n) * time.Minute), Claim: claim}
+func gen(n int, claim string) record.NovaMarker {
+	return record.NovaMarker{Gen: n, ID: "a", Since: t0.Add(time.Duration(n) * time.Minute), Claim: claim}
 }
 
 // otherLife is the witness of a generation of another record of the host.
-func otherLife(n int, claim string) record.Witness {
+func otherLife(n int, claim string) record.NovaMarker {
 	w := gen(n, claim)
 	w.ID = "b"
 	return w
 }
 
 // inStore is a record of a generation as it stands in the store. It is evacuating, unless is names another phase.
-func inStore(w record.Witness, owner string, is ...any) cib.Stored {
+func inStore(w record.NovaMarker, owner string, is ...any) cib.Stored {
 	r := record.Record{Host: "compute-1", Phase: evacuating, Gen: w.Gen, ID: w.ID, Since: w.Since}
 	r.Claim, r.Owner = w.Claim, owner
 	for _, what := range is {
@@ -188,7 +188,7 @@ func TestWhetherNovaKnowsBetterThanARecord(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		stored  cib.Stored
-		witness record.Witness
+		witness record.NovaMarker
 		later   bool
 	}{
 		{"it went back a generation", inStore(gen(1, "ctl2/a"), "ctl2"), gen(2, "ctl3/a"), true},

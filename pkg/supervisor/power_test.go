@@ -286,17 +286,17 @@ func (w *world) poweredOn(times int) {
 // waits waits until the record says that the host waits for this.
 func (w *world) waits(what string) record.Record {
 	w.Helper()
-	return w.until("waiting for: "+what, func(r record.Record) bool { return strings.Contains(r.Wait.String(), what) })
+	return w.until("waiting for: "+what, func(r record.Record) bool { return strings.Contains(r.Status.String(), what) })
 }
 
 // held waits for the host to be held because it is on.
 func (w *world) held() record.Record {
 	w.Helper()
 	r := w.until("held", func(r record.Record) bool {
-		return r.Hold == record.HeldBySource && strings.Contains(r.Wait.String(), "may run there")
+		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "may run there")
 	})
-	if !strings.HasPrefix(r.Wait.String(), "DANGER: ") || !strings.Contains(r.Wait.String(), "nova-evac admit compute-1") {
-		w.Errorf("it does not say what is the matter: %s", r.Wait)
+	if !strings.HasPrefix(r.Status.String(), "DANGER: ") || !strings.Contains(r.Status.String(), "nova-evac admit compute-1") {
+		w.Errorf("it does not say what is the matter: %s", r.Status)
 	}
 	return r
 }
@@ -305,7 +305,7 @@ func (w *world) held() record.Record {
 func (w *world) keeps() record.Record {
 	w.Helper()
 	return w.until("on again with its instances", func(r record.Record) bool {
-		return r.Hold == record.HeldBySource && strings.Contains(r.Wait.String(), "It returns to service with its instances")
+		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "It returns to service with its instances")
 	})
 }
 
@@ -382,7 +382,7 @@ func TestAPowerOnThatFailsIsNamedAndTriedAgain(t *testing.T) {
 		w.must(h.cut("compute-1"))
 		w.evacuated(5)
 		r := w.waits("could not be powered on (the BMC does not answer)")
-		if r.Phase != record.Evacuated || r.Owner != "" || r.Back != record.NotBack {
+		if r.Phase != record.Evacuated || r.Owner != "" || r.Power != record.PowerOff {
 			w.Errorf("%s", r.Encode())
 		}
 		time.Sleep(5 * time.Minute)
@@ -444,7 +444,7 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		ons, _, _ := h.seen()
 		if r := other(); len(ons) != 0 || r.Phase != record.Evacuated ||
-			!strings.Contains(r.Wait.String(), "compute-2 stays off until instance ") || !strings.Contains(r.Wait.String(), "vm-1 has left compute-1") {
+			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") || !strings.Contains(r.Status.String(), "vm-1 has left compute-1") {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
@@ -472,7 +472,7 @@ func TestAHostIsPoweredOnWhenWhatAnotherClusterSentToItHasLeft(t *testing.T) {
 		w.must(err)
 		r, _ := cib.Find(all, "compute-2")
 		if ons, _, _ := h.seen(); len(ons) != 0 || r.Phase != record.Evacuated ||
-			!strings.Contains(r.Wait.String(), "compute-2 stays off until instance ") {
+			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
@@ -564,14 +564,14 @@ func TestAHostThatIsOnBeforeItsInstancesHaveLeftIsFencedAgainOnce(t *testing.T) 
 				before := w.accepted()
 				c.on(w)
 				r := w.until("to be fenced again", func(r record.Record) bool { return r.Refenced == 1 })
-				if r.Back != record.BackOn || r.Gen != 1 {
+				if r.Power != record.PowerOn || r.Gen != 1 {
 					w.Errorf("%s", r.Encode())
 				}
 				if sent := w.accepted() - before; sent > 4 {
 					w.Errorf("%d were sent before it was noticed", sent)
 				}
 				r = w.arrived(20)
-				if r.Gen != 2 || r.Refenced != 1 || r.Back != record.NotBack || r.Hold != "" {
+				if r.Gen != 2 || r.Refenced != 1 || r.Power != record.PowerOff || r.Hold != "" {
 					w.Errorf("%s", r.Encode())
 				}
 				w.fencedAgain(1)
@@ -617,7 +617,7 @@ func TestAHostThatIsOnIsFencedAgainWhereARequestIsUnanswered(t *testing.T) {
 		p := w.start("ctl1")
 		p.delay(50 * time.Second)
 		w.fence()
-		w.until("all sent", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "3 starting") })
+		w.until("all sent", func(r record.Record) bool { return strings.Contains(r.Status.String(), "3 starting") })
 		w.backOn()
 		w.until("fenced again", func(r record.Record) bool { return r.Gen == 2 })
 		w.arrived(3)
@@ -651,7 +651,7 @@ func TestAHostThatIsOnIsHeldWhereNothingIsFencedAgain(t *testing.T) {
 		w.owned()
 		w.backOn()
 		r := w.held()
-		if r.Owner != "ctl1" || r.Phase != record.Evacuating || r.Refenced != 0 || r.Back != record.BackOn {
+		if r.Owner != "ctl1" || r.Phase != record.Evacuating || r.Refenced != 0 || r.Power != record.PowerOn {
 			w.Errorf("what was sent has to be followed: %s", r.Encode())
 		}
 		time.Sleep(time.Minute)
@@ -711,7 +711,7 @@ func TestAFencingThatFailsIsNamedAndTriedAgain(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		w.fencedAgain(0)
 		h.set(func() { h.fails = nil })
-		if r := w.arrived(20); r.Gen != 2 || r.Refenced != 1 || strings.Contains(r.Wait.String(), "failed") {
+		if r := w.arrived(20); r.Gen != 2 || r.Refenced != 1 || strings.Contains(r.Status.String(), "failed") {
 			w.Errorf("%s", r.Encode())
 		}
 		w.fencedAgain(1)
@@ -855,7 +855,7 @@ func (w *world) unseen(resume bool) {
 	w.Helper()
 	w.must(w.hand.cut("compute-1"))
 	service, r := w.service(), w.record()
-	w.must(novasim.Direct{Cloud: w.cloud}.ForceDown(w.Context(), service, r.Witness().Reason())) // as the hook does
+	w.must(novasim.Direct{Cloud: w.cloud}.ForceDown(w.Context(), service, r.NovaMarker().DisabledReason())) // as the hook does
 	time.Sleep(time.Minute)
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume, Power: "on"}))
 	time.Sleep(2 * time.Minute)
@@ -912,7 +912,7 @@ func TestAHostThatCameOnWhileTheGuardHeldItWaitsForItsNovaCompute(t *testing.T) 
 				w.until("held by the guard", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 				time.Sleep(20 * time.Second) // a host that answers earlier may never have been off
 				on(w)
-				w.until("back", func(r record.Record) bool { return r.Back == record.BackOn })
+				w.until("back", func(r record.Record) bool { return r.Power == record.PowerOn })
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
 				w.keeps()
 				time.Sleep(time.Hour)
@@ -937,7 +937,7 @@ func TestAnOperatorsResumeEndsWhenTheHostBootsOnceMore(t *testing.T) {
 		w.held()
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		w.until("off", func(r record.Record) bool { return r.Hold == record.Resumed && r.Back == record.NotBack })
+		w.until("off", func(r record.Record) bool { return r.Hold == record.Resumed && r.Power == record.PowerOff })
 		h.press("compute-1")
 		w.held()
 		sent := w.accepted()
@@ -988,21 +988,21 @@ func TestTheReturnOfAHostThatRanMeanwhileNamesWhatMayRunTwice(t *testing.T) {
 			}
 		}
 		h.press("compute-1")
-		w.until("seen to run", func(r record.Record) bool { return r.Back == record.BackRunning && r.Unfinished() })
+		w.until("seen to run", func(r record.Record) bool { return r.Power == record.ComputeRunning && r.Unfinished() })
 		r := w.waits("DANGER: instances may run twice")
 		if r.Phase != record.Returning ||
-			!strings.Contains(r.Wait.String(),
+			!strings.Contains(r.Status.String(),
 				" and 1 more. A start of nova-compute ends those on this host. Run there: systemctl restart nova-compute") {
 			w.Errorf("%s", r.Encode())
 		}
 		named := 0
 		for _, i := range w.cloud.State().Instances {
-			if strings.Contains(r.Wait.String(), i.ID) {
+			if strings.Contains(r.Status.String(), i.ID) {
 				named++
 			}
 		}
 		if named != 3 {
-			w.Errorf("%d instances are named: %s", named, r.Wait)
+			w.Errorf("%d instances are named: %s", named, r.Status)
 		}
 		w.fencedAgain(0)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))

@@ -289,7 +289,7 @@ func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle,
 		return obstacle{}, err
 	}
 	first := cmp.Or(messages...)
-	if first.None() {
+	if first.IsZero() {
 		w.remembers(recorded).empty = evacuations[0]
 	}
 	return first, nil

@@ -134,7 +134,7 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 
 func (c *comeback) status(node string) status.Host {
 	h := status.Host{Host: c.host, Phase: status.Unfenced, Cause: status.Rebooted, Power: "running", Since: c.back,
-		Updated: c.looked, Instances: c.off, WaitingFor: record.Say(guestsAreOff(c.host, len(c.off))).String()}
+		Updated: c.looked, Instances: c.off, WaitingFor: record.Join(guestsAreOff(c.host, len(c.off))).String()}
 	if h.Total = len(c.off); node != c.host {
 		h.Node = node
 	}
@@ -146,7 +146,7 @@ func guestsAreOff(host string, instances int) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s has rebooted without a record. Instances that are off, and that no user has stopped: %d.", host, instances),
 		Next:    "nova-evac does not start them.",
-		Do: record.Acts("List them: nova-evac status --instances "+host,
+		Action: record.Steps("List them: nova-evac status --instances "+host,
 			"Start each one: openstack server reboot --hard ID"),
 	}
 }

@@ -30,16 +30,16 @@ func instancesOff(host string, down []downInstance) obstacle {
 	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
 		host, len(down), identity.Abridged(names, mostNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
-	if len(m.Do) > longestDo {
-		m.Do = "To see the commands: " + list
+	if len(m.Action) > longestDo {
+		m.Action = "To see the commands: " + list
 		return m
 	}
 	more := "To leave it down: nova-evac forget " + host
 	if len(down) > 1 {
 		more = "To see all: " + list
 	}
-	if all := record.Acts(m.Do, more); !m.Calm() && len(all) <= longestDo {
-		m.Do = all
+	if all := record.Steps(m.Action, more); !m.Calm() && len(all) <= longestDo {
+		m.Action = all
 	}
 	return m
 }
@@ -82,16 +82,16 @@ func novaSays(err error) string {
 }
 
 func beingStarted(i nova.Server) obstacle {
-	return record.Goes(nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
+	return record.NoActionNeeded(nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func inTask(i nova.Server) obstacle {
-	return record.Goes(fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
+	return record.NoActionNeeded(fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
 		Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func suspended(i nova.Server) obstacle {
-	return record.Goes(nameOf(i)+" is suspended, as it was before.", "").To("resume it", serverCommand(i, "resume"))
+	return record.NoActionNeeded(nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted: the instance was in a state from which only its user knows the right way on.
@@ -101,47 +101,47 @@ func interrupted(i nova.Server, state string) obstacle {
 	case "rescued":
 		do = "To boot it from its own disk: " + serverCommand(i, "unrescue")
 	case "resized":
-		do = record.Acts("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
+		do = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
 	return obstacle{Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
-		Next: notStartedByUs, Do: do}
+		Next: notStartedByUs, Action: do}
 }
 
 func inError(i nova.Server, wasStopped bool) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(strings.TrimRight(i.Fault, ". "), "Nova does not say why")),
 		Next:    notStartedByUs,
-		Do:      "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
+		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
 }
 
 func neverArrived(i nova.Server, wasStopped bool) obstacle {
 	return obstacle{Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
-		Do: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
+		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
 func mayRunOn(i nova.Server, host string) obstacle {
 	return obstacle{
 		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
 		Next:    notStartedByUs,
-		Do: record.Acts(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
+		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
 			"Then: "+serverCommand(i, hardReboot)),
 	}
 }
 
 func offAgain(i nova.Server) obstacle {
 	return obstacle{Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
-		Do: record.Acts("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
+		Action: record.Steps("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
 func startRefused(i nova.Server, err error) obstacle {
 	return obstacle{Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaSays(err)), Next: notStartedByUs,
-		Do: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
+		Action: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
 }
 
 func notInspected(i nova.Server, err error) obstacle {
 	return obstacle{Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaSays(err)),
-		Next: "nova-evac asks again.", Do: "If it is off, start it: " + serverCommand(i, hardReboot)}
+		Next: "nova-evac asks again.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
 func bindingsUnknown(i nova.Server, err error) obstacle {
@@ -149,7 +149,7 @@ func bindingsUnknown(i nova.Server, err error) obstacle {
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			nameOf(i), novaSays(err)),
 		Next: notStartedByUs,
-		Do: record.Acts(fmt.Sprintf("See that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
+		Action: record.Steps(fmt.Sprintf("See that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
 			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
 	}
 }
@@ -179,5 +179,5 @@ func misplaced(i nova.Server, m nova.Misplaced, wasStopped bool) obstacle {
 		}
 	}
 	return obstacle{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
-		Do: record.Acts(do...)}
+		Action: record.Steps(do...)}
 }

@@ -110,7 +110,7 @@ func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 		w.fence()
 		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
 		w.power()
-		w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "nova-evac admit") })
+		w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		time.Sleep(time.Second)
 		for _, i := range w.cloud.State().Instances {
@@ -182,7 +182,7 @@ func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 		}
 		w.power()
 		named := func(do string) {
-			w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), do) && r.Failed > 0 })
+			w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), do) && r.Failed > 0 })
 		}
 		w.until("in service", func(r record.Record) bool { return r.Failed == 2 })
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown {
@@ -194,7 +194,7 @@ func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 		}
 		for range 2 { // the record names one instance at a time
 			for do, by := range mend {
-				if strings.Contains(w.record().Wait.String(), do) {
+				if strings.Contains(w.record().Status.String(), do) {
 					named(do)
 					by()
 					delete(mend, do)
@@ -226,11 +226,11 @@ func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 					return
 				}
 				w.until("evacuated", func(r record.Record) bool {
-					return r.Phase == record.Evacuated && r.Done == 1 && strings.Contains(r.Wait.String(), "was in error when compute-1 died")
+					return r.Phase == record.Evacuated && r.Done == 1 && strings.Contains(r.Status.String(), "was in error when compute-1 died")
 				})
 				w.power()
 				w.until("naming it", func(r record.Record) bool {
-					return r.Failed == 1 && strings.Contains(r.Wait.String(), "openstack server reboot --hard "+id)
+					return r.Failed == 1 && strings.Contains(r.Status.String(), "openstack server reboot --hard "+id)
 				})
 				w.must(w.cloud.Reboot(id, "req-operator"))
 				w.letIn()
@@ -255,7 +255,7 @@ func TestWhatHangsInATaskIsNamedWithWhatToDo(t *testing.T) {
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
 		w.power()
 		says := "unless that takes more than 5 minutes: openstack server set --state active " + left[0]
-		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), says) })
+		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), says) })
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
 		if s := w.service(); !s.Up || !s.Enabled || w.record().Host != "" {
 			w.Errorf("%+v, %s", s, w.record().Encode())
@@ -281,7 +281,7 @@ func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 		w.power()
 		w.start("ctl2")
 		says := "If no other host has a guest of it, start it: openstack server set --state active " + left[0]
-		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Wait.String(), says) })
+		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), says) })
 	})
 }
 

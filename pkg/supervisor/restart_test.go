@@ -45,7 +45,7 @@ func (w *world) runsAtHome(id string) {
 func (w *world) named(text string) record.Record {
 	w.Helper()
 	return w.until("saying "+text, func(r record.Record) bool {
-		return r.Phase == record.Returning && r.Failed > 0 && strings.Contains(r.Wait.String(), text)
+		return r.Phase == record.Returning && r.Failed > 0 && strings.Contains(r.Status.String(), text)
 	})
 }
 
@@ -109,8 +109,8 @@ func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
 		// Its user shuts the other guest down while the record is still there.
 		w.must(w.cloud.ShutDown(other))
 		time.Sleep(time.Hour)
-		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Wait.Calm(0) || w.reboots(vtpm)+w.reboots(other) != 2 ||
-			!strings.Contains(r.Wait.String(), "Key manager error") {
+		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Status.Calm(0) || w.reboots(vtpm)+w.reboots(other) != 2 ||
+			!strings.Contains(r.Status.String(), "Key manager error") {
 			w.Errorf("%d and %d reboots: %s", w.reboots(vtpm), w.reboots(other), r.Encode())
 		}
 		w.must(w.cloud.MendInstance(vtpm))
@@ -208,7 +208,7 @@ func TestSharedDiskWithoutAPeerStartsAtHome(t *testing.T) {
 				w.start("ctl1")
 				w.must(h.cut("compute-1"))
 				w.until("saying why", func(r record.Record) bool {
-					return r.Skipped == 1 && strings.Contains(r.Wait.String(), "No host that shares the disk of vm-2")
+					return r.Skipped == 1 && strings.Contains(r.Status.String(), "No host that shares the disk of vm-2")
 				})
 				w.letIn()
 				w.runsAtHome(id)
@@ -243,7 +243,7 @@ func TestQueueCountsAsPurgedOnlyIfTheCommandSaysSo(t *testing.T) {
 				w.must(w.cloud.Start(id, "req-user"))
 				w.start("ctl1")
 				time.Sleep(time.Hour)
-				asks := strings.Contains(w.record().Wait.String(), "rabbitmqctl purge_queue compute.compute-1")
+				asks := strings.Contains(w.record().Status.String(), "rabbitmqctl purge_queue compute.compute-1")
 				if w.cloud.Powered("compute-1") != poweredOn || asks == poweredOn || len(w.cloud.Report().Breaches) > 0 {
 					w.Errorf("%s; %+v", w.record().Encode(), w.cloud.Report())
 				}

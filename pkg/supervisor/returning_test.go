@@ -54,7 +54,9 @@ func TestAHostThatIsBackIsLetIn(t *testing.T) {
 		}
 		w.fence()
 		w.evacuated(5)
-		r := w.until("waiting for nova-compute", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "its nova-compute does not run") })
+		r := w.until("waiting for nova-compute", func(r record.Record) bool {
+			return strings.Contains(r.Status.String(), "its nova-compute does not run")
+		})
 		time.Sleep(time.Hour)
 		if now := w.record(); now.Updated != r.Updated || !w.service().ForcedDown {
 			w.Errorf("an hour of nothing has changed the record to %s", now.Encode())
@@ -113,7 +115,7 @@ func TestAHostThatWasOnTooEarlyHasToBeRestarted(t *testing.T) {
 		w.power() // Nova marks open evacuations as completed, and later as done
 		w.evacuated(12)
 		w.until("saying what to do", func(r record.Record) bool {
-			return r.Phase == record.Returning && strings.Contains(r.Wait.String(), "Run there: systemctl restart nova-compute")
+			return r.Phase == record.Returning && strings.Contains(r.Status.String(), "Run there: systemctl restart nova-compute")
 		})
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
@@ -128,7 +130,7 @@ func TestAHostThatIsNotInTheClusterAgainIsNotLetIn(t *testing.T) {
 		w.fence()
 		w.evacuated(5)
 		w.power()
-		w.until("waiting for the cluster", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "not online in the cluster") })
+		w.until("waiting for the cluster", func(r record.Record) bool { return strings.Contains(r.Status.String(), "not online in the cluster") })
 		time.Sleep(10 * time.Minute)
 		if !w.service().ForcedDown {
 			w.Error("it was forced up")
@@ -158,7 +160,7 @@ func TestAnOperatorCanHaveTheLastWordOnAReturn(t *testing.T) {
 		w.fence()
 		w.evacuated(5)
 		w.power()
-		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "nova-evac admit compute-1") })
+		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit compute-1") })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		w.letIn()
 		if s := w.service(); !s.Up || !s.Enabled {
@@ -216,7 +218,7 @@ func TestAnEvacuationBeginsWhenItsDelayIsOver(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		fenced := time.Now()
-		w.until("waiting", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "evacuate_delay") })
+		w.until("waiting", func(r record.Record) bool { return strings.Contains(r.Status.String(), "evacuate_delay") })
 		// The next owner waits for the rest of the delay, and then until no request of the dead owner can take effect.
 		w.running["ctl1"].kill()
 		w.dies("ctl1")
@@ -244,7 +246,7 @@ func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 		w.fence()
 		r := w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 		if r.Phase != record.Fenced ||
-			!strings.Contains(r.Wait.String(),
+			!strings.Contains(r.Status.String(),
 				"2 of 3 compute hosts are down (compute-1, compute-2); the limit is 50% (storm_share)") {
 			w.Errorf("%s", r.Encode())
 		}
@@ -268,7 +270,7 @@ func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
 		w.until("told why", func(r record.Record) bool {
-			return strings.Contains(r.Wait.String(), "when that is 5m past (storm_delay)")
+			return strings.Contains(r.Status.String(), "when that is 5m past (storm_delay)")
 		})
 		time.Sleep(4 * time.Minute)
 		w.dies("ctl1")
@@ -308,7 +310,7 @@ func TestAnOperatorOverrulesTheGuard(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.until("held", func(r record.Record) bool {
-			return r.Hold == record.HeldByGuard && strings.Contains(r.Wait.String(), "the limit is 1 (storm_hosts)")
+			return r.Hold == record.HeldByGuard && strings.Contains(r.Status.String(), "the limit is 1 (storm_hosts)")
 		})
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
 		w.evacuated(5)
@@ -321,7 +323,7 @@ func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.until("held", func(r record.Record) bool {
-			return strings.HasPrefix(r.Wait.String(), "The cluster is in maintenance mode")
+			return strings.HasPrefix(r.Status.String(), "The cluster is in maintenance mode")
 		})
 		w.members.set(func(v *cluster.View) { v.Maintenance = false })
 		w.owned()
@@ -363,7 +365,7 @@ func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
 		time.Sleep(time.Minute)
 		evacuated := w.cloud.Report().Evacuated
 		time.Sleep(10 * time.Minute)
-		if now := w.cloud.Report().Evacuated; now != evacuated || now == 20 || !strings.Contains(r.Wait.String(), "(an operator)") {
+		if now := w.cloud.Report().Evacuated; now != evacuated || now == 20 || !strings.Contains(r.Status.String(), "(an operator)") {
 			w.Errorf("%d, later %d of 20 instances have left; %s", evacuated, now, r.Encode())
 		}
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
@@ -414,7 +416,7 @@ func TestAnAdmittedHostKeepsWhatWasNotSent(t *testing.T) {
 		}
 		w.refused("its nova-compute does not run")
 		r := w.record()
-		if s := w.service(); !s.ForcedDown || r.Phase != record.Evacuated || r.Hold != "" || r.Wish != "" || r.Done != 4 || r.Skipped != 16 {
+		if s := w.service(); !s.ForcedDown || r.Phase != record.Evacuated || r.Hold != "" || r.Request != "" || r.Done != 4 || r.Skipped != 16 {
 			w.Errorf("%s, %+v", r.Encode(), s)
 		}
 		w.power()
@@ -555,10 +557,10 @@ func TestAnOperatorsWordFreesAHostWhoseOwnerIsNoNodeAnyMore(t *testing.T) {
 		w.members.set(func(v *cluster.View) { delete(v.Nodes, "ctl1") })
 		w.start("ctl2")
 		r := w.until("named", func(r record.Record) bool {
-			return strings.Contains(r.Wait.String(), "The cluster knows no such node any more")
+			return strings.Contains(r.Status.String(), "The cluster knows no such node any more")
 		})
-		if !strings.Contains(r.Wait.String(), "nova-evac resume compute-1") {
-			w.Errorf("it does not say what to do: %s", r.Wait)
+		if !strings.Contains(r.Status.String(), "nova-evac resume compute-1") {
+			w.Errorf("it does not say what to do: %s", r.Status)
 		}
 		time.Sleep(10 * time.Minute)
 		if now := w.record(); now.Owner != "ctl1" {
@@ -600,7 +602,7 @@ func TestAHostReturnsAlthoughTheEvacuationOfAnotherOneStillPointsToIt(t *testing
 		w.fence()
 		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		w.power()
-		w.until("waiting for that one", func(r record.Record) bool { return strings.Contains(r.Wait.String(), "still points to this host") })
+		w.until("waiting for that one", func(r record.Record) bool { return strings.Contains(r.Status.String(), "still points to this host") })
 		time.Sleep(5 * time.Minute)
 		if w.service().Up {
 			w.Errorf("it did not wait")

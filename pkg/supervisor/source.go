@@ -51,8 +51,8 @@ const (
 
 // sourcePower is what an evacuation knows of its host's power, besides the record.
 type sourcePower struct {
-	looks int         // how often the machine was asked
-	back  record.Back // the strongest sign since the fencing that the host is on
+	looks int              // how often the machine was asked
+	back  record.PowerSeen // the strongest sign since the fencing that the host is on
 	gate  cluster.GateState
 	// mute: nobody can ask the machine, so only the heartbeats tell whether the host is on.
 	mute  bool
@@ -79,7 +79,7 @@ func (e *evacuator) source(sign history.Sign) evacuate.SourceState {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.seen.sign = sign; sign == history.Alive {
-		e.seen.back = record.BackRunning
+		e.seen.back = record.ComputeRunning
 	}
 	return e.seen.source(e.record.Record, e.s.Power != nil)
 }
@@ -88,31 +88,31 @@ func (e *evacuator) source(sign history.Sign) evacuate.SourceState {
 func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && !e.seen.mute && e.seen.looks >= firstLooks && e.seen.back == record.NotBack &&
-		e.record.Back == record.NotBack
+	return e.s.Power != nil && !e.seen.mute && e.seen.looks >= firstLooks && e.seen.back == record.PowerOff &&
+		e.record.Power == record.PowerOff
 }
 
 // source judges the power of a record's host. asks is true if the machine and its gate can be asked.
 func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
-	back := r.Back
-	if p.back.Beyond(back) {
+	back := r.Power
+	if p.back.StrongerThan(back) {
 		back = p.back
-	} else if r.Overruled() {
+	} else if r.PowerOverridden() {
 		if p.off() {
 			return evacuate.SourceUnsure // the host may boot now: first the record has to say that it was off
 		}
 		return evacuate.SourceOff
 	}
 	switch {
-	case back == record.BackRunning:
+	case back == record.ComputeRunning:
 		return evacuate.SourceRuns
 	case p.sign == history.Moved, p.sign == history.Heard && p.mute:
 		return evacuate.SourceUnsure
-	case back == record.BackOn && p.gate == cluster.GateHolds:
+	case back == record.PowerOn && p.gate == cluster.GateHolds:
 		return evacuate.SourceGated
-	case back == record.BackOn && asks && (!p.asked || p.gate == cluster.GateHeard):
+	case back == record.PowerOn && asks && (!p.asked || p.gate == cluster.GateHeard):
 		return evacuate.SourceUnsure
-	case back == record.BackOn:
+	case back == record.PowerOn:
 		return evacuate.SourceOn
 	case asks && p.looks < firstLooks:
 		return evacuate.SourceUnsure
@@ -127,7 +127,7 @@ func (p sourcePower) off() bool { return p.silences >= firstLooks }
 // If the host is seen on again, it has booted, and the operator has not spoken about that.
 func (e *evacuator) noteOff() {
 	err := e.update(sameGeneration, func(r *record.Record) {
-		if r.Overruled() {
+		if r.PowerOverridden() {
 			*r = r.WentOff(e.s.Now())
 		}
 	})
@@ -148,7 +148,7 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 		close(looked)
 		return
 	}
-	if r := e.stored(); r.Back == record.NotBack && e.s.machines.isOff(r.NodeName(), e.s.Now()) {
+	if r := e.stored(); r.Power == record.PowerOff && e.s.machines.isOff(r.NodeName(), e.s.Now()) {
 		e.mu.Lock()
 		e.seen.looks = firstLooks
 		e.mu.Unlock()
@@ -191,7 +191,7 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 // booted since. If its machine answers all the same, it is just going off, or the power device has switched off
 // another machine, or none.
 func (s *Supervisor) cannotBeBack(r record.Record) bool {
-	return r.Back == record.NotBack && s.Now().Sub(s.fencedAt(r)) < bootLeast/2
+	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < bootLeast/2
 }
 
 // askSource asks the machine, several times at once, and then the cluster and the gate. It notes
@@ -214,13 +214,13 @@ func (e *evacuator) askSource(ctx context.Context, times int) {
 	}
 	l.answer = slices.Max(answers)
 	l.on = l.answer.On() || e.s.memberOnline(ctx, node)
-	if l.asked = l.on || r.Back != record.NotBack; l.asked {
+	if l.asked = l.on || r.Power != record.PowerOff; l.asked {
 		if l.gate, err = e.s.Power.Gate(ctx, node); err != nil {
 			return
 		}
 	}
 	switch back, news := e.learn(l); {
-	case news && back == record.NotBack:
+	case news && back == record.PowerOff:
 		e.noteOff()
 	case news:
 		e.noteBack(back)
@@ -239,7 +239,7 @@ type sourceLook struct {
 }
 
 // learn takes in a look. It returns the strongest sign that the host is on, and whether that is news for the record.
-func (e *evacuator) learn(l sourceLook) (back record.Back, news bool) {
+func (e *evacuator) learn(l sourceLook) (back record.PowerSeen, news bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, p := e.record.Record, &e.seen
@@ -250,10 +250,10 @@ func (e *evacuator) learn(l sourceLook) (back record.Back, news bool) {
 	switch {
 	case !l.on && !p.mute:
 		p.silences += l.times
-	case !r.Overruled() || !p.off(): // otherwise the record has to say first that the host was off
+	case !r.PowerOverridden() || !p.off(): // otherwise the record has to say first that the host was off
 		p.silences = 0
 	}
-	if p.back == record.NotBack && r.Back == record.NotBack { // otherwise silence proves nothing: a switch may have rebooted
+	if p.back == record.PowerOff && r.Power == record.PowerOff { // otherwise silence proves nothing: a switch may have rebooted
 		e.s.machines.answeredFenced(r, l.on, !l.on && p.off(), l.early, e.s.Now())
 	}
 	p.neverOff = l.on && !e.s.machines.wasOff(r) && (l.early || p.neverOff)
@@ -261,26 +261,26 @@ func (e *evacuator) learn(l sourceLook) (back record.Back, news bool) {
 		p.looks = 0
 		return p.back, false
 	}
-	if r.Overruled() && p.off() && p.sign < history.Moved { // not while heartbeats from before it went off still count
-		p.back = record.NotBack
+	if r.PowerOverridden() && p.off() && p.sign < history.Moved { // not while heartbeats from before it went off still count
+		p.back = record.PowerOff
 		return p.back, true
 	}
 	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Answers && !e.s.isMember(r.NodeName())
 	p.booted = l.answer == cluster.Connectable && (p.booted || p.looks == 0)
 	p.looks += l.times
-	if l.on && p.back == record.NotBack {
-		p.back = record.BackOn
+	if l.on && p.back == record.PowerOff {
+		p.back = record.PowerOn
 	}
-	return p.back, p.back.Beyond(r.Back)
+	return p.back, p.back.StrongerThan(r.Power)
 }
 
-func (e *evacuator) noteBack(back record.Back) {
+func (e *evacuator) noteBack(back record.PowerSeen) {
 	if e.warned != back {
 		e.warned = back
 		e.log.Warnf("the host is on again before its instances have left (%s)",
-			map[record.Back]string{record.BackOn: "its machine answers", record.BackRunning: "its nova-compute runs"}[back])
+			map[record.PowerSeen]string{record.PowerOn: "its machine answers", record.ComputeRunning: "its nova-compute runs"}[back])
 	}
-	err := e.update(sameGeneration, func(r *record.Record) { *r, _ = r.Seen(back, e.s.Now()) })
+	err := e.update(sameGeneration, func(r *record.Record) { *r, _ = r.WithPowerSeen(back, e.s.Now()) })
 	if err != nil {
 		e.log.Debugf("note that the host is on again: %v", err) // the next look tries again
 	}
@@ -308,10 +308,10 @@ func (e *evacuator) mayRefence() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
-	quick := e.claimed.Back == record.NotBack && now.Sub(e.s.fencedAt(r)) < bootLeast
+	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < bootLeast
 	progress := e.progress
 	// The guard or Nova may hold up the first look for longer than a boot. A dead owner's requests do not wait for it.
-	if e.claimed.Doubt && progress.Total == 0 && e.seen.looks >= 2*firstLooks && !e.s.cluster.last().Maintenance {
+	if e.claimed.Unconfirmed && progress.Total == 0 && e.seen.looks >= 2*firstLooks && !e.s.cluster.last().Maintenance {
 		progress = evacuate.Progress{Held: 1, Doubtful: 1, Source: e.seen.source(r, true)}
 	}
 	return e.s.Refence && e.seen.refences(r, progress, e.s.machines.justOff(r, now), quick)
@@ -320,7 +320,7 @@ func (e *evacuator) mayRefence() bool {
 // refences returns whether a host is to be fenced again, before its nova-compute runs. boots is true if its machine was
 // off a moment ago. quick is true if the host came on within a moment after its fencing, and after its evacuation began.
 func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, quick bool) bool {
-	_, may := r.Refencing(record.BackOn, r.Updated)
+	_, may := r.Refencing(record.PowerOn, r.Updated)
 	switch {
 	case !may: // the host was fenced again once already, in an earlier generation
 		return false
@@ -393,7 +393,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 func (s *Supervisor) back(cloud identity.Directory) map[string]bool {
 	on := map[string]bool{}
 	for _, r := range s.known.all() {
-		if r.Err != nil || r.Back == record.NotBack {
+		if r.Err != nil || r.Power == record.PowerOff {
 			continue
 		}
 		for _, service := range toldOf(cloud, r.Record) {

@@ -10,8 +10,8 @@ import (
 )
 
 func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
-	on, runs, resumed := record.Record{Back: record.BackOn}, record.Record{Back: record.BackRunning},
-		record.Record{Back: record.BackOn, Hold: record.Resumed}
+	on, runs, resumed := record.Record{Power: record.PowerOn}, record.Record{Power: record.ComputeRunning},
+		record.Record{Power: record.PowerOn, Hold: record.Resumed}
 	asked := sourcePower{looks: firstLooks, asked: true}
 	for _, c := range []struct {
 		name   string
@@ -27,7 +27,7 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		{"its service has changed once", record.Record{}, asked, history.Moved, false, evacuate.SourceUnsure},
 		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{looks: firstLooks, mute: true},
 			history.Heard, false, evacuate.SourceUnsure},
-		{"its machine has answered", record.Record{}, sourcePower{looks: firstLooks, asked: true, back: record.BackOn},
+		{"its machine has answered", record.Record{}, sourcePower{looks: firstLooks, asked: true, back: record.PowerOn},
 			history.Silent, false, evacuate.SourceOn},
 		{"the record says that it is on", on, asked, history.Silent, false, evacuate.SourceOn},
 		{"and its gate was not asked yet", on, sourcePower{looks: firstLooks}, history.Silent, false, evacuate.SourceUnsure},
@@ -39,7 +39,7 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		{"it has gone off after that, which is not on record yet", resumed,
 			sourcePower{looks: firstLooks, asked: true, silences: firstLooks}, history.Silent, false, evacuate.SourceUnsure},
 		{"its nova-compute was started after that", resumed,
-			sourcePower{looks: firstLooks, asked: true, back: record.BackRunning}, history.Alive, false, evacuate.SourceRuns},
+			sourcePower{looks: firstLooks, asked: true, back: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
 	} {
 		c.seen.sign = c.sign
 		if got := c.seen.source(c.record, !c.alone); got != c.want {
@@ -77,7 +77,7 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		{"its gate was not asked", func(s *state) { s.seen.asked = false }, false},
 		{"its nova-compute runs", func(s *state) { s.now.Source = evacuate.SourceRuns }, false},
 	} {
-		s := state{seen: sourcePower{asked: true}, record: record.Record{Gen: 2, Back: record.BackOn}, boots: true, quick: true,
+		s := state{seen: sourcePower{asked: true}, record: record.Record{Gen: 2, Power: record.PowerOn}, boots: true, quick: true,
 			now: evacuate.Progress{Held: 1, Source: evacuate.SourceOn}}
 		c.change(&s)
 		if got := s.seen.refences(s.record, s.now, s.boots, s.quick); got != c.want {

@@ -138,7 +138,7 @@ func (n snapshot) hostsOfNodes() map[string]string {
 func (n snapshot) keptOff() map[string]bool {
 	off := map[string]bool{}
 	for _, r := range n.records {
-		off[r.NodeName()] = r.Err == nil && r.Back == record.NotBack && n.view.Nodes[r.NodeName()].Remote
+		off[r.NodeName()] = r.Err == nil && r.Power == record.PowerOff && n.view.Nodes[r.NodeName()].Remote
 	}
 	return off
 }

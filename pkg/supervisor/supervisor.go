@@ -102,7 +102,7 @@ type Options struct {
 	Power Power
 	// Reach asks the machine at an address whether it is on. Optional.
 	Reach func(ctx context.Context, address string) cluster.Answer
-	// Machine names this machine, whose clock Now is (see record.Record.By).
+	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the work to some hosts. Optional.
 	Only func(host string) bool
@@ -192,7 +192,7 @@ func New(o Options) *Supervisor {
 		clusterChanged: make(wakeup, 1),
 		permit:         permit{refusal: errNotSeenYet},
 		machines:       machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		known: knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.Witness{},
+		known: knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.NovaMarker{},
 			vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)},
 		claims:  claims{byHost: map[string]*claim{}},
 		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
@@ -202,7 +202,7 @@ func New(o Options) *Supervisor {
 	s.awake.Store(&map[string]bool{})
 	s.unfenced.Store(&[]status.Host{})
 	s.unprotected.Store(&[]status.Host{})
-	s.takeover = takeover{s: s, noted: map[string]record.Wait{}}
+	s.takeover = takeover{s: s, noted: map[string]record.Status{}}
 	s.quorum = share(s, s.askQuorum)
 	s.views = share(s, s.askView)
 	s.advice = share(s, s.askAdvice)

@@ -417,7 +417,7 @@ func TestWhenTheOwnerDiesAnotherOneFollowsWithinTwoSeconds(t *testing.T) {
 		w.running["ctl1"].kill()
 		w.members.set(func(v *cluster.View) { v.Nodes["ctl1"] = cluster.Node{Unclean: true} })
 		time.Sleep(time.Minute)
-		if r := w.record(); r.Owner != "ctl1" || !strings.Contains(r.Wait.String(), "not fenced") {
+		if r := w.record(); r.Owner != "ctl1" || !strings.Contains(r.Status.String(), "not fenced") {
 			w.Errorf("taken over from a node that may be alive, or silently not: %+v", r)
 		}
 		w.dies("ctl1")
@@ -451,7 +451,7 @@ func TestASupervisorThatStartsAndClaimsAfterAViewKeepsItsClaim(t *testing.T) {
 		claimedBy := func(node string) {
 			w.members.set(func(v *cluster.View) { v.Supervisors[node] = true })
 			_, _, err := cib.Modify(context.Background(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-				return r.Held(record.Resumed, record.Wait{}, time.Now()).Claimed(node, false, time.Now()), true
+				return r.Held(record.Resumed, record.Status{}, time.Now()).Claimed(node, false, time.Now()), true
 			})
 			w.must(err)
 		}
@@ -485,7 +485,7 @@ func TestAStopReleasesTheClaimAndLeavesNoDoubt(t *testing.T) {
 		w.owned()
 		first.stop()
 		<-first.ended
-		if r := w.record(); r.Owner != "" || r.Doubt || r.Phase != record.Evacuating {
+		if r := w.record(); r.Owner != "" || r.Unconfirmed || r.Phase != record.Evacuating {
 			w.Errorf("after a stop: %+v", r)
 		}
 		w.start("ctl2")
@@ -814,17 +814,17 @@ func TestAFencingThatLiesInTheFutureIsCarriedAtOnceAndNamed(t *testing.T) {
 func TestWhatAnotherClusterCarriesIsLeftToIt(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		witness record.Witness
+		witness record.NovaMarker
 		nodes   []string // the remote nodes of this cluster
 		ours    bool
 	}{
-		{"claimed on another cluster's controller", record.Witness{Claim: "rack2-ctl1/c2wfoqo0/20"}, []string{"compute-2"}, false},
-		{"recorded by another cluster's hook", record.Witness{Node: "rack2-node-1"}, []string{"compute-2"}, false},
-		{"claimed by one of ours", record.Witness{Claim: "ctl3/c2wfoqo0/20"}, nil, true},
-		{"claimed in a shell on one of ours", record.Witness{Claim: "shell@ctl3/c2wfoqo0/20"}, nil, true},
-		{"recorded by our hook, under the node's own name", record.Witness{}, []string{"compute-1"}, true},
-		{"recorded by our hook, under a name of its map", record.Witness{Node: "node-1"}, []string{"node-1"}, true},
-		{"claimed on a controller that is none any more", record.Witness{Claim: "ctl9/c2wfoqo0/20"}, []string{"compute-1"}, true},
+		{"claimed on another cluster's controller", record.NovaMarker{Claim: "rack2-ctl1/c2wfoqo0/20"}, []string{"compute-2"}, false},
+		{"recorded by another cluster's hook", record.NovaMarker{Node: "rack2-node-1"}, []string{"compute-2"}, false},
+		{"claimed by one of ours", record.NovaMarker{Claim: "ctl3/c2wfoqo0/20"}, nil, true},
+		{"claimed in a shell on one of ours", record.NovaMarker{Claim: "shell@ctl3/c2wfoqo0/20"}, nil, true},
+		{"recorded by our hook, under the node's own name", record.NovaMarker{}, []string{"compute-1"}, true},
+		{"recorded by our hook, under a name of its map", record.NovaMarker{Node: "node-1"}, []string{"node-1"}, true},
+		{"claimed on a controller that is none any more", record.NovaMarker{Claim: "ctl9/c2wfoqo0/20"}, []string{"compute-1"}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 5, func(w *world) {
@@ -835,7 +835,7 @@ func TestWhatAnotherClusterCarriesIsLeftToIt(t *testing.T) {
 				})
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 				c.witness.Gen, c.witness.Since = 1, time.Now()
-				w.must(novasim.Direct{Cloud: w.cloud}.ForceDown(w.Context(), w.service(), c.witness.Reason()))
+				w.must(novasim.Direct{Cloud: w.cloud}.ForceDown(w.Context(), w.service(), c.witness.DisabledReason()))
 				w.start("ctl1")
 				time.Sleep(10 * time.Minute)
 				if sent := w.accepted() > 0; sent != c.ours || (w.record().Host != "") != c.ours {

@@ -31,7 +31,7 @@ type takeover struct {
 	// asked is true if the cluster was asked since the records were read.
 	asked bool
 	// noted has, by host, the last warning that its owner may be dead, so that each warning comes once.
-	noted map[string]record.Wait
+	noted map[string]record.Status
 	// free are the records that may be claimed, by host.
 	free map[string]freeRecord
 	// unseen is the trouble with questions to the cluster, unclaimed the trouble with writing claims.
@@ -158,7 +158,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 // compareClocks warns if the clock that has stamped a fencing differs from this machine's.
 func (t *takeover) compareClocks(r cib.Stored) {
 	ahead := t.s.known.appearance(r.Record).Ahead(r.Since)
-	if ahead == 0 || r.By == "" || r.By == t.s.Machine {
+	if ahead == 0 || r.StampedBy == "" || r.StampedBy == t.s.Machine {
 		return
 	}
 	which := "ahead of"
@@ -167,7 +167,7 @@ func (t *takeover) compareClocks(r cib.Stored) {
 	}
 	t.s.Log.WithField("host", r.Host).Warnf("the host was fenced at %s by the clock of %s, "+
 		"which is %v %s that of this machine: have both use one time server",
-		r.Since.UTC().Format(time.RFC3339), r.By, ahead.Round(time.Second), which)
+		r.Since.UTC().Format(time.RFC3339), r.StampedBy, ahead.Round(time.Second), which)
 }
 
 // judge decides whether a record may be claimed. The last view of the cluster may be older than the record: a
@@ -202,7 +202,7 @@ func (t *takeover) note(ctx context.Context, r cib.Stored, o ownership) {
 		delete(t.noted, r.Host)
 		return
 	}
-	why := record.Say(ownerUnsure(r.Host, r.Owner, o.owner))
+	why := record.Join(ownerUnsure(r.Host, r.Owner, o.owner))
 	if t.noted[r.Host] == why {
 		return
 	}
@@ -210,7 +210,7 @@ func (t *takeover) note(ctx context.Context, r cib.Stored, o ownership) {
 	log := t.s.Log.WithField("host", r.Host)
 	log.Warn(why)
 	next := r.Record
-	next.Wait, next.Updated = why, t.s.Now()
+	next.Status, next.Updated = why, t.s.Now()
 	if err := t.s.change(ctx, r, next); err != nil {
 		log.Warn(err)
 	}

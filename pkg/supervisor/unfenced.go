@@ -168,7 +168,7 @@ func (u unfencedHost) back() bool { return u.node.Live() && (!u.node.Remote || u
 // recorded reports whether the host's record tells of its death already. While the record says that the host is off,
 // another fencing is only Pacemaker's next try.
 func (u unfencedHost) recorded() bool {
-	return u.record != nil && (u.record.Err != nil || u.record.Unfinished() || u.record.Back == record.NotBack)
+	return u.record != nil && (u.record.Err != nil || u.record.Unfinished() || u.record.Power == record.PowerOff)
 }
 
 // words says what is wrong with a host, what becomes of it, and what an operator can do. node is the cluster's name of
@@ -191,28 +191,28 @@ func (u unfenced) words(node, host string, instances int) obstacle {
 		return obstacle{
 			Problem: failed + ". " + there + ".",
 			Next:    "nova-evac evacuates it once it is off for sure.",
-			Do:      off,
+			Action:  off,
 		}
 	case unconfirmedAnswers:
-		return obstacle{Problem: failed + ", and its machine answers.", Next: stay, Do: off}
+		return obstacle{Problem: failed + ", and its machine answers.", Next: stay, Action: off}
 	case confirmedAnswers:
-		return obstacle{Problem: said + ", but it answers.", Next: stay, Do: off}
+		return obstacle{Problem: said + ", but it answers.", Next: stay, Action: off}
 	case confirmedHeard:
 		return obstacle{
 			Problem: said + ", but Nova has heard from it since its fencing failed.",
 			Next:    stay,
-			Do:      byHand,
+			Action:  byHand,
 		}
 	case confirmedMute:
-		return obstacle{Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Do: byHand}
+		return obstacle{Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Action: byHand}
 	case confirmedUntold:
 		return obstacle{
 			Problem: said + ", but Nova does not say when it has heard from it.",
 			Next:    "nova-evac waits for that.",
-			Do:      byHand,
+			Action:  byHand,
 		}
 	case confirmedEarly, confirmedOff:
-		return record.Goes(said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
+		return record.NoActionNeeded(said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
 	}
 	return u.unrecordedWords(node, host, there)
 }

@@ -36,8 +36,8 @@ func tried(t *testing.T, events string) (all []cluster.Fencing) {
 
 // TestOnlyWhereAllAgreesAHostCountsAsOff breaks each condition of a host that is off, one at a time.
 func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
-	stored := func(phase record.Phase, back record.Back, updated int) *cib.Stored {
-		return &cib.Stored{Record: record.Record{Host: "compute-1", Phase: phase, Gen: 1, Back: back, Updated: after(updated)}}
+	stored := func(phase record.Phase, back record.PowerSeen, updated int) *cib.Stored {
+		return &cib.Stored{Record: record.Record{Host: "compute-1", Phase: phase, Gen: 1, Power: back, Updated: after(updated)}}
 	}
 	for _, c := range []struct {
 		name   string
@@ -77,16 +77,16 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		}, notUnfenced},
 		{"the cluster tries to connect to it, and shows it as online", func(l *unfencedHost) { l.node = cluster.Node{Remote: true, Online: true} }, confirmedOff},
 		{"it is a full member that is online", func(l *unfencedHost) { l.node = cluster.Node{Online: true} }, notUnfenced},
-		{"it is recorded as off", func(l *unfencedHost) { l.record = stored(record.Evacuated, record.NotBack, 0) }, notUnfenced},
-		{"it is being evacuated", func(l *unfencedHost) { l.record = stored(record.Evacuating, record.BackOn, 0) }, notUnfenced},
+		{"it is recorded as off", func(l *unfencedHost) { l.record = stored(record.Evacuated, record.PowerOff, 0) }, notUnfenced},
+		{"it is being evacuated", func(l *unfencedHost) { l.record = stored(record.Evacuating, record.PowerOn, 0) }, notUnfenced},
 		{"its record cannot be read", func(l *unfencedHost) {
-			l.record = stored(record.Returning, record.BackOn, 0)
+			l.record = stored(record.Returning, record.PowerOn, 0)
 			l.record.Err = record.ErrMalformed
 		}, notUnfenced},
-		{"it was on the way back, and has died again", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 0) }, confirmedOff},
-		{"it was on the way back after all that", func(l *unfencedHost) { l.record = stored(record.Returning, record.BackOn, 400) }, awaited},
+		{"it was on the way back, and has died again", func(l *unfencedHost) { l.record = stored(record.Returning, record.PowerOn, 0) }, confirmedOff},
+		{"it was on the way back after all that", func(l *unfencedHost) { l.record = stored(record.Returning, record.PowerOn, 400) }, awaited},
 		{"it was confirmed before it was on the way back", func(l *unfencedHost) {
-			l.record, l.fencings = stored(record.Returning, record.BackOn, 400), tried(t, "F30 H300 F430")
+			l.record, l.fencings = stored(record.Returning, record.PowerOn, 400), tried(t, "F30 H300 F430")
 		}, unconfirmed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -98,7 +98,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 			if got != c.want {
 				t.Errorf("%d, expected %d", got, c.want)
 			}
-			if said := got.words("node-1", "compute-1", 12); said.None() != (got == notUnfenced || got == awaited) {
+			if said := got.words("node-1", "compute-1", 12); said.IsZero() != (got == notUnfenced || got == awaited) {
 				t.Errorf("it says %q", said)
 			}
 		})

@@ -30,14 +30,14 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 			return
 		}
 		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.covered, Updated: w.covered,
-			WaitingFor: record.Say(says).String()}
+			WaitingFor: record.Join(says).String()}
 		if node != host {
 			h.Node = node
 		}
 		hosts = append(hosts, w.tellUnprotected(h))
 	}
 	if coverage.FencingOff && len(coverage.Nodes) > 0 {
-		add(record.EveryHost, record.EveryHost, status.FencingOff, fencingIsOff(coverage.Option))
+		add(record.AllHosts, record.AllHosts, status.FencingOff, fencingIsOff(coverage.Option))
 	}
 	for _, node := range slices.Sorted(maps.Keys(coverage.Nodes)) {
 		if cover := coverage.Nodes[node]; cover.Gap {
@@ -86,5 +86,5 @@ func (w *lossWatch) isDisarmed(ctx context.Context, host, node string) bool {
 			w.disarmed = append([]record.Disarmed{}, all...)
 		}
 	}
-	return !maintenance(w.disarmed, record.Record{Host: host, Node: node}, host).None()
+	return !maintenance(w.disarmed, record.Record{Host: host, Node: node}, host).IsZero()
 }

@@ -106,19 +106,19 @@ func (u unfenced) unrecordedWords(node, host, there string) obstacle {
 	switch u {
 	case lostWithoutFencing:
 		return obstacle{Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
-			Next: nothing, Do: byHand}
+			Next: nothing, Action: byHand}
 	case lostWithoutQuorum:
 		return obstacle{Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
-			Next: "It is fenced and evacuated when there is quorum.", Do: "Start the controllers that are down; to see which: crm_mon -1"}
+			Next: "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
 	case notRecorded:
 		return obstacle{Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
-			Next: nothing, Do: byHand}
+			Next: nothing, Action: byHand}
 	case resetAlive:
 		return obstacle{Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
-			Next: "It has booted already, or was never reset. " + nothing, Do: byHand}
+			Next: "It has booted already, or was never reset. " + nothing, Action: byHand}
 	case resetUnproven, resetOff:
 		return obstacle{Problem: assumed + ". " + there + ".",
-			Next: "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Do: byHand}
+			Next: "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: byHand}
 	}
 	return obstacle{}
 }
@@ -128,7 +128,7 @@ func fencingIsOff(option string) obstacle {
 	return obstacle{
 		Problem: "Fencing is switched off (" + option + "=false).",
 		Next:    "No host that dies is evacuated.",
-		Do:      "If every node has a power device, switch it on; to see what is missing: nova-evac setup",
+		Action:  "If every node has a power device, switch it on; to see what is missing: nova-evac setup",
 	}
 }
 
@@ -138,5 +138,5 @@ func levelHasNoHook(node string, cover cluster.Cover) obstacle {
 	if cover.Level == 0 {
 		problem = node + " has no fencing level with the hook."
 	}
-	return obstacle{Problem: problem, Next: "If it dies, it may not be evacuated.", Do: "To see what is missing: nova-evac check"}
+	return obstacle{Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
 }

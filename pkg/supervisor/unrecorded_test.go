@@ -43,7 +43,7 @@ func TestLostWithoutQuorum(t *testing.T) {
 }
 
 func TestLostWhileDisarmed(t *testing.T) {
-	for disarmed, named := range map[string]bool{"compute-1": false, record.EveryHost: false, "compute-2": true} {
+	for disarmed, named := range map[string]bool{"compute-1": false, record.AllHosts: false, "compute-2": true} {
 		t.Run(disarmed, func(t *testing.T) {
 			covered(t, cluster.Coverage{}, cluster.Cover{Gap: true, Level: 1}, func(w *world) {
 				window := record.Disarmed{Host: disarmed, Reason: "new disks"}

@@ -103,7 +103,7 @@ func (w *watch) look(ctx context.Context) error {
 func (w *watch) maxViewAge(records []cib.Stored) time.Duration {
 	view := w.s.cluster.last()
 	changing := func(r cib.Stored) bool {
-		return r.Owner != "" || r.Back != record.NotBack && !view.Nodes[r.NodeName()].Live()
+		return r.Owner != "" || r.Power != record.PowerOff && !view.Nodes[r.NodeName()].Live()
 	}
 	if view.Maintenance || slices.ContainsFunc(records, changing) {
 		return workingTick
@@ -117,11 +117,11 @@ func (w *watch) concerns(r cib.Stored) bool {
 	case r.Err != nil:
 		return false
 	case r.Unfinished():
-		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Wish == ""
+		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
 		return (w.s.Only == nil || w.s.Only(r.Host)) && held && r.Owner == ""
 	}
 	// A nova-evac in a shell lets in only the hosts that it was asked to.
-	return w.s.Only == nil || r.Wish != "" && w.s.Only(r.Host)
+	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Host)
 }
 
 // forget drops the heartbeats that were seen, the turns of the supervisors, and since when questions have been asked.
@@ -234,7 +234,7 @@ func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
 	}
 	if s.do == powerOn {
 		m := w.remembers(r.Host)
-		if m.tried = w.s.Now(); r.Back != record.NotBack {
+		if m.tried = w.s.Now(); r.Power != record.PowerOff {
 			m.retried = fencingOf(r.Record)
 		}
 	}

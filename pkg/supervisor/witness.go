@@ -26,7 +26,7 @@ const (
 
 // watchWitnesses restores records that the CIB has lost, from memory or from their witnesses in Nova.
 func (s *Supervisor) watchWitnesses(ctx context.Context) {
-	compared, foreign := s.Fencings == nil, map[string]record.Witness{}
+	compared, foreign := s.Fencings == nil, map[string]record.NovaMarker{}
 	var failing trouble
 	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
@@ -90,7 +90,7 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 // compareWitnesses compares once. It asks Nova first: the hook writes the record before it tells Nova, so every witness
 // that Nova shows had a record. vanished are the records that this supervisor has seen disappear. foreign has, by
 // host, the witnesses of other clusters that the log has named.
-func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored, foreign map[string]record.Witness) error {
+func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 	}
 	for _, lost := range lostRecords(services, cloud.ByHost(all), lastSeen) {
 		log := s.Log.WithField("host", lost.host)
-		if r := lost.stored; r != nil && lost.witness.Same(r.Witness()) {
+		if r := lost.stored; r != nil && lost.witness.SameFencing(r.NovaMarker()) {
 			next := r.Record
 			next.Node, next.Updated = lost.witness.Node, s.Now()
 			if err := s.change(ctx, *r, next); err != nil {
@@ -127,7 +127,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 			if foreign[lost.host] != lost.witness {
 				foreign[lost.host] = lost.witness
 				log.Warnf("nova-evac of another cluster has forced this host down (%s), and evacuates it. If there is no such cluster, run: nova-evac host %s",
-					lost.witness.Reason(), lost.host)
+					lost.witness.DisabledReason(), lost.host)
 			}
 			continue
 		}
@@ -146,7 +146,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 // ownWitness reports whether a witness is of this cluster: the host, or the controller of the owner that has claimed
 // it, is one of the nodes. Several clusters may share one Nova. A host that another cluster evacuates has no record
 // here, and none was lost.
-func ownWitness(w record.Witness, host string, nodes []string) bool {
+func ownWitness(w record.NovaMarker, host string, nodes []string) bool {
 	owner, _, _ := strings.Cut(w.Claim, "/")
 	ownerNode, _ := record.OwnerNode(owner)
 	return slices.Contains(nodes, ownerNode) || w.Node != "" && slices.Contains(nodes, w.Node) ||
@@ -154,8 +154,8 @@ func ownWitness(w record.Witness, host string, nodes []string) bool {
 }
 
 // witnessOf returns the witness in a host's service. fenced is false unless Nova also has the host forced down.
-func witnessOf(service nova.Service) (w record.Witness, fenced bool) {
-	w, ours := record.ParseReason(service.DisabledReason)
+func witnessOf(service nova.Service) (w record.NovaMarker, fenced bool) {
+	w, ours := record.ParseMarker(service.DisabledReason)
 	return w, ours && service.ForcedDown && w.Gen > 0
 }
 
@@ -163,7 +163,7 @@ func witnessOf(service nova.Service) (w record.Witness, fenced bool) {
 type lostRecord struct {
 	host    string // Nova's name
 	reason  string // the disabled_reason of its service
-	witness record.Witness
+	witness record.NovaMarker
 	stored  *cib.Stored // nil: the store has no record of the host
 	// lastSeen is the record as it was before it vanished; nil: this supervisor did not see that, or Nova knows more.
 	lastSeen *cib.Stored
@@ -177,7 +177,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 		witness, fenced := witnessOf(service)
 		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, witness: witness}, records[service.Host]
 		if last := vanished[service.Host]; len(of) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
-			one.witness, one.lastSeen = last[0].Witness(), &last[0]
+			one.witness, one.lastSeen = last[0].NovaMarker(), &last[0]
 			lost = append(lost, one)
 			continue
 		}
@@ -189,7 +189,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 			continue
 		}
 		r := of[0]
-		nameless := r.Node == "" && witness.Node != "" && witness.Node != r.Host && witness.Same(r.Witness())
+		nameless := r.Node == "" && witness.Node != "" && witness.Node != r.Host && witness.SameFencing(r.NovaMarker())
 		if r.Err == nil && (nameless || laterInNova(witness, r.Record)) {
 			one.stored = &r
 			lost = append(lost, one)
@@ -205,19 +205,19 @@ func stillCurrent(r record.Record, service nova.Service) bool {
 	if !fenced {
 		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
 	}
-	return witness.Same(r.Witness()) && (witness.Claim == "" || witness.Claim == r.Claim)
+	return witness.SameFencing(r.NovaMarker()) && (witness.Claim == "" || witness.Claim == r.Claim)
 }
 
 // laterInNova returns whether a witness in Nova may be of a later fencing than the host's record. If the two have
 // different ids, nothing tells which is the later one. Then a host whose record is finished is evacuated once more. A
 // record that is not finished has an evacuation anyway, whose owner finds the claim in Nova and waits.
-func laterInNova(w record.Witness, r record.Record) bool {
-	return w.Later(r.Witness()) || w.Other(r.Witness()) && !r.Unfinished()
+func laterInNova(w record.NovaMarker, r record.Record) bool {
+	return w.LaterThan(r.NovaMarker()) || w.OtherRecord(r.NovaMarker()) && !r.Unfinished()
 }
 
 func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view cluster.View) error {
 	if lost.stored != nil {
-		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.Corrected(lost.witness, s.Now()))
+		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.CorrectedFrom(lost.witness, s.Now()))
 		return err
 	}
 	if err := s.stillFenced(ctx, lost); err != nil {
@@ -227,7 +227,7 @@ func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view clust
 		_, err := s.Records.Create(ctx, lost.lastSeen.Record)
 		return err
 	}
-	r := record.Recovered(lost.host, lost.witness, s.Now())
+	r := record.FromMarker(lost.host, lost.witness, s.Now())
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
 		r.Node = identity.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}

@@ -51,7 +51,7 @@ func TestStartWrapper(t *testing.T) {
 			w.arrived(5)
 			w.backOn()
 			time.Sleep(time.Hour)
-			if r := w.record(); !w.service().ForcedDown || !strings.Contains(r.Wait.String(), "purge_queue") {
+			if r := w.record(); !w.service().ForcedDown || !strings.Contains(r.Status.String(), "purge_queue") {
 				w.Fatalf("%+v, %s", w.service(), r.Encode())
 			}
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))

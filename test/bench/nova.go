@@ -35,7 +35,7 @@ const (
 // way is a way of emptying a host.
 type way struct {
 	name string
-	send func(ctx context.Context, claim record.Witness) error
+	send func(ctx context.Context, claim record.NovaMarker) error
 	took []taken
 }
 
@@ -68,20 +68,20 @@ func realNova(ctx context.Context) error {
 	}
 	ways := []*way{
 		{name: "a plain loop of requests",
-			send: func(ctx context.Context, _ record.Witness) error { return plainLoop(ctx, client) }},
-		{name: "nova-evac", send: func(ctx context.Context, claim record.Witness) error {
+			send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }},
+		{name: "nova-evac", send: func(ctx context.Context, claim record.NovaMarker) error {
 			return evacuateWith(ctx, client,
 				claim, 16)
 		}},
 		{name: "nova-evac, max_in_flight=64",
-			send: func(ctx context.Context, claim record.Witness) error { return evacuateWith(ctx, client, claim, 64) }},
+			send: func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim, 64) }},
 	}
 	if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() == nil {
 		if err := l.Before(ctx, true); err != nil {
 			return err
 		}
 		ways = append(ways, &way{name: "fence_evacuate of Debian",
-			send: func(ctx context.Context, _ record.Witness) error { return fenceEvacuate(ctx, l) }})
+			send: func(ctx context.Context, _ record.NovaMarker) error { return fenceEvacuate(ctx, l) }})
 	} else {
 		fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
 	}
@@ -137,8 +137,8 @@ func (w *way) once(ctx context.Context, l *lab.Lab, client *nova.Client) (taken,
 		return taken{}, err
 	}
 	began, asked := time.Now(), l.Requests()
-	claim := record.Witness{Gen: 1, Since: began, Claim: "bench/" + strconv.FormatInt(began.Unix(), 36)}
-	if err := client.ForceDown(ctx, service, claim.Reason()); err != nil {
+	claim := record.NovaMarker{Gen: 1, Since: began, Claim: "bench/" + strconv.FormatInt(began.Unix(), 36)}
+	if err := client.ForceDown(ctx, service, claim.DisabledReason()); err != nil {
 		return taken{}, err
 	}
 	took, seen := taken{}, make(chan error, 1)
@@ -203,7 +203,7 @@ func novaService(ctx context.Context, client *nova.Client) (nova.Service, error)
 }
 
 // evacuateWith makes the engine evacuate the host.
-func evacuateWith(ctx context.Context, client *nova.Client, claim record.Witness, inFlight int) error {
+func evacuateWith(ctx context.Context, client *nova.Client, claim record.NovaMarker, inFlight int) error {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	policy := evacuate.DefaultPolicy

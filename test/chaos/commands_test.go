@@ -114,7 +114,7 @@ func (p *process) sendsTooEarly(id string) {
 
 // endsTooEarly notes a breach if a record says that a host is evacuated before the operator's command has succeeded.
 func (p *process) endsTooEarly(old cib.Stored, next record.Record) {
-	if !p.w.commanding() || old.Phase != record.Evacuating || next.Unfinished() || old.Wish != "" {
+	if !p.w.commanding() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
 		return
 	}
 	host := p.w.host(next.Host)

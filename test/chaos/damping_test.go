@@ -24,7 +24,7 @@ func (w *world) dampens(o *supervisor.Options) {
 
 // admitFlapping does what the record of a host asks for that was fenced again and again.
 func (w *world) admitFlapping(r cib.Stored) {
-	if !strings.Contains(r.Wait.String(), "(flapping)") || time.Since(w.operated["flapping "+r.Host]) < time.Minute {
+	if !strings.Contains(r.Status.String(), "(flapping)") || time.Since(w.operated["flapping "+r.Host]) < time.Minute {
 		return
 	}
 	w.operated["flapping "+r.Host] = time.Now()

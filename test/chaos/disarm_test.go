@@ -45,7 +45,7 @@ func (w *world) disarm(about, host string) {
 	}
 	switch node := w.names[host].node; {
 	case w.chance("all "+about) < 0.3:
-		d.Host = record.EveryHost
+		d.Host = record.AllHosts
 	case w.chance("node "+about) < 0.5 && identity.Fit(node, host):
 		d.Host = node
 	}
@@ -78,7 +78,7 @@ func (w *world) arm(d record.Disarmed) {
 func (w *world) disarmed(host string) bool {
 	all, _ := w.records.Disarmed(context.Background())
 	for _, d := range all {
-		if d.Host == record.EveryHost || w.host(d.Host) == host {
+		if d.Host == record.AllHosts || w.host(d.Host) == host {
 			return true
 		}
 	}

@@ -142,7 +142,7 @@ func (w *world) admit(about, host string, o supervisor.Operator) error {
 	if failed() {
 		return w.evacuateAfterAll(about, host, o)
 	}
-	if r, _ := w.recordOf(host); purge.MatchString(r.Wait.String()) {
+	if r, _ := w.recordOf(host); purge.MatchString(r.Status.String()) {
 		w.purges(host)
 	}
 	err := o.Admit(context.Background(), host)
@@ -280,7 +280,7 @@ var looksThere = regexp.MustCompile(`unless that takes more than 15 minutes: (ch
 func (w *world) powerSilent(r cib.Stored, host string) {
 	about := "silent " + r.Host
 	switch since := w.operated[about]; {
-	case !looksThere.MatchString(r.Wait.String()) || w.powered(host):
+	case !looksThere.MatchString(r.Status.String()) || w.powered(host):
 		delete(w.operated, about)
 	case since.IsZero():
 		w.operated[about] = time.Now()
@@ -297,7 +297,7 @@ var unusable = regexp.MustCompile(`Start nova-compute on (\S+), or power it off:
 
 // fenceUnusable has an operator fence such a host, if the record has asked for that for half an hour.
 func (w *world) fenceUnusable(r cib.Stored) {
-	about, found := "unusable "+r.Host, unusable.FindStringSubmatch(r.Wait.String())
+	about, found := "unusable "+r.Host, unusable.FindStringSubmatch(r.Status.String())
 	switch since := w.operated[about]; {
 	case found == nil || w.machines[found[1]] == nil:
 		delete(w.operated, about)

@@ -58,11 +58,11 @@ var advised = regexp.MustCompile(`openstack server (set --state active|reboot --
 // heed has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
 func (w *world) heed(r cib.Stored) {
 	// The text may be a minute old, and Nova's state newer. So the operator gives it that long to change.
-	text, about := r.Wait.String(), "read "+r.Host+r.Wait.String()
+	text, about := r.Status.String(), "read "+r.Host+r.Status.String()
 	if w.operated[about].IsZero() {
 		w.operated[about] = time.Now()
 	}
-	if read := time.Since(w.operated[about]); read < time.Minute || r.Wait.Calm(read) || !w.up(w.host(r.Host)) {
+	if read := time.Since(w.operated[about]); read < time.Minute || r.Status.Calm(read) || !w.up(w.host(r.Host)) {
 		return
 	}
 	delete(w.operated, about)
@@ -126,7 +126,7 @@ var peerWanted = regexp.MustCompile(`Bring one of them back: nova-evac admit (\S
 
 // admitPeer has an operator admit that host, if a record has asked for it for ten minutes.
 func (w *world) admitPeer(r cib.Stored) {
-	peer, about := peerWanted.FindStringSubmatch(r.Wait.String()), "peer "+r.Host
+	peer, about := peerWanted.FindStringSubmatch(r.Status.String()), "peer "+r.Host
 	switch since := w.operated[about]; {
 	case peer == nil:
 		delete(w.operated, about)
@@ -167,7 +167,7 @@ func (w *world) noteSplitRecord(host string, made record.Record) {
 	all, _ := w.records.Query(context.Background())
 	another := slices.ContainsFunc(all, func(r cib.Stored) bool { return w.host(r.Host) == host && r.ID != made.ID })
 	for _, h := range w.cloud.State().Hosts {
-		marker, _ := record.ParseReason(h.DisabledReason)
+		marker, _ := record.ParseMarker(h.DisabledReason)
 		another = another || h.Name == host && h.ForcedDown && made.Gen == 1 && marker.ID != made.ID
 	}
 	w.mu.Lock()

@@ -59,7 +59,7 @@ func (r records) write(m *cib.Memory, next record.Record, write func(record.Reco
 		next.Extra = withKey(next.Extra, "lanes", "of-"+strings.ReplaceAll(r.p.id, "/", "-"))
 	}
 	if r.p.w.guards.noDoubt {
-		next.Doubt = false
+		next.Unconfirmed = false
 	}
 	s, err := write(next)
 	if err != nil {

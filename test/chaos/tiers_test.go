@@ -143,7 +143,7 @@ func (p *process) sendsOutOfTurn(id string) {
 // wished reports whether an operator wants a host back, or has wanted that within ten
 // seconds: the host's owner hears late of a change of mind.
 func (w *world) wished(host string) bool {
-	if r, _ := w.recordOf(host); r.Wish != "" {
+	if r, _ := w.recordOf(host); r.Request != "" {
 		return true
 	}
 	w.mu.Lock()

@@ -546,9 +546,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		}
 	}
 	for n, s := range services {
-		if told, ours := record.ParseReason(s.DisabledReason); ours && p.w.guards.noIDs {
+		if told, ours := record.ParseMarker(s.DisabledReason); ours && p.w.guards.noIDs {
 			told.ID = ""
-			services[n].DisabledReason = told.Reason()
+			services[n].DisabledReason = told.DisabledReason()
 		}
 		if p.w.guards.noSource && s.ForcedDown {
 			services[n].Updated = p.w.novaBegan
@@ -559,7 +559,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if p.w.guards.noWrites && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
 		}
-		if found, ours := record.ParseReason(s.DisabledReason); p.w.guards.noTakeover && ours && found.Claim != "" {
+		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && found.Claim != "" {
 			services[n].DisabledReason = ""
 		}
 	}
@@ -627,7 +627,7 @@ func (p *process) Rebuilding(ctx context.Context, host string) (ids []string, er
 
 func (p *process) Evacuations(ctx context.Context, host string, since time.Time) (records []nova.Migration, err error) {
 	err = p.ask(ctx, "migrations", host, func() (err error) { records, err = p.direct().Evacuations(ctx, host, since); return err })
-	if r, found := p.w.recordOf(host); p.w.guards.noArrived && found && r.Wish == record.WishAdmit {
+	if r, found := p.w.recordOf(host); p.w.guards.noArrived && found && r.Request == record.RequestAdmit {
 		records = nil
 	}
 	return records, err
@@ -1403,9 +1403,9 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
 		if m := identity.NewCloud(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == identity.One && !m.Silent {
-			told, _ := record.ParseReason(m.Service.DisabledReason)
+			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
-			witness := clock.Recorded(s.Record, told, w.machine(at), history.Appeared{Before: w.clock(at)()}).Tell(s.Witness())
+			witness := clock.Recorded(s.Record, told, w.machine(at), history.Appeared{Before: w.clock(at)()}).Tell(s.NovaMarker())
 			if disable, needed := m.Service.ToldByHook(witness); needed {
 				tell := func() error { return cloud.ForceDown(context.Background(), m.Service, disable) }
 				if !w.locked("service", "of the hook for "+host, w.nth("hook "+about), tell) {
@@ -1719,7 +1719,7 @@ var stuck = regexp.MustCompile(`Only then, to start it again: openstack server s
 func (w *world) stillSays(host, text string) bool {
 	all, err := w.records.Query(context.Background())
 	r, found := cib.Find(all, host)
-	return err == nil && found && strings.Contains(r.Wait.String(), text)
+	return err == nil && found && strings.Contains(r.Status.String(), text)
 }
 
 // operate does what the records ask an operator to do.
@@ -1742,7 +1742,7 @@ func (w *world) operate() {
 		}
 		w.endHold(r, host)
 		w.admitPeer(r)
-		if name := named.FindStringSubmatch(r.Wait.String()); name != nil && time.Since(w.operated["name "+r.Host]) > time.Minute {
+		if name := named.FindStringSubmatch(r.Status.String()); name != nil && time.Since(w.operated["name "+r.Host]) > time.Minute {
 			w.operated["name "+r.Host] = time.Now()
 			w.byHand(name[1])
 			w.log("the service of before the renaming is deleted, as the record of %s asks", r.Host)
@@ -1750,24 +1750,24 @@ func (w *world) operate() {
 			w.stale = nova.Service{}
 			w.mu.Unlock()
 		}
-		if id := stuck.FindStringSubmatch(r.Wait.String()); id != nil && time.Since(w.operated[id[1]]) > time.Minute {
+		if id := stuck.FindStringSubmatch(r.Status.String()); id != nil && time.Since(w.operated[id[1]]) > time.Minute {
 			w.log("%s is set to error, as the record of %s asks", id[1][:8], r.Host)
 			w.operated[id[1]] = time.Now()
 			_ = novasim.Direct{Cloud: w.cloud}.Reset(context.Background(), id[1], "error")
 		}
-		if guest := exists.FindStringSubmatch(r.Wait.String()); guest != nil &&
+		if guest := exists.FindStringSubmatch(r.Status.String()); guest != nil &&
 			time.Since(w.operated[guest[1]]) > time.Minute && w.stillSays(r.Host, guest[0]) {
 			w.operated[guest[1]] = time.Now()
 			w.log("the guest of %s on %s is destroyed, as the record of %s asks", guest[1], guest[2], r.Host)
 			w.cloud.DestroyGuest(guest[1], guest[2])
 		}
-		if strings.Contains(r.Wait.String(), "To power it off and move them, ") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "To power it off and move them, ") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.log("%s is fenced again, as its record asks", r.Host)
 			w.operated[r.Host] = time.Now()
 			w.mends(host)
 			w.switchOff(w.nth("operator "+host), host)
 		}
-		if late := strings.Contains(r.Wait.String(), "unless that takes more than 15 minutes: nova-evac host --fence"); !late {
+		if late := strings.Contains(r.Status.String(), "unless that takes more than 15 minutes: nova-evac host --fence"); !late {
 			delete(w.operated, "late "+r.Host)
 		} else if w.operated["late "+r.Host].IsZero() {
 			w.operated["late "+r.Host] = time.Now()
@@ -1779,7 +1779,7 @@ func (w *world) operate() {
 		}
 		w.powerSilent(r, host)
 		w.fenceUnusable(r)
-		silent := strings.Contains(r.Wait.String(), "If the host is off: openstack compute service set --down")
+		silent := strings.Contains(r.Status.String(), "If the host is off: openstack compute service set --down")
 		if silent && time.Since(w.operated[r.Host]) > time.Minute && !w.powered(host) {
 			w.log("%s is forced down, as its record asks", r.Host)
 			w.operated[r.Host] = time.Now()
@@ -1787,26 +1787,26 @@ func (w *world) operate() {
 			_ = w.cloud.SetService(host, nova.ServiceChange{ForcedDown: &down})
 		}
 		// The record first asks the operator to see that the instances run, which takes a host that is on.
-		if strings.Contains(r.Wait.String(), "Then: nova-evac admit "+host) && time.Since(w.operated[r.Host]) > time.Minute && w.powered(host) {
+		if strings.Contains(r.Status.String(), "Then: nova-evac admit "+host) && time.Since(w.operated[r.Host]) > time.Minute && w.powered(host) {
 			w.operated[r.Host] = time.Now()
 			at := w.nodeNames()[0]
 			o := supervisor.Operator{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
 			w.cloud.RebootGuests(host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, o.Admit(context.Background(), host))
 		}
-		if strings.Contains(r.Wait.String(), "To let it return now: nova-evac admit") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "To let it return now: nova-evac admit") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.operated[r.Host] = time.Now()
 			about := w.nth("nobody sends on " + host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
 		}
 		w.makeRoom(r)
-		if queue := purge.FindStringSubmatch(r.Wait.String()); queue != nil && time.Since(w.operated["queue "+r.Host]) > time.Minute {
+		if queue := purge.FindStringSubmatch(r.Status.String()); queue != nil && time.Since(w.operated["queue "+r.Host]) > time.Minute {
 			w.operated["queue "+r.Host] = time.Now()
 			w.purges(queue[1])
 			about := w.nth("queue " + host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
 		}
-		if strings.Contains(r.Wait.String(), "Run there: systemctl restart nova-compute") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "Run there: systemctl restart nova-compute") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.log("nova-compute of %s is restarted, as its record asks", r.Host)
 			w.operated[r.Host] = time.Now()
 			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
@@ -1846,9 +1846,9 @@ func (w *world) goBack(about string, back int, restored bool) {
 	if w.chance("all "+about) < 0.3 {
 		was = nil
 	}
-	known := map[string]record.Witness{}
+	known := map[string]record.NovaMarker{}
 	for _, h := range w.cloud.State().Hosts {
-		if found, ours := record.ParseReason(h.DisabledReason); ours && h.ForcedDown {
+		if found, ours := record.ParseMarker(h.DisabledReason); ours && h.ForcedDown {
 			known[h.Name] = found
 		}
 	}
@@ -1866,7 +1866,7 @@ func (w *world) goBack(about string, back int, restored bool) {
 				continue
 			}
 		}
-		if of := known[w.host(r.Host)]; of.Gen == 0 || r.Witness().Later(of) || r.Node != of.Node {
+		if of := known[w.host(r.Host)]; of.Gen == 0 || r.NovaMarker().LaterThan(of) || r.Node != of.Node {
 			return
 		}
 	}
@@ -1884,13 +1884,13 @@ func (w *world) hostDies(about, host string) {
 	for {
 		w.mu.Lock()
 		last := w.fenced[host]
-		if last.IsZero() || time.Since(last) > record.SameFencing {
+		if last.IsZero() || time.Since(last) > record.RepeatedFencingWindow {
 			w.fenced[host] = time.Now() // so that the host does not die again while it is being fenced
 			w.mu.Unlock()
 			break
 		}
 		w.mu.Unlock()
-		time.Sleep(record.SameFencing - time.Since(last) + time.Duration(1+w.chance("again "+about)*1e9))
+		time.Sleep(record.RepeatedFencingWindow - time.Since(last) + time.Duration(1+w.chance("again "+about)*1e9))
 	}
 	w.log("%s dies", host)
 	w.diesDisarmed(host)

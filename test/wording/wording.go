@@ -63,7 +63,7 @@ func CheckMessage(t *testing.T, m record.Message) {
 	t.Helper()
 	Check(t, m.String())
 	switch {
-	case m.Problem == "" || m.Do == "":
+	case m.Problem == "" || m.Action == "":
 		t.Errorf("it does not say what is wrong, or what to do: %+v", m)
 	case !strings.HasSuffix(m.Problem, ".") || m.Next != "" && !strings.HasSuffix(m.Next, "."):
 		t.Errorf("a sentence has no end: %+v", m)
