@@ -231,7 +231,7 @@ func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credent
 	}
 	cloud.Microversion, _ = client.Microversion(ctx) // known since the services were listed
 	cloud.Services = answered(client.Services(ctx))
-	cloud.Missing = answered(client.Missing(ctx))
+	cloud.Missing = answered(client.MissingServices(ctx))
 	cloud.MayChange = client.MayChangeServices(ctx)
 	for _, s := range cloud.Services.Answer {
 		if !s.Partial { // one host is enough: a policy hides the records of all hosts
@@ -279,7 +279,7 @@ func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules
 	if !rules.Instances.Images() {
 		cloud.Images.Err = nil // only the traits that images require are missing
 	}
-	cloud.StopsEvacuated, _ = client.StopsEvacuated(ctx) // Nova's version is known since the services were listed
+	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	cloud.Groups = answered(client.Groups(ctx))
 	open := cloud.UnknownRootDisks(rules)
 	cloud.RootOnVolume, _ = askEach(ctx, slices.Collect(maps.Keys(open)), func(ctx context.Context, id string) (bool, error) {
@@ -303,8 +303,8 @@ func askPlacement(ctx context.Context, client *nova.Client) (placement check.Pla
 		providers[p.ID] = p
 	}
 	placement.Rooms, err = askEach(ctx, slices.Collect(maps.Keys(providers)),
-		func(ctx context.Context, id string) (nova.Room, error) {
-			room, err := client.Room(ctx, providers[id])
+		func(ctx context.Context, id string) (nova.ProviderUsage, error) {
+			room, err := client.ProviderUsage(ctx, providers[id])
 			if errors.Is(err, nova.ErrNotFound) {
 				err = errGone // deleted since placement listed it
 			}

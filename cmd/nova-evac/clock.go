@@ -14,7 +14,7 @@ const clockMoves = 2 * time.Second
 func clockText(skew func() nova.Skew) func() string {
 	told := time.Duration(-1)
 	return func() string {
-		if far := skew().Far().Round(time.Second); told < 0 || (far-told).Abs() >= clockMoves {
+		if far := skew().Magnitude().Round(time.Second); told < 0 || (far-told).Abs() >= clockMoves {
 			told = far
 		}
 		return told.String()

@@ -16,7 +16,7 @@ func TestAClockIsToldWhenItHasMoved(t *testing.T) {
 	}{
 		{0, 0, "0s"}, {0, time.Second, "0s"}, {-3 * time.Minute, -179 * time.Second, "3m0s"}, {-3 * time.Minute, 0, "3m0s"}, {0, 0, "0s"},
 	} {
-		now = nova.Skew{Least: step.least, Most: step.most}
+		now = nova.Skew{Min: step.least, Max: step.most}
 		if got := text(); got != step.want {
 			t.Errorf("from %v to %v: %s, expected %s", step.least, step.most, got, step.want)
 		}

@@ -14,7 +14,7 @@ type Placement struct {
 	Providers   []nova.Provider
 	Hypervisors []nova.Hypervisor
 	// Rooms are by the provider's id.
-	Rooms map[string]nova.Room
+	Rooms map[string]nova.ProviderUsage
 }
 
 // localDisk reports whether an instance has its disk on a compute host, as far as placement knows: a pool that

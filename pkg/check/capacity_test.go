@@ -14,7 +14,7 @@ import (
 func cloudOf(hosts ...string) *Facts {
 	c := &Cloud{Accounts: []Credentials{{Roles: []string{"admin"}}}, Reached: true,
 		Instances: map[string]Asked[[]nova.Server]{},
-		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.Room{}}}}
+		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.ProviderUsage{}}}}
 	for _, host := range hosts {
 		c.Services.Answer = append(c.Services.Answer,
 			nova.Service{Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
@@ -83,7 +83,7 @@ func TestLosses(t *testing.T) {
 		}, []string{"a 0/1", "b 0/1"}},
 		{"one instance may take no more than a host's max_unit", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 8, 100)
-			c.inventory("b", "VCPU", func(i *nova.Inventory) { i.Total, i.Ratio, i.Most = 4, 4, 4 })
+			c.inventory("b", "VCPU", func(i *nova.Inventory) { i.Total, i.Ratio, i.MaxUnit = 4, 4, 4 })
 		}, []string{"a 1/1 VCPU"}},
 		{"a host that is disabled takes none", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)

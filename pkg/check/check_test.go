@@ -57,7 +57,7 @@ func sound(t *testing.T, change edits) Facts {
 	}
 	c := &Cloud{Accounts: []Credentials{{Of: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
 		Instances: map[string]Asked[[]nova.Server]{},
-		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.Room{}}}}
+		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.ProviderUsage{}}}}
 	for n := 1; n <= 3; n++ {
 		host := fmt.Sprintf("compute-%d", n)
 		view.Nodes[host] = cluster.Node{Online: true, Remote: true}
@@ -81,9 +81,9 @@ func powerDevice(id, agent string) string {
 // addHost adds a host to placement.
 func (c *Cloud) addHost(host string, total map[string]int64) {
 	p := &c.Placement.Answer
-	room := nova.Room{Inventories: map[string]nova.Inventory{}, Allocations: map[string]map[string]int64{}}
+	room := nova.ProviderUsage{Inventories: map[string]nova.Inventory{}, Allocations: map[string]map[string]int64{}}
 	for class, amount := range total {
-		room.Inventories[class] = nova.Inventory{Total: amount, Ratio: 1, Least: 1, Most: amount, Step: 1}
+		room.Inventories[class] = nova.Inventory{Total: amount, Ratio: 1, MinUnit: 1, MaxUnit: amount, Step: 1}
 	}
 	p.Providers = append(p.Providers, nova.Provider{ID: "p" + host, Name: host, Root: "p" + host})
 	p.Hypervisors = append(p.Hypervisors, nova.Hypervisor{ID: "p" + host, Host: host, Name: host, Type: "QEMU"})
@@ -248,18 +248,18 @@ func TestFindings(t *testing.T) {
 			func(f *Facts) { f.Cloud.NoPlacement, f.Cloud.Placement = true, Asked[Placement]{} },
 			[]string{"warning catalogue "}},
 		{"a clock that only heartbeats show may agree", nil, func(f *Facts) {
-			f.Cloud.Skew = nova.Skew{Least: -4 * time.Second, Most: 6 * time.Second, ByHeartbeats: true}
+			f.Cloud.Skew = nova.Skew{Min: -4 * time.Second, Max: 6 * time.Second, ByHeartbeats: true}
 		}, nil},
 		{"clocks that are seconds apart are a hint", nil,
-			func(f *Facts) { f.Cloud.Skew = nova.Skew{Least: 4 * time.Second, Most: 5 * time.Second} },
+			func(f *Facts) { f.Cloud.Skew = nova.Skew{Min: 4 * time.Second, Max: 5 * time.Second} },
 			[]string{"hint clock "}},
 		{"clocks that are half a second apart agree", nil,
-			func(f *Facts) { f.Cloud.Skew = nova.Skew{Least: -time.Second / 2, Most: time.Second / 2} }, nil},
+			func(f *Facts) { f.Cloud.Skew = nova.Skew{Min: -time.Second / 2, Max: time.Second / 2} }, nil},
 		{"a clock that is far behind Nova's is named", nil,
-			func(f *Facts) { f.Cloud.Skew = nova.Skew{Least: -time.Minute, Most: -time.Minute} },
+			func(f *Facts) { f.Cloud.Skew = nova.Skew{Min: -time.Minute, Max: -time.Minute} },
 			[]string{"warning clock "}},
 		{"Nova's own clocks may be apart", nil,
-			func(f *Facts) { f.Cloud.Skew = nova.Skew{Least: -7 * time.Second, Most: 7 * time.Second} },
+			func(f *Facts) { f.Cloud.Skew = nova.Skew{Min: -7 * time.Second, Max: 7 * time.Second} },
 			[]string{"warning clock "}},
 
 		{"a clock of another controller is named with its node", nil, func(f *Facts) {
@@ -701,7 +701,7 @@ func TestFindings(t *testing.T) {
 		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
 		{"a disk in a pool that hosts share is there", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Cloud.Placement.Answer.Rooms["pool"] = nova.Room{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}
+			f.Cloud.Placement.Answer.Rooms["pool"] = nova.ProviderUsage{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}
 		}, nil},
 		{"a host whose instances find no room is named", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "big", 1, 3072)

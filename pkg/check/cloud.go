@@ -139,7 +139,7 @@ const (
 // clock compares the clocks of Nova, of this machine and of the other controllers.
 func (ck *checker) clock(skew nova.Skew, cluster *Cluster) {
 	const do = "have all controllers use one time server; 'chronyc tracking' shows what they do"
-	if apart := skew.Most - skew.Least; apart > clocksApart && !skew.ByHeartbeats {
+	if apart := skew.Max - skew.Min; apart > clocksApart && !skew.ByHeartbeats {
 		ck.add(Warning, Clock, "", fmt.Sprintf("Nova's own clocks are %v apart", apart.Round(time.Second)), do)
 		return // then no other clock can be compared with Nova's
 	}
@@ -152,7 +152,7 @@ func (ck *checker) clock(skew nova.Skew, cluster *Cluster) {
 			ck.add(severity, Clock, about, fmt.Sprintf("%s clock and Nova's are %v apart", whose, far.Round(time.Second)), do)
 		}
 	}
-	compare("", "This machine's", skew.Far())
+	compare("", "This machine's", skew.Magnitude())
 	if cluster != nil {
 		for _, node := range slices.Sorted(maps.Keys(cluster.Clocks)) {
 			compare(node, "Its", cluster.Clocks[node])

@@ -23,7 +23,7 @@ func TestTextOnATerminal(t *testing.T) {
 	f.Cloud.boot("compute-1", "web-2", 1, 8704)
 	f.Cloud.boot("compute-1", "db-1", 1, 512)
 	f.Cloud.service("compute-4").Zone = "two"
-	f.Cloud.inventory("compute-4", "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.Most = 10240, 10240 })
+	f.Cloud.inventory("compute-4", "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
 	c := NewForecast(*f, "compute-1", []evacuate.Foreseen{foreseen("web-1", "active", "active: evacuated, and runs", 1),
 		foreseen("web-2", "stopped", "stopped: evacuated, and stays stopped", 2),
 		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},

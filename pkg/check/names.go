@@ -187,7 +187,7 @@ func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silenc
 			"It is forced down, but nova-evac has no record of it: it takes no instances, and its own are not evacuated",
 			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it runs: 'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
-	case !s.Enabled && s.Ours():
+	case !s.Enabled && s.DisabledByUs():
 		ck.add(Warning, Down, s.Host,
 			"It was disabled when it failed, but nova-evac has no record of it: it takes no instances",
 			"'openstack compute service set --enable "+s.Host+" nova-compute', if it runs")

@@ -138,7 +138,7 @@ func newRoom(h nova.Hypervisor, p Placement) (*room, map[string]map[string]int64
 		for class, inventory := range of.Inventories {
 			r.capacity[class] += inventory.Capacity()
 			r.free[class] += inventory.Capacity()
-			inventory.Most = max(inventory.Most, r.units[class].Most) // the largest one takes the largest instance
+			inventory.MaxUnit = max(inventory.MaxUnit, r.units[class].MaxUnit) // the largest one takes the largest instance
 			r.units[class] = inventory
 		}
 		for _, trait := range of.Traits {
@@ -239,7 +239,7 @@ func (r *room) lacks(g guest) string {
 		return "hosts without another of its server group"
 	}
 	for _, n := range g.needs {
-		if n.amount > r.free[n.class] || !r.units[n.class].Takes(n.amount) {
+		if n.amount > r.free[n.class] || !r.units[n.class].Accepts(n.amount) {
 			return n.class
 		}
 	}

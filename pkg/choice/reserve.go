@@ -14,7 +14,7 @@ import (
 // StandsBy reports whether a host is disabled because it is in reserve, as its
 // disabled_reason says. nova-evac leaves a host alone that is disabled for another reason.
 func StandsBy(s nova.Service) bool {
-	return !s.Enabled && !s.Ours() && strings.Contains(strings.ToLower(s.DisabledReason), "reserve")
+	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.DisabledReason), "reserve")
 }
 
 // InReserve reports whether a host of the named aggregate stands by.

@@ -52,7 +52,7 @@ func (n *noted) EvacuateStopped(ctx context.Context, id, dest string) error {
 	return n.Direct.EvacuateStopped(ctx, id, dest)
 }
 
-func (n *noted) StopsEvacuated(context.Context) (bool, error) { return n.able, nil }
+func (n *noted) CanEvacuateStopped(context.Context) (bool, error) { return n.able, nil }
 
 // The rules and 'nova-evac plan' say before a host dies which instances are sent
 // then, and in which order. No instance goes before all of an earlier tier are back.

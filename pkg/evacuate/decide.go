@@ -53,7 +53,7 @@ func decideHost(plan *Plan, s Situation) {
 	letIn := !service.ForcedDown && service.Up && s.History.Evacuated
 	plan.Returned = !s.WasDown && (letIn || s.History.Heard && !off)
 	plan.LetIn = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Whole || s.WantedBack)
-	disable, needed := service.Telling(s.DisabledReason)
+	disable, needed := service.ForceDownUpdate(s.DisabledReason)
 	plan.Disable, plan.ForceDown = disable, needed && !s.WasDown && !plan.Returned
 	if service.ForcedDown && !s.Source.Safe() {
 		plan.Held = plan.count(func(m meaning) bool { return m.here })

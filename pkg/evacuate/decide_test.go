@@ -472,7 +472,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "")}
 				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}, "b": {"src", "d1", "d2"}}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(11 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:waiting b:rebuilding", send: "a",
 		},
@@ -486,7 +486,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b"), rebuilding("c"), rebuilding("d")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "d1"), evacuation(3, "c", "accepted", "d1"), evacuation(4, "d", "accepted", "d1")}
 				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(3 * time.Minute)}, 2: {Sent: t0.Add(3 * time.Minute)}, 3: {}, 4: {Sent: t0.Add(11 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(3 * time.Minute)}, 2: {Sent: t0.Add(3 * time.Minute)}, 3: {}, 4: {Sent: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding c:rebuilding d:waiting", send: "",
 		},
@@ -565,7 +565,7 @@ func TestDecide(t *testing.T) {
 					s.Snapshot.Servers, s.Snapshot.Evacuations = append(s.Snapshot.Servers, one), append(s.Snapshot.Evacuations, m)
 				}
 				hour := t0.Add(-time.Hour)
-				s.Snapshot.Courses = map[int]nova.Course{1: {Taken: hour}, 2: {Taken: hour, Failed: true}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Started: hour}, 2: {Started: hour, Failed: true}}
 			}),
 			want: "a:waiting b:waiting", send: "ad1 b",
 		},
@@ -578,7 +578,7 @@ func TestDecide(t *testing.T) {
 					m.Source, m.Created, m.Updated = "d1", t0.Add(-time.Minute), t0.Add(20*time.Second)
 					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, m)
 				}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Ended: t0.Add(-40 * time.Second)}, 2: {Ended: t0.Add(15 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Ended: t0.Add(-40 * time.Second)}, 2: {Ended: t0.Add(15 * time.Second)}}
 			}),
 			want: "a:waiting b:skipped c:waiting", send: "a c",
 		},
@@ -612,7 +612,7 @@ func TestDecide(t *testing.T) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "")}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Err: "MessagingTimeout"}, 2: {}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}, 2: {}}
 			}),
 			want: "a:waiting b:rebuilding", send: "a", wait: "starting on other hosts",
 		},
@@ -622,7 +622,7 @@ func TestDecide(t *testing.T) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "a", "accepted", "")}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Err: "MessagingTimeout"}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}}
 			}),
 			want: "a:rebuilding",
 		},
@@ -634,8 +634,8 @@ func TestDecide(t *testing.T) {
 				later := evacuation(4, "d", "pre-migrating", "d1")
 				later.Created, later.Updated = t0.Add(20*time.Second), t0.Add(25*time.Second)
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "d1"), evacuation(2, "b", "accepted", "d2"), evacuation(3, "c", "accepted", ""), later}
-				sent := nova.Course{Sent: t0.Add(11 * time.Second)}
-				s.Snapshot.Courses = map[int]nova.Course{1: sent, 2: sent, 3: sent}
+				sent := nova.RebuildEvents{Sent: t0.Add(11 * time.Second)}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: sent, 2: sent, 3: sent}
 				s.Snapshot.Headed = map[string][]string{"c": {"d1", "src"}}
 			}),
 			want: "a:waiting b:rebuilding c:waiting d:rebuilding",
@@ -650,7 +650,7 @@ func TestDecide(t *testing.T) {
 				later, too := evacuation(4, "d", "pre-migrating", "d1"), evacuation(5, "e", "pre-migrating", "d2")
 				later.Created, too.Created = t0.Add(20*time.Second), t0.Add(20*time.Second)
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "d1"), evacuation(2, "b", "accepted", "d2"), evacuation(3, "c", "accepted", "d2"), later, too}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(18 * time.Second)}, 3: {Sent: t0.Add(11 * time.Second), Taken: t0.Add(12 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(18 * time.Second)}, 3: {Sent: t0.Add(11 * time.Second), Started: t0.Add(12 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding c:rebuilding d:rebuilding e:rebuilding",
 		},
@@ -686,7 +686,7 @@ func TestDecide(t *testing.T) {
 				died(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(10 * time.Second), Taken: t0.Add(11 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second), Started: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:waiting", send: "a",
 		},
@@ -696,7 +696,7 @@ func TestDecide(t *testing.T) {
 				died(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1"), evacuation(2, "b", "completed", "d1")}
-				s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(10 * time.Second)}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding",
 		},
@@ -711,7 +711,7 @@ func TestDecide(t *testing.T) {
 					m.Created = t0.Add(100 * time.Second)
 					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, m)
 				}
-				s.Snapshot.Courses = map[int]nova.Course{2: {Taken: t0.Add(101 * time.Second), Failed: true}}
+				s.Snapshot.Courses = map[int]nova.RebuildEvents{2: {Started: t0.Add(101 * time.Second), Failed: true}}
 			}),
 			want: "a:rebuilding b:waiting", send: "bd1",
 		},
@@ -1180,7 +1180,7 @@ func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 		s.Snapshot.Servers[0].Fault, s.Snapshot.Servers[0].Updated = "No space left on device", t0.Add(70*time.Second)
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1"), evacuation(2, "a", "accepted", "d1")}
 		s.Snapshot.Evacuations[0].Updated, s.Snapshot.Evacuations[1].Created = t0.Add(70*time.Second), t0.Add(60*time.Second)
-		s.Snapshot.Courses = map[int]nova.Course{2: {Sent: t0.Add(61 * time.Second), Taken: t0.Add(62 * time.Second), Failed: true}}
+		s.Snapshot.Courses = map[int]nova.RebuildEvents{2: {Sent: t0.Add(61 * time.Second), Started: t0.Add(62 * time.Second), Failed: true}}
 		s.Snapshot.Began = s.Now
 		s.Attempts["a"] = Attempt{Answered: t0.Add(61 * time.Second), LastRecord: 1, GuestOn: "d1"}
 	})
@@ -1240,7 +1240,7 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	if plan := s.decide(p); plan.Instances[0].State != Skipped {
 		t.Errorf("before the answer: %+v", plan.Instances)
 	}
-	s.Snapshot.Courses = map[int]nova.Course{1: {Sent: t0.Add(-time.Minute), Taken: t0.Add(-55 * time.Second)}}
+	s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(-time.Minute), Started: t0.Add(-55 * time.Second)}}
 	if plan := s.decide(p); plan.Instances[0].State != Waiting || plan.Instances[1].State != Skipped || plan.Send[0].Dest != "d1" {
 		t.Errorf("after it: %+v", plan.Instances)
 	}

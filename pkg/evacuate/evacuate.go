@@ -31,13 +31,13 @@ type Nova interface {
 	EvacuationsOf(ctx context.Context, id string) ([]nova.Migration, error)
 	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
 	Evacuate(ctx context.Context, id, dest string) error
-	StopsEvacuated(ctx context.Context) (bool, error)
+	CanEvacuateStopped(ctx context.Context) (bool, error)
 	EvacuateStopped(ctx context.Context, id, dest string) error
 	Reset(ctx context.Context, id, vmState string) error
 	Actions(ctx context.Context, id string) ([]nova.Action, error)
 	Stop(ctx context.Context, id string) error
-	Destinations(ctx context.Context, id string) ([]string, error)
-	Course(ctx context.Context, id string, created time.Time) (nova.Course, error)
+	AllocatedHosts(ctx context.Context, id string) ([]string, error)
+	RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error)
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	Image(ctx context.Context, id string) (nova.Image, error)
 	RootOnVolume(ctx context.Context, server nova.Server) (bool, error)
@@ -153,7 +153,7 @@ type Engine struct {
 
 // traced is what the events of an evacuation said at a moment.
 type traced struct {
-	course nova.Course
+	course nova.RebuildEvents
 	at     time.Time
 	failed bool // its record or its events say so
 }

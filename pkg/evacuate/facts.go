@@ -16,7 +16,7 @@ import (
 // instance: for the aggregates once in a while, and for each image and root disk once.
 func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
-	able, err := e.Nova.StopsEvacuated(ctx)
+	able, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {
 		return choice.Host{}, err
 	}

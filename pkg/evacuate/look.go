@@ -69,7 +69,7 @@ func (e *Engine) answer(ctx context.Context, look history.Look, s Situation) (_ 
 	if len(questions.Headed)+len(questions.Trace)+len(questions.Everywhere) == 0 {
 		return s, nil
 	}
-	look.Headed = each(ctx, e, askRoom, questions.Headed, e.Nova.Destinations)
+	look.Headed = each(ctx, e, askRoom, questions.Headed, e.Nova.AllocatedHosts)
 	look.Everywhere = each(ctx, e, askRecords, questions.Everywhere, e.Nova.EvacuationsOf)
 	e.trace(ctx, questions.Trace)
 	look.Courses, look.Asked = courses(e.traces)
@@ -230,7 +230,7 @@ func (e *Engine) trace(ctx context.Context, evacuations []nova.Migration) {
 		if !is || !known.final() && e.Now().Sub(known.at) > traceEvery {
 			e.ask(question{m.Instance, askEvents}, &away, func() error {
 				at := e.Now() // the answer may lack what begins while Nova makes it
-				course, err := e.Nova.Course(ctx, m.Instance, m.Created)
+				course, err := e.Nova.RebuildEvents(ctx, m.Instance, m.Created)
 				if err == nil || errors.Is(err, nova.ErrNotFound) {
 					known, is = traced{course: course, at: at}, true
 				}
@@ -257,8 +257,8 @@ func (e *Engine) failedTraces() map[int]traced {
 }
 
 // courses returns traces as a look has them.
-func courses(traces map[int]traced) (map[int]nova.Course, map[int]time.Time) {
-	all, asked := map[int]nova.Course{}, map[int]time.Time{}
+func courses(traces map[int]traced) (map[int]nova.RebuildEvents, map[int]time.Time) {
+	all, asked := map[int]nova.RebuildEvents{}, map[int]time.Time{}
 	for id, known := range traces {
 		all[id], asked[id] = known.course, known.at
 	}

@@ -105,7 +105,7 @@ func TestWhoTakesOverSendsInstancesAlsoIfPlacementDoesNotAnswer(t *testing.T) {
 // withoutPlacement is a cloud whose placement never answers.
 type withoutPlacement struct{ evacuate.Nova }
 
-func (withoutPlacement) Destinations(ctx context.Context, _ string) ([]string, error) {
+func (withoutPlacement) AllocatedHosts(ctx context.Context, _ string) ([]string, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

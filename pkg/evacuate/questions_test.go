@@ -20,18 +20,18 @@ type partly struct {
 	listed func()
 }
 
-func (p *partly) Course(ctx context.Context, id string, created time.Time) (nova.Course, error) {
+func (p *partly) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
 	if err := fails(p.course, id); err != nil {
-		return nova.Course{}, err
+		return nova.RebuildEvents{}, err
 	}
-	return p.Nova.Course(ctx, id, created)
+	return p.Nova.RebuildEvents(ctx, id, created)
 }
 
-func (p *partly) Destinations(ctx context.Context, id string) ([]string, error) {
+func (p *partly) AllocatedHosts(ctx context.Context, id string) ([]string, error) {
 	if err := fails(p.destinations, id); err != nil {
 		return nil, err
 	}
-	return p.Nova.Destinations(ctx, id)
+	return p.Nova.AllocatedHosts(ctx, id)
 }
 
 func (p *partly) Actions(ctx context.Context, id string) ([]nova.Action, error) {
@@ -200,9 +200,9 @@ func TestARevertedResizeThatWaitsForADeadHostIsSeen(t *testing.T) {
 		w.must(w.cloud.ChangeHost("d2", novasim.HostChange{Power: "off"}))
 		w.must(w.cloud.RevertResize(id, "req-2"))
 		for name, nova := range map[string]interface {
-			Unread(ctx context.Context, id, host string) ([]string, error)
+			PendingActions(ctx context.Context, id, host string) ([]string, error)
 		}{"the client": w.nova, "the simulation": novasim.Direct{Cloud: w.cloud}} {
-			if names, err := nova.Unread(w.Context(), id, "d2"); err != nil || len(names) != 1 || names[0] != "revertResize" {
+			if names, err := nova.PendingActions(w.Context(), id, "d2"); err != nil || len(names) != 1 || names[0] != "revertResize" {
 				w.Errorf("%s: %v, %v", name, names, err)
 			}
 		}

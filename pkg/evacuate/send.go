@@ -79,7 +79,7 @@ func (e *Engine) sentBefore(ctx context.Context, send Send) string {
 	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITime/10)
 	defer cancel()
 	log := e.Log.WithField("instance", send.ID)
-	hosts, err := e.Nova.Destinations(ctx, send.ID)
+	hosts, err := e.Nova.AllocatedHosts(ctx, send.ID)
 	if err != nil {
 		log.Warnf("%v; it is sent without that", err)
 		return ""

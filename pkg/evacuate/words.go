@@ -438,7 +438,7 @@ func noPeer(name string, s Situation) string {
 // very instance, if the request to rebuild it waits in that peer's queue.
 func providePeer(s Situation) string {
 	for _, host := range slices.Sorted(maps.Keys(s.On.Peers())) {
-		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.Ours() && len(s.peers()) == 0 {
+		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.DisabledByUs() && len(s.peers()) == 0 {
 			return "Bring one of them back: nova-evac admit " + host
 		}
 	}

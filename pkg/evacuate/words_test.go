@@ -45,8 +45,8 @@ func (o *overheard) Evacuate(ctx context.Context, id, dest string) error {
 	return o.quiet(o.Nova.Evacuate(ctx, id, dest))
 }
 
-func (o *overheard) Course(ctx context.Context, id string, created time.Time) (nova.Course, error) {
-	c, err := o.Nova.Course(ctx, id, created)
+func (o *overheard) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
+	c, err := o.Nova.RebuildEvents(ctx, id, created)
 	if o.mute && c.Err != "" {
 		c.Err = "?" // that there is an error is a fact
 	}

@@ -280,7 +280,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 		return fmt.Errorf("%s is silent since %s, and may be a name of the past",
 			m.Service.Host, m.Service.Updated.UTC().Format(time.RFC3339))
 	}
-	disable, needed := m.Service.ToldByHook(c.witness(s.Record, m.Service, cloud.Clock))
+	disable, needed := m.Service.HookUpdate(c.witness(s.Record, m.Service, cloud.Clock))
 	if !needed {
 		return nil
 	}

@@ -40,7 +40,7 @@ type Clock struct {
 }
 
 // ClockOf returns the clock that Nova's answers have shown.
-func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Least, Apart: s.Most - s.Least} }
+func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Min, Apart: s.Max - s.Min} }
 
 // Time returns the earliest time that a moment of this machine's clock can be by Nova's. So no age is overrated.
 func (c Clock) Time(ours time.Time) Time { return Time{ours.Add(c.Ahead)} }

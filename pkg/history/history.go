@@ -52,7 +52,7 @@ type Look struct {
 	// Moving has the hosts to which instances were being live-migrated when their host died, by instance.
 	Moving map[string]string
 	// Courses has what the events of some evacuations say, by the ids of their records.
-	Courses map[int]nova.Course
+	Courses map[int]nova.RebuildEvents
 	// Asked is when Nova was asked for those events, by this machine's clock.
 	Asked map[int]time.Time
 }
@@ -149,7 +149,7 @@ type Evacuation struct {
 	At      string
 }
 
-// Course is how far an evacuation has come by the events of its action (see nova.Course).
+// Course is how far an evacuation has come by the events of its action (see nova.RebuildEvents).
 type Course struct {
 	// Traced is true if the events were asked for, and Asked is when.
 	Traced bool

@@ -74,7 +74,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T) *scene {
-	s := &scene{T: t, look: Look{Host: "src", Back: map[string]bool{}, Headed: map[string][]string{}, Courses: map[int]nova.Course{}}}
+	s := &scene{T: t, look: Look{Host: "src", Back: map[string]bool{}, Headed: map[string][]string{}, Courses: map[int]nova.RebuildEvents{}}}
 	s.record, s.look.Now = record.Record{Gen: 1, Since: s.moment("03:00:00"), StampedBy: "here"}, s.moment("03:01:00")
 	s.look.Services = []nova.Service{{Host: "src", ForcedDown: true}}
 	return s
@@ -213,8 +213,8 @@ func (s *scene) events(id string, facts map[string]string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	c := nova.Course{On: facts["on"], Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
-	for name, at := range map[string]*time.Time{"sent": &c.Sent, "taken": &c.Taken, "ended": &c.Ended} {
+	c := nova.RebuildEvents{Host: facts["on"], Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
+	for name, at := range map[string]*time.Time{"sent": &c.Sent, "taken": &c.Started, "ended": &c.Ended} {
 		if text := facts[name]; text != "" {
 			*at = s.moment(text)
 		}

@@ -32,8 +32,8 @@ func newReader(look Look) *reader {
 		e := Evacuation{Migration: m, Created: Stamp(m.Created), Updated: Stamp(m.Updated)}
 		e.Earlier = e.Created.Before(r.fenced.Begins())
 		if c, traced := look.Courses[m.ID]; traced {
-			e.Course = Course{Traced: true, Asked: look.Clock.Time(look.Asked[m.ID]), Sent: Stamp(c.Sent), Taken: Stamp(c.Taken), Ended: Stamp(c.Ended),
-				On: c.On, Failed: c.Failed, Failure: c.Failure, Err: c.Err}
+			e.Course = Course{Traced: true, Asked: look.Clock.Time(look.Asked[m.ID]), Sent: Stamp(c.Sent), Taken: Stamp(c.Started), Ended: Stamp(c.Ended),
+				On: c.Host, Failed: c.Failed, Failure: c.Failure, Err: c.Err}
 		}
 		r.evacuations = append(r.evacuations, e)
 		r.of[m.Instance] = append(r.of[m.Instance], e)

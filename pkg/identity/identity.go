@@ -175,7 +175,7 @@ func (c Directory) Fenced(name string, at time.Time) Match {
 // silent reports whether a nova-compute was silent long before a fencing. It does not say so of a service that
 // nova-evac has disabled: nova-evac has handled the host under this name, and its request has set the stamp.
 func (c Directory) silent(s nova.Service, fenced time.Time) bool {
-	if fenced.IsZero() || s.Partial || s.Up || s.Ours() || s.Updated.IsZero() {
+	if fenced.IsZero() || s.Partial || s.Up || s.DisabledByUs() || s.Updated.IsZero() {
 		return false
 	}
 	return c.Clock.Time(fenced).Sub(history.Stamp(s.Updated)) > longSilent

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Account is Nova's account of what was done to an instance (os-instance-actions).
-type Account struct {
+// ActionLog is Nova's account of what was done to an instance (os-instance-actions).
+type ActionLog struct {
 	// Actions are newest first.
 	Actions []Action
 	// Events gives the events of an action, by its index in Actions.
@@ -53,17 +53,17 @@ const (
 // conductorGaveUp is the message of a conductor's error for which Nova gives no details.
 const conductorGaveUp = "Nova's conductor gave it up"
 
-// Course is how far an evacuation has come, by the events of its action. Only these events show that no service works
+// RebuildEvents is how far an evacuation has come, by the events of its action. Only these events show that no service works
 // on the evacuation any more.
-type Course struct {
+type RebuildEvents struct {
 	// Sent is when the conductor sent the evacuation to a destination. It is zero before.
 	Sent time.Time
 	// Err says in Nova's words why the conductor gave up, for example because the scheduler did not answer for a
 	// minute. The instance stays in rebuilding then, and the evacuation record stays accepted (seen on Nova 26.2).
 	Err string
-	// Taken is when the destination began. It is zero before. On is that destination; it is empty below 2.62.
-	Taken time.Time
-	On    string
+	// Started is when the destination began. It is zero before. On is that destination; it is empty below 2.62.
+	Started time.Time
+	Host    string
 	// Ended is when the destination finished with success. It is zero before.
 	Ended time.Time
 	// Failed is true if the destination has failed. Failure says why, in Nova's words; it is empty below 2.84.
@@ -71,22 +71,22 @@ type Course struct {
 	Failure string
 }
 
-// Course gives the course of the evacuation whose record has this time of creation. It is empty if Nova knows of no
+// RebuildEvents gives the course of the evacuation whose record has this time of creation. It is empty if Nova knows of no
 // such evacuation.
-func (a Account) Course(created time.Time) (Course, error) {
+func (a ActionLog) RebuildEvents(created time.Time) (RebuildEvents, error) {
 	// The action begins a moment before the record is created. Both times are in whole seconds.
 	n := slices.IndexFunc(a.Actions, func(one Action) bool {
 		return one.Name == "evacuate" && !one.Started.After(created.Add(time.Second))
 	})
 	if n < 0 {
-		return Course{}, nil
+		return RebuildEvents{}, nil
 	}
 	events, err := a.Events(n)
-	var c Course
+	var c RebuildEvents
 	for _, e := range events {
 		switch {
 		case e.Name == rebuilt:
-			c.Taken, c.On = e.Started, e.Host
+			c.Started, c.Host = e.Started, e.Host
 			c.Failed, c.Failure = c.Failed || e.failed(), cmp.Or(e.Details, c.Failure)
 			if e.Result == "Success" {
 				c.Ended = e.Finished
@@ -116,7 +116,7 @@ type EvacuateAction struct {
 }
 
 // Evacuations gives the requests to evacuate the instance that Nova accepted at since or later, oldest first.
-func (a Account) Evacuations(since time.Time) ([]EvacuateAction, error) {
+func (a ActionLog) Evacuations(since time.Time) ([]EvacuateAction, error) {
 	var all []EvacuateAction
 	for n, one := range slices.Backward(a.Actions) {
 		if one.Name != "evacuate" || one.Started.Before(since) {
@@ -151,11 +151,11 @@ var toHost = []string{
 	"revertResize",
 }
 
-// Unread names the actions that may still wait as messages in a host's queue, newest first. No nova-compute has begun
+// PendingActions names the actions that may still wait as messages in a host's queue, newest first. No nova-compute has begun
 // them, and the host's nova-compute has begun no later action: it reads its messages in order. When the host is back,
 // such a message stops the instance on its new host, or starts a second guest of it (nova/compute/manager.py,
 // stop_instance and start_instance).
-func (a Account) Unread(host string) ([]string, error) {
+func (a ActionLog) PendingActions(host string) ([]string, error) {
 	var unread []string
 	for n, one := range a.Actions {
 		events, err := a.Events(n)
@@ -197,11 +197,11 @@ func (a action) id() string {
 }
 
 // account asks for the actions of an instance. Each call of Account.Events costs one more request.
-func (c *Client) account(ctx context.Context, id string) (Account, error) {
+func (c *Client) account(ctx context.Context, id string) (ActionLog, error) {
 	path := serverPath(id, "/os-instance-actions")
 	all, err := list[action](ctx, c, request{op: "list actions of instance " + id, path: path}, "instanceActions")
 	if err != nil {
-		return Account{}, err
+		return ActionLog{}, err
 	}
 	var actions []Action
 	for _, a := range all {
@@ -209,7 +209,7 @@ func (c *Client) account(ctx context.Context, id string) (Account, error) {
 		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time, ByNova: byNova})
 	}
 	slices.SortStableFunc(actions, func(a, b Action) int { return b.Started.Compare(a.Started) })
-	return Account{actions, func(n int) ([]ActionEvent, error) {
+	return ActionLog{actions, func(n int) ([]ActionEvent, error) {
 		one, err := get[action](ctx, c, request{
 			op:   "read the events of an action of instance " + id,
 			path: path + "/" + url.PathEscape(actions[n].Request),
@@ -228,13 +228,13 @@ func (c *Client) Actions(ctx context.Context, id string) ([]Action, error) {
 	return account.Actions, err
 }
 
-// Course gives the course of the instance's evacuation whose record has this time of creation.
-func (c *Client) Course(ctx context.Context, id string, created time.Time) (Course, error) {
+// RebuildEvents gives the course of the instance's evacuation whose record has this time of creation.
+func (c *Client) RebuildEvents(ctx context.Context, id string, created time.Time) (RebuildEvents, error) {
 	account, err := c.account(ctx, id)
 	if err != nil {
-		return Course{}, err
+		return RebuildEvents{}, err
 	}
-	return account.Course(created)
+	return account.RebuildEvents(created)
 }
 
 // EvacuateActions gives the requests to evacuate an instance that Nova accepted at since or later, oldest first. It
@@ -247,12 +247,12 @@ func (c *Client) EvacuateActions(ctx context.Context, id string, since time.Time
 	return account.Evacuations(since)
 }
 
-// Unread names the actions of an instance that may still wait as messages in a host's queue, newest first. It costs one
+// PendingActions names the actions of an instance that may still wait as messages in a host's queue, newest first. It costs one
 // request, and one more for each action since the last one that the host has begun.
-func (c *Client) Unread(ctx context.Context, id, host string) ([]string, error) {
+func (c *Client) PendingActions(ctx context.Context, id, host string) ([]string, error) {
 	account, err := c.account(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	return account.Unread(host)
+	return account.PendingActions(host)
 }

@@ -52,22 +52,22 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 		created time.Time
 		events  string
 		asked   string
-		want    Course
+		want    RebuildEvents
 	}{
 		{"sent, taken and ended", at(32, 37), rebuiltAnswer, "req-c6aa44b1",
-			Course{Sent: at(32, 38), Taken: at(32, 38), On: "compute-3", Ended: at(32, 40)}},
+			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Ended: at(32, 40)}},
 		{"failed", at(32, 37), strings.ReplaceAll(rebuiltAnswer, `"2026-11-24T01:32:40.000000", "result": "Success"`,
 			`"2026-11-24T01:32:40.000000", "result": "Error"`), "req-c6aa44b1",
-			Course{Sent: at(32, 38), Taken: at(32, 38), On: "compute-3", Failed: true}},
+			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Failed: true}},
 		{"failed, and Nova says why", at(32, 37), strings.NewReplacer(
 			`"2026-11-24T01:32:40.000000", "result": "Success"`, `"2026-11-24T01:32:40.000000", "result": "Error"`,
 			`"hostId": "af36", "details": null`, `"details": "RemoteError"`).Replace(rebuiltAnswer), "req-c6aa44b1",
-			Course{Sent: at(32, 38), Taken: at(32, 38), On: "compute-3", Failed: true, Failure: "RemoteError"}},
-		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1", Course{}},
-		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42", Course{Err: "MessagingTimeout"}},
+			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Failed: true, Failure: "RemoteError"}},
+		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1", RebuildEvents{}},
+		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42", RebuildEvents{Err: "MessagingTimeout"}},
 		{"given up, below 2.84", at(30, 0), strings.ReplaceAll(givenUpAnswer, `"details": "MessagingTimeout"`,
-			`"x": ""`), "req-75cf0d42", Course{Err: "Nova's conductor gave it up"}},
-		{"from before all actions", at(20, 0), "", "", Course{}},
+			`"x": ""`), "req-75cf0d42", RebuildEvents{Err: "Nova's conductor gave it up"}},
+		{"from before all actions", at(20, 0), "", "", RebuildEvents{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := newCloud(t, func(w http.ResponseWriter, r *http.Request) {
@@ -77,7 +77,7 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 				}
 				_, _ = io.WriteString(w, c.events)
 			})
-			got, err := cloud.client().Course(t.Context(), "17a2ab5a", c.created)
+			got, err := cloud.client().RebuildEvents(t.Context(), "17a2ab5a", c.created)
 			if diff := cmp.Diff(c.want, got); diff != "" || err != nil {
 				t.Error(err, diff)
 			}

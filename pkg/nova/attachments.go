@@ -19,13 +19,13 @@ func (c *Client) RootOnVolume(ctx context.Context, s Server) (bool, error) {
 	}), err
 }
 
-// Misplaced has the ids of an instance's ports and volumes that do not point to the instance's host. A rebuild moves
+// StaleBindings has the ids of an instance's ports and volumes that do not point to the instance's host. A rebuild moves
 // them to its destination before it starts the guest, and a failure does not move them back (nova/compute/manager.py,
 // _do_rebuild_instance). A guest that is then started on its old host has no network (seen with OVN).
-type Misplaced struct{ Ports, Volumes []string }
+type StaleBindings struct{ Ports, Volumes []string }
 
-// None reports whether all ports and volumes point to the instance's host.
-func (m Misplaced) None() bool { return len(m.Ports)+len(m.Volumes) == 0 }
+// IsZero reports whether all ports and volumes point to the instance's host.
+func (m StaleBindings) IsZero() bool { return len(m.Ports)+len(m.Volumes) == 0 }
 
 // port is a port in Neutron's JSON.
 type port struct {
@@ -43,8 +43,8 @@ type volumeAttachment struct {
 	Host   string `json:"host_name"`
 }
 
-// Misplaced asks Neutron for the ports of an instance, and Cinder for each of its volumes.
-func (c *Client) Misplaced(ctx context.Context, s Server) (m Misplaced, err error) {
+// StaleBindings asks Neutron for the ports of an instance, and Cinder for each of its volumes.
+func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, err error) {
 	op := "list the ports of instance " + s.ID
 	query := url.Values{"device_id": {s.ID}, "fields": {"id", "binding:host_id"}}
 	ports, err := list[port](ctx, c, request{op: op, service: network, path: "v2.0/ports", query: query}, "ports")

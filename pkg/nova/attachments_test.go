@@ -26,10 +26,10 @@ func TestMisplaced(t *testing.T) {
 		"GET /volume/v3/volumes/half": `{"volume": {"attachments": []}}`,
 	}
 	server := Server{ID: "a", Host: "one", Volumes: []string{"home", "away", "half"}}
-	got, err := newCloud(t, answers(known)).client().Misplaced(t.Context(), server)
-	if diff := cmp.Diff(Misplaced{Ports: []string{"away", "unbound"}, Volumes: []string{"away", "half"}}, got); diff != "" || err != nil {
+	got, err := newCloud(t, answers(known)).client().StaleBindings(t.Context(), server)
+	if diff := cmp.Diff(StaleBindings{Ports: []string{"away", "unbound"}, Volumes: []string{"away", "half"}}, got); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
-	_, err = newCloud(t, answers(map[string]string{ports: `{"ports": [{"id": "hidden"}]}`})).client().Misplaced(t.Context(), server)
+	_, err = newCloud(t, answers(map[string]string{ports: `{"ports": [{"id": "hidden"}]}`})).client().StaleBindings(t.Context(), server)
 	checkKind(t, err, ErrRefused)
 }

@@ -221,7 +221,7 @@ func TestTheHighestVersionThatBothSidesKnowIsUsed(t *testing.T) {
 func TestAHostOfTheReserveIsDisabledWithAReasonThatIsNotThatOfAFencedOne(t *testing.T) {
 	cloud := newCloud(t, func(http.ResponseWriter, *http.Request) {})
 	service := Service{ID: "s", DisabledReason: ReserveReason}
-	if service.Ours() {
+	if service.DisabledByUs() {
 		t.Error("it would be enabled when it is let in")
 	}
 	for want, do := range map[string]func(context.Context, Service) error{
@@ -246,7 +246,7 @@ func TestOnlyWhatIsToBeStoppedIsSentWithTheVersionThatStopsIt(t *testing.T) {
 			cloud := newCloud(t, func(http.ResponseWriter, *http.Request) {})
 			cloud.max = c.server
 			client := cloud.client(func(o *Options) { o.MaxMicroversion = c.option })
-			if stops, err := client.StopsEvacuated(t.Context()); err != nil || stops != c.stops {
+			if stops, err := client.CanEvacuateStopped(t.Context()); err != nil || stops != c.stops {
 				t.Errorf("%v, %v, expected %v", stops, err, c.stops)
 			}
 			for _, evacuate := range []func(context.Context, string, string) error{
@@ -766,7 +766,7 @@ func TestDestinationsAreTheHostsBehindTheAllocations(t *testing.T) {
 	cloud.hypervisors = nil
 	client := cloud.client()
 	for range 2 {
-		got, err := client.Destinations(t.Context(), "a")
+		got, err := client.AllocatedHosts(t.Context(), "a")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -789,13 +789,13 @@ func TestDestinationsAreTheHostsBehindTheAllocations(t *testing.T) {
 	if asked != 1 {
 		t.Errorf("the host of a provider was asked for %d times, want once", asked)
 	}
-	got, err := client.Destinations(t.Context(), "none")
+	got, err := client.AllocatedHosts(t.Context(), "none")
 	if err != nil || len(got) != 0 {
 		t.Error(got, err)
 	}
 	t.Run("and an error where there is no placement", func(t *testing.T) {
 		delete(client.session.Load().endpoints, placement)
-		_, err := client.Destinations(t.Context(), "a")
+		_, err := client.AllocatedHosts(t.Context(), "a")
 		checkKind(t, err, ErrNotSent)
 	})
 }
@@ -819,7 +819,7 @@ func TestSkewIsReadFromNovasAnswers(t *testing.T) {
 		_ = client.check(t.Context())
 		want.add(ahead)
 		skew := client.Skew()
-		if (skew.Least-want.Least).Abs() > 2*time.Second || (skew.Most-want.Most).Abs() > 2*time.Second {
+		if (skew.Min-want.Min).Abs() > 2*time.Second || (skew.Max-want.Max).Abs() > 2*time.Second {
 			t.Errorf("skew %v, want about %v", skew, want)
 		}
 	}

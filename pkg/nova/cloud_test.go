@@ -43,7 +43,7 @@ type cloud struct {
 	login     http.HandlerFunc // replies for Keystone, unless nil
 	valid     map[string]bool
 	answer    http.HandlerFunc
-	// hypervisors replies for Nova about hypervisors. By default there are none, so that OnHost finds no instance that
+	// hypervisors replies for Nova about hypervisors. By default there are none, so that InstanceIDsOn finds no instance that
 	// a list lacks. If nil, answer replies.
 	hypervisors http.HandlerFunc
 }

@@ -445,7 +445,7 @@ func TestAListThatIsNoJSONIsAnAnswerOfNoUse(t *testing.T) {
 func TestAnAnswerOfTheWrongFormIsNoAnswer(t *testing.T) {
 	calls := map[string]func(*Client) error{
 		"services":   func(c *Client) error { _, err := c.Services(context.Background()); return err },
-		"missing":    func(c *Client) error { _, err := c.Missing(context.Background()); return err },
+		"missing":    func(c *Client) error { _, err := c.MissingServices(context.Background()); return err },
 		"servers":    func(c *Client) error { _, err := c.Servers(context.Background(), "h"); return err },
 		"rebuilding": func(c *Client) error { _, err := c.Rebuilding(context.Background(), "h"); return err },
 		"evacuations": func(c *Client) error {
@@ -453,7 +453,7 @@ func TestAnAnswerOfTheWrongFormIsNoAnswer(t *testing.T) {
 			return err
 		},
 		"server":      func(c *Client) error { _, err := c.Server(context.Background(), "a"); return err },
-		"allocations": func(c *Client) error { _, err := c.Destinations(context.Background(), "a"); return err },
+		"allocations": func(c *Client) error { _, err := c.AllocatedHosts(context.Background(), "a"); return err },
 		"actions":     func(c *Client) error { _, err := c.Actions(context.Background(), "a"); return err },
 	}
 	for _, text := range []string{`{}`, `null`, `[]`, `"no"`, ``,

@@ -47,7 +47,7 @@ func FuzzAnswers(f *testing.F) {
 			"servers":      func() error { _, err := client.Servers(ctx, "h"); return err },
 			"rebuilding":   func() error { _, err := client.Rebuilding(ctx, "h"); return err },
 			"migrations":   func() error { _, err := client.Evacuations(ctx, "h", time.Time{}); return err },
-			"destinations": func() error { _, err := client.Destinations(ctx, "a"); return err },
+			"destinations": func() error { _, err := client.AllocatedHosts(ctx, "a"); return err },
 			"evacuate":     func() error { return client.Evacuate(ctx, "a", "") },
 		} {
 			err := call()

@@ -24,9 +24,9 @@ type Hypervisor struct {
 	Address string
 }
 
-// Evacuated reports whether Nova can evacuate the instances of such a hypervisor (nova/virt, supports_evacuate of each
+// SupportsEvacuation reports whether Nova can evacuate the instances of such a hypervisor (nova/virt, supports_evacuate of each
 // driver). If it cannot, Nova accepts the request all the same, and the instance ends in error.
-func (h Hypervisor) Evacuated() bool {
+func (h Hypervisor) SupportsEvacuation() bool {
 	return !slices.Contains([]string{Ironic, "VMware vCenter Server", "hyperv", "zvm"}, h.Type)
 }
 
@@ -107,11 +107,11 @@ func (c *Client) showHypervisor(ctx context.Context, op, id string, query url.Va
 	return get[hypervisor](ctx, c, r, "hypervisor")
 }
 
-// OnHost gives the ids of the instances that Nova has on a host, of all projects, in no order. None is missing.
+// InstanceIDsOn gives the ids of the instances that Nova has on a host, of all projects, in no order. None is missing.
 //
 // It asks for the hypervisor with its servers. For that, Nova reads only the database of the host's cell, and answers
 // with an error if the database does not answer (nova/compute/api.py, target_host_cell; seen on Nova 26.2).
-func (c *Client) OnHost(ctx context.Context, host string) ([]string, error) {
+func (c *Client) InstanceIDsOn(ctx context.Context, host string) ([]string, error) {
 	op, withServers := "read which instances are on "+host, url.Values{"with_servers": {"true"}}
 	for again := false; ; again = true {
 		h, err := c.Hypervisor(ctx, host)

@@ -13,7 +13,7 @@ import (
 // Servers lists the instances that Nova has on a host, of all projects, except for soft-deleted ones. None is missing,
 // but some may be Partial: see Complete.
 func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
-	return Complete(ctx, host, c.listing, c.Server)
+	return ReconcileLists(ctx, host, c.listing, c.Server)
 }
 
 // Listing is Nova's two answers to the question which instances a host has. They differ in three cases. The list of
@@ -23,7 +23,7 @@ func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
 type Listing struct {
 	// Servers is the list of servers.
 	Servers []Server
-	// OnHost has the ids that the host's hypervisor names. None is missing.
+	// InstanceIDsOn has the ids that the host's hypervisor names. None is missing.
 	OnHost []string
 }
 
@@ -43,10 +43,10 @@ const (
 	showTimeout = 5 * time.Second
 )
 
-// Complete returns the instances of a host. It fetches by id each one that the listing's servers lack, and keeps it
+// ReconcileLists returns the instances of a host. It fetches by id each one that the listing's servers lack, and keeps it
 // unless it is soft-deleted or on another host. An instance that Nova does not show after two listings is Partial, and
 // has the error as its Fault. Complete fails only if list does.
-func Complete(ctx context.Context, host string, list func(ctx context.Context, host string) (Listing, error),
+func ReconcileLists(ctx context.Context, host string, list func(ctx context.Context, host string) (Listing, error),
 	show func(ctx context.Context, id string) (Server, error)) ([]Server, error) {
 	for last := false; ; last = true {
 		l, err := list(ctx, host)
@@ -97,7 +97,7 @@ func (c *Client) listing(ctx context.Context, host string) (l Listing, err error
 	if l.Servers, err = c.serversAsListed(ctx, op, host); err != nil {
 		return l, err
 	}
-	l.OnHost, err = c.OnHost(ctx, host)
+	l.OnHost, err = c.InstanceIDsOn(ctx, host)
 	if !c.failedElsewhere(ctx, err, host) {
 		return l, err
 	}

@@ -139,7 +139,7 @@ func TestCompleteBoundsItsWait(t *testing.T) {
 				l.OnHost = append(l.OnHost, fmt.Sprint(n))
 			}
 			began := time.Now()
-			servers, err := Complete(t.Context(), "h", func(context.Context, string) (Listing, error) { return l, nil },
+			servers, err := ReconcileLists(t.Context(), "h", func(context.Context, string) (Listing, error) { return l, nil },
 				func(ctx context.Context, _ string) (Server, error) { <-ctx.Done(); return Server{}, ctx.Err() })
 			if took := time.Since(began); err != nil || len(servers) != 1+hanging || took > 2*showTimeout {
 				t.Errorf("%d instances after %v: %v", len(servers), took, err)
@@ -179,7 +179,7 @@ func TestAHypervisorIsLookedForOnce(t *testing.T) {
 	nova := &lossy{lists: []string{"a b"}}
 	client := nova.client(t)
 	for range 3 {
-		if _, err := client.OnHost(t.Context(), "h"); err != nil {
+		if _, err := client.InstanceIDsOn(t.Context(), "h"); err != nil {
 			t.Fatal(err)
 		}
 	}

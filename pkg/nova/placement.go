@@ -31,21 +31,21 @@ type Inventory struct {
 	Reserved int64   `json:"reserved"`
 	Ratio    float64 `json:"allocation_ratio"`
 	// One instance may take from Least to Most, in steps of Step.
-	Least int64 `json:"min_unit"`
-	Most  int64 `json:"max_unit"`
-	Step  int64 `json:"step_size"`
+	MinUnit int64 `json:"min_unit"`
+	MaxUnit int64 `json:"max_unit"`
+	Step    int64 `json:"step_size"`
 }
 
 // Capacity is how much all instances may take (placement/objects/resource_provider.py, Inventory.capacity).
 func (i Inventory) Capacity() int64 { return int64(float64(i.Total-i.Reserved) * i.Ratio) }
 
-// Takes reports whether one instance may take this amount. It does not say whether so much is free.
-func (i Inventory) Takes(amount int64) bool {
-	return amount >= i.Least && (i.Most == 0 || amount <= i.Most) && (i.Step == 0 || amount%i.Step == 0)
+// Accepts reports whether one instance may take this amount. It does not say whether so much is free.
+func (i Inventory) Accepts(amount int64) bool {
+	return amount >= i.MinUnit && (i.MaxUnit == 0 || amount <= i.MaxUnit) && (i.Step == 0 || amount%i.Step == 0)
 }
 
-// Room is what placement knows of one resource provider.
-type Room struct {
+// ProviderUsage is what placement knows of one resource provider.
+type ProviderUsage struct {
 	// Inventories are by resource class.
 	Inventories map[string]Inventory
 	Traits      []string
@@ -74,8 +74,8 @@ func ofProvider(op, id, what string) request {
 	return request{op: op, service: placement, path: "resource_providers/" + url.PathEscape(id) + "/" + what}
 }
 
-// Room gives what placement knows of a provider. It costs three requests.
-func (c *Client) Room(ctx context.Context, p Provider) (room Room, err error) {
+// ProviderUsage gives what placement knows of a provider. It costs three requests.
+func (c *Client) ProviderUsage(ctx context.Context, p Provider) (room ProviderUsage, err error) {
 	op := "read placement's inventory of " + p.Name
 	room.Inventories, err = get[map[string]Inventory](ctx, c, ofProvider(op, p.ID, "inventories"), "inventories")
 	if err == nil {
@@ -98,14 +98,14 @@ func (c *Client) allocations(ctx context.Context, op, provider string) (map[stri
 	return resources, err
 }
 
-// Allocated gives the ids of the consumers for which placement has set room aside on a host, sorted:
+// AllocationsOn gives the ids of the consumers for which placement has set room aside on a host, sorted:
 //
 //   - instances that are there, or on their way there;
 //   - instances that were evacuated from there since its nova-compute was last started;
 //   - migrations, in the place of instances that are on their way from there to another host.
 //
 // It gives none if the catalogue has no placement.
-func (c *Client) Allocated(ctx context.Context, host string) ([]string, error) {
+func (c *Client) AllocationsOn(ctx context.Context, host string) ([]string, error) {
 	if has, err := c.HasPlacement(ctx); err != nil || !has {
 		return nil, err
 	}
@@ -117,11 +117,11 @@ func (c *Client) Allocated(ctx context.Context, host string) ([]string, error) {
 	return slices.Sorted(maps.Keys(all)), err
 }
 
-// Destinations names the hosts on which placement has set room aside for an instance, sorted. During an evacuation
+// AllocatedHosts names the hosts on which placement has set room aside for an instance, sorted. During an evacuation
 // these are the source and, as soon as the scheduler has chosen it, the destination. The evacuation record names
 // the destination only later. It costs one request, and one more for each resource provider that is seen for the
 // first time.
-func (c *Client) Destinations(ctx context.Context, id string) ([]string, error) {
+func (c *Client) AllocatedHosts(ctx context.Context, id string) ([]string, error) {
 	op := "find the hosts that placement reserved for instance " + id
 	r := request{op: op, service: placement, path: "allocations/" + url.PathEscape(id)}
 	allocations, err := get[map[string]json.RawMessage](ctx, c, r, "allocations")

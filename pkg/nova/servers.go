@@ -190,8 +190,8 @@ func (c *Client) evacuate(ctx context.Context, id, dest string, exactly microver
 	return c.act(ctx, "evacuate", id, "evacuate", to, exactly)
 }
 
-// StopsEvacuated reports whether Nova's version has EvacuateStopped. It asks Nova only if the version is not known yet.
-func (c *Client) StopsEvacuated(ctx context.Context) (bool, error) {
+// CanEvacuateStopped reports whether Nova's version has EvacuateStopped. It asks Nova only if the version is not known yet.
+func (c *Client) CanEvacuateStopped(ctx context.Context) (bool, error) {
 	_, a, err := c.ready(ctx, "ask for Nova's version")
 	return err == nil && a.stops, err
 }
@@ -212,10 +212,10 @@ func (c *Client) Reboot(ctx context.Context, id string) error {
 	return c.act(ctx, "reboot", id, "reboot", map[string]string{"type": "HARD"}, 0)
 }
 
-// Runs reports whether the guest of an instance runs on the instance's host. Nova does not look into its database for
+// IsGuestRunning reports whether the guest of an instance runs on the instance's host. Nova does not look into its database for
 // that: it asks the host's nova-compute, which asks the hypervisor (nova/compute/manager.py, get_instance_diagnostics).
 // If that nova-compute does not run, Nova answers 500 after a minute.
-func (c *Client) Runs(ctx context.Context, id string) (bool, error) {
+func (c *Client) IsGuestRunning(ctx context.Context, id string) (bool, error) {
 	_, err := c.ask(ctx, request{op: "see whether instance " + id + " runs", path: serverPath(id, "/diagnostics")})
 	if IsConflict(err) {
 		return false, nil

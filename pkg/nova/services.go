@@ -35,9 +35,9 @@ type Service struct {
 	Partial bool
 }
 
-// Ours reports whether the service was disabled because its host was fenced, so that nova-evac enables it again. It is
+// DisabledByUs reports whether the service was disabled because its host was fenced, so that nova-evac enables it again. It is
 // false if an operator has disabled it. Masakari's reason counts, because it overwrites nova-evac's.
-func (s Service) Ours() bool {
+func (s Service) DisabledByUs() bool {
 	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason
 }
 
@@ -92,9 +92,9 @@ func (c *Client) Services(ctx context.Context) ([]Service, error) {
 	return services, nil
 }
 
-// Missing names nova-conductor if no nova-conductor is up, and nova-scheduler likewise. Without either, no evacuation
+// MissingServices names nova-conductor if no nova-conductor is up, and nova-scheduler likewise. Without either, no evacuation
 // begins.
-func (c *Client) Missing(ctx context.Context) ([]string, error) {
+func (c *Client) MissingServices(ctx context.Context) ([]string, error) {
 	all, err := list[service](ctx, c, request{op: "list Nova's services", path: "os-services"}, "services")
 	if err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func Down(disable string) (change ServiceChange) {
 // Up says that a host is no longer dead.
 func Up() ServiceChange { return ServiceChange{ForcedDown: new(false)} }
 
-// The reasons for which nova-evac disables hosts that are not, or no longer, fenced. Service.Ours is false for both.
+// The reasons for which nova-evac disables hosts that are not, or no longer, fenced. Service.DisabledByUs is false for both.
 const (
 	// DisownedReason is the reason after Disown.
 	DisownedReason = "fenced; an operator had nova-evac forget the host"
@@ -175,7 +175,7 @@ func (c *Client) HoldInReserve(ctx context.Context, svc Service) error {
 	return c.update(ctx, "hold "+svc.Host+" in reserve", svc, Disabled(ReserveReason))
 }
 
-// Disown leaves a disabled host to the operator: it changes the reason, so that Service.Ours is false. The host stays
+// Disown leaves a disabled host to the operator: it changes the reason, so that Service.DisabledByUs is false. The host stays
 // disabled, and forced down.
 func (c *Client) Disown(ctx context.Context, svc Service) error {
 	return c.update(ctx, "disown "+svc.Host, svc, Disabled(DisownedReason))

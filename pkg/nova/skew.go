@@ -9,22 +9,22 @@ import (
 // controllers has its own clock, and any of them may answer a request or write a row: they are ahead by Least to
 // Most.
 type Skew struct {
-	Least, Most time.Duration
+	Min, Max time.Duration
 	// ByHeartbeats is true if no answer had a Date header. Then there is one skew, somewhere between Least and Most.
 	ByHeartbeats bool
 }
 
-// Far is how far one of Nova's clocks may be from this machine's. If ByHeartbeats is true, Far is how far Nova's clock
+// Magnitude is how far one of Nova's clocks may be from this machine's. If ByHeartbeats is true, Far is how far Nova's clock
 // is away at least.
-func (s Skew) Far() time.Duration {
+func (s Skew) Magnitude() time.Duration {
 	if s.ByHeartbeats {
-		return max(s.Least, -s.Most, 0)
+		return max(s.Min, -s.Max, 0)
 	}
-	return max(s.Most, -s.Least)
+	return max(s.Max, -s.Min)
 }
 
 // add takes a sample in.
-func (s *Skew) add(sample time.Duration) { s.Least, s.Most = min(s.Least, sample), max(s.Most, sample) }
+func (s *Skew) add(sample time.Duration) { s.Min, s.Max = min(s.Min, sample), max(s.Max, sample) }
 
 // skewLife is how long a sample counts at least. It counts for twice as long at most, because somebody may set a clock.
 const skewLife = 5 * time.Minute
@@ -69,7 +69,7 @@ func (s *skews) note(sample time.Duration, now time.Time) {
 		if age >= 2*skewLife {
 			s.newer = nil
 		}
-		s.since, s.older, s.newer = now, s.newer, &Skew{Least: sample, Most: sample}
+		s.since, s.older, s.newer = now, s.newer, &Skew{Min: sample, Max: sample}
 	}
 	s.newer.add(sample)
 }
@@ -83,11 +83,11 @@ func (s *skews) now() Skew {
 	}
 	all := *s.newer
 	if s.older != nil {
-		all.add(s.older.Least)
-		all.add(s.older.Most)
+		all.add(s.older.Min)
+		all.add(s.older.Max)
 	}
 	if !s.dated {
-		return Skew{all.Most, all.Most + beatEvery, true}
+		return Skew{all.Max, all.Max + beatEvery, true}
 	}
 	return all
 }

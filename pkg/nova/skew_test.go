@@ -26,7 +26,7 @@ func TestSkewIsWhatTheLastMinutesHaveShown(t *testing.T) {
 			for _, at := range c.samples {
 				s.note(time.Duration(at.seconds)*time.Second, t0.Add(time.Duration(at.minute)*time.Minute))
 			}
-			want := Skew{Least: time.Duration(c.least) * time.Second, Most: time.Duration(c.most) * time.Second}
+			want := Skew{Min: time.Duration(c.least) * time.Second, Max: time.Duration(c.most) * time.Second}
 			if s.now() != want {
 				t.Errorf("%v, not %v", s.now(), want)
 			}
@@ -44,12 +44,12 @@ func TestHeartbeatsTellOfAClockThatNoAnswerShows(t *testing.T) {
 		s.beat(t0.Add(time.Hour+look.newest), t0.Add(look.at))
 	}
 	want := Skew{time.Hour - 2*time.Second, time.Hour + 8*time.Second, true}
-	if s.now() != want || s.now().Far() != want.Least {
+	if s.now() != want || s.now().Magnitude() != want.Min {
 		t.Errorf("%v, not %v", s.now(), want)
 	}
 	s.date(t0.Add(time.Minute), t0.Add(time.Minute))
 	s.beat(t0.Add(time.Hour), t0.Add(time.Minute))
-	if want := (Skew{Least: time.Second / 2, Most: time.Second / 2}); s.now() != want {
+	if want := (Skew{Min: time.Second / 2, Max: time.Second / 2}); s.now() != want {
 		t.Errorf("%v after an answer that shows the clock, not %v", s.now(), want)
 	}
 }

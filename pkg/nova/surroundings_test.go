@@ -119,10 +119,10 @@ func TestPlacementIsReadProviderByProvider(t *testing.T) {
 	if diff := cmp.Diff(both, providers); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
-	room, err := client.Room(t.Context(), providers[0])
-	want := Room{
+	room, err := client.ProviderUsage(t.Context(), providers[0])
+	want := ProviderUsage{
 		Inventories: map[string]Inventory{
-			"MEMORY_MB": {Total: 4096, Reserved: 512, Ratio: 1.5, Least: 1, Most: 4096, Step: 1},
+			"MEMORY_MB": {Total: 4096, Reserved: 512, Ratio: 1.5, MinUnit: 1, MaxUnit: 4096, Step: 1},
 		},
 		Traits: []string{"COMPUTE_NODE"}, Allocations: map[string]map[string]int64{"a": {"MEMORY_MB": 512}},
 	}
@@ -132,9 +132,9 @@ func TestPlacementIsReadProviderByProvider(t *testing.T) {
 	if got := room.Inventories["MEMORY_MB"].Capacity(); got != 5376 {
 		t.Errorf("a capacity of %d", got)
 	}
-	_, err = client.Room(t.Context(), Provider{ID: "gone"})
+	_, err = client.ProviderUsage(t.Context(), Provider{ID: "gone"})
 	checkKind(t, err, ErrNotFound)
-	_, err = client.Room(t.Context(), Provider{ID: "half"})
+	_, err = client.ProviderUsage(t.Context(), Provider{ID: "half"})
 	checkKind(t, err, ErrAnswered)
 	for _, r := range cloud.sent() {
 		if strings.Contains(r.path, "/os-hypervisors/") && r.version != "compute 2.87" {

@@ -24,7 +24,7 @@ func TestNovaIsToldNothingThatTakesAnOperatorsDisableAway(t *testing.T) {
 		{"Nova knows it, and the disable is an operator's", Service{DisabledReason: "bad DIMM", ForcedDown: true}, "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if disable, needed := c.service.Telling(reason); disable != c.disable || needed != c.needed {
+			if disable, needed := c.service.ForceDownUpdate(reason); disable != c.disable || needed != c.needed {
 				t.Errorf("%q, %v", disable, needed)
 			}
 		})
@@ -51,7 +51,7 @@ func TestTheHookLeavesAClaimInNovaThatTheRecordHasLost(t *testing.T) {
 		{"an operator's disable stays", "bad DIMM", false, fenced, "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			disable, needed := Service{DisabledReason: c.told, ForcedDown: c.down}.ToldByHook(c.record)
+			disable, needed := Service{DisabledReason: c.told, ForcedDown: c.down}.HookUpdate(c.record)
 			if disable != c.disable || needed != c.needed {
 				t.Errorf("%q, %v", disable, needed)
 			}

@@ -89,7 +89,7 @@ func (c client) Rebuilding(_ context.Context, name string) ([]string, error) {
 	})
 }
 
-func (c client) Allocated(_ context.Context, name string) ([]string, error) {
+func (c client) AllocationsOn(_ context.Context, name string) ([]string, error) {
 	return ofHost(c, name, func(h *host) []string { return slices.Clone(h.placed) })
 }
 
@@ -113,7 +113,7 @@ func (c client) Server(_ context.Context, id string) (nova.Server, error) {
 	return ofInstance(c, id, func(i *instance) nova.Server { return i.Server })
 }
 
-func (c client) Destinations(_ context.Context, id string) ([]string, error) {
+func (c client) AllocatedHosts(_ context.Context, id string) ([]string, error) {
 	return ofInstance(c, id, func(*instance) []string {
 		return pick(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.placed, id) })
 	})
@@ -159,7 +159,7 @@ func (c client) Reboot(ctx context.Context, id string) error { return c.Reset(ct
 
 // These answers are facts of today's cloud.
 
-func (c client) StopsEvacuated(context.Context) (bool, error) { return c.facts.StopsEvacuated, nil }
+func (c client) CanEvacuateStopped(context.Context) (bool, error) { return c.facts.StopsEvacuated, nil }
 
 func (c client) Aggregates(context.Context) ([]nova.Aggregate, error) { return c.facts.Aggregates, nil }
 
@@ -173,17 +173,17 @@ func (c client) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
 
 // These questions are about troubles, of which a rehearsal has none.
 
-func (client) Ready(context.Context) error                              { return nil }
-func (client) Skew() nova.Skew                                          { return nova.Skew{} }
-func (client) Missing(context.Context) ([]string, error)                { return nil, nil }
-func (client) Runs(context.Context, string) (bool, error)               { return true, nil }
-func (client) Unread(context.Context, string, string) ([]string, error) { return nil, nil }
-func (client) Course(context.Context, string, time.Time) (nova.Course, error) {
-	return nova.Course{}, nil
+func (client) Ready(context.Context) error                                      { return nil }
+func (client) Skew() nova.Skew                                                  { return nova.Skew{} }
+func (client) MissingServices(context.Context) ([]string, error)                { return nil, nil }
+func (client) IsGuestRunning(context.Context, string) (bool, error)             { return true, nil }
+func (client) PendingActions(context.Context, string, string) ([]string, error) { return nil, nil }
+func (client) RebuildEvents(context.Context, string, time.Time) (nova.RebuildEvents, error) {
+	return nova.RebuildEvents{}, nil
 }
 
-func (client) Misplaced(context.Context, nova.Server) (nova.Misplaced, error) {
-	return nova.Misplaced{}, nil
+func (client) StaleBindings(context.Context, nova.Server) (nova.StaleBindings, error) {
+	return nova.StaleBindings{}, nil
 }
 
 func (client) Hypervisor(context.Context, string) (nova.Hypervisor, error) {

@@ -14,10 +14,10 @@ import (
 func (f Facts) nova(t time.Time) time.Time { return t.Add(ahead(f.Skew)).UTC() }
 
 func ahead(s nova.Skew) time.Duration {
-	if s.Least <= 0 && s.Most >= 0 || s.Least.Abs() < time.Second || s.Most.Abs() < time.Second {
+	if s.Min <= 0 && s.Max >= 0 || s.Min.Abs() < time.Second || s.Max.Abs() < time.Second {
 		return 0
 	}
-	return (s.Least + s.Most) / 2
+	return (s.Min + s.Max) / 2
 }
 
 // moment is when the host was fenced, by Nova's clock.

@@ -146,7 +146,7 @@ func TestDowntimesCountFromTheFencingToTheStartOfTheGuest(t *testing.T) {
 }
 
 func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
-	skewed := nova.Skew{Least: 59 * time.Second, Most: 61 * time.Second}
+	skewed := nova.Skew{Min: 59 * time.Second, Max: 61 * time.Second}
 	told := func(gen int, at time.Time) nova.Service {
 		r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 		r.Gen, r.ID = gen, "id"
@@ -163,7 +163,7 @@ func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
 		want  time.Time
 		lacks string
 	}{
-		{"stamped here, and the clocks agree", Facts{Fencing: here, Skew: nova.Skew{Least: -time.Second, Most: time.Second}}, t0.Add(half), ""},
+		{"stamped here, and the clocks agree", Facts{Fencing: here, Skew: nova.Skew{Min: -time.Second, Max: time.Second}}, t0.Add(half), ""},
 		{"stamped here, a minute behind Nova", Facts{Fencing: here, Skew: skewed}, t0.Add(time.Minute + half), ""},
 		{"stamped elsewhere, and Nova was told by somebody who agrees", Facts{Fencing: there, Service: told(1, t0)}, t0.Add(half), ""},
 		{"stamped elsewhere, and Nova was told by somebody who is a minute behind",

@@ -55,7 +55,7 @@ func (c *claim) letIn() error {
 		return err
 	}
 	disabled := !service.Enabled
-	if disabled && service.Ours() {
+	if disabled && service.DisabledByUs() {
 		if err := c.enable(service); err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func (c *claim) letIn() error {
 	if err := c.deleteRecord(); err != nil {
 		return err
 	}
-	if disabled && !service.Ours() {
+	if disabled && !service.DisabledByUs() {
 		c.log.Infof("the host is back; it stays disabled, as an operator wants it (%q)", service.DisabledReason)
 	} else {
 		c.log.Info("the host is back in service")
@@ -201,7 +201,7 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.One && !m.Service.Enabled && m.Service.Ours() {
+	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.One && !m.Service.Enabled && m.Service.DisabledByUs() {
 		if err := c.s.May(); err != nil {
 			return err
 		}

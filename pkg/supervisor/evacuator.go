@@ -84,7 +84,7 @@ func (e *evacuator) run() {
 	<-looked // before that the engine would send nothing, and look again only seconds later
 	beside.Go(func() { e.callReserve(working, host) })
 	engine := e.engine(host, ledger)
-	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.Evacuated() {
+	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.SupportsEvacuation() {
 		engine.NoEvacuation = h.Type
 	}
 	err := engine.Run(e.ctx)

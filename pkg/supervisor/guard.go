@@ -81,7 +81,7 @@ func (s *Supervisor) mayBegin(ctx context.Context, now snapshot) (obstacle, erro
 	if s.justStormed(now.records) {
 		return stormedLately(s.Guard.Calm), nil
 	}
-	missing, err := s.Nova.Missing(ctx)
+	missing, err := s.Nova.MissingServices(ctx)
 	if err != nil || len(missing) == 0 {
 		return obstacle{}, err
 	}

@@ -132,7 +132,7 @@ type lacking struct {
 	services []string
 }
 
-func (n lacking) Missing(context.Context) ([]string, error) { return n.services, nil }
+func (n lacking) MissingServices(context.Context) ([]string, error) { return n.services, nil }
 
 func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	for _, c := range []struct {

@@ -190,7 +190,9 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 	}
 	for _, r := range again {
 		out := slices.ContainsFunc(toldOf(s.cloud(services), r.Record),
-			func(service nova.Service) bool { return service.ForcedDown || !service.Enabled && service.Ours() })
+			func(service nova.Service) bool {
+				return service.ForcedDown || !service.Enabled && service.DisabledByUs()
+			})
 		if out {
 			s.known.notLetIn(r.Record)
 			s.reread()

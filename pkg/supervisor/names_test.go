@@ -56,7 +56,7 @@ func (w *world) tellNova(host string, r record.Record) {
 	w.must(err)
 	for _, s := range services {
 		if s.Host == host {
-			disable, _ := s.Telling(r.NovaMarker().DisabledReason())
+			disable, _ := s.ForceDownUpdate(r.NovaMarker().DisabledReason())
 			w.must(cloud.ForceDown(w.Context(), s, disable))
 		}
 	}

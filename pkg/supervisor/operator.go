@@ -175,7 +175,7 @@ func (o Operator) Admit(ctx context.Context, host string) error {
 		return err
 	case service.Host == "":
 		return fmt.Errorf("host %s: Nova does not say which host it is, so it cannot return to service; 'nova-evac forget %[1]s' drops its record", host)
-	case f.record == nil && service.Up && !service.ForcedDown && (service.Enabled || !service.Ours()):
+	case f.record == nil && service.Up && !service.ForcedDown && (service.Enabled || !service.DisabledByUs()):
 		return nil
 	case f.record == nil && !service.Up && !service.ForcedDown: // otherwise the supervisors look at its instances
 		if err := o.movedAway(ctx, service.Host); err != nil {
@@ -205,7 +205,7 @@ func (o Operator) Forget(ctx context.Context, host string) error {
 		return err
 	}
 	service, err := f.service(host)
-	if err != nil || f.record == nil && (service.Enabled || !service.Ours()) {
+	if err != nil || f.record == nil && (service.Enabled || !service.DisabledByUs()) {
 		return err
 	}
 	return o.wish(ctx, host, f, service, record.RequestForget)

@@ -92,7 +92,7 @@ func (w *watch) canLeave(ctx context.Context, service nova.Service) (bool, error
 // waits a minute for the dead one, and then has Nova say that the instance is there (nova/compute/manager.py,
 // _post_live_migration_update_host). The instance has to be evacuated from there before the host is powered on.
 func (s *Supervisor) comingTo(ctx context.Context, host string) (obstacle, error) {
-	ids, err := s.Nova.Allocated(ctx, host)
+	ids, err := s.Nova.AllocationsOn(ctx, host)
 	if errors.Is(err, nova.ErrRefused) || errors.Is(err, nova.ErrNotFound) { // then nothing else could tell
 		return obstacle{}, nil
 	}
@@ -176,7 +176,7 @@ func (s *Supervisor) queuedFor(ctx context.Context, host string, cloud identity.
 
 // chosen reports whether the scheduler has chosen a host for an instance.
 func (s *Supervisor) chosen(ctx context.Context, instance, host string) (bool, error) {
-	hosts, err := s.Nova.Destinations(ctx, instance)
+	hosts, err := s.Nova.AllocatedHosts(ctx, instance)
 	if errors.Is(err, nova.ErrNotFound) {
 		return false, nil
 	}
@@ -207,7 +207,7 @@ func (s *Supervisor) sources(cloud identity.Directory) []source {
 	}
 	for _, service := range cloud.Services {
 		if service.ForcedDown && !recorded[service.Host] {
-			all = append(all, source{service.Host, service.Host, !service.Ours()})
+			all = append(all, source{service.Host, service.Host, !service.DisabledByUs()})
 		}
 	}
 	return all
@@ -275,7 +275,7 @@ func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle,
 			continue
 		}
 		group.Go(func() error {
-			names, err := w.s.Nova.Unread(asking, id, host)
+			names, err := w.s.Nova.PendingActions(asking, id, host)
 			if errors.Is(err, nova.ErrNotFound) { // it was deleted
 				return nil
 			}

@@ -120,7 +120,7 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 	switch {
 	case i.TaskState != "":
 	case i.VMState == "active":
-		if runs, err = w.s.Nova.Runs(ctx, i.ID); refuses(err) {
+		if runs, err = w.s.Nova.IsGuestRunning(ctx, i.ID); refuses(err) {
 			return false, false, nil
 		}
 		return runs, !runs, err

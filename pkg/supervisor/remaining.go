@@ -118,7 +118,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 		return 0, obstacle{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// The hypervisor is asked before all else, because a reboot harms a guest that runs.
-		if runs, err := in.nova.Runs(ctx, i.ID); runs || err != nil {
+		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
 			return 0, obstacle{}, err
 		}
 	}
@@ -142,12 +142,12 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 		off.guestOn = history.GuestAfterFailure(i, account)
 	}
 	if off.taken {
-		off.misplaced, off.misplacedErr = in.nova.Misplaced(ctx, i)
+		off.misplaced, off.misplacedErr = in.nova.StaleBindings(ctx, i)
 	}
 	remedy, why := off.remedy()
 	if i.VMState == "error" && remedy.automatic() {
 		// Only now, because Nova overwrites the instance's fault with its refusal if the guest is off (seen on Nova 26.2).
-		if runs, err := in.nova.Runs(ctx, i.ID); runs || err != nil {
+		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
 			return 0, obstacle{}, err
 		}
 	}
@@ -188,7 +188,7 @@ type offInstance struct {
 	// guestOn is another host on which a guest of it may run; empty: there is none.
 	guestOn string
 	// misplaced are its ports and volumes that point to another host, unless misplacedErr says that this is not known.
-	misplaced    nova.Misplaced
+	misplaced    nova.StaleBindings
 	misplacedErr error
 }
 
@@ -200,7 +200,7 @@ func (i offInstance) remedy() (remedy, obstacle) {
 	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
-	case asWanted && !i.Starting() && i.misplaced.None():
+	case asWanted && !i.Starting() && i.misplaced.IsZero():
 		return 0, obstacle{}
 	case !idle:
 		return byWaiting, inTask(i.Server)
@@ -208,7 +208,7 @@ func (i offInstance) remedy() (remedy, obstacle) {
 		return byOperator, mayRunOn(i.Server, i.guestOn)
 	case i.misplacedErr != nil:
 		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
-	case !i.misplaced.None():
+	case !i.misplaced.IsZero():
 		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
 	case i.Starting(): // it stays in error until the reboot has ended
 		return byWaiting, inTask(i.Server)

@@ -156,7 +156,7 @@ func bindingsUnknown(i nova.Server, err error) obstacle {
 
 // misplaced: ports or volumes point to the destination of a failed rebuild. nova-manage refreshes the attachments only
 // of a stopped instance (since Nova 24).
-func misplaced(i nova.Server, m nova.Misplaced, wasStopped bool) obstacle {
+func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) obstacle {
 	var do []string
 	for _, port := range m.Ports {
 		do = append(do, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))

@@ -60,7 +60,7 @@ func (c *claim) clear(i nova.Server) error {
 	if err != nil || rebuilt < 0 || actions[rebuilt].Name == "rebuild" { // a user rebuilds the instance
 		return err
 	}
-	runs, err := c.s.Nova.Runs(c.ctx, i.ID)
+	runs, err := c.s.Nova.IsGuestRunning(c.ctx, i.ID)
 	stopped := history.StoppedLast(actions)
 	if err != nil || !runs && !stopped {
 		return err

@@ -57,10 +57,10 @@ func (n snapshot) down(awake map[string]bool, now time.Time) outage {
 	c := n.census(awake)
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() && n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > longAgo
-		return (s.Enabled || s.Ours()) && (!past || s.Ours() || c.recorded[s.Host])
+		return (s.Enabled || s.DisabledByUs()) && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	silent := func(s nova.Service) bool {
-		return !s.Up && !s.Partial && !(s.ForcedDown && s.Ours() && c.on[s.Host])
+		return !s.Up && !s.Partial && !(s.ForcedDown && s.DisabledByUs() && c.on[s.Host])
 	}
 	// c.mapped nodes are down whose names in Nova only a host map knows. Nova may not have noticed yet. They are among
 	// the hosts of which the cluster and the records know nothing: first the silent ones, then any other.

@@ -36,14 +36,14 @@ type Nova interface {
 	Enable(ctx context.Context, service nova.Service) error
 	Disown(ctx context.Context, service nova.Service) error
 	HoldInReserve(ctx context.Context, service nova.Service) error
-	Missing(ctx context.Context) ([]string, error)
+	MissingServices(ctx context.Context) ([]string, error)
 	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
-	Runs(ctx context.Context, id string) (bool, error)
+	IsGuestRunning(ctx context.Context, id string) (bool, error)
 	Reboot(ctx context.Context, id string) error
 	Server(ctx context.Context, id string) (nova.Server, error)
-	Misplaced(ctx context.Context, server nova.Server) (nova.Misplaced, error)
-	Allocated(ctx context.Context, host string) ([]string, error)
-	Unread(ctx context.Context, id, host string) ([]string, error)
+	StaleBindings(ctx context.Context, server nova.Server) (nova.StaleBindings, error)
+	AllocationsOn(ctx context.Context, host string) ([]string, error)
+	PendingActions(ctx context.Context, id, host string) ([]string, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 

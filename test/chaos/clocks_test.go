@@ -65,7 +65,7 @@ func (w *world) skew(name string, long time.Duration) nova.Skew {
 	if long < 3*time.Second {
 		two = one
 	}
-	return nova.Skew{Least: min(one, two), Most: max(one, two)}
+	return nova.Skew{Min: min(one, two), Max: max(one, two)}
 }
 
 // machine is the name under which a controller stamps what it records.

@@ -106,7 +106,7 @@ func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, er
 		}
 		return l.Servers, err
 	}
-	servers, err := nova.Complete(ctx, host, d.listing, d.Server)
+	servers, err := nova.ReconcileLists(ctx, host, d.listing, d.Server)
 	for _, i := range servers {
 		if i.Partial {
 			d.w.around.noteHidden(i.ID)
@@ -122,7 +122,7 @@ func (d novaDirect) listing(ctx context.Context, host string) (l nova.Listing, e
 	if l.Servers, err = whole(d, "servers", host, all, err); err != nil {
 		return l, err
 	}
-	l.OnHost, _ = d.OnHost(ctx, host)
+	l.OnHost, _ = d.InstanceIDsOn(ctx, host)
 	return l, d.one("hypervisor of " + host)
 }
 
@@ -177,12 +177,12 @@ func (d novaDirect) Actions(ctx context.Context, id string) ([]nova.Action, erro
 	return d.Direct.Actions(ctx, id)
 }
 
-// Course fails if the query to the cell is lost.
-func (d novaDirect) Course(ctx context.Context, id string, created time.Time) (nova.Course, error) {
+// RebuildEvents fails if the query to the cell is lost.
+func (d novaDirect) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
 	if err := d.one(id); err != nil {
-		return nova.Course{}, err
+		return nova.RebuildEvents{}, err
 	}
-	return d.Direct.Course(ctx, id, created)
+	return d.Direct.RebuildEvents(ctx, id, created)
 }
 
 // EvacuateActions fails if the query to the cell is lost.

@@ -16,7 +16,7 @@ func (w *world) masakariDisables(about string) {
 	for time.Since(w.began) < chaosTime*2/3 {
 		w.pause(w.nth("polls "+about), time.Second, time.Minute)
 		for _, h := range w.cloud.State().Hosts {
-			if w.machines[h.Name] != nil && h.Power == "off" && h.ForcedDown && (nova.Service{DisabledReason: h.DisabledReason}).Ours() {
+			if w.machines[h.Name] != nil && h.Power == "off" && h.ForcedDown && (nova.Service{DisabledReason: h.DisabledReason}).DisabledByUs() {
 				w.count("Masakari disables a fenced host")
 				w.log("Masakari disables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.Disabled(reason)))
 				return

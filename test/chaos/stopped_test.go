@@ -51,8 +51,8 @@ func (w *world) stopSome(cfg *novasim.Config) {
 			ExtraSpecs: map[string]string{"start": "by-hand"}})
 }
 
-// StopsEvacuated returns whether the nova-api that the process has asked can leave evacuated instances stopped.
-func (p *process) StopsEvacuated(context.Context) (bool, error) {
+// CanEvacuateStopped returns whether the nova-api that the process has asked can leave evacuated instances stopped.
+func (p *process) CanEvacuateStopped(context.Context) (bool, error) {
 	return !p.w.disks.oldAPIs || p.w.chance("API of "+p.id) < 0.5, nil
 }
 

@@ -603,7 +603,7 @@ func (p *process) Hypervisor(ctx context.Context, host string) (nova.Hypervisor,
 	return p.direct().Hypervisor(ctx, host)
 }
 
-func (p *process) Missing(context.Context) ([]string, error) { return nil, nil }
+func (p *process) MissingServices(context.Context) ([]string, error) { return nil, nil }
 
 func (p *process) Servers(ctx context.Context, host string) (servers []nova.Server, err error) {
 	p.meddleBetween(ctx, host, "early")
@@ -654,16 +654,16 @@ func (p *process) LiveMigrations(ctx context.Context, host string, since time.Ti
 	return moving, err
 }
 
-func (p *process) Destinations(ctx context.Context, id string) (hosts []string, err error) {
-	err = p.ask(ctx, "placement", id, func() (err error) { hosts, err = p.direct().Destinations(ctx, id); return err })
+func (p *process) AllocatedHosts(ctx context.Context, id string) (hosts []string, err error) {
+	err = p.ask(ctx, "placement", id, func() (err error) { hosts, err = p.direct().AllocatedHosts(ctx, id); return err })
 	if p.w.guards.noPlacement {
 		hosts = nil
 	}
 	return hosts, err
 }
 
-func (p *process) Course(ctx context.Context, id string, created time.Time) (course nova.Course, err error) {
-	err = p.ask(ctx, "course", id, func() (err error) { course, err = p.direct().Course(ctx, id, created); return err })
+func (p *process) RebuildEvents(ctx context.Context, id string, created time.Time) (course nova.RebuildEvents, err error) {
+	err = p.ask(ctx, "course", id, func() (err error) { course, err = p.direct().RebuildEvents(ctx, id, created); return err })
 	if p.w.guards.noQueue && !course.Sent.IsZero() {
 		course.Sent = course.Sent.Add(-time.Hour)
 	}
@@ -687,11 +687,11 @@ func (p *process) RootOnVolume(ctx context.Context, s nova.Server) (onVolume boo
 	return onVolume, err
 }
 
-func (p *process) Misplaced(ctx context.Context, s nova.Server) (m nova.Misplaced, err error) {
+func (p *process) StaleBindings(ctx context.Context, s nova.Server) (m nova.StaleBindings, err error) {
 	if p.w.guards.noBindings {
 		return m, nil
 	}
-	err = p.ask(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().Misplaced(ctx, s); return err })
+	err = p.ask(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().StaleBindings(ctx, s); return err })
 	return m, err
 }
 
@@ -716,8 +716,8 @@ func (p *process) Image(ctx context.Context, id string) (nova.Image, error) {
 	return p.direct().Image(ctx, id)
 }
 
-func (p *process) Runs(ctx context.Context, id string) (runs bool, err error) {
-	err = p.ask(ctx, "runs", id, func() (err error) { runs, err = p.direct().Runs(ctx, id); return err })
+func (p *process) IsGuestRunning(ctx context.Context, id string) (runs bool, err error) {
+	err = p.ask(ctx, "runs", id, func() (err error) { runs, err = p.direct().IsGuestRunning(ctx, id); return err })
 	return runs && !p.w.guards.noRuns, err
 }
 
@@ -731,16 +731,16 @@ func (p *process) Server(ctx context.Context, id string) (server nova.Server, er
 	return server, err
 }
 
-func (p *process) Allocated(ctx context.Context, host string) (ids []string, err error) {
-	err = p.ask(ctx, "placement", host, func() (err error) { ids, err = p.direct().Allocated(ctx, host); return err })
+func (p *process) AllocationsOn(ctx context.Context, host string) (ids []string, err error) {
+	err = p.ask(ctx, "placement", host, func() (err error) { ids, err = p.direct().AllocationsOn(ctx, host); return err })
 	return ids, err
 }
 
-func (p *process) Unread(ctx context.Context, id, host string) (names []string, err error) {
+func (p *process) PendingActions(ctx context.Context, id, host string) (names []string, err error) {
 	if p.w.guards.noUnread {
 		return nil, nil
 	}
-	err = p.ask(ctx, "account", id, func() (err error) { names, err = p.direct().Unread(ctx, id, host); return err })
+	err = p.ask(ctx, "account", id, func() (err error) { names, err = p.direct().PendingActions(ctx, id, host); return err })
 	return names, err
 }
 
@@ -1406,7 +1406,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
 			witness := clock.Recorded(s.Record, told, w.machine(at), history.Appeared{Before: w.clock(at)()}).Tell(s.NovaMarker())
-			if disable, needed := m.Service.ToldByHook(witness); needed {
+			if disable, needed := m.Service.HookUpdate(witness); needed {
 				tell := func() error { return cloud.ForceDown(context.Background(), m.Service, disable) }
 				if !w.locked("service", "of the hook for "+host, w.nth("hook "+about), tell) {
 					_ = tell()

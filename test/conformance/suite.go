@@ -254,15 +254,15 @@ func (s *suite) room() {
 	}
 	provider := nova.Provider{ID: hypervisors[at].ID, Name: hypervisors[at].Name, Root: hypervisors[at].ID}
 	s.is("the provider of a host has the id of its hypervisor", slices.Contains(providers, provider), true)
-	room, err := s.client.Room(s.Context(), provider)
+	room, err := s.client.ProviderUsage(s.Context(), provider)
 	s.must(err)
 	for _, class := range []string{"VCPU", "MEMORY_MB", "DISK_GB"} {
 		i := room.Inventories[class]
-		s.is(class+" of a host, in whole units", i.Capacity() > 0 && i.Takes(1) && !i.Takes(i.Most+1), true)
+		s.is(class+" of a host, in whole units", i.Capacity() > 0 && i.Accepts(1) && !i.Accepts(i.MaxUnit+1), true)
 	}
 	s.is("a host is a compute node", slices.Contains(room.Traits, "COMPUTE_NODE"), true)
 	s.is("an instance has memory set aside", room.Allocations[ids[0]]["MEMORY_MB"] > 0, true)
-	_, err = s.client.Room(s.Context(), nova.Provider{ID: "00000000-0000-0000-0000-000000000000", Name: "none"})
+	_, err = s.client.ProviderUsage(s.Context(), nova.Provider{ID: "00000000-0000-0000-0000-000000000000", Name: "none"})
 	s.is("a provider that is not there", errors.Is(err, nova.ErrNotFound), true)
 
 	_, err = s.client.Aggregates(s.Context())
@@ -663,7 +663,7 @@ func (s *suite) failures() {
 
 // comeBackStopped: Nova 26 and older cannot stop what it evacuates, and says so.
 func (s *suite) comeBackStopped() {
-	able, err := s.client.StopsEvacuated(s.Context())
+	able, err := s.client.CanEvacuateStopped(s.Context())
 	s.must(err)
 	ids := s.bootOnDead(4)
 	if !able {
@@ -785,7 +785,7 @@ func (s *suite) course() {
 	rebuilding, err := s.client.Rebuilding(s.Context(), source)
 	s.must(err)
 	s.is("what is being rebuilt", rebuilding, []string{id})
-	room, err := s.client.Destinations(s.Context(), id)
+	room, err := s.client.AllocatedHosts(s.Context(), id)
 	s.must(err)
 	s.is("placement's allocations", room, []string{dest, source})
 
@@ -926,14 +926,14 @@ func (s *suite) frozenScheduler() { // I
 	thaw := sync.OnceValue(func() error { return s.Thaw("scheduler") })
 	defer thaw()
 	s.evacuate(id, dest)
-	var course nova.Course
+	var course nova.RebuildEvents
 	s.until("given up", "MessagingTimeout", func() string {
 		course = s.traced(id)
 		return course.Err
 	})
 	s.must(thaw())
 	s.is("nothing else shows it", s.looks(id)+", "+s.records(id), "REBUILD active rebuilding "+source+", accepted "+dest)
-	s.is("never sent, never taken", fmt.Sprint(course.Sent.IsZero(), course.Taken.IsZero()), "true true")
+	s.is("never sent, never taken", fmt.Sprint(course.Sent.IsZero(), course.Started.IsZero()), "true true")
 	s.evacuate(id, dest)
 	s.until("sent again", "ACTIVE active - "+dest+", done "+dest+", accepted "+dest,
 		func() string { return s.looks(id) + ", " + s.records(id) })
@@ -960,7 +960,7 @@ func (s *suite) databaseAway() {
 		func() string { return fmt.Sprint(s.ask("GET", "/servers/detail?all_tenants=1", "2.90", "").code) })
 	s.is("nothing has changed", s.looks(id)+", "+s.records(id), still)
 	course := s.traced(id)
-	s.is("taken, ended, failed", fmt.Sprint(!course.Taken.IsZero(), !course.Ended.IsZero(), course.Failed),
+	s.is("taken, ended, failed", fmt.Sprint(!course.Started.IsZero(), !course.Ended.IsZero(), course.Failed),
 		"true false false")
 	s.is("reset", s.action(id, `{"os-resetState":{"state":"error"}}`).code, http.StatusAccepted)
 	s.evacuate(id, dest)
@@ -1028,12 +1028,12 @@ func (s *suite) writesFrozen() {
 }
 
 // traced gives the course of an instance's last evacuation from the source.
-func (s *suite) traced(id string) nova.Course {
+func (s *suite) traced(id string) nova.RebuildEvents {
 	s.Helper()
 	records, err := s.client.EvacuationsOf(s.Context(), id)
 	s.must(err)
 	records = slices.DeleteFunc(records, func(m nova.Migration) bool { return m.Source != source })
-	course, err := s.client.Course(s.Context(), id, records[0].Created)
+	course, err := s.client.RebuildEvents(s.Context(), id, records[0].Created)
 	s.must(err)
 	return course
 }
@@ -1046,7 +1046,7 @@ func (s *suite) replayed() { // C
 		func() string { return s.looks(id) + ", " + s.records(id) })
 	// If dest were forced down before the scheduler looks, the evacuation would end for want of a host.
 	s.until("the scheduler to have looked", fmt.Sprint([]string{dest, source}), func() string {
-		room, err := s.client.Destinations(s.Context(), id)
+		room, err := s.client.AllocatedHosts(s.Context(), id)
 		s.must(err)
 		return fmt.Sprint(room)
 	})
@@ -1068,7 +1068,7 @@ func (s *suite) replayed() { // C
 	s.is("guest", s.on(id), other)
 	s.is("force up", s.set(dest, `{"forced_down":false}`).code, http.StatusOK)
 	s.up(dest)
-	runs, err := s.client.Runs(s.Context(), id)
+	runs, err := s.client.IsGuestRunning(s.Context(), id)
 	s.must(err)
 	s.is("it runs, though in error", runs, true)
 	s.must(s.client.Reset(s.Context(), id, "active"))
@@ -1114,7 +1114,7 @@ func (s *suite) gracefulStop() { // K
 		func() string { return s.looks(later) + ", " + s.records(later) })
 	s.is("the other is lost", s.looks(lost)+", "+s.records(lost), "REBUILD active rebuilding "+source+", accepted "+dest)
 	course := s.traced(lost)
-	s.is("as its events show", fmt.Sprint(course.Sent.Before(s.traced(later).Taken), course.Taken.IsZero(), course.Err),
+	s.is("as its events show", fmt.Sprint(course.Sent.Before(s.traced(later).Started), course.Started.IsZero(), course.Err),
 		"true true")
 	s.evacuate(lost, dest)
 	s.until("sent again", "ACTIVE active - "+dest+", done "+dest+", accepted "+dest,
@@ -1266,7 +1266,7 @@ func (s *suite) guestLeft() {
 	s.up(source)
 	s.is("to Nova", s.looks(id), "ACTIVE active - "+source)
 	runs := func() string {
-		runs, err := s.client.Runs(s.Context(), id)
+		runs, err := s.client.IsGuestRunning(s.Context(), id)
 		return fmt.Sprint(runs, err)
 	}
 	s.is("it runs", runs(), "false <nil>")
@@ -1302,7 +1302,7 @@ func (s *suite) oldest() {
 	if len(records) == 0 || records[0].Instance != ids[0] || records[0].Status != "done" || records[0].Dest != dest {
 		s.Errorf("%+v", records[:min(len(records), 3)])
 	}
-	missing, err := old.Missing(s.Context())
+	missing, err := old.MissingServices(s.Context())
 	s.must(err)
 	s.is("Nova's services that are missing", len(missing), 0)
 }

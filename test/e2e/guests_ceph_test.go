@@ -35,9 +35,9 @@ func clientOnCinder(c *cluster) {
 		c.must(err)
 		onVolume, err := client.RootOnVolume(c.Context(), s)
 		c.must(err)
-		misplaced, err := client.Misplaced(c.Context(), s)
+		misplaced, err := client.StaleBindings(c.Context(), s)
 		c.must(err)
-		if s.FromImage != (g.Name != "volume") || onVolume != (g.Volume != "") || !misplaced.None() {
+		if s.FromImage != (g.Name != "volume") || onVolume != (g.Volume != "") || !misplaced.IsZero() {
 			c.Errorf("%s: has an image: %v, root on a volume: %v, misplaced: %+v", g.Name, s.FromImage, onVolume, misplaced)
 		}
 	}

@@ -30,8 +30,8 @@ func (d Direct) Services(context.Context) ([]nova.Service, error) {
 	return each(d.Cloud.Services(), func(s Service) nova.Service { return s.Service }), nil
 }
 
-// Missing is empty: the simulated controller never fails by itself.
-func (d Direct) Missing(context.Context) ([]string, error) { return nil, nil }
+// MissingServices is empty: the simulated controller never fails by itself.
+func (d Direct) MissingServices(context.Context) ([]string, error) { return nil, nil }
 
 // ForceDown forces a host down and disables it.
 func (d Direct) ForceDown(_ context.Context, service nova.Service, disable string) error {
@@ -78,8 +78,8 @@ func (d Direct) Servers(_ context.Context, host string) ([]nova.Server, error) {
 	return each(d.Cloud.Servers(host), func(s Server) nova.Server { return s.Server }), nil
 }
 
-// OnHost names the instances on a host.
-func (d Direct) OnHost(_ context.Context, host string) ([]string, error) {
+// InstanceIDsOn names the instances on a host.
+func (d Direct) InstanceIDsOn(_ context.Context, host string) ([]string, error) {
 	return each(d.Cloud.OnHost(host), func(s Server) string { return s.ID }), nil
 }
 
@@ -132,8 +132,8 @@ func (d Direct) Evacuate(_ context.Context, id, dest string) error {
 	return d.write("evacuate instance "+id, func() error { return d.Cloud.Evacuate(id, dest, false, d.request(id)) })
 }
 
-// StopsEvacuated is always true: the simulated Nova has EvacuateStopped.
-func (d Direct) StopsEvacuated(context.Context) (bool, error) { return true, nil }
+// CanEvacuateStopped is always true: the simulated Nova has EvacuateStopped.
+func (d Direct) CanEvacuateStopped(context.Context) (bool, error) { return true, nil }
 
 // EvacuateStopped requests the evacuation of an instance, and that Nova stops it afterwards.
 func (d Direct) EvacuateStopped(_ context.Context, id, dest string) error {
@@ -144,9 +144,9 @@ func (d Direct) EvacuateStopped(_ context.Context, id, dest string) error {
 func (d Direct) request(id string) string { return "req-" + d.By + id }
 
 // account is what Nova tells of an instance's history.
-func (d Direct) account(id string) (nova.Account, error) {
+func (d Direct) account(id string) (nova.ActionLog, error) {
 	all, err := d.Cloud.Actions(id, false)
-	return nova.Account{
+	return nova.ActionLog{
 		Actions: each(all, func(a Action) nova.Action { return a.Action }),
 		Events:  func(n int) ([]nova.ActionEvent, error) { return all[n].Events, nil },
 	}, failure("list actions of instance "+id, err)
@@ -164,8 +164,8 @@ func (d Direct) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
 	return len(volumes) > 0 && volumes[0].Device == RootDevice, failure("list the volumes of instance "+s.ID, err)
 }
 
-// Misplaced names the port and the volumes of an instance that are bound to another host.
-func (d Direct) Misplaced(_ context.Context, s nova.Server) (m nova.Misplaced, err error) {
+// StaleBindings names the port and the volumes of an instance that are bound to another host.
+func (d Direct) StaleBindings(_ context.Context, s nova.Server) (m nova.StaleBindings, err error) {
 	port, volumes, err := d.Cloud.Attachments(s.ID)
 	if err == nil && port.Host != s.Host {
 		m.Ports = []string{port.ID}
@@ -178,13 +178,13 @@ func (d Direct) Misplaced(_ context.Context, s nova.Server) (m nova.Misplaced, e
 	return m, failure("list the ports of instance "+s.ID, err)
 }
 
-// Course tells how far an evacuation has come.
-func (d Direct) Course(_ context.Context, id string, created time.Time) (nova.Course, error) {
+// RebuildEvents tells how far an evacuation has come.
+func (d Direct) RebuildEvents(_ context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
 	account, err := d.account(id)
 	if err != nil {
-		return nova.Course{}, err
+		return nova.RebuildEvents{}, err
 	}
-	return account.Course(created)
+	return account.RebuildEvents(created)
 }
 
 // EvacuateActions are the requests to evacuate an instance.
@@ -196,13 +196,13 @@ func (d Direct) EvacuateActions(_ context.Context, id string, since time.Time) (
 	return account.Evacuations(since)
 }
 
-// Unread names the actions of an instance whose messages may still wait for the host's nova-compute.
-func (d Direct) Unread(_ context.Context, id, host string) ([]string, error) {
+// PendingActions names the actions of an instance whose messages may still wait for the host's nova-compute.
+func (d Direct) PendingActions(_ context.Context, id, host string) ([]string, error) {
 	account, err := d.account(id)
 	if err != nil {
 		return nil, err
 	}
-	return account.Unread(host)
+	return account.PendingActions(host)
 }
 
 // Reset sets an instance's vm_state.
@@ -220,8 +220,8 @@ func (d Direct) Reboot(_ context.Context, id string) error {
 	return d.write("reboot instance "+id, func() error { return d.Cloud.Reboot(id, d.request(id)) })
 }
 
-// Runs reports whether the guest of an instance runs on its host.
-func (d Direct) Runs(_ context.Context, id string) (bool, error) {
+// IsGuestRunning reports whether the guest of an instance runs on its host.
+func (d Direct) IsGuestRunning(_ context.Context, id string) (bool, error) {
 	runs, err := d.Cloud.Runs(id)
 	return runs, failure("see whether instance "+id+" runs", err)
 }
@@ -237,13 +237,13 @@ func (d Direct) Image(_ context.Context, id string) (nova.Image, error) {
 	return image, nil
 }
 
-// Destinations names the hosts on which placement has set room aside.
-func (d Direct) Destinations(_ context.Context, id string) ([]string, error) {
+// AllocatedHosts names the hosts on which placement has set room aside.
+func (d Direct) AllocatedHosts(_ context.Context, id string) ([]string, error) {
 	return each(d.Cloud.Allocations(id), func(s Service) string { return s.Host }), nil
 }
 
-// Allocated names the consumers for which placement has set room aside on a host.
-func (d Direct) Allocated(_ context.Context, host string) ([]string, error) {
+// AllocationsOn names the consumers for which placement has set room aside on a host.
+func (d Direct) AllocationsOn(_ context.Context, host string) ([]string, error) {
 	return d.Cloud.AllocatedOn(host), nil
 }
 

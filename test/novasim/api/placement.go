@@ -65,7 +65,7 @@ func (s *Server) showInventories(_ *request, service novasim.Service) (any, erro
 		memory = int64(reservedMemory + service.Capacity*flavorNeeds()["MEMORY_MB"])
 	}
 	inventory := func(total, reserved int64, ratio float64) nova.Inventory {
-		return nova.Inventory{Total: total, Reserved: reserved, Ratio: ratio, Least: 1, Most: total, Step: 1}
+		return nova.Inventory{Total: total, Reserved: reserved, Ratio: ratio, MinUnit: 1, MaxUnit: total, Step: 1}
 	}
 	return object{"inventories": map[string]nova.Inventory{
 		"VCPU":      inventory(hostCPUs, 0, cpuRatio),
