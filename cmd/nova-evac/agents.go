@@ -56,7 +56,7 @@ func runPatience(ctx context.Context, args []string) int {
 	agent := fence.Patience{
 		Protocol: fenceProtocol(agents.Patience),
 		CIB:      readCIB, Records: cib.Pacemaker{}.Query,
-		Answer: cluster.NewPower(time.Now).Answer, Wanted: cluster.Pacemaker{}.Wanted,
+		Answer: cluster.NewPower(time.Now).Probe, Wanted: cluster.Pacemaker{}.Wanted,
 		Note: func(ctx context.Context, node, text string) error {
 			return cluster.Attribute(fence.AskingAttribute).Set(ctx, fence.AskingKey(node), text)
 		},

@@ -196,7 +196,7 @@ func askCluster(ctx context.Context) (check.Cluster, error) {
 		p := &asked.Config.Primitives[n]
 		p.Type = answersAs(*p)
 	}
-	if asked.View, asked.Resources, err = (cluster.Pacemaker{}).Look(ctx); err != nil {
+	if asked.View, asked.Resources, err = (cluster.Pacemaker{}).Snapshot(ctx); err != nil {
 		return asked, err
 	}
 	asked.Unwritable = cib.Pacemaker{}.Try(ctx)

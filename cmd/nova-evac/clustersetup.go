@@ -379,7 +379,7 @@ func (s clusterSetup) settle(plan setup.Proposal) error {
 	// An error does not prove that a resource failed: something else may keep the cluster busy.
 	_, _, _ = pacemaker.Run(s.ctx, settleTime+pacemaker.Timeout,
 		"crm_resource", "--wait", fmt.Sprintf("--timeout=%.0fs", settleTime.Seconds()))
-	view, resources, err := cluster.Pacemaker{}.Look(s.ctx)
+	view, resources, err := cluster.Pacemaker{}.Snapshot(s.ctx)
 	if err != nil {
 		return err
 	}

@@ -171,7 +171,7 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
 	if !supervised(view) { // supervisors would do this when the node is back
-		defer func() { _ = conn.power.Rejoin(context.WithoutCancel(c.Context), node) }()
+		defer func() { _ = conn.power.UnbanRemote(context.WithoutCancel(c.Context), node) }()
 	}
 	_, err = supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node)
 	return err

@@ -56,19 +56,19 @@ func (conn connections) byHand() supervisor.ByHand {
 }
 
 // probe asks the machine of a host whether it is on, at the address that Nova has of its hypervisor.
-func (conn connections) probe(ctx context.Context, host string) (string, cluster.Answer) {
+func (conn connections) probe(ctx context.Context, host string) (string, cluster.ProbeResult) {
 	h, err := conn.nova.Hypervisor(ctx, host)
 	if err != nil {
-		return "", cluster.Unasked
+		return "", cluster.NotProbed
 	}
-	return h.Address, cluster.Reach(ctx, h.Address)
+	return h.Address, cluster.Probe(ctx, h.Address)
 }
 
 // supervisor returns the options that every supervisor has, also one in a shell.
 func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.Options {
 	return supervisor.Options{
 		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Power: conn.power, Reach: cluster.Reach,
+		Power: conn.power, Reach: cluster.Probe,
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),

@@ -13,14 +13,14 @@ import (
 // apart lets the hook keep the cluster from connecting to hosts that are off.
 type apart struct{ power fence.Connection }
 
-// KeepApart does nothing if no supervisor would let the cluster connect to the node again. After an upgrade the
+// BanRemote does nothing if no supervisor would let the cluster connect to the node again. After an upgrade the
 // hook is of this version at once, but older supervisors run until the clone is restarted. Those of be46dcd do
 // not know that a node is kept apart.
-func (a apart) KeepApart(ctx context.Context, node string) error {
+func (a apart) BanRemote(ctx context.Context, node string) error {
 	if told, err := cluster.Versions(ctx); err == nil && len(told) == 0 {
 		return nil
 	}
-	return a.power.KeepApart(ctx, node)
+	return a.power.BanRemote(ctx, node)
 }
 
 // olderSupervisors returns a line for each supervisor that is too old for some
@@ -30,7 +30,7 @@ func olderSupervisors(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	view, resources, err := cluster.Pacemaker{}.Look(ctx)
+	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(view.Supervisors)),
 		func(node string) bool { return view.Supervisors[node] && told[node] == "" }) {
 		return nil

@@ -11,7 +11,7 @@ import (
 // kept holds the nodes that KeepApart was called for.
 type kept []string
 
-func (k *kept) KeepApart(_ context.Context, node string) error {
+func (k *kept) BanRemote(_ context.Context, node string) error {
 	*k = append(*k, node)
 	return nil
 }
@@ -35,7 +35,7 @@ func TestAHostIsKeptApartOnlyWhereASupervisorLetsItBack(t *testing.T) {
 			}
 			t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
 			var got kept
-			if err := (apart{&got}).KeepApart(t.Context(), "compute-1"); err != nil || !slices.Equal(got, tt.want) {
+			if err := (apart{&got}).BanRemote(t.Context(), "compute-1"); err != nil || !slices.Equal(got, tt.want) {
 				t.Errorf("%v, %v", got, err)
 			}
 		})

@@ -16,8 +16,8 @@ type Fencing struct {
 	Completed time.Time
 	// Failed is true if none of the machine's fencing levels succeeded.
 	Failed bool
-	// ByHand is true if no device was asked: somebody confirmed by 'stonith_admin --confirm' that the machine is off.
-	ByHand bool
+	// Confirmed is true if no device was asked: somebody confirmed by 'stonith_admin --confirm' that the machine is off.
+	Confirmed bool
 	// MayRun is true if the machine may have kept its power: fence_nova_patience is among its devices,
 	// and succeeds if the host answers. Pacemaker's history, its alerts and node_fenced do not tell
 	// such a success from a power cut. The hook does: Pacemaker calls it only when the power is off.
@@ -26,7 +26,7 @@ type Fencing struct {
 
 // CutPower reports whether a device has cut the machine's power for certain. A confirmation
 // by hand does not prove it: people also confirm to clear the state of a host that runs.
-func (f Fencing) CutPower() bool { return !f.Failed && !f.ByHand && !f.MayRun }
+func (f Fencing) CutPower() bool { return !f.Failed && !f.Confirmed && !f.MayRun }
 
 // fenceTime bounds a fencing. Pacemaker's own limit, stonith-timeout,
 // is one or a few minutes for each device of each level.
@@ -86,7 +86,7 @@ func parseFencings(out []byte) ([]Fencing, error) {
 			return nil, fmt.Errorf("%w: the fencing history: %w", ErrUnavailable, err)
 		}
 		fencings = append(fencings, Fencing{Target: e.Attr("target"), Completed: at, Failed: status == "failed",
-			ByHand: e.Attr("delegate") == byHand})
+			Confirmed: e.Attr("delegate") == byHand})
 	}
 	return fencings, nil
 }

@@ -30,7 +30,7 @@ var crmMon = []string{"--one-shot", "--output-as=xml", "--inactive", "--include=
 
 // View runs crm_mon, which takes 15 ms.
 func (p Pacemaker) View(ctx context.Context) (View, error) {
-	view, _, err := p.Look(ctx)
+	view, _, err := p.Snapshot(ctx)
 	return view, err
 }
 
@@ -57,8 +57,8 @@ type Resource struct {
 	Nodes []string
 }
 
-// Look is View with the state of every resource, from one run of crm_mon.
-func (Pacemaker) Look(ctx context.Context) (View, []Resource, error) {
+// Snapshot is View with the state of every resource, from one run of crm_mon.
+func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
 	out, _, err := run(ctx, 0, "crm_mon", crmMon...)
 	if err != nil {
 		return View{}, nil, err

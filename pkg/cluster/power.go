@@ -17,22 +17,22 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// Answer is what a machine's answer on the network tells of its power.
-type Answer int
+// ProbeResult is what a machine's answer on the network tells of its power.
+type ProbeResult int
 
 const (
-	// Unasked: there is no address to ask. The node is a guest node, or no remote node.
-	Unasked Answer = iota
-	// NoAnswer: nothing answers. The machine is off, or cannot be reached.
-	NoAnswer
-	// Answers: the machine's kernel answers. The machine is on, and may still be booting.
-	Answers
+	// NotProbed: there is no address to ask. The node is a guest node, or no remote node.
+	NotProbed ProbeResult = iota
+	// Unreachable: nothing answers. The machine is off, or cannot be reached.
+	Unreachable
+	// Reachable: the machine's kernel answers. The machine is on, and may still be booting.
+	Reachable
 	// Connectable: the machine's pacemaker_remote takes connections.
 	Connectable
 )
 
 // On reports whether the machine is on for certain.
-func (a Answer) On() bool { return a > NoAnswer }
+func (a ProbeResult) On() bool { return a > Unreachable }
 
 // GateState is what the cluster knows of the gate on a node.
 type GateState int
@@ -114,37 +114,37 @@ func (p *Power) Off(ctx context.Context, node string) error {
 	return err
 }
 
-// Answer asks a remote node's machine whether it is on. With ErrUnresolved the answer is Unasked.
-func (p *Power) Answer(ctx context.Context, node string) (Answer, error) {
+// Probe asks a remote node's machine whether it is on. With ErrUnresolved the answer is Unasked.
+func (p *Power) Probe(ctx context.Context, node string) (ProbeResult, error) {
 	address, err := p.address(ctx, node)
 	if err != nil || address == "" {
-		return Unasked, err
+		return NotProbed, err
 	}
 	return p.probe(ctx, address)
 }
 
 // answerOf returns what the result of a dial says about a machine.
-func answerOf(err error) Answer {
+func answerOf(err error) ProbeResult {
 	switch {
 	case err == nil:
 		return Connectable
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Answers
+		return Reachable
 	}
-	return NoAnswer
+	return Unreachable
 }
 
 // sshPort accepts or refuses connections on a machine that runs.
 const sshPort = "22"
 
-// Reach asks the machine at an IP address whether it is on. It does
+// Probe asks the machine at an IP address whether it is on. It does
 // not ask a loopback address: every machine would find itself there.
-func Reach(ctx context.Context, address string) Answer {
+func Probe(ctx context.Context, address string) ProbeResult {
 	ip, err := netip.ParseAddr(address)
 	if err != nil || ip.IsLoopback() || ip.IsUnspecified() {
-		return Unasked
+		return NotProbed
 	}
-	return min(Answers, answerOf(dial(ctx, net.JoinHostPort(address, sshPort))))
+	return min(Reachable, answerOf(dial(ctx, net.JoinHostPort(address, sshPort))))
 }
 
 // address gives the address of a remote node's pacemaker_remote.
@@ -201,11 +201,11 @@ func elements(out []byte, name string) ([]*cibconfig.Element, error) {
 // apartPrefix begins the id of a constraint that keeps the cluster from connecting to a node.
 const apartPrefix = "nova-evac-off-"
 
-// KeepApart keeps the cluster from connecting to a remote node that is off, by a location constraint
+// BanRemote keeps the cluster from connecting to a remote node that is off, by a location constraint
 // on the node's connection resource. While the cluster tries to connect, it shows the node as online,
 // and its transition waits. When the start times out, the cluster fences the node again (seen on
 // Pacemaker 2.1.5). A node without a connection resource is left alone. A second call changes nothing.
-func (p *Power) KeepApart(ctx context.Context, node string) error {
+func (p *Power) BanRemote(ctx context.Context, node string) error {
 	address, err := p.address(ctx, node)
 	if err != nil || address == "" {
 		return err
@@ -219,9 +219,9 @@ func (p *Power) KeepApart(ctx context.Context, node string) error {
 	return nil
 }
 
-// Rejoin lets the cluster connect to a remote node again. It leaves
+// UnbanRemote lets the cluster connect to a remote node again. It leaves
 // alone what an operator has configured for the connection resource.
-func (p *Power) Rejoin(ctx context.Context, node string) error {
+func (p *Power) UnbanRemote(ctx context.Context, node string) error {
 	_, code, err := run(ctx, 0, "cibadmin", "--delete", "--xml-text",
 		fmt.Sprintf(`<rsc_location id="%s%s"/>`, apartPrefix, node))
 	if err != nil && code != pacemaker.ExitNoSuch {
@@ -230,14 +230,14 @@ func (p *Power) Rejoin(ctx context.Context, node string) error {
 	return nil
 }
 
-// KeptApart gives the node that a constraint of KeepApart is for,
+// BannedNode gives the node that a constraint of BanRemote is for,
 // by the constraint's id. ours is false for any other constraint.
-func KeptApart(constraint string) (node string, ours bool) {
+func BannedNode(constraint string) (node string, ours bool) {
 	return strings.CutPrefix(constraint, apartPrefix)
 }
 
-// Apart names the nodes that KeepApart keeps apart.
-func (p *Power) Apart(ctx context.Context) ([]string, error) {
+// BannedRemotes names the nodes that BanRemote keeps apart.
+func (p *Power) BannedRemotes(ctx context.Context) ([]string, error) {
 	out, code, err := run(ctx, 0, "cibadmin", "--query", "--xpath",
 		"//rsc_location[starts-with(@id,'"+apartPrefix+"')]")
 	if code == pacemaker.ExitNoSuch {

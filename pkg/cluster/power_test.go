@@ -137,21 +137,21 @@ func TestWhatAMachineAnswers(t *testing.T) {
 	for _, c := range []struct {
 		name, node, address string
 		err                 error
-		want                Answer
+		want                ProbeResult
 	}{
 		{"its pacemaker_remote takes connections", "compute-1", "10.77.0.101:3121", nil, Connectable},
 		{"another port is its own", "compute-2", "[fd00::102]:3122", nil, Connectable},
-		{"a refusal is its kernel's", "compute-3", "10.77.0.103:3121", refused, Answers},
-		{"silence", "compute-1", "10.77.0.101:3121", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, NoAnswer},
-		{"nobody knows the way", "compute-1", "10.77.0.101:3121", os.NewSyscallError("connect", syscall.EHOSTUNREACH), NoAnswer},
-		{"it is no remote node", "ctl1", "", nil, Unasked},
+		{"a refusal is its kernel's", "compute-3", "10.77.0.103:3121", refused, Reachable},
+		{"silence", "compute-1", "10.77.0.101:3121", &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, Unreachable},
+		{"nobody knows the way", "compute-1", "10.77.0.101:3121", os.NewSyscallError("connect", syscall.EHOSTUNREACH), Unreachable},
+		{"it is no remote node", "ctl1", "", nil, NotProbed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewPower(stoppedClock().now)
 			p.resolver.lookup = resolves
 			dialled := ""
 			p.dial = func(_ context.Context, address string) error { dialled = address; return c.err }
-			got, err := p.Answer(t.Context(), c.node)
+			got, err := p.Probe(t.Context(), c.node)
 			if got != c.want || err != nil || dialled != c.address {
 				t.Errorf("%v, %v; dialled %q", got, err, dialled)
 			}
@@ -178,15 +178,15 @@ func TestAddressesAreBelievedForAMinute(t *testing.T) {
 	tool.says("cibadmin", string(printed(t, "remote.xml")), 0, "")
 	p := NewPower(clock.now)
 	p.dial, p.resolver.lookup = func(context.Context, string) error { return nil }, resolves
-	ask := func(node string) Answer {
-		answer, err := p.Answer(t.Context(), node)
+	ask := func(node string) ProbeResult {
+		answer, err := p.Probe(t.Context(), node)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return answer
 	}
 	for range 3 {
-		if ask("compute-1") != Connectable || ask("compute-3") != Unasked {
+		if ask("compute-1") != Connectable || ask("compute-3") != NotProbed {
 			t.Error("one node is known, and one is not")
 		}
 	}
@@ -200,12 +200,12 @@ func TestAddressesAreBelievedForAMinute(t *testing.T) {
 	}
 	clock.at = clock.at.Add(61 * time.Second)
 	tool.says("cibadmin", "", pacemaker.ExitNoSuch, "Call cib_query failed (-6): No such device or address")
-	if ask("compute-1") != Unasked {
+	if ask("compute-1") != NotProbed {
 		t.Error("the last remote node is gone, and answers")
 	}
 	clock.at = clock.at.Add(61 * time.Second)
 	tool.says("cibadmin", "", 102, "Could not connect to the CIB: Transport endpoint is not connected")
-	if _, err := p.Answer(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) {
+	if _, err := p.Probe(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("the cluster is away: %v", err)
 	}
 }
@@ -215,11 +215,11 @@ func TestTheClusterIsAskedAgainAfterAnAnswerThatNobodyCanRead(t *testing.T) {
 	p := NewPower(stoppedClock().now)
 	p.dial, p.resolver.lookup = func(context.Context, string) error { return nil }, resolves
 	tool.says("cibadmin", "<primitive", 0, "")
-	if _, err := p.Answer(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) {
+	if _, err := p.Probe(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("half an answer: %v", err)
 	}
 	tool.says("cibadmin", string(printed(t, "remote.xml")), 0, "")
-	if got, err := p.Answer(t.Context(), "compute-1"); got != Connectable || err != nil {
+	if got, err := p.Probe(t.Context(), "compute-1"); got != Connectable || err != nil {
 		t.Errorf("%v, %v", got, err)
 	}
 }
@@ -307,7 +307,7 @@ func TestANodeIsKeptApartByAConstraintOfOurs(t *testing.T) {
 	tool := fakeTools(t)
 	tool.says("cibadmin", string(printed(t, "remotes.xml")), 0, "")
 	p := NewPower(stoppedClock().now)
-	if err := p.KeepApart(t.Context(), "compute-1"); err != nil {
+	if err := p.BanRemote(t.Context(), "compute-1"); err != nil {
 		t.Fatal(err)
 	}
 	calls := tool.called()
@@ -322,15 +322,15 @@ func TestANodeIsKeptApartByAConstraintOfOurs(t *testing.T) {
 		t.Error(diff)
 	}
 	tool.says("cibadmin", "", pacemaker.ExitExists, "Call cib_create failed (-76): Name not unique on network")
-	if err := p.KeepApart(t.Context(), "compute-1"); err != nil {
+	if err := p.BanRemote(t.Context(), "compute-1"); err != nil {
 		t.Errorf("a second time: %v", err)
 	}
 	tool.called()
-	if err := p.KeepApart(t.Context(), "ctl1"); err != nil || len(tool.called()) != 0 {
+	if err := p.BanRemote(t.Context(), "ctl1"); err != nil || len(tool.called()) != 0 {
 		t.Errorf("a node that is no remote node: %v", err)
 	}
 	tool.says("cibadmin", "", 102, "Could not connect to the CIB")
-	if err := p.KeepApart(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "compute-1") {
+	if err := p.BanRemote(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "compute-1") {
 		t.Errorf("the cluster is away: %v", err)
 	}
 }
@@ -356,18 +356,18 @@ func tokens(t *testing.T, text string) (said []string) {
 func TestANodeThatRejoinsLosesOurConstraint(t *testing.T) {
 	tool := fakeTools(t)
 	p := NewPower(stoppedClock().now)
-	if err := p.Rejoin(t.Context(), "compute-1"); err != nil {
+	if err := p.UnbanRemote(t.Context(), "compute-1"); err != nil {
 		t.Error(err)
 	}
 	if diff := cmp.Diff([]string{`cibadmin --delete --xml-text <rsc_location id="nova-evac-off-compute-1"/>`}, tool.called()); diff != "" {
 		t.Error(diff)
 	}
 	tool.says("cibadmin", "", pacemaker.ExitNoSuch, "Call cib_delete failed (-6): No such device or address")
-	if err := p.Rejoin(t.Context(), "compute-1"); err != nil {
+	if err := p.UnbanRemote(t.Context(), "compute-1"); err != nil {
 		t.Errorf("a second time: %v", err)
 	}
 	tool.says("cibadmin", "", 102, "Could not connect to the CIB")
-	if err := p.Rejoin(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "compute-1") {
+	if err := p.UnbanRemote(t.Context(), "compute-1"); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "compute-1") {
 		t.Errorf("the cluster is away: %v", err)
 	}
 }
@@ -387,7 +387,7 @@ func TestWhoIsKeptApart(t *testing.T) {
 		{"the cluster is away", "", 102, nil, true},
 	} {
 		tool.says("cibadmin", c.out, c.code, "what the tool says of it")
-		got, err := p.Apart(t.Context())
+		got, err := p.BannedRemotes(t.Context())
 		if diff := cmp.Diff(c.want, got); diff != "" || errors.Is(err, ErrUnavailable) != c.away || (err != nil) != c.away {
 			t.Errorf("%s: %v %s", c.name, err, diff)
 		}

@@ -103,8 +103,8 @@ func TestEveryPacemakerIsReadAlike(t *testing.T) {
 
 		// A machine's BMC does not answer, and an operator confirms that the machine is off.
 		confirmed, err := parseFencings(answer("history-confirmed").Out)
-		if err != nil || len(confirmed) < 2 || confirmed[0].Target != "compute-2" || !confirmed[0].ByHand ||
-			confirmed[0].Failed || !confirmed[1].Failed || confirmed[1].ByHand {
+		if err != nil || len(confirmed) < 2 || confirmed[0].Target != "compute-2" || !confirmed[0].Confirmed ||
+			confirmed[0].Failed || !confirmed[1].Failed || confirmed[1].Confirmed {
 			t.Errorf("a fencing that has failed, and was confirmed by hand: %+v, %v", confirmed, err)
 		}
 

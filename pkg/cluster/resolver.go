@@ -96,16 +96,16 @@ func (r *Resolver) refresh(name string) {
 }
 
 // probe connects to all addresses of a machine at once, and returns the strongest answer.
-func (p *Power) probe(ctx context.Context, address string) (Answer, error) {
+func (p *Power) probe(ctx context.Context, address string) (ProbeResult, error) {
 	resolved, err := p.resolver.Resolve(ctx, address)
 	if err != nil {
-		return Unasked, err
+		return NotProbed, err
 	}
-	answers := make(chan Answer, len(resolved))
+	answers := make(chan ProbeResult, len(resolved))
 	for _, address := range resolved {
 		go func() { answers <- answerOf(p.dial(ctx, address)) }()
 	}
-	strongest := NoAnswer
+	strongest := Unreachable
 	for range resolved {
 		if strongest = max(strongest, <-answers); strongest == Connectable {
 			break

@@ -15,7 +15,7 @@ func TestAProbeDoesNotDependOnTheNameServer(t *testing.T) {
 		name   string
 		delay  time.Duration // of the name server
 		ips    []string      // its answer; nil: an error
-		want   Answer
+		want   ProbeResult
 		waited time.Duration
 	}
 	running, old := []string{"fd00::1", "10.0.0.1"}, []string{"10.0.0.9"}
@@ -24,11 +24,11 @@ func TestAProbeDoesNotDependOnTheNameServer(t *testing.T) {
 			{"a slow name server is waited for", 5 * time.Second, running, Connectable, 5 * time.Second},
 			{"its failure changes nothing", 0, nil, Connectable, 0},
 			{"nor does its silence", time.Hour, nil, Connectable, answerTime},
-			{"a new address counts", 0, old, NoAnswer, 0},
+			{"a new address counts", 0, old, Unreachable, 0},
 		},
 		"an unknown name": {
-			{"is no sign that the machine is off", time.Hour, nil, Unasked, lookupTimeout},
-			{"is waited for only once", 5 * time.Second, running, Unasked, answerTime},
+			{"is no sign that the machine is off", time.Hour, nil, NotProbed, lookupTimeout},
+			{"is waited for only once", 5 * time.Second, running, NotProbed, answerTime},
 			{"and the late answer is kept", time.Hour, nil, Connectable, answerTime},
 		},
 	} {
@@ -62,7 +62,7 @@ func TestAProbeDoesNotDependOnTheNameServer(t *testing.T) {
 					mu.Unlock()
 					began := time.Now()
 					got, err := p.probe(t.Context(), "compute-1:3121")
-					if got != s.want || errors.Is(err, ErrUnresolved) != (got == Unasked) || time.Since(began) != s.waited {
+					if got != s.want || errors.Is(err, ErrUnresolved) != (got == NotProbed) || time.Since(began) != s.waited {
 						t.Errorf("%s: %v, %v after %v", s.name, got, err, time.Since(began))
 					}
 					time.Sleep(2 * addressLife)

@@ -38,7 +38,7 @@ type Nova interface {
 
 // Connection is the cluster's connection to a node. *cluster.Power implements it.
 type Connection interface {
-	KeepApart(ctx context.Context, node string) error
+	BanRemote(ctx context.Context, node string) error
 }
 
 // Hook is the fence agent that records a fencing. Its fields are set before Run.
@@ -193,7 +193,7 @@ func (c *call) off(ctx context.Context) int {
 	}
 	if c.Connection != nil && c.given["records"] == "" {
 		// This has to happen before the fencing ends: the cluster's next transition would connect to the node.
-		if err := c.Connection.KeepApart(recording, cmp.Or(c.node, c.host)); err != nil {
+		if err := c.Connection.BanRemote(recording, cmp.Or(c.node, c.host)); err != nil {
 			c.warn("%v; the supervisor will", err)
 		}
 	}

@@ -58,7 +58,7 @@ type connection struct {
 	do  func(node string)
 }
 
-func (c connection) KeepApart(_ context.Context, node string) error {
+func (c connection) BanRemote(_ context.Context, node string) error {
 	c.do(node)
 	return c.err
 }

@@ -182,7 +182,7 @@ func parseRemotes(cib []byte) (remotes, error) {
 		}
 	}
 	for _, l := range c.Locations {
-		if node, apart := cluster.KeptApart(l.ID); apart {
+		if node, apart := cluster.BannedNode(l.ID); apart {
 			hosts.keepOff(node, "it stays off until its instances have left it")
 		}
 	}

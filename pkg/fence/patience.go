@@ -27,7 +27,7 @@ type Patience struct {
 	CIB     func(context.Context) ([]byte, error)
 	Records func(context.Context) ([]cib.Stored, error)
 	// Answer asks a remote node's machine whether it is on.
-	Answer func(ctx context.Context, node string) (cluster.Answer, error)
+	Answer func(ctx context.Context, node string) (cluster.ProbeResult, error)
 	// Wanted names the client, other than the cluster itself, that wants a node fenced now.
 	Wanted func(ctx context.Context, node string) (string, error)
 	// Note tells `status` that a host is being asked. An empty text says that this is over.
@@ -155,7 +155,7 @@ func (p *Patience) silent(ctx context.Context, nodes []string, but string) (sile
 		}
 		asking.Go(func() error {
 			answer, err := p.Answer(ctx, node)
-			if err == nil && answer == cluster.NoAnswer || errors.Is(err, cluster.ErrUnresolved) {
+			if err == nil && answer == cluster.Unreachable || errors.Is(err, cluster.ErrUnresolved) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, node)
@@ -189,16 +189,16 @@ func (p *Patience) ask(ctx context.Context, node string, until time.Time, look t
 	for asked := 1; ; asked++ {
 		answer, err := p.Answer(ctx, node)
 		if errors.Is(err, cluster.ErrUnresolved) { // the name server may be behind the same switch
-			answer, err = cluster.NoAnswer, nil
+			answer, err = cluster.Unreachable, nil
 		}
 		switch {
 		case err != nil:
 			return err
 		case answer == cluster.Connectable:
 			return p.wish(ctx, node) // somebody may want the host off since the last check
-		case answer == cluster.Answers:
+		case answer == cluster.Reachable:
 			return errors.New("it refuses connections, as a machine does that boots. Its instances are off then")
-		case answer == cluster.Unasked:
+		case answer == cluster.NotProbed:
 			return errors.New("the cluster has no address of it")
 		case asked >= asksLeast && !time.Now().Before(until):
 			return errors.New("it has not answered in time")

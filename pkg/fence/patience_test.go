@@ -18,9 +18,9 @@ import (
 
 // network is a cluster of five remote nodes, as fence_nova_patience sees it.
 type network struct {
-	lost        int                                                   // the cluster has lost compute-1 to this one
-	answer      func(node string, after time.Duration) cluster.Answer // of a machine
-	wanted      func(after time.Duration) string                      // who wants compute-1 fenced
+	lost        int                                                        // the cluster has lost compute-1 to this one
+	answer      func(node string, after time.Duration) cluster.ProbeResult // of a machine
+	wanted      func(after time.Duration) string                           // who wants compute-1 fenced
 	records     []cib.Stored
 	constraints string   // of the CIB
 	broken      error    // of the CIB
@@ -51,9 +51,9 @@ func (n *network) ask(t *testing.T, stdin string, args ...string) (r result, too
 		p := Patience{
 			Protocol: Protocol{As: agents.Patience, Version: "1.0", Stdout: &stdout, Stderr: &stderr},
 			CIB:      n.cib, Records: func(context.Context) ([]cib.Stored, error) { return n.records, nil },
-			Answer: func(_ context.Context, node string) (cluster.Answer, error) {
+			Answer: func(_ context.Context, node string) (cluster.ProbeResult, error) {
 				answer := n.answer(node, time.Since(n.began))
-				if answer == cluster.NoAnswer {
+				if answer == cluster.Unreachable {
 					time.Sleep(300 * time.Millisecond)
 				}
 				return answer, nil
@@ -73,15 +73,15 @@ func (n *network) ask(t *testing.T, stdin string, args ...string) (r result, too
 }
 
 // dead makes the first hosts silent until a moment, and gives their answer after it.
-func dead(hosts int, until time.Duration, then cluster.Answer) func(string, time.Duration) cluster.Answer {
-	return func(node string, after time.Duration) cluster.Answer {
+func dead(hosts int, until time.Duration, then cluster.ProbeResult) func(string, time.Duration) cluster.ProbeResult {
+	return func(node string, after time.Duration) cluster.ProbeResult {
 		var n int
 		_, _ = fmt.Sscanf(node, "compute-%d", &n)
 		switch {
 		case n > hosts:
 			return cluster.Connectable
 		case after < until:
-			return cluster.NoAnswer
+			return cluster.Unreachable
 		}
 		return then
 	}
@@ -111,7 +111,7 @@ func TestAHostIsAskedOnlyInANetworkFailure(t *testing.T) {
 			92 * time.Second, `patience is "soon"`},
 		{"the network is back", network{lost: 5, answer: dead(5, time.Minute, cluster.Connectable)}, off, 0, time.Minute,
 			62 * time.Second, "keeps its power"},
-		{"the machine was reset, and boots", network{lost: 5, answer: dead(5, time.Minute, cluster.Answers)}, off, 1,
+		{"the machine was reset, and boots", network{lost: 5, answer: dead(5, time.Minute, cluster.Reachable)}, off, 1,
 			time.Minute, 62 * time.Second, "boots"},
 		{"somebody wants it fenced", network{lost: 5, answer: dead(5, never, 0),
 			wanted: func(time.Duration) string { return "stonith_admin.7" }}, off, 1, 0, time.Second,

@@ -26,7 +26,7 @@ type ByHand struct {
 	Domain  string
 	Now     func() time.Time
 	// Probe asks the machine of a host whether it is on, and returns the address that it has tried. Optional.
-	Probe func(ctx context.Context, host string) (address string, answer cluster.Answer)
+	Probe func(ctx context.Context, host string) (address string, answer cluster.ProbeResult)
 	// Fencings returns the cluster's fencing history; nil: there is no cluster.
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	// PoweredOff is the operator's word that the host is off.
@@ -217,7 +217,7 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 			target := slices.ContainsFunc(names, func(name string) bool { return identity.Fit(f.Target, name) })
 			// Operators also confirm a host that runs, to rid the cluster of its state. If Nova has the
 			// host up, it is such a host.
-			off := f.CutPower() || f.ByHand && !f.Failed && !service.Up
+			off := f.CutPower() || f.Confirmed && !f.Failed && !service.Up
 			if target && off && !clock.Fenced(f.Completed).MayBeOver(heard) {
 				return nil
 			}

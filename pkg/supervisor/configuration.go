@@ -31,7 +31,7 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 	}
 	var err error
 	if w.s.Power != nil && w.s.Only == nil {
-		if c.apart, err = w.s.Power.Apart(ctx); err != nil {
+		if c.apart, err = w.s.Power.BannedRemotes(ctx); err != nil {
 			return err
 		}
 	}

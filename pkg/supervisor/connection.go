@@ -61,7 +61,7 @@ func (w *watch) rejoin(ctx context.Context, nodes []string) error {
 		if !w.mayBeRefenced(records, node) {
 			w.s.Log.WithField("host", node).Info("pacemaker_remote of the host answers: the cluster may connect to it")
 			w.configuration.reads = -1
-			errs = append(errs, w.s.Power.Rejoin(ctx, node))
+			errs = append(errs, w.s.Power.UnbanRemote(ctx, node))
 		}
 	}
 	return errors.Join(errs...)
@@ -88,7 +88,7 @@ func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
 
 // connection looks after a host that is off by its record. If the machine answers, connection corrects the record. If
 // not, it keeps the cluster from connecting to the host, unless the host is kept apart already.
-func (w *watch) connection(ctx context.Context, r cib.Stored, answer cluster.Answer, apart bool) error {
+func (w *watch) connection(ctx context.Context, r cib.Stored, answer cluster.ProbeResult, apart bool) error {
 	switch {
 	case answer.On() && w.s.cannotBeBack(r.Record):
 	case answer.On() && r.Owner == "":
@@ -100,7 +100,7 @@ func (w *watch) connection(ctx context.Context, r cib.Stored, answer cluster.Ans
 			return err
 		}
 		w.configuration.reads = -1
-		return w.s.Power.KeepApart(ctx, r.NodeName())
+		return w.s.Power.BanRemote(ctx, r.NodeName())
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 	silent, believed := 0, 0
 	now.view.Nodes = maps.Clone(now.view.Nodes)
 	for name, answer := range answers {
-		if answer != cluster.NoAnswer {
+		if answer != cluster.Unreachable {
 			continue
 		}
 		silent++

@@ -369,7 +369,7 @@ func (w *lossWatch) remember(l *unfencedHost) {
 	case l.recorded(), l.takenCareOf():
 		delete(w.lost, l.name)
 		fallthrough
-	case old && l.heardSince(f), fenced && f.MayRun && !f.ByHand && l.answer.On():
+	case old && l.heardSince(f), fenced && f.MayRun && !f.Confirmed && l.answer.On():
 		if len(l.fencings) > 0 {
 			w.settled[l.name], l.fencings = l.fencings[0].Completed, nil
 		}
@@ -450,5 +450,5 @@ func (w *lossWatch) record(ctx context.Context, node string, state unfenced) err
 	}
 	w.s.Log.WithField("host", l.plug).Warn(proof + ", and it is silent: recorded as fenced")
 	w.s.reread()
-	return w.s.Power.KeepApart(ctx, node)
+	return w.s.Power.BanRemote(ctx, node)
 }

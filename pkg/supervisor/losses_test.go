@@ -108,7 +108,7 @@ func TestAHostThatCannotBeFencedIsNamedAndEvacuatedWhenAHumanHasConfirmed(t *tes
 		if r := w.record(); r.Phase != "" {
 			w.Errorf("nobody has confirmed: %+v", r)
 		}
-		w.ends(cluster.Fencing{ByHand: true})
+		w.ends(cluster.Fencing{Confirmed: true})
 		w.ends(cluster.Fencing{Failed: true}) // Pacemaker has tried again
 		if r := w.evacuated(12); r.Gen != 1 {
 			w.Errorf("%+v", r)
@@ -124,7 +124,7 @@ func TestAHostThatIsConfirmedAtOnceIsEvacuatedWhenNovaMissesIt(t *testing.T) {
 	unfenceable(t, 12, func(w *world) {
 		w.loses()
 		w.ends(cluster.Fencing{Failed: true})
-		w.ends(cluster.Fencing{ByHand: true})
+		w.ends(cluster.Fencing{Confirmed: true})
 		if r := w.record(); r.Phase != "" {
 			w.Errorf("Nova has it up still: %+v", r)
 		}
@@ -136,7 +136,7 @@ func TestAHostThatAnswersIsLeftAloneWhateverAHumanHasConfirmed(t *testing.T) {
 	unfenceable(t, 12, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
 		w.ends(cluster.Fencing{Failed: true})
-		w.ends(cluster.Fencing{ByHand: true})
+		w.ends(cluster.Fencing{Confirmed: true})
 		time.Sleep(10 * time.Minute)
 		if h := w.shown(); h.Phase != status.Unfenced || !strings.Contains(h.WaitingFor, "but it answers") {
 			w.Errorf("%+v", h)
@@ -161,7 +161,7 @@ func TestWithoutQuorumNobodyRecordsAHostThatAHumanHasConfirmed(t *testing.T) {
 		w.ends(cluster.Fencing{Failed: true})
 		time.Sleep(2 * time.Minute)
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
-		w.ends(cluster.Fencing{ByHand: true})
+		w.ends(cluster.Fencing{Confirmed: true})
 		time.Sleep(5 * time.Minute)
 		if h := w.shown(); h.Phase != status.Unfenced || w.record().Phase != "" {
 			w.Errorf("%+v, %+v", h, w.record())

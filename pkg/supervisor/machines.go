@@ -39,9 +39,9 @@ const answersAtOnce = 64
 
 // answers asks the machines of nodes whether they are on. nodes maps each node to its host's name in Nova, or to an
 // empty string: see askMachine.
-func (s *Supervisor) answers(ctx context.Context, nodes map[string]string) (map[string]cluster.Answer, error) {
+func (s *Supervisor) answers(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error) {
 	var mu sync.Mutex
-	answers := map[string]cluster.Answer{}
+	answers := map[string]cluster.ProbeResult{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(answersAtOnce)
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
@@ -61,12 +61,12 @@ func (s *Supervisor) answers(ctx context.Context, nodes map[string]string) (map[
 
 // askMachine asks the machine of a node whether it is on, at the address that the cluster has. If the cluster has
 // none, or a name that does not resolve, it uses the address that Nova has of the hypervisor on host, unless host is empty.
-func (s *Supervisor) askMachine(ctx context.Context, node, host string) (cluster.Answer, error) {
-	answer, err := s.Power.Answer(ctx, node)
+func (s *Supervisor) askMachine(ctx context.Context, node, host string) (cluster.ProbeResult, error) {
+	answer, err := s.Power.Probe(ctx, node)
 	if errors.Is(err, cluster.ErrUnresolved) {
 		err = nil
 	}
-	if err != nil || answer != cluster.Unasked || s.Reach == nil || host == "" {
+	if err != nil || answer != cluster.NotProbed || s.Reach == nil || host == "" {
 		return answer, err
 	}
 	h, err := s.Nova.Hypervisor(ctx, host)
@@ -76,7 +76,7 @@ func (s *Supervisor) askMachine(ctx context.Context, node, host string) (cluster
 	return s.Reach(ctx, h.Address), nil
 }
 
-func (m *machines) answered(node string, answer cluster.Answer, now time.Time) {
+func (m *machines) answered(node string, answer cluster.ProbeResult, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if answer.On() {

@@ -11,18 +11,18 @@ import (
 )
 
 func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
-	on, silent := cluster.Answers, cluster.NoAnswer
+	on, silent := cluster.Reachable, cluster.Unreachable
 	for _, c := range []struct {
 		name             string
 		back             record.PowerSeen
-		answers          []cluster.Answer // one every 5 seconds, since it was fenced
+		answers          []cluster.ProbeResult // one every 5 seconds, since it was fenced
 		wasOff, neverOff bool
 	}{
 		{"nobody has asked it", record.PowerOff, nil, false, true},
-		{"it has answered ever since", record.PowerOff, []cluster.Answer{on, on, on}, false, true},
-		{"one answer was lost", record.PowerOff, []cluster.Answer{on, silent, on}, false, true},
-		{"it went off", record.PowerOff, []cluster.Answer{on, silent, silent, silent}, true, false},
-		{"it was off, and is on again", record.PowerOn, []cluster.Answer{silent, silent, silent, on}, true, false},
+		{"it has answered ever since", record.PowerOff, []cluster.ProbeResult{on, on, on}, false, true},
+		{"one answer was lost", record.PowerOff, []cluster.ProbeResult{on, silent, on}, false, true},
+		{"it went off", record.PowerOff, []cluster.ProbeResult{on, silent, silent, silent}, true, false},
+		{"it was off, and is on again", record.PowerOn, []cluster.ProbeResult{silent, silent, silent, on}, true, false},
 		{"it is on by its record, and nobody has asked it", record.PowerOn, nil, false, false},
 	} {
 		m := machines{silences: map[string]silence{}, off: map[fencing]time.Time{}}

@@ -43,7 +43,7 @@ type hand struct {
 	changed int           // how often KeepApart or Rejoin was called
 
 	// says is what machines answer, whatever their power is.
-	says map[string]cluster.Answer
+	says map[string]cluster.ProbeResult
 }
 
 func (h *hand) set(change func()) {
@@ -112,16 +112,16 @@ func (h *hand) cut(node string) error {
 	if _, _, err := cib.NoteFenced(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}); err != nil {
 		return err
 	}
-	return h.KeepApart(context.Background(), node)
+	return h.BanRemote(context.Background(), node)
 }
 
-func (h *hand) Answer(_ context.Context, node string) (cluster.Answer, error) {
+func (h *hand) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
 	h.mu.Lock()
 	asking, silence := h.asking, h.silence
 	says, told := h.says[node]
 	h.mu.Unlock()
 	time.Sleep(asking)
-	if told && says != cluster.NoAnswer {
+	if told && says != cluster.Unreachable {
 		return says, nil
 	}
 	for _, host := range h.w.cloud.State().Hosts {
@@ -129,13 +129,13 @@ func (h *hand) Answer(_ context.Context, node string) (cluster.Answer, error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			if h.booting {
-				return cluster.Answers, nil
+				return cluster.Reachable, nil
 			}
 			return cluster.Connectable, nil
 		}
 	}
 	time.Sleep(silence)
-	return cluster.NoAnswer, nil
+	return cluster.Unreachable, nil
 }
 
 func (h *hand) Gate(context.Context, string) (cluster.GateState, error) {
@@ -144,10 +144,10 @@ func (h *hand) Gate(context.Context, string) (cluster.GateState, error) {
 	return h.gate, nil
 }
 
-func (h *hand) KeepApart(_ context.Context, node string) error {
+func (h *hand) BanRemote(_ context.Context, node string) error {
 	h.set(func() { h.apart[node] = true; h.changed++ })
 	end := func() {
-		if nodes, _ := h.Apart(context.Background()); slices.Contains(nodes, node) {
+		if nodes, _ := h.BannedRemotes(context.Background()); slices.Contains(nodes, node) {
 			h.w.members.set(func(v *cluster.View) { v.Nodes[node] = cluster.Node{Remote: v.Nodes[node].Remote} })
 		}
 	}
@@ -159,13 +159,13 @@ func (h *hand) KeepApart(_ context.Context, node string) error {
 	return nil
 }
 
-func (h *hand) Rejoin(_ context.Context, node string) error {
+func (h *hand) UnbanRemote(_ context.Context, node string) error {
 	h.set(func() { delete(h.apart, node); h.changed++ })
 	h.w.members.set(func(v *cluster.View) { v.Nodes[node] = cluster.Node{Remote: v.Nodes[node].Remote, Online: true} })
 	return nil
 }
 
-func (h *hand) Apart(context.Context) ([]string, error) {
+func (h *hand) BannedRemotes(context.Context) ([]string, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Sorted(maps.Keys(h.apart)), nil
@@ -194,18 +194,18 @@ type mortalPower struct {
 func (m mortalPower) On(_ context.Context, node string) error  { return m.on(node, m.p) }
 func (m mortalPower) Off(_ context.Context, node string) error { return m.off(node, m.p) }
 
-func (m mortalPower) KeepApart(ctx context.Context, node string) error {
+func (m mortalPower) BanRemote(ctx context.Context, node string) error {
 	if err := m.p.alive(); err != nil {
 		return err
 	}
-	return m.hand.KeepApart(ctx, node)
+	return m.hand.BanRemote(ctx, node)
 }
 
-func (m mortalPower) Rejoin(ctx context.Context, node string) error {
+func (m mortalPower) UnbanRemote(ctx context.Context, node string) error {
 	if err := m.p.alive(); err != nil {
 		return err
 	}
-	return m.hand.Rejoin(ctx, node)
+	return m.hand.UnbanRemote(ctx, node)
 }
 
 // lives is alive, but a nil process always lives.
@@ -322,7 +322,7 @@ func TestAHostThatIsKeptOffIsPoweredOnAndLetIn(t *testing.T) {
 		w.waits("compute-1 is evacuated, and was powered on")
 		w.waits("not online in the cluster")
 		time.Sleep(10 * time.Minute)
-		if apart, _ := h.Apart(w.Context()); len(apart) != 1 {
+		if apart, _ := h.BannedRemotes(w.Context()); len(apart) != 1 {
 			w.Errorf("apart: %v; its pacemaker_remote takes no connections yet", apart)
 		}
 		h.set(func() { h.booting = false })
@@ -424,7 +424,7 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 		hang, goOn := true, false
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &hang}))
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-		h.set(func() { h.says = map[string]cluster.Answer{"compute-2": cluster.Connectable} }) // it seems to be on
+		h.set(func() { h.says = map[string]cluster.ProbeResult{"compute-2": cluster.Connectable} }) // it seems to be on
 		w.must(h.cut("compute-1"))
 		w.start("ctl1")
 		for range 100 {
@@ -1022,7 +1022,7 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 			w.must(w.operator().Forget(w.Context(), "compute-1"))
 		},
 		"the supervisor has just started": func(w *world) {
-			w.must(w.hand.KeepApart(w.Context(), "compute-1"))
+			w.must(w.hand.BanRemote(w.Context(), "compute-1"))
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 			w.start("ctl1")
 		},
@@ -1032,7 +1032,7 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 				w.keepOff = true
 				before(w)
 				apart := func() int {
-					nodes, err := h.Apart(w.Context())
+					nodes, err := h.BannedRemotes(w.Context())
 					w.must(err)
 					return len(nodes)
 				}
@@ -1060,14 +1060,14 @@ func TestANodeThatIsKeptApartWithoutARecordIsLeftSoForAsLongAsAFencingTakes(t *t
 	powered(t, 5, func(w *world, h *hand) {
 		w.start("ctl1")
 		time.Sleep(time.Hour)
-		w.must(h.KeepApart(w.Context(), "compute-1"))
+		w.must(h.BanRemote(w.Context(), "compute-1"))
 		w.records.Restore(w.records.Copy()) // a new constraint changes the CIB, and that wakes the supervisor
 		time.Sleep(135 * time.Second)
-		if apart, _ := h.Apart(w.Context()); len(apart) != 1 {
+		if apart, _ := h.BannedRemotes(w.Context()); len(apart) != 1 {
 			w.Error("the cluster may connect to it, and would fence it twice")
 		}
 		time.Sleep(time.Minute)
-		if apart, _ := h.Apart(w.Context()); len(apart) != 0 {
+		if apart, _ := h.BannedRemotes(w.Context()); len(apart) != 0 {
 			w.Error("it is kept apart still")
 		}
 	})
@@ -1079,7 +1079,7 @@ func TestAHostThatTheHookDidNotKeepApartIsKeptApart(t *testing.T) {
 		w.start("ctl1")
 		w.fence() // the hook did not get as far as keeping it apart
 		time.Sleep(10 * time.Second)
-		if apart, _ := h.Apart(w.Context()); !slices.Equal(apart, []string{"compute-1"}) {
+		if apart, _ := h.BannedRemotes(w.Context()); !slices.Equal(apart, []string{"compute-1"}) {
 			w.Errorf("apart: %v", apart)
 		}
 		w.evacuated(5)
@@ -1094,7 +1094,7 @@ func TestWithoutQuorumNothingIsChangedOfAHostsPower(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
-		w.must(h.KeepApart(w.Context(), "compute-2")) // the cluster could connect to this host
+		w.must(h.BanRemote(w.Context(), "compute-2")) // the cluster could connect to this host
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-3", "", record.Stamp{At: time.Now()})
 		w.must(err)
@@ -1106,7 +1106,7 @@ func TestWithoutQuorumNothingIsChangedOfAHostsPower(t *testing.T) {
 		}
 		w.members.set(func(v *cluster.View) { v.Quorum = true })
 		time.Sleep(time.Minute)
-		if apart, _ := h.Apart(w.Context()); slices.Contains(apart, "compute-2") {
+		if apart, _ := h.BannedRemotes(w.Context()); slices.Contains(apart, "compute-2") {
 			w.Errorf("apart: %v", apart)
 		}
 	})

@@ -31,16 +31,16 @@ func TestAnEvacuationWaitsForHostsThatMayHaveDiedToo(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		share int
-		says  map[string]cluster.Answer
+		says  map[string]cluster.ProbeResult
 		least time.Duration
 		most  time.Duration
 	}{
 		{"all others answer", 50, nil, 0, 400 * time.Millisecond},
-		{"one cannot be asked", 50, map[string]cluster.Answer{"compute-2": cluster.Unasked}, 0, 400 * time.Millisecond},
+		{"one cannot be asked", 50, map[string]cluster.ProbeResult{"compute-2": cluster.NotProbed}, 0, 400 * time.Millisecond},
 		{"one does not, and Nova has it for alive all the time", 70,
-			map[string]cluster.Answer{"compute-2": cluster.NoAnswer}, time.Minute, 61 * time.Second},
+			map[string]cluster.ProbeResult{"compute-2": cluster.Unreachable}, time.Minute, 61 * time.Second},
 		{"one does not, and with it too many are down", 50,
-			map[string]cluster.Answer{"compute-2": cluster.NoAnswer}, time.Minute, 61 * time.Second},
+			map[string]cluster.ProbeResult{"compute-2": cluster.Unreachable}, time.Minute, 61 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			powered(t, 5, func(w *world, h *hand) {

@@ -21,15 +21,15 @@ type Power interface {
 	// node is off and recorded.
 	On(ctx context.Context, node string) error
 	Off(ctx context.Context, node string) error
-	// Answer asks a node's machine whether it is on.
-	Answer(ctx context.Context, node string) (cluster.Answer, error)
+	// Probe asks a node's machine whether it is on.
+	Probe(ctx context.Context, node string) (cluster.ProbeResult, error)
 	// Gate returns what the cluster knows of the gate that holds back nova-compute on a node.
 	Gate(ctx context.Context, node string) (cluster.GateState, error)
-	// KeepApart keeps the cluster from connecting to a node that is off. Rejoin lets the cluster connect again. Apart
+	// BanRemote keeps the cluster from connecting to a node that is off. Rejoin lets the cluster connect again. Apart
 	// returns the nodes that are kept apart.
-	KeepApart(ctx context.Context, node string) error
-	Rejoin(ctx context.Context, node string) error
-	Apart(ctx context.Context) ([]string, error)
+	BanRemote(ctx context.Context, node string) error
+	UnbanRemote(ctx context.Context, node string) error
+	BannedRemotes(ctx context.Context) ([]string, error)
 }
 
 const (
@@ -203,7 +203,7 @@ func (e *evacuator) askSource(ctx context.Context, times int) {
 		host = ""
 	}
 	l := sourceLook{gen: r.Gen, times: times, early: e.s.cannotBeBack(r)}
-	answers := make([]cluster.Answer, times)
+	answers := make([]cluster.ProbeResult, times)
 	group, asking := errgroup.WithContext(ctx)
 	for n := range answers {
 		group.Go(func() (err error) { answers[n], err = e.s.askMachine(asking, node, host); return err })
@@ -231,7 +231,7 @@ func (e *evacuator) askSource(ctx context.Context, times int) {
 type sourceLook struct {
 	gen    int // the record's generation when the look began
 	times  int // how often the machine was asked
-	answer cluster.Answer
+	answer cluster.ProbeResult
 	on     bool // the machine answers, or is a full member that is online
 	early  bool // the machine cannot have booted since the fencing: see cannotBeBack
 	gate   cluster.GateState
@@ -246,7 +246,7 @@ func (e *evacuator) learn(l sourceLook) (back record.PowerSeen, news bool) {
 	if r.Gen != l.gen { // the host was fenced again during the look
 		return p.back, false
 	}
-	p.mute = l.answer == cluster.Unasked && !e.s.isMember(r.NodeName())
+	p.mute = l.answer == cluster.NotProbed && !e.s.isMember(r.NodeName())
 	switch {
 	case !l.on && !p.mute:
 		p.silences += l.times
@@ -265,7 +265,7 @@ func (e *evacuator) learn(l sourceLook) (back record.PowerSeen, news bool) {
 		p.back = record.PowerOff
 		return p.back, true
 	}
-	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Answers && !e.s.isMember(r.NodeName())
+	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Reachable && !e.s.isMember(r.NodeName())
 	p.booted = l.answer == cluster.Connectable && (p.booted || p.looks == 0)
 	p.looks += l.times
 	if l.on && p.back == record.PowerOff {
@@ -377,7 +377,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 	defer cancel()
 	for range every(waiting, disconnectEvery, atOnce) {
 		// Ask each time: another supervisor may have let the cluster connect a moment ago.
-		if power.KeepApart(waiting, node) != nil {
+		if power.BanRemote(waiting, node) != nil {
 			continue
 		}
 		now, err := view(waiting)

@@ -101,7 +101,7 @@ type Options struct {
 	// Power controls the power of the hosts. Optional.
 	Power Power
 	// Reach asks the machine at an address whether it is on. Optional.
-	Reach func(ctx context.Context, address string) cluster.Answer
+	Reach func(ctx context.Context, address string) cluster.ProbeResult
 	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the work to some hosts. Optional.

@@ -686,7 +686,7 @@ func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
 			Fencings: func(context.Context) ([]cluster.Fencing, error) {
-				return []cluster.Fencing{{Target: "compute-1", Completed: time.Now(), ByHand: true}}, nil
+				return []cluster.Fencing{{Target: "compute-1", Completed: time.Now(), Confirmed: true}}, nil
 			}}
 		time.Sleep(time.Minute)
 		var up *supervisor.HostUpError
@@ -703,9 +703,9 @@ func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
 
 func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		answers := []cluster.Answer{cluster.NoAnswer, cluster.Answers} // one packet is lost
+		answers := []cluster.ProbeResult{cluster.Unreachable, cluster.Reachable} // one packet is lost
 		hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true,
-			Probe: func(context.Context, string) (string, cluster.Answer) {
+			Probe: func(context.Context, string) (string, cluster.ProbeResult) {
 				answers[0], answers[1] = answers[1], answers[0]
 				return "192.0.2.1", answers[1]
 			}}

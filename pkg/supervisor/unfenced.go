@@ -20,7 +20,7 @@ type unfencedHost struct {
 	fencings []cluster.Fencing
 	node     cluster.Node
 	// answer is what its machine has answered. silent is true if the machine has not answered several times in a row.
-	answer cluster.Answer
+	answer cluster.ProbeResult
 	silent bool
 	// record is the host's record; nil: it has none.
 	record *cib.Stored
@@ -112,7 +112,7 @@ func (u unfencedHost) judge() unfenced {
 		return unconfirmed
 	case u.answer.On():
 		return confirmedAnswers
-	case u.answer == cluster.Unasked:
+	case u.answer == cluster.NotProbed:
 		return confirmedMute
 	case !told:
 		return confirmedUntold
@@ -152,7 +152,7 @@ func (u unfencedHost) course(fencings []cluster.Fencing) (failed, confirmed time
 		case f.Failed && failed.IsZero():
 			failed = f.Completed
 		case f.Failed:
-		case !f.ByHand:
+		case !f.Confirmed:
 			failed, confirmed = time.Time{}, time.Time{}
 		case !failed.IsZero():
 			confirmed = f.Completed

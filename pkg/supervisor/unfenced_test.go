@@ -29,7 +29,7 @@ func tried(t *testing.T, events string) (all []cluster.Fencing) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append([]cluster.Fencing{{Target: "node-1", Completed: after(at), Failed: event[0] == 'F', ByHand: event[0] == 'H'}}, all...)
+		all = append([]cluster.Fencing{{Target: "node-1", Completed: after(at), Failed: event[0] == 'F', Confirmed: event[0] == 'H'}}, all...)
 	}
 	return all
 }
@@ -46,7 +46,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	}{
 		{"all agrees", func(*unfencedHost) {}, confirmedOff},
 		{"nobody has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30") }, unconfirmed},
-		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.answer = tried(t, "F30"), cluster.Answers }, unconfirmedAnswers},
+		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.answer = tried(t, "F30"), cluster.Reachable }, unconfirmedAnswers},
 		{"no fencing has failed", func(l *unfencedHost) { l.fencings = tried(t, "H300") }, notRecorded},
 		{"a human has confirmed before it failed", func(l *unfencedHost) { l.fencings = tried(t, "H20 F30") }, unconfirmed},
 		{"the cluster has tried again since", func(l *unfencedHost) { l.fencings = tried(t, "F30 H300 F310") }, confirmedOff},
@@ -54,9 +54,9 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"a device has succeeded before a human has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90 H300") }, notRecorded},
 		{"a device has succeeded, and then it failed", func(l *unfencedHost) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
 		{"its machine answers", func(l *unfencedHost) { l.answer = cluster.Connectable }, confirmedAnswers},
-		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Answers }, confirmedAnswers},
+		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Reachable }, confirmedAnswers},
 		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, confirmedEarly},
-		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.Unasked }, confirmedMute},
+		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, confirmedMute},
 		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, confirmedUntold},
 		{"Nova does not know it", func(l *unfencedHost) { l.nova = identity.Match{} }, confirmedUntold},
 		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedUntold},
@@ -91,7 +91,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
-				answer: cluster.NoAnswer, quorum: true, silent: true, asked: true, now: after(500),
+				answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
 				nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
@@ -143,10 +143,10 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"the watchdog's time is not over", func(l *unfencedHost) { l.fencings = nil }, notUnfenced},
 		{"it has no watchdog", func(l *unfencedHost) { l.cover.Watchdog = false }, notRecorded},
 		{"a human has ended the wait", func(l *unfencedHost) { l.fencings = tried(t, "H30") }, notRecorded},
-		{"its kernel answers", func(l *unfencedHost) { l.answer = cluster.Answers }, resetAlive},
+		{"its kernel answers", func(l *unfencedHost) { l.answer = cluster.Reachable }, resetAlive},
 		{"its machine has answered since", func(l *unfencedHost) { l.answered = true }, resetAlive},
 		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, resetUnproven},
-		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.Unasked }, resetUnproven},
+		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, resetUnproven},
 		{"the cluster wants to fence it again", func(l *unfencedHost) { l.node.Unclean = true }, resetUnproven},
 		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, resetUnproven},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
@@ -156,7 +156,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
-			cover: cluster.Cover{Watchdog: true}, answer: cluster.NoAnswer, quorum: true, silent: true, asked: true, now: after(500),
+			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
 			othersHeard: true, nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)

@@ -45,9 +45,9 @@ func (u unfencedHost) judgeUnrecorded() unfenced {
 	switch {
 	case u.takenCareOf():
 		return notUnfenced
-	case fenced && u.cover.Watchdog && !f.ByHand:
+	case fenced && u.cover.Watchdog && !f.Confirmed:
 		return u.judgeReset(f)
-	case fenced && f.MayRun && !f.ByHand && u.answer.On(): // it was spared
+	case fenced && f.MayRun && !f.Confirmed && u.answer.On(): // it was spared
 		return notUnfenced
 	case fenced && u.now.Sub(f.Completed) < recordTime:
 		return awaited
@@ -71,7 +71,7 @@ func (u unfencedHost) judgeReset(f cluster.Fencing) unfenced {
 	switch {
 	case u.answer.On(), u.answered, u.heardSince(f):
 		state = resetAlive
-	case u.answer != cluster.Unasked && u.told() && !u.node.Unclean && u.quiet() && u.othersHeard:
+	case u.answer != cluster.NotProbed && u.told() && !u.node.Unclean && u.quiet() && u.othersHeard:
 		return resetOff
 	}
 	if u.now.Sub(f.Completed) < resetTime {

@@ -105,7 +105,7 @@ func TestWatchdogAsSecondLevel(t *testing.T) {
 	t.Run("the watchdog does not reset the host", func(t *testing.T) {
 		covered(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
-			w.hand.set(func() { w.hand.says = map[string]cluster.Answer{"compute-1": cluster.NoAnswer} })
+			w.hand.set(func() { w.hand.says = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
 			w.ends(cluster.Fencing{})
 			time.Sleep(10 * time.Minute)
 			if h := w.shown(); h.Cause != status.Watchdog || w.record().Phase != "" {

@@ -72,7 +72,7 @@ func (w *world) deviceDies(about string) {
 		delete(w.devices.dead, host)
 		m.connection(time.Now())
 		w.mu.Unlock()
-		w.fencingEnds(cluster.Fencing{Target: w.names[host].node, ByHand: true})
+		w.fencingEnds(cluster.Fencing{Target: w.names[host].node, Confirmed: true})
 		if !runs {
 			w.awaitRecord(host)
 		}

@@ -1159,10 +1159,10 @@ func (w *world) ofNode(node string) string {
 	return ""
 }
 
-// Answer asks the machine over the network. Now and then the answer is lost.
-func (p *process) Answer(_ context.Context, node string) (cluster.Answer, error) {
+// Probe asks the machine over the network. Now and then the answer is lost.
+func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
 	if err := p.ready(); err != nil {
-		return cluster.NoAnswer, err
+		return cluster.Unreachable, err
 	}
 	w := p.w
 	id := w.nth(p.id + " answer " + node)
@@ -1173,11 +1173,11 @@ func (p *process) Answer(_ context.Context, node string) (cluster.Answer, error)
 	defer w.mu.Unlock()
 	switch {
 	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachine && w.lies[host] || w.chance("answer lost "+id) < 0.02:
-		return cluster.NoAnswer, nil
+		return cluster.Unreachable, nil
 	case w.machines[host].up:
 		return cluster.Connectable, nil
 	}
-	return cluster.Answers, nil
+	return cluster.Reachable, nil
 }
 
 func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error) {
@@ -1192,8 +1192,8 @@ func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error
 	return cluster.NoGate, nil
 }
 
-func (p *process) KeepApart(_ context.Context, node string) error { return p.apart(node, true) }
-func (p *process) Rejoin(_ context.Context, node string) error    { return p.apart(node, false) }
+func (p *process) BanRemote(_ context.Context, node string) error   { return p.apart(node, true) }
+func (p *process) UnbanRemote(_ context.Context, node string) error { return p.apart(node, false) }
 
 func (p *process) apart(node string, apart bool) error {
 	if err := p.ready(); err != nil {
@@ -1208,7 +1208,7 @@ func (p *process) apart(node string, apart bool) error {
 	return nil
 }
 
-func (p *process) Apart(context.Context) (nodes []string, err error) {
+func (p *process) BannedRemotes(context.Context) (nodes []string, err error) {
 	if err := p.ready(); err != nil {
 		return nil, err
 	}
