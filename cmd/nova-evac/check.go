@@ -224,7 +224,7 @@ const questions = 4
 const recent = 24 * time.Hour
 
 // askCloud asks Nova and placement. If the first account cannot log in, it asks nothing.
-func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.Rules) check.Cloud {
+func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.Set) check.Cloud {
 	cloud := check.Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
 		return cloud
@@ -251,7 +251,7 @@ func answered[T any](answer T, err error) check.Asked[T] {
 
 // askRoom asks where instances are, where there is room for them, and what instance_rules look
 // at. cloud has the services already.
-func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules choice.Rules) {
+func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules choice.Set) {
 	var hosts []string
 	for _, s := range cloud.Services.Answer {
 		if !s.Partial {

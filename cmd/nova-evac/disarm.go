@@ -61,7 +61,7 @@ func disarmCommand() *cli.Command {
 				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", displayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, r := range recorded {
-					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || identity.Of(r.Record).Fit(name)) {
+					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || identity.Of(r.Record).Matches(name)) {
 						fmt.Fprintf(c.App.Writer, "%s: its evacuation goes on where it has begun; 'nova-evac hold %[1]s' stops it\n",
 							r.Host)
 					}
@@ -175,7 +175,7 @@ func nameOf(c *cli.Context, members supervisor.Membership, name string) (string,
 	if err != nil {
 		return "", err
 	}
-	m := identity.NewCloud(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
+	m := identity.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
 	return m.Service.Host, m.Err()
 }
 

@@ -65,7 +65,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 			lacks = append(lacks, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
 		}
 		for _, f := range all {
-			if !f.Failed && !f.MayRun && (identity.Fit(f.Target, name) || identity.Fit(f.Target, h.service.Host)) {
+			if !f.Failed && !f.MayRun && (identity.Matches(f.Target, name) || identity.Matches(f.Target, h.service.Host)) {
 				fencing.History = append(fencing.History, f.Completed)
 			}
 		}

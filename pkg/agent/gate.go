@@ -182,7 +182,7 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 			continue
 		}
 		on := identity.NodeOf(nodes, r.NodeName())
-		if slices.ContainsFunc(names, identity.Of(r.Record).Fit) || node != "" && on == node {
+		if slices.ContainsFunc(names, identity.Of(r.Record).Matches) || node != "" && on == node {
 			return holds(r), nil
 		}
 		unfinished, elsewhere = append(unfinished, r), elsewhere && on != ""
@@ -221,10 +221,10 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 	if err != nil {
 		return closure{}, false, nil // the cluster may know
 	}
-	cloud := identity.NewCloud(services, "", history.Clock{})
+	cloud := identity.NewDirectory(services, "", history.Clock{})
 	for _, name := range names {
 		m := cloud.Named(name)
-		if m.State != identity.One {
+		if m.State != identity.Unique {
 			continue
 		}
 		known = true
@@ -233,7 +233,7 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 			switch {
 			case slices.Contains(of.Names(), m.Service.Host):
 				return holds(r), true, nil
-			case of.State != identity.One:
+			case of.State != identity.Unique:
 				known = false
 			}
 		}
@@ -251,13 +251,13 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := identity.NewCloud(services, "", history.Clock{}).Named(g.Host)
+	m := identity.NewDirectory(services, "", history.Clock{}).Named(g.Host)
 	service := m.Service
 	switch {
-	case m.State != identity.One && slices.ContainsFunc(services, fenced):
+	case m.State != identity.Unique && slices.ContainsFunc(services, fenced):
 		return "", fmt.Errorf("%w; hosts are fenced in Nova, and this may be one of them: "+
 			"give the gate its name in Nova (host)", m.Err())
-	case m.State != identity.One:
+	case m.State != identity.Unique:
 		return "", nil // a host that Nova does not know has no instances
 	case service.Partial:
 		return "", fmt.Errorf("the cell of %s is down, Nova tells nothing of it", service.Host)

@@ -175,8 +175,8 @@ func (m *Mirror) service(ctx context.Context, r record.Record) (nova.Service, er
 	if err != nil {
 		return nova.Service{}, err
 	}
-	match := identity.NewCloud(services, m.Hand.Domain, history.ClockOf(m.Hand.Nova.Skew())).Of(r)
-	if match.State != identity.One {
+	match := identity.NewDirectory(services, m.Hand.Domain, history.ClockOf(m.Hand.Nova.Skew())).Of(r)
+	if match.State != identity.Unique {
 		return nova.Service{}, nil
 	}
 	return match.Service, nil

@@ -214,7 +214,7 @@ type Cloud struct {
 	Placement   Asked[Placement]
 	// Images are the images of the instances, by id. Err is set only if instance_rules need images.
 	Images Asked[map[string]nova.Image]
-	// RootOnVolume is as in choice.Host. An instance about which Nova did not answer counts as having a local disk.
+	// RootOnVolume is as in choice.HostFacts. An instance about which Nova did not answer counts as having a local disk.
 	RootOnVolume map[string]bool
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]

@@ -656,16 +656,16 @@ func TestFindings(t *testing.T) {
 		}, []string{"hint instances error"}},
 		{"one that is to come back stopped does", nil, func(f *Facts) {
 			f.Supervisor.Policy.Choice.Instances,
-				f.Cloud.StopsEvacuated = choice.List{{Do: choice.Stopped, What: choice.All}}, true
+				f.Cloud.StopsEvacuated = choice.List{{Action: choice.Stopped, What: choice.All}}, true
 		}, nil},
 		{"but where Nova would start it", nil, func(f *Facts) {
-			f.Supervisor.Policy.Choice.Instances = choice.List{{Do: choice.Stopped, What: choice.All}}
+			f.Supervisor.Policy.Choice.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
 		}, []string{"warning instances stopped"}},
 		{"one of Octavia's is to be left", nil, func(f *Facts) { f.Cloud.boot("compute-1", "amphora-1", 1, 1) },
 			[]string{"warning instances octavia"}},
 		{"and may be", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "amphora-1", 1, 1)
-			f.Supervisor.Policy.Choice.Instances = choice.List{{Do: choice.Leave, What: "name", Name: "amphora-*"}}
+			f.Supervisor.Policy.Choice.Instances = choice.List{{Action: choice.Leave, What: "name", Name: "amphora-*"}}
 		}, []string{"hint instances rules"}},
 		{"one that is being deleted is no loss", nil,
 			func(f *Facts) { f.Cloud.boot("compute-1", "d", 1, 1).TaskState = "deleting" }, nil},

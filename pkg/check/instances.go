@@ -106,18 +106,18 @@ func (ck *checker) about(s Severity, t Topic, about string, names []string, foun
 }
 
 // on returns the facts about a host that decide, with its instances, which of them are evacuated.
-func (c *Cloud) on(host string) choice.Host {
+func (c *Cloud) on(host string) choice.HostFacts {
 	service := nova.Service{Host: host}
 	if at := slices.IndexFunc(c.Services.Answer, func(s nova.Service) bool { return s.Host == host }); at >= 0 {
 		service = c.Services.Answer[at]
 	}
-	on := choice.On(service, c.Aggregates.Answer)
-	on.StopsEvacuated, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
+	on := choice.FactsOf(service, c.Aggregates.Answer)
+	on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
 	return on
 }
 
 // UnknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
-func (c *Cloud) UnknownRootDisks(rules choice.Rules) map[string]nova.Server {
+func (c *Cloud) UnknownRootDisks(rules choice.Set) map[string]nova.Server {
 	open := map[string]nova.Server{}
 	for host, instances := range c.Instances {
 		on := c.on(host)

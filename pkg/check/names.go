@@ -36,7 +36,7 @@ func computeNodes(f Facts) hosts {
 	var h hosts
 	if f.Cloud != nil && f.Cloud.Reached && f.Cloud.Services.Err == nil {
 		services := nova.WithoutIronic(f.Cloud.Services.Answer, f.Cloud.Placement.Answer.Hypervisors)
-		cloud := identity.NewCloud(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
+		cloud := identity.NewDirectory(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
 		h.cloud = &cloud
 	}
 	if f.Cluster == nil {
@@ -82,7 +82,7 @@ func (ck *checker) names(f Facts, h hosts) {
 	maybe := map[string]bool{}   // Nova's hosts that an unclear name may mean
 	for _, n := range h.nodes {
 		switch n.match.State {
-		case identity.One:
+		case identity.Unique:
 			host := n.match.Service.Host
 			if other, taken := nodes[host]; taken {
 				ck.add(Broken, Names, n.name,
@@ -139,7 +139,7 @@ func (ck *checker) services(f Facts) {
 		ck.add(Broken, Names, "", "Nova has no nova-compute at all", "check region_name and endpoint_type")
 	}
 	clock := history.ClockOf(c.Skew)
-	cloud := identity.NewCloud(c.Services.Answer, f.Supervisor.Domain, clock)
+	cloud := identity.NewDirectory(c.Services.Answer, f.Supervisor.Domain, clock)
 	recorded := cloud.ByHost(f.Records)
 	for _, s := range cloud.Services {
 		ck.service(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
@@ -157,7 +157,7 @@ func (ck *checker) services(f Facts) {
 			ck.add(Warning, Down, record.Host,
 				"Its record cannot be read: "+oneLine(record.Err),
 				"nova-evac forget "+record.Host+", or correct it in the CIB, in the property set nova-evac")
-		} else if cloud.Of(record.Record).State != identity.One {
+		} else if cloud.Of(record.Record).State != identity.Unique {
 			ck.add(Warning, Down, record.Host,
 				"It is unclear which of Nova's hosts this record is about: nothing is evacuated",
 				"nova-evac status "+record.Host)

@@ -33,8 +33,8 @@ const (
 	Stopped = "stopped"
 )
 
-// Rules are what an operator has chosen.
-type Rules struct {
+// Set are what an operator has chosen.
+type Set struct {
 	// Instances says which instances are evacuated. LocalDisks counts only for those.
 	Instances List
 	// LocalDisks is Leave, or anything else for Evacuate.
@@ -44,28 +44,28 @@ type Rules struct {
 }
 
 // Selective reports whether the parameters leave instances on their host, or stop them.
-func (r Rules) Selective() bool {
-	return r.LocalDisks == Leave || slices.ContainsFunc(r.Instances, func(r Rule) bool { return r.Do != Evacuate })
+func (r Set) Selective() bool {
+	return r.LocalDisks == Leave || slices.ContainsFunc(r.Instances, func(r Rule) bool { return r.Action != Evacuate })
 }
 
-// Host has the facts about a host by which instances are chosen.
-type Host struct {
-	// Told is true if Nova has told the aggregates. Aggregates are those with the host.
-	Told       bool
-	Aggregates []nova.Aggregate
+// HostFacts has the facts about a host by which instances are chosen.
+type HostFacts struct {
+	// HasAggregates is true if Nova has told the aggregates. Aggregates are those with the host.
+	HasAggregates bool
+	Aggregates    []nova.Aggregate
 	// Zone is the host's availability zone.
 	Zone string
 	// Images are the images that were asked for, by id.
 	Images map[string]nova.Image
 	// RootOnVolume says for the instances that were asked about whether their root disk is a volume, by id.
 	RootOnVolume map[string]bool
-	// StopsEvacuated is true if Nova can stop what it evacuates (nova.Client.StopsEvacuated).
-	StopsEvacuated bool
+	// CanEvacuateStopped is true if Nova can stop what it evacuates (nova.Client.StopsEvacuated).
+	CanEvacuateStopped bool
 }
 
-// On returns a host with its aggregates, out of all aggregates of the cloud.
-func On(host nova.Service, aggregates []nova.Aggregate) Host {
-	h := Host{Told: true, Zone: host.Zone}
+// FactsOf returns a host with its aggregates, out of all aggregates of the cloud.
+func FactsOf(host nova.Service, aggregates []nova.Aggregate) HostFacts {
+	h := HostFacts{HasAggregates: true, Zone: host.Zone}
 	for _, a := range aggregates {
 		if slices.Contains(a.Hosts, host.Host) {
 			h.Aggregates = append(h.Aggregates, a)
@@ -74,12 +74,12 @@ func On(host nova.Service, aggregates []nova.Aggregate) Host {
 	return h
 }
 
-// Reason is why an instance stays on its host.
-type Reason int
+// SkipReason is why an instance stays on its host.
+type SkipReason int
 
 const (
-	// NotLeft: it does not stay.
-	NotLeft Reason = iota
+	// NoSkip: it does not stay.
+	NoSkip SkipReason = iota
 	// ByRule: a rule says that it stays.
 	ByRule
 	// LocalDisk: its disk is on its host.
@@ -88,10 +88,10 @@ const (
 	CannotStop
 )
 
-// Choice is what was chosen for one instance.
-type Choice struct {
-	// Left is why the instance stays on its host.
-	Left Reason
+// Decision is what was chosen for one instance.
+type Decision struct {
+	// Skip is why the instance stays on its host.
+	Skip SkipReason
 	// Missing is the fact that decides and is not known yet: nothing is chosen before.
 	Missing Fact
 	// Rule is the rule that counts, if any does.
@@ -101,39 +101,39 @@ type Choice struct {
 }
 
 // Of returns the choice for an instance of a host.
-func (r Rules) Of(server nova.Server, on Host) Choice {
+func (r Set) Of(server nova.Server, on HostFacts) Decision {
 	known := facts{host: on}
-	c := Choice{Rule: r.Instances.first(server, &known)}
+	c := Decision{Rule: r.Instances.first(server, &known)}
 	if known.missing != Nothing {
-		return Choice{Missing: known.missing}
+		return Decision{Missing: known.missing}
 	}
-	c.Stopped = c.Rule.Do == Stopped && server.VMState != "stopped" // Nova does not start a stopped instance
+	c.Stopped = c.Rule.Action == Stopped && server.VMState != "stopped" // Nova does not start a stopped instance
 	keepsDisk := r.LocalDisks == Leave
 	if own, marked := server.ExtraSpecs[LocalDisks]; marked {
 		keepsDisk = !strings.EqualFold(own, Evacuate) // an unknown word must not destroy a disk
 	}
 	switch {
-	case c.Rule.Do == Leave:
-		c.Left = ByRule
-	case c.Stopped && !on.StopsEvacuated:
-		c.Left = CannotStop
+	case c.Rule.Action == Leave:
+		c.Skip = ByRule
+	case c.Stopped && !on.CanEvacuateStopped:
+		c.Skip = CannotStop
 	case !keepsDisk || !mayUseHostDisk(server):
-	case !on.Told:
-		return Choice{Missing: Aggregates}
+	case !on.HasAggregates:
+		return Decision{Missing: Aggregates}
 	case !on.SharesDisks():
 		local, missing := on.HasDiskOf(server)
 		if missing != Nothing {
-			return Choice{Missing: missing}
+			return Decision{Missing: missing}
 		}
 		if local {
-			c.Left = LocalDisk
+			c.Skip = LocalDisk
 		}
 	}
 	return c
 }
 
 // Missing returns the next fact that has to be asked for an instance, for Of or for Host.SharesDiskOf.
-func (r Rules) Missing(server nova.Server, on Host) Fact {
+func (r Set) Missing(server nova.Server, on HostFacts) Fact {
 	_, missing := on.SharesDiskOf(server)
 	return cmp.Or(r.Of(server, on).Missing, missing)
 }

@@ -15,7 +15,7 @@ import (
 func mayUseHostDisk(s nova.Server) bool { return s.FromImage || s.Ephemeral }
 
 // HasDiskOf reports whether an instance has a host disk. While that depends on a fact that is missing, has is true.
-func (h Host) HasDiskOf(s nova.Server) (has bool, missing Fact) {
+func (h HostFacts) HasDiskOf(s nova.Server) (has bool, missing Fact) {
 	if s.Ephemeral || !s.FromImage || len(s.Volumes) == 0 {
 		return mayUseHostDisk(s), Nothing
 	}
@@ -28,11 +28,11 @@ func (h Host) HasDiskOf(s nova.Server) (has bool, missing Fact) {
 
 // SharesDiskOf reports whether an instance has a host disk that the host shares, so that it may only be sent to Peers.
 // While that depends on a fact that is missing, shares is true if the host is known to share its disks.
-func (h Host) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
+func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 	switch {
 	case !mayUseHostDisk(s):
 		return false, Nothing
-	case !h.Told:
+	case !h.HasAggregates:
 		return false, Aggregates
 	case !h.SharesDisks():
 		return false, Nothing
@@ -41,10 +41,10 @@ func (h Host) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 }
 
 // SharesDisks reports whether an aggregate of the host says that its hosts share their disks.
-func (h Host) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, sharing) }
+func (h HostFacts) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, sharing) }
 
 // Peers returns the hosts with which the host shares its disks. The host itself is among them, if there are any.
-func (h Host) Peers() map[string]bool {
+func (h HostFacts) Peers() map[string]bool {
 	peers := map[string]bool{}
 	for _, a := range h.Aggregates {
 		if !sharing(a) {

@@ -11,15 +11,15 @@ import (
 // Hosts in reserve are in one host aggregate, and disabled in Nova until an evacuation finds no room. Only
 // Nova knows which of them stand by and which are in use. So nothing is forgotten when a supervisor dies.
 
-// StandsBy reports whether a host is disabled because it is in reserve, as its
+// IsReserved reports whether a host is disabled because it is in reserve, as its
 // disabled_reason says. nova-evac leaves a host alone that is disabled for another reason.
-func StandsBy(s nova.Service) bool {
+func IsReserved(s nova.Service) bool {
 	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.DisabledReason), "reserve")
 }
 
 // InReserve reports whether a host of the named aggregate stands by.
 func InReserve(name string, s nova.Service, aggregates []nova.Aggregate) bool {
-	return StandsBy(s) && in(name, s.Host, aggregates)
+	return IsReserved(s) && in(name, s.Host, aggregates)
 }
 
 // NextReserve returns the host to enable because instances of a dead host find no room.
@@ -33,7 +33,7 @@ func NextReserve(name, dead string, services []nova.Service,
 	}
 	most := 0
 	for _, s := range upIn(name, services, aggregates) {
-		if shared := shared(s.Host, dead, aggregates); StandsBy(s) && s.Zone == zone && (!found || shared > most) {
+		if shared := shared(s.Host, dead, aggregates); IsReserved(s) && s.Zone == zone && (!found || shared > most) {
 			next, found, most = s, true, shared
 		}
 	}

@@ -15,8 +15,8 @@ type List []Rule
 
 // Rule says what becomes of the instances that have a mark.
 type Rule struct {
-	// Do is Evacuate, Leave or Stopped.
-	Do string
+	// Action is Evacuate, Leave or Stopped.
+	Action string
 	// What is the name of a subject.
 	What string
 	// Name is the name of the mark: a key of metadata, a tag, a project's id, a pattern of names. Value
@@ -99,12 +99,12 @@ const (
 // facts are what is known besides the instance. Rules look at the host and the image only through facts.
 // If a rule asks for one that is not known, missing notes it, and it is open whether the rule fits.
 type facts struct {
-	host    Host
+	host    HostFacts
 	missing Fact
 }
 
 func (f *facts) aggregates() []nova.Aggregate {
-	if !f.host.Told {
+	if !f.host.HasAggregates {
 		f.missing = Aggregates
 	}
 	return f.host.Aggregates
@@ -142,7 +142,7 @@ func (r Rule) named(name string, marks map[string]string) bool {
 
 // String returns the rule as it is written.
 func (r Rule) String() string {
-	text := r.Do + " " + r.What
+	text := r.Action + " " + r.What
 	if r.Name != "" {
 		text += ":" + r.Name
 	}
@@ -174,11 +174,11 @@ func parseAll[Rule any](text string, parse func(string) (Rule, error)) ([]Rule, 
 func parse(text string) (Rule, error) {
 	do, mark, _ := strings.Cut(text, " ")
 	what, name, _ := strings.Cut(strings.TrimSpace(mark), ":")
-	r := Rule{Do: strings.ToLower(do), What: strings.ToLower(what), Name: name}
+	r := Rule{Action: strings.ToLower(do), What: strings.ToLower(what), Name: name}
 	subject, known := about(r.What)
 	valued := func(form string) bool { return strings.Contains(form, "=") }
 	switch {
-	case !slices.Contains([]string{Evacuate, Leave, Stopped}, r.Do):
+	case !slices.Contains([]string{Evacuate, Leave, Stopped}, r.Action):
 		return r, fmt.Errorf("begin it with %s, %s or %s", Evacuate, Leave, Stopped)
 	case !known:
 		return r, fmt.Errorf("give one of %s", written(subjects))

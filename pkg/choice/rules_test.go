@@ -11,13 +11,13 @@ import (
 func TestTheFirstRuleThatFitsCounts(t *testing.T) {
 	web := nova.Server{Name: "web/1", Project: "p1", Flavor: "m1.large", ExtraSpecs: map[string]string{"evacuable": "True"},
 		Metadata: map[string]string{"HA_Enabled": "true", "a:b": "c=d"}, Tags: []string{"ha"}, Image: "i"}
-	on := Host{Told: true, Zone: "az1",
+	on := HostFacts{HasAggregates: true, Zone: "az1",
 		Images:     map[string]nova.Image{"i": {Tags: []string{"gold"}, Properties: map[string]string{"os_type": "Windows"}}},
 		Aggregates: []nova.Aggregate{{Name: "rack-1", Metadata: map[string]string{"ha": "yes"}}}}
 	counted := map[string]bool{} // subjects
 	for _, c := range []struct {
 		rules string
-		on    Host
+		on    HostFacts
 		want  string // the rule that counts, empty for none; or "asks"
 	}{
 		{"", on, ""},
@@ -39,10 +39,10 @@ func TestTheFirstRuleThatFitsCounts(t *testing.T) {
 		{"leave zone:az, leave zone:az1", on, "leave zone:az1"},
 		{"leave image:os_type, leave image:gol, leave image:gold", on, "leave image:gold"},
 		{"leave image:os_type=linux, leave image:os_type=windows", on, "leave image:os_type=windows"},
-		{"leave tag:ha, leave image:gold", Host{Told: true}, "leave tag:ha"},
-		{"leave image:gold, leave tag:ha", Host{Told: true}, "asks"},
-		{"leave tag:ha, leave aggregate:rack-1", Host{}, "leave tag:ha"},
-		{"leave aggregate:rack-1, leave tag:ha", Host{}, "asks"},
+		{"leave tag:ha, leave image:gold", HostFacts{HasAggregates: true}, "leave tag:ha"},
+		{"leave image:gold, leave tag:ha", HostFacts{HasAggregates: true}, "asks"},
+		{"leave tag:ha, leave aggregate:rack-1", HostFacts{}, "leave tag:ha"},
+		{"leave aggregate:rack-1, leave tag:ha", HostFacts{}, "asks"},
 	} {
 		if list, _ := Parse(c.want); list != nil {
 			counted[list[0].What] = true
@@ -55,12 +55,12 @@ func TestTheFirstRuleThatFitsCounts(t *testing.T) {
 				}
 				return
 			}
-			got := Rules{Instances: list, LocalDisks: Evacuate}.Of(web, c.on)
+			got := Set{Instances: list, LocalDisks: Evacuate}.Of(web, c.on)
 			rule := got.Rule.String()
 			if got.Missing != Nothing {
 				rule = "asks"
 			}
-			if strings.TrimSpace(rule) != c.want || (got.Left == ByRule) != strings.HasPrefix(c.want, Leave) {
+			if strings.TrimSpace(rule) != c.want || (got.Skip == ByRule) != strings.HasPrefix(c.want, Leave) {
 				t.Errorf("%+v, expected %q", got, c.want)
 			}
 		})
@@ -77,33 +77,33 @@ func TestARuleSaysWhichInstancesAndLocalDisksWhatOfThem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules := Rules{Instances: list, LocalDisks: Leave}
-	if got := rules.Of(nova.Server{Tags: []string{"ha"}, FromImage: true}, Host{Told: true}); got.Left != LocalDisk {
+	rules := Set{Instances: list, LocalDisks: Leave}
+	if got := rules.Of(nova.Server{Tags: []string{"ha"}, FromImage: true}, HostFacts{HasAggregates: true}); got.Skip != LocalDisk {
 		t.Errorf("%+v", got)
 	}
-	if got := rules.Of(nova.Server{FromImage: true}, Host{}); got.Left != ByRule {
+	if got := rules.Of(nova.Server{FromImage: true}, HostFacts{}); got.Skip != ByRule {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestARuleMayHaveInstancesStoppedAfterTheirEvacuation(t *testing.T) {
-	rule := Rule{Do: Stopped, What: "tag", Name: "db"}
-	rules := Rules{Instances: List{rule}, LocalDisks: Leave}
-	able := Host{Told: true, StopsEvacuated: true}
+	rule := Rule{Action: Stopped, What: "tag", Name: "db"}
+	rules := Set{Instances: List{rule}, LocalDisks: Leave}
+	able := HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 	db := func(vmState string) nova.Server { return nova.Server{Tags: []string{"db"}, VMState: vmState} }
 	onDisk := db("active")
 	onDisk.FromImage = true
 	for _, c := range []struct {
 		name   string
 		server nova.Server
-		on     Host
-		want   Choice
+		on     HostFacts
+		want   Decision
 	}{
-		{"one that runs is stopped", db("active"), able, Choice{Rule: rule, Stopped: true}},
-		{"one that is stopped stays so, whatever the version of Nova", db("stopped"), Host{Told: true}, Choice{Rule: rule}},
-		{"one that Nova would start is left", db("active"), Host{Told: true}, Choice{Left: CannotStop, Rule: rule, Stopped: true}},
-		{"its disk counts all the same", onDisk, able, Choice{Left: LocalDisk, Rule: rule, Stopped: true}},
-		{"others run", nova.Server{VMState: "active"}, able, Choice{}},
+		{"one that runs is stopped", db("active"), able, Decision{Rule: rule, Stopped: true}},
+		{"one that is stopped stays so, whatever the version of Nova", db("stopped"), HostFacts{HasAggregates: true}, Decision{Rule: rule}},
+		{"one that Nova would start is left", db("active"), HostFacts{HasAggregates: true}, Decision{Skip: CannotStop, Rule: rule, Stopped: true}},
+		{"its disk counts all the same", onDisk, able, Decision{Skip: LocalDisk, Rule: rule, Stopped: true}},
+		{"others run", nova.Server{VMState: "active"}, able, Decision{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := rules.Of(c.server, c.on); got != c.want {

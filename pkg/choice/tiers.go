@@ -26,8 +26,8 @@ type TierRule struct {
 	Tier int
 	// By says how the value of the mark tells the tier: ByTier or ByPriority.
 	By string
-	// Mark is the mark. It has no Do, and no Value if By is set.
-	Mark Rule
+	// Selector is the mark. It has no Do, and no Value if By is set.
+	Selector Rule
 }
 
 // How the value of a mark tells a tier.
@@ -51,13 +51,13 @@ func (t Tiers) Of(s nova.Server) int {
 
 func (r TierRule) of(s nova.Server) (tier int, fits bool) {
 	if r.By == "" {
-		return r.Tier, r.Mark.fits(s, nil) // parseTier allows only subjects that need no facts
+		return r.Tier, r.Selector.fits(s, nil) // parseTier allows only subjects that need no facts
 	}
 	marks := s.Metadata
-	if r.Mark.What == "flavor" {
+	if r.Selector.What == "flavor" {
 		marks = s.ExtraSpecs
 	}
-	n, err := strconv.Atoi(strings.TrimSpace(marks[r.Mark.Name]))
+	n, err := strconv.Atoi(strings.TrimSpace(marks[r.Selector.Name]))
 	if err != nil {
 		return 0, false // a value that is no number changes nothing
 	}
@@ -80,7 +80,7 @@ func parseTier(text string) (TierRule, error) {
 		if what != "metadata" && what != "flavor" || name == "" || strings.Contains(name, "=") {
 			return TierRule{}, fmt.Errorf("give metadata:KEY or flavor:SPEC, whose value is the %s", by)
 		}
-		return TierRule{By: by, Mark: Rule{What: what, Name: name}}, nil
+		return TierRule{By: by, Selector: Rule{What: what, Name: name}}, nil
 	}
 	tier, err := strconv.Atoi(which)
 	if err != nil || tier < firstTier || tier > lastTier {
@@ -93,6 +93,6 @@ func parseTier(text string) (TierRule, error) {
 		err = fmt.Errorf("%s tells no order: give one of %s", r.What,
 			written(slices.DeleteFunc(slices.Clone(subjects), byHost)))
 	}
-	r.Do = ""
-	return TierRule{Tier: tier, Mark: r}, err
+	r.Action = ""
+	return TierRule{Tier: tier, Selector: r}, err
 }

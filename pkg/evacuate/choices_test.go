@@ -94,7 +94,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.LeaveError, policy.TierDelay = 1+2*r.IntN(2), r.IntN(2) == 0, time.Duration(r.IntN(2))*time.Minute
 	policy.ResetStates = [][]string{nil, {"paused"}}[r.IntN(2)]
-	policy.Choice = choice.Rules{Instances: list, LocalDisks: some(choice.Evacuate, choice.Leave), Tiers: tiers}
+	policy.Choice = choice.Set{Instances: list, LocalDisks: some(choice.Evacuate, choice.Leave), Tiers: tiers}
 
 	cfg := novasim.Config{Hosts: []string{dead, "d1"}, RebuildTime: time.Second, Seed: seed, Now: time.Now}
 	for range 1 + r.IntN(10) {
@@ -124,8 +124,8 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	on := choice.On(services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })], aggregates)
-	on.Images, on.StopsEvacuated = map[string]novas.Image{}, nova.able
+	on := choice.FactsOf(services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })], aggregates)
+	on.Images, on.CanEvacuateStopped = map[string]novas.Image{}, nova.able
 	for _, s := range servers {
 		if on.Images[s.Image], err = nova.Image(t.Context(), s.Image); err != nil {
 			t.Fatal(err)

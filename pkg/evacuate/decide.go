@@ -99,11 +99,11 @@ func send(plan *Plan, s Situation, slots int) int {
 		if i.State == Waiting && plan.hasTurn(i) && len(plan.Send) < slots {
 			of := s.History.Instances[n]
 			fromError := cmp.Or(i.Reset, of.Server.VMState) == "error"
-			starts := !s.On.StopsEvacuated || fromError // Nova will start it
+			starts := !s.On.CanEvacuateStopped || fromError // Nova will start it
 			plan.Send = append(plan.Send, router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
 				Stop:  i.Choice.Stopped && starts || of.Server.VMState == "stopped" && fromError,
-				Again: mayHaveBeenStopped(of), Revive: of.MayBeStoppedByCrash() && i.Choice.Rule.Do != choice.Stopped,
+				Again: mayHaveBeenStopped(of), Revive: of.MayBeStoppedByCrash() && i.Choice.Rule.Action != choice.Stopped,
 			}, i, of))
 		}
 	}

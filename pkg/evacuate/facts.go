@@ -14,18 +14,18 @@ import (
 
 // on returns the facts about the host by which instances are chosen. It asks only for those that decide about an
 // instance: for the aggregates once in a while, and for each image and root disk once.
-func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error) {
+func (e *Engine) on(ctx context.Context, look history.Look) (choice.HostFacts, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	able, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {
-		return choice.Host{}, err
+		return choice.HostFacts{}, err
 	}
 	if e.images == nil {
 		e.images, e.rootOnVolume = map[string]nova.Image{}, map[string]bool{}
 	}
-	on := choice.Host{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, StopsEvacuated: able}
+	on := choice.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: able}
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		on.Aggregates, on.Told = e.inAggregates(ctx, service, look.Servers, on)
+		on.Aggregates, on.HasAggregates = e.inAggregates(ctx, service, look.Servers, on)
 		e.askImages(ctx, look.Servers, on)
 	}
 	e.askRootDisks(ctx, look.Servers, on)
@@ -33,7 +33,7 @@ func (e *Engine) on(ctx context.Context, look history.Look) (choice.Host, error)
 }
 
 // askImages asks for the images that decide about instances, for each image once.
-func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.Host) {
+func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
 	var away error
 	for _, s := range servers {
 		if e.Policy.Choice.Of(s, on).Missing == choice.Image {
@@ -54,8 +54,8 @@ func imageKey(id string) string { return "image " + id }
 // inAggregates returns the aggregates of the host, if they decide about
 // an instance. told is false if they do not, or if Nova does not answer.
 func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
-	on choice.Host) (all []nova.Aggregate, told bool) {
-	on.Aggregates, on.Told = nil, false
+	on choice.HostFacts) (all []nova.Aggregate, told bool) {
+	on.Aggregates, on.HasAggregates = nil, false
 	undecided := func(s nova.Server) bool {
 		_, missing := on.SharesDiskOf(s)
 		return missing == choice.Aggregates || e.Policy.Choice.Of(s, on).Missing == choice.Aggregates
@@ -69,7 +69,7 @@ func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers
 		e.ask(question{"", askAggregates}, &away, func() error {
 			all, err := e.Nova.Aggregates(ctx)
 			if err == nil {
-				e.aggregates, e.toldAt = choice.On(service, all).Aggregates, e.Now()
+				e.aggregates, e.toldAt = choice.FactsOf(service, all).Aggregates, e.Now()
 			}
 			return err
 		})
@@ -81,7 +81,7 @@ func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers
 const rootDisksAtOnce = 8
 
 // askRootDisks asks whether root disks are volumes, where that decides about an instance.
-func (e *Engine) askRootDisks(ctx context.Context, servers []nova.Server, on choice.Host) {
+func (e *Engine) askRootDisks(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
 	open := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
 		return e.Policy.Choice.Missing(s, on) != choice.RootDisk || !e.due(question{rootDiskKey(s.ID), askRootDisk})
 	})

@@ -53,8 +53,8 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 		switch {
 		case chosen.Missing != choice.Nothing:
 			return is(ChoiceNotTold)
-		case chosen.Left != choice.NotLeft:
-			return is(stayByChoice[chosen.Left])
+		case chosen.Skip != choice.NoSkip:
+			return is(stayByChoice[chosen.Skip])
 		case i.SharedDisk && missing == choice.Nothing && guest.MayLive() && !s.On.Peers()[guest.Host]:
 			// A rebuild there would make a blank disk, and one anywhere else a second guest.
 			return is(LocalDisk)
@@ -87,9 +87,9 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 	// Before Zed, Nova refuses an instance that has a task (bug 1978983), and the dead host never ends the task.
 	endTask := s.Attempts[i.ID].Conflict && of.Server.TaskState != ""
 	switch {
-	case i.Choice.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.On.StopsEvacuated):
+	case i.Choice.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.On.CanEvacuateStopped):
 		return "active" // Nova starts what it evacuates from error
-	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Choice.Rule.Do != choice.Stopped:
+	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Choice.Rule.Action != choice.Stopped:
 		return "active" // its user has asked the dead host to start it
 	case endTask && of.Server.VMState == "active":
 		return "active"
@@ -103,7 +103,7 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 // Nova can then stop it at its destination; from error, Nova starts it. The error has to stay while
 // one of the instance's evacuations is open: nothing else shows that this evacuation has failed.
 func mayForgetError(of history.Instance, s Situation) bool {
-	return of.Server.VMState == "error" && s.On.StopsEvacuated && s.guest(of).State == history.NoGuest &&
+	return of.Server.VMState == "error" && s.On.CanEvacuateStopped && s.guest(of).State == history.NoGuest &&
 		!slices.ContainsFunc(of.Evacuations, func(e history.Evacuation) bool {
 			return e.Source == of.Server.Host && e.Open()
 		})
@@ -111,12 +111,12 @@ func mayForgetError(of history.Instance, s Situation) bool {
 
 // Stays returns the reason to leave an instance on its host if the host died now, or NoReason if it
 // would be evacuated. If the aggregates of the host are not known, the host counts as being in none.
-func Stays(server nova.Server, on choice.Host, p Policy) Reason {
-	on.Told = true
+func Stays(server nova.Server, on choice.HostFacts, p Policy) Reason {
+	on.HasAggregates = true
 	if reason := stays(history.Instance{Server: server}, p); reason != NoReason {
 		return reason
 	}
-	return stayByChoice[p.Choice.Of(server, on).Left]
+	return stayByChoice[p.Choice.Of(server, on).Skip]
 }
 
 // enoughTries is how many failed tries prove that no other host takes an
@@ -180,7 +180,7 @@ func waitsForPeer(of history.Instance, s Situation, p Policy) bool {
 }
 
 // stayByChoice has the reason for each choice of the operator that leaves an instance on its host.
-var stayByChoice = map[choice.Reason]Reason{choice.ByRule: LeftByRule, choice.LocalDisk: LocalDisk, choice.CannotStop: CannotStop}
+var stayByChoice = map[choice.SkipReason]Reason{choice.ByRule: LeftByRule, choice.LocalDisk: LocalDisk, choice.CannotStop: CannotStop}
 
 // stays returns the reason for which an instance is not evacuated, if the instance itself shows it, and NoReason
 // otherwise. Nova evacuates some vm_states, and refuses all else with 409 (see nova.Server.Evacuable).

@@ -47,7 +47,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		i := Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason,
-			Choice: choice.Choice{Rule: choice.Rule{Do: "leave", What: "metadata", Name: "ha", Value: "no"}}}
+			Choice: choice.Decision{Rule: choice.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
 		says(string(reason), why(i, of, s))
 		again := s
 		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: enoughTries}}

@@ -29,7 +29,7 @@ func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
 func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 	batches := []novasim.Batch{{Count: 6, Host: dead, Tags: []string{"late"}}, {Count: 5, Host: dead, VMState: "soft-delete"}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
-		w.evac.Policy.Choice.Tiers = choice.Tiers{{Tier: 2000, Mark: choice.Rule{What: "tag", Name: "late"}}}
+		w.evac.Policy.Choice.Tiers = choice.Tiers{{Tier: 2000, Selector: choice.Rule{What: "tag", Name: "late"}}}
 		w.fault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
 		took := w.run(func() {
 			time.Sleep(time.Minute)

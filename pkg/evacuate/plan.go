@@ -26,7 +26,7 @@ type Verdict struct {
 	// SharedDisk is true if the instance has a disk that only some hosts reach. It is sent to one of them by name.
 	SharedDisk bool
 	// Choice is what the operator has chosen for the instance.
-	Choice choice.Choice
+	Choice choice.Decision
 	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
 	Began history.Time
 }

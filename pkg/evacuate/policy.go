@@ -27,7 +27,7 @@ type Policy struct {
 	// a state to error first. It is then booted on another host, and its old state is forgotten.
 	ResetStates []string
 	// Choice says which instances are evacuated at all, and in which order.
-	Choice choice.Rules
+	Choice choice.Set
 	// TierDelay is the least time from the return of a tier's last instance to the first
 	// request for the next tier. Meanwhile the services in the returned instances start.
 	TierDelay time.Duration

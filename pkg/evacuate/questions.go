@@ -30,7 +30,7 @@ func Ask(s Situation, p Policy) Questions {
 			}
 		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
 			turn = history.ToSend // it is sent as soon as the host of its guest is usable
-		case i.State == Skipped && (i.Choice.Left != choice.NotLeft || i.Reason == LocalDisk):
+		case i.State == Skipped && (i.Choice.Skip != choice.NoSkip || i.Reason == LocalDisk):
 			turn = history.ToSend // it is sent after all if it has a guest elsewhere by now
 		case i.State == Rebuilding:
 			turn = history.UnderWay

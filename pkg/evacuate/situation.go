@@ -52,7 +52,7 @@ type Situation struct {
 	// NoEvacuation names the host's kind of hypervisor if Nova evacuates nothing from that kind.
 	NoEvacuation string
 	// On has the facts about the host by which instances are chosen.
-	On choice.Host
+	On choice.HostFacts
 	// History is what a look at Nova means. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

@@ -65,7 +65,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 	waits := map[Reason]show{
 		NotTold: func(s *scene, _ *Policy) { s.NoAnswer = map[string]error{"a": errors.New("no answer")} },
 		ChoiceNotTold: func(s *scene, p *Policy) {
-			s.Snapshot.Servers[0].FromImage, s.On.Told, p.Choice.LocalDisks = true, false, choice.Leave
+			s.Snapshot.Servers[0].FromImage, s.On.HasAggregates, p.Choice.LocalDisks = true, false, choice.Leave
 		},
 		NotShown: func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
 		NoPeer: func(s *scene, _ *Policy) {
@@ -105,10 +105,10 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		NoSuchEvacuation: func(s *scene, _ *Policy) { s.NoEvacuation = "ironic" },
 		HostWantedBack:   func(s *scene, _ *Policy) { s.WantedBack = true },
 		LeftByRule: func(_ *scene, p *Policy) {
-			p.Choice.Instances = choice.List{{Do: choice.Leave, What: choice.All}}
+			p.Choice.Instances = choice.List{{Action: choice.Leave, What: choice.All}}
 		},
 		CannotStop: func(_ *scene, p *Policy) {
-			p.Choice.Instances = choice.List{{Do: choice.Stopped, What: choice.All}}
+			p.Choice.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
 		},
 	}
 	// These reasons say what came of the last request. Whether the instance waits depends on its pause.
@@ -133,7 +133,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		}
 		p := policy
 		s := at(func(s *scene) {
-			s.WasDown, s.On, s.Snapshot.Servers = true, choice.Host{Told: true}, []nova.Server{server("a")}
+			s.WasDown, s.On, s.Snapshot.Servers = true, choice.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
 			change(s, &p)
 		})
 		if got := s.decide(p); got.Instances[0].Reason != reason || len(got.Send) > 0 || got.Settled != stay {

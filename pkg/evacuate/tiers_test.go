@@ -13,7 +13,7 @@ import (
 )
 
 // byFlavor returns the tier that an instance's flavor names.
-var byFlavor = choice.Tiers{{By: choice.ByTier, Mark: choice.Rule{What: "flavor", Name: "tier"}}}
+var byFlavor = choice.Tiers{{By: choice.ByTier, Selector: choice.Rule{What: "flavor", Name: "tier"}}}
 
 // tiered are instances with tiers, as "a:1 b:2".
 func tiered(text string) []nova.Server {

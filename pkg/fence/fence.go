@@ -264,7 +264,7 @@ func (c *call) cloud(ctx context.Context) (identity.Directory, Nova, error) {
 	if err != nil {
 		return identity.Directory{}, nil, err
 	}
-	return identity.NewCloud(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())), client, nil
+	return identity.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())), client, nil
 }
 
 func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
@@ -274,7 +274,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 	}
 	m := cloud.Fenced(c.host, c.Now())
 	switch {
-	case m.State != identity.One:
+	case m.State != identity.Unique:
 		return m.Err()
 	case m.Silent:
 		return fmt.Errorf("%s is silent since %s, and may be a name of the past",

@@ -54,8 +54,8 @@ func compare(name, of, domain string) fit {
 	return noFit
 }
 
-// Fit reports whether two names can mean one host.
-func Fit(a, b string) bool { return compare(a, b, "") != noFit }
+// Matches reports whether two names can mean one host.
+func Matches(a, b string) bool { return compare(a, b, "") != noFit }
 
 // Short returns a name without its domain.
 func Short(name string) string {
@@ -67,14 +67,14 @@ func Short(name string) string {
 // its service to count as outdated. A host that dies is fenced within minutes.
 const longSilent = time.Hour
 
-// Certainty says what Nova has under a name.
-type Certainty int
+// MatchState says what Nova has under a name.
+type MatchState int
 
 const (
 	// Unknown: Nova knows no host of this name.
-	Unknown Certainty = iota
-	// One: the name means one host in Nova.
-	One
+	Unknown MatchState = iota
+	// Unique: the name means one host in Nova.
+	Unique
 	// Ambiguous: several hosts fit, and nothing tells which one is meant.
 	Ambiguous
 	// Stale: the host that fits best was silent long before the fencing,
@@ -84,20 +84,20 @@ const (
 
 // Match is what Nova has under a name.
 type Match struct {
-	State Certainty
+	State MatchState
 	// Name is the name that was looked for.
 	Name string
 	// Service is the host that is meant if State is One, and the one that fits best if it is Stale.
 	Service nova.Service
-	// Fitting are all hosts that fit, the best first.
-	Fitting []nova.Service
+	// Candidates are all hosts that fit, the best first.
+	Candidates []nova.Service
 	// Silent is true if Service was silent long before the fencing.
 	Silent bool
 
 	all []nova.Service
 }
 
-// Directory is what Nova says of its hosts. NewCloud makes it.
+// Directory is what Nova says of its hosts. NewDirectory makes it.
 type Directory struct {
 	// Services are Nova's nova-computes, one for each host.
 	Services []nova.Service
@@ -109,9 +109,9 @@ type Directory struct {
 	byShort map[string][]nova.Service
 }
 
-// NewCloud makes a Cloud of Nova's services. domain is the DNS
+// NewDirectory makes a Cloud of Nova's services. domain is the DNS
 // domain of Nova's host names, if the cluster's names have none.
-func NewCloud(services []nova.Service, domain string, clock history.Clock) Directory {
+func NewDirectory(services []nova.Service, domain string, clock history.Clock) Directory {
 	c := Directory{Services: Distinct(services), Clock: clock, domain: domain, byShort: map[string][]nova.Service{}}
 	for _, s := range c.Services {
 		key := strings.ToLower(Short(s.Host))
@@ -128,13 +128,13 @@ func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{})
 // that decides. (The time alone is no proof: in a storm, several hosts are fenced within one second.)
 func (c Directory) Of(r record.Record) Match {
 	m := c.Fenced(r.Host, r.Since)
-	if r.NameConfirmed && (m.State == Stale || m.State == One) {
-		m.State, m.Silent = One, false
+	if r.NameConfirmed && (m.State == Stale || m.State == Unique) {
+		m.State, m.Silent = Unique, false
 	}
-	for _, s := range m.Fitting {
+	for _, s := range m.Candidates {
 		told, ours := record.ParseMarker(s.DisabledReason)
 		if ours && s.ForcedDown && r.Node != "" && told.Node == r.Node && told.SameFencing(r.NovaMarker()) {
-			m.State, m.Service, m.Silent = One, s, false
+			m.State, m.Service, m.Silent = Unique, s, false
 			break
 		}
 	}
@@ -147,22 +147,22 @@ func (c Directory) Fenced(name string, at time.Time) Match {
 	fits := func(s nova.Service) fit { return compare(name, s.Host, c.domain) }
 	for _, s := range c.byShort[strings.ToLower(Short(name))] {
 		if fits(s) != noFit {
-			m.Fitting = append(m.Fitting, s)
+			m.Candidates = append(m.Candidates, s)
 		}
 	}
-	slices.SortStableFunc(m.Fitting, func(a, b nova.Service) int {
+	slices.SortStableFunc(m.Candidates, func(a, b nova.Service) int {
 		return cmp.Or(cmp.Compare(fits(a), fits(b)), cmp.Compare(a.Host, b.Host))
 	})
-	if len(m.Fitting) == 0 {
+	if len(m.Candidates) == 0 {
 		return m
 	}
-	m.Service, m.State = m.Fitting[0], One
+	m.Service, m.State = m.Candidates[0], Unique
 	m.Silent = c.silent(m.Service, at)
-	for _, other := range m.Fitting[1:] {
+	for _, other := range m.Candidates[1:] {
 		switch {
 		case fits(other) == fits(m.Service):
 			m.State = Ambiguous
-		case m.State == One && m.Silent && !c.silent(other, at):
+		case m.State == Unique && m.Silent && !c.silent(other, at):
 			m.State = Stale
 		}
 	}
@@ -204,7 +204,7 @@ func Distinct(services []nova.Service) []nova.Service {
 func (m Match) Err() error {
 	e := &nova.Error{Op: "find the nova-compute of host " + m.Name, Kind: nova.ErrNotFound}
 	switch {
-	case m.State == One:
+	case m.State == Unique:
 		return nil
 	case m.State == Ambiguous:
 		e.Message = fmt.Sprintf("the name fits %s: give the full one in the fence device's pcmk_host_map",
@@ -229,7 +229,7 @@ func (m Match) Err() error {
 // Names returns the names of all hosts that fit, the best first.
 func (m Match) Names() []string {
 	var names []string
-	for _, s := range m.Fitting {
+	for _, s := range m.Candidates {
 		names = append(names, s.Host)
 	}
 	return names

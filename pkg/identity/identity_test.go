@@ -38,21 +38,21 @@ func services(t *testing.T, hosts string) []nova.Service {
 func TestWhichOfNovasHostsAFencedNameMeans(t *testing.T) {
 	for _, c := range []struct {
 		name, known, host, domain string
-		state                     Certainty
+		state                     MatchState
 		want                      string // the host, or all hosts that fit
 	}{
-		{"the very name", "a b c", "b", "", One, "b"},
-		{"a short name in Nova, the full one asked for", "compute-1 compute-2", "compute-1.example.org", "", One, "compute-1"},
-		{"the full name in Nova, the short one asked for", "compute-1.example.org compute-2.example.org", "compute-1", "", One, "compute-1.example.org"},
-		{"capitals in Nova", "COMPUTE-1 COMPUTE-2", "compute-1", "", One, "COMPUTE-1"},
-		{"capitals in the cluster", "compute-1 compute-2", "Compute-1", "", One, "compute-1"},
-		{"capitals, and short against full", "COMPUTE-1.EXAMPLE.ORG", "compute-1", "", One, "COMPUTE-1.EXAMPLE.ORG"},
-		{"capitals, and the domain", "C1.A.ORG c1.b.org", "c1", "a.org", One, "C1.A.ORG"},
-		{"the very name goes before one in capitals", "Compute-1 compute-1", "compute-1", "", One, "compute-1"},
+		{"the very name", "a b c", "b", "", Unique, "b"},
+		{"a short name in Nova, the full one asked for", "compute-1 compute-2", "compute-1.example.org", "", Unique, "compute-1"},
+		{"the full name in Nova, the short one asked for", "compute-1.example.org compute-2.example.org", "compute-1", "", Unique, "compute-1.example.org"},
+		{"capitals in Nova", "COMPUTE-1 COMPUTE-2", "compute-1", "", Unique, "COMPUTE-1"},
+		{"capitals in the cluster", "compute-1 compute-2", "Compute-1", "", Unique, "compute-1"},
+		{"capitals, and short against full", "COMPUTE-1.EXAMPLE.ORG", "compute-1", "", Unique, "COMPUTE-1.EXAMPLE.ORG"},
+		{"capitals, and the domain", "C1.A.ORG c1.b.org", "c1", "a.org", Unique, "C1.A.ORG"},
+		{"the very name goes before one in capitals", "Compute-1 compute-1", "compute-1", "", Unique, "compute-1"},
 		{"two that differ in capitals only are not guessed between", "Compute-1 COMPUTE-1", "compute-1", "", Ambiguous, "COMPUTE-1 Compute-1"},
-		{"two full names in different domains are told apart by the domain", "c1.a.org c1.b.org", "c1", "b.org", One, "c1.b.org"},
-		{"a domain may have a dot before it", "c1.a.org c1.b.org", "c1", ".b.org", One, "c1.b.org"},
-		{"the very name goes before the domain", "c1 c1.a.org", "c1", "a.org", One, "c1"},
+		{"two full names in different domains are told apart by the domain", "c1.a.org c1.b.org", "c1", "b.org", Unique, "c1.b.org"},
+		{"a domain may have a dot before it", "c1.a.org c1.b.org", "c1", ".b.org", Unique, "c1.b.org"},
+		{"the very name goes before the domain", "c1 c1.a.org", "c1", "a.org", Unique, "c1"},
 		{"two full names are not guessed between", "c1.a.org c1.b.org", "c1", "", Ambiguous, "c1.a.org c1.b.org"},
 		{"nor where one of them is silent for long", "c1.a.org~9000h c1.b.org", "c1", "", Ambiguous, "c1.a.org c1.b.org"},
 		{"a full name is not taken for another one", "c1.a.org", "c1.b.org", "", Unknown, ""},
@@ -61,22 +61,22 @@ func TestWhichOfNovasHostsAFencedNameMeans(t *testing.T) {
 		{"there is none at all", "", "x", "", Unknown, ""},
 		{"the very name is of before a renaming", "compute-1~9000h compute-1.example.org", "compute-1", "", Stale, "compute-1 compute-1.example.org"},
 		{"so is the full one", "compute-1.example.org~9000h compute-1", "compute-1.example.org", "", Stale, "compute-1.example.org compute-1"},
-		{"the other one is of before the renaming", "compute-1 compute-1.example.org~9000h", "compute-1", "", One, "compute-1"},
-		{"both are of the past: the very name is meant", "compute-1~9000h compute-1.example.org~9000h", "compute-1", "", One, "compute-1"},
-		{"it died with its host, minutes ago", "compute-1~10m compute-1.example.org", "compute-1", "", One, "compute-1"},
-		{"one that is silent for long, and that no other fits", "compute-1~9000h", "compute-1", "", One, "compute-1"},
-		{"one host in two cells: it was moved", "compute-1~9000h compute-1~1m", "compute-1", "", One, "compute-1"},
+		{"the other one is of before the renaming", "compute-1 compute-1.example.org~9000h", "compute-1", "", Unique, "compute-1"},
+		{"both are of the past: the very name is meant", "compute-1~9000h compute-1.example.org~9000h", "compute-1", "", Unique, "compute-1"},
+		{"it died with its host, minutes ago", "compute-1~10m compute-1.example.org", "compute-1", "", Unique, "compute-1"},
+		{"one that is silent for long, and that no other fits", "compute-1~9000h", "compute-1", "", Unique, "compute-1"},
+		{"one host in two cells: it was moved", "compute-1~9000h compute-1~1m", "compute-1", "", Unique, "compute-1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			m := NewCloud(services(t, c.known), c.domain, history.Clock{}).Of(record.NewlyFenced(c.host, "", record.Stamp{At: t0}))
+			m := NewDirectory(services(t, c.known), c.domain, history.Clock{}).Of(record.NewlyFenced(c.host, "", record.Stamp{At: t0}))
 			got := strings.Join(m.Names(), " ")
-			if m.State == One {
+			if m.State == Unique {
 				got = m.Service.Host
 			}
 			if m.State != c.state || got != c.want {
 				t.Errorf("state %d, %q", m.State, got)
 			}
-			if err := m.Err(); (err == nil) != (m.State == One) || err != nil && !errors.Is(err, nova.ErrNotFound) {
+			if err := m.Err(); (err == nil) != (m.State == Unique) || err != nil && !errors.Is(err, nova.ErrNotFound) {
 				t.Errorf("the error is %v", err)
 			}
 		})
@@ -92,7 +92,7 @@ func TestTheErrorNamesWhatNovaKnows(t *testing.T) {
 		{"one is of the past", "c1~24h c1.b.org", "c1", "c1, which is silent since 2026-02-28T03:00:00Z, and c1.b.org"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if err := NewCloud(services(t, c.known), "", history.Clock{}).Fenced(c.host, t0).Err(); !strings.Contains(fmt.Sprint(err), c.want) {
+			if err := NewDirectory(services(t, c.known), "", history.Clock{}).Fenced(c.host, t0).Err(); !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Error(err)
 			}
 		})
@@ -103,16 +103,16 @@ func TestAServiceThatWasToldOfTheFencingIsTheHost(t *testing.T) {
 	r := record.NewlyFenced("c1", "node-1", record.Stamp{At: t0})
 	of := services(t, "c1.a.org c1.b.org")
 	of[1].ForcedDown, of[1].DisabledReason = true, r.NovaMarker().DisabledReason()
-	if m := NewCloud(of, "", history.Clock{}).Of(r); m.State != One || m.Service.Host != "c1.b.org" {
+	if m := NewDirectory(of, "", history.Clock{}).Of(r); m.State != Unique || m.Service.Host != "c1.b.org" {
 		t.Errorf("%+v", m)
 	}
 	other := r
 	other.Node = "node-2" // another node, fenced in the same second
-	if m := NewCloud(of, "", history.Clock{}).Of(other); m.State != Ambiguous {
+	if m := NewDirectory(of, "", history.Clock{}).Of(other); m.State != Ambiguous {
 		t.Errorf("%+v", m)
 	}
 	r.Since = t0.Add(time.Hour) // another fencing, of which Nova was not told
-	if m := NewCloud(of, "", history.Clock{}).Of(r); m.State != Ambiguous {
+	if m := NewDirectory(of, "", history.Clock{}).Of(r); m.State != Ambiguous {
 		t.Errorf("%+v", m)
 	}
 }
@@ -136,7 +136,7 @@ func TestSilentLongBeforeTheFencing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := nova.Service{Host: "a"}
 			c.change(&s)
-			if m := NewCloud([]nova.Service{s}, "", history.Clock{}).Fenced("a", c.fenced); m.Silent != c.want {
+			if m := NewDirectory([]nova.Service{s}, "", history.Clock{}).Fenced("a", c.fenced); m.Silent != c.want {
 				t.Errorf("silent: %v", m.Silent)
 			}
 		})
@@ -189,7 +189,7 @@ func TestTheRecordsOfOneHostAreThoseThatNovaHasOneHostFor(t *testing.T) {
 		all = append(all, cib.Stored{Record: record.NewlyFenced(host, "", record.Stamp{At: t0.Add(time.Duration(n) * time.Minute)})})
 	}
 	all[0].Phase, all[1].Hold = record.Evacuated, record.HeldByName
-	cloud := NewCloud(services(t, "c1.a.org c1.b.org c2.a.org"), "a.org", history.Clock{})
+	cloud := NewDirectory(services(t, "c1.a.org c1.b.org c2.a.org"), "a.org", history.Clock{})
 	of := cloud.ByHost(all)
 	if got := Hosts(of["c1.a.org"]); got != "C1.A.ORG, c1.a.org, c1" { // a finished record comes last
 		t.Errorf("c1.a.org: %s", got)

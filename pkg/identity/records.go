@@ -14,8 +14,8 @@ import (
 // which the fence hook was called, and the cluster's name of the node.
 type Names struct{ Host, Node string }
 
-// Fit reports whether a name can mean the host.
-func (n Names) Fit(name string) bool { return n.compare(name) != noFit }
+// Matches reports whether a name can mean the host.
+func (n Names) Matches(name string) bool { return n.compare(name) != noFit }
 
 // Is reports whether a name is one of the host's, except for capitals.
 func (n Names) Is(name string) bool { return n.compare(name) <= foldDomain }
@@ -78,7 +78,7 @@ func Hosts(records []cib.Stored) string {
 func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
 	of := map[string][]cib.Stored{}
 	for _, r := range all {
-		if m := c.Of(r.Record); m.State == One {
+		if m := c.Of(r.Record); m.State == Unique {
 			of[m.Service.Host] = append(of[m.Service.Host], r)
 		}
 	}

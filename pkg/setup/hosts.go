@@ -21,7 +21,7 @@ type compute struct {
 // findComputes finds out which nodes are compute hosts: by what an operator says, else by the hook's host
 // map, else by their names.
 func (b *builder) findComputes() {
-	cloud := identity.NewCloud(b.Services, b.Domain, history.Clock{})
+	cloud := identity.NewDirectory(b.Services, b.Domain, history.Clock{})
 	var nodes []compute
 	for _, name := range b.c.Members() {
 		nodes = append(nodes, compute{node: name})
@@ -49,7 +49,7 @@ func (b *builder) findComputes() {
 		}
 		m := cloud.Named(name)
 		switch {
-		case m.State == identity.One:
+		case m.State == identity.Unique:
 			c.host = m.Service.Host
 			b.computes = append(b.computes, c)
 			if c.resource == "" && !said {

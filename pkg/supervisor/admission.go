@@ -201,7 +201,7 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.One && !m.Service.Enabled && m.Service.DisabledByUs() {
+	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.Unique && !m.Service.Enabled && m.Service.DisabledByUs() {
 		if err := c.s.May(); err != nil {
 			return err
 		}

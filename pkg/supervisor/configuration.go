@@ -84,7 +84,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 func maintenance(disarmed []record.Disarmed, r record.Record, host string) obstacle {
 	for _, d := range disarmed {
 		// A short name may fit two hosts. Then neither is evacuated.
-		if d.Host == record.AllHosts || identity.Of(r).Fit(d.Host) || identity.Fit(d.Host, host) {
+		if d.Host == record.AllHosts || identity.Of(r).Matches(d.Host) || identity.Matches(d.Host, host) {
 			return duringMaintenance(d)
 		}
 	}

@@ -100,7 +100,7 @@ func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Ins
 		return nil
 	}
 	m := s.cloud(services).Of(r)
-	if m.State != identity.One {
+	if m.State != identity.Unique {
 		return nil
 	}
 	instances, err := s.observe(ctx, r, m.Service)

@@ -61,7 +61,7 @@ func (h *host) decide() step {
 		return h.holds(record.HeldByGuard, h.advice.against(h.Record, h.match.Service.Host))
 	case h.Unfinished():
 		return h.evacuates()
-	case h.match.State != identity.One:
+	case h.match.State != identity.Unique:
 		return endsWish(h.waits(notListed(h.Host)))
 	case h.goesFirst != "":
 		return h.waits(sameHost(h.Host, h.goesFirst))

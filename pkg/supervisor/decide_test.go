@@ -201,7 +201,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 				}
 				return r
 			}
-			h := host{Record: parse(c.record), options: &Options{Owner: "ctl1", Power: noPower{}}, now: t0, fenced: t0, owner: ownership{state: claimable}, match: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1"}}}
+			h := host{Record: parse(c.record), options: &Options{Owner: "ctl1", Power: noPower{}}, now: t0, fenced: t0, owner: ownership{state: claimable}, match: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1"}}}
 			h.view = cluster.View{Quorum: true, Nodes: map[string]cluster.Node{"compute-1": {Online: true, Remote: true}}}
 			h.awake = h.Power != record.PowerOff && !h.Unfinished()
 			if c.known != nil {

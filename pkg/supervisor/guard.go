@@ -144,7 +144,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 		silent++
 		now.view.Nodes[name] = cluster.Node{Remote: true}
 		// If the host's name in Nova is not known, the host counts as up there.
-		if m := now.cloud.Named(name); m.State != identity.One || m.Service.Up {
+		if m := now.cloud.Named(name); m.State != identity.Unique || m.Service.Up {
 			believed++
 		}
 	}
@@ -216,7 +216,7 @@ func (w *watch) awake(records []cib.Stored, now snapshot) map[string]bool {
 	awake := map[string]bool{}
 	for _, r := range records {
 		m := now.cloud.Of(r.Record)
-		if _, waits := now.otherFirst(r.Record, m.Service.Host); waits || m.State != identity.One {
+		if _, waits := now.otherFirst(r.Record, m.Service.Host); waits || m.State != identity.Unique {
 			continue
 		}
 		if w.heartbeats.Look(m.Service, r.Since, w.s.Now()) == history.Alive {

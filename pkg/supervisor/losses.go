@@ -254,7 +254,7 @@ func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedH
 	for _, node := range slices.Sorted(maps.Keys(w.coverage.Nodes)) {
 		// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
 		m, n := cloud.Named(w.coverage.Nodes[node].Plug), view.Nodes[node]
-		mute := m.State == identity.One && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
+		mute := m.State == identity.Unique && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
 		if n.Maintenance { // probes would fill the backlog of a pacemaker_remote that is blocked
 			continue
 		}
@@ -316,7 +316,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 			l.record = &of[0]
 		}
 		nodes[l.name] = ""
-		if l.nova.State == identity.One {
+		if l.nova.State == identity.Unique {
 			nodes[l.name] = l.nova.Service.Host
 		}
 	}
@@ -386,7 +386,7 @@ func (u unfencedHost) since() time.Time {
 
 // count returns the instances that Nova has on a host; zero: nobody knows.
 func (w *lossWatch) count(ctx context.Context, l unfencedHost) headcount {
-	if !l.asked || l.nova.State != identity.One {
+	if !l.asked || l.nova.State != identity.Unique {
 		return headcount{}
 	}
 	host := l.nova.Service.Host
@@ -402,7 +402,7 @@ func (w *lossWatch) count(ctx context.Context, l unfencedHost) headcount {
 
 func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) status.Host {
 	host, instances := l.plug, -1
-	if l.asked && l.nova.State == identity.One {
+	if l.asked && l.nova.State == identity.Unique {
 		host = l.nova.Service.Host
 	}
 	if known := w.count(ctx, l); !known.at.IsZero() {

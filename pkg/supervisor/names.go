@@ -17,7 +17,7 @@ import (
 )
 
 func (s *Supervisor) cloud(services []nova.Service) identity.Directory {
-	return identity.NewCloud(services, s.Domain, history.ClockOf(s.Nova.Skew()))
+	return identity.NewDirectory(services, s.Domain, history.ClockOf(s.Nova.Skew()))
 }
 
 // snapshot is what Nova, the store and the cluster say at one look.
@@ -82,7 +82,7 @@ func (s *Supervisor) unclear(ctx context.Context, r record.Record, n snapshot) (
 	m := n.cloud.Of(r)
 	switch m.State {
 	case identity.Unknown:
-		if node := n.cloud.Named(r.NodeName()); node.State == identity.One {
+		if node := n.cloud.Named(r.NodeName()); node.State == identity.Unique {
 			return hostUnknown(r.Host, []string{node.Service.Host}), nil
 		}
 		return hostUnknown(r.Host, n.silent()), nil
@@ -172,8 +172,8 @@ func (e *evacuator) heedOthers(cloud identity.Directory, host string) {
 // toldOf returns the hosts in Nova from which instances may have been sent under a record.
 func toldOf(cloud identity.Directory, r record.Record) []nova.Service {
 	m := cloud.Of(r)
-	if m.State == identity.One {
+	if m.State == identity.Unique {
 		return []nova.Service{m.Service}
 	}
-	return m.Fitting
+	return m.Candidates
 }

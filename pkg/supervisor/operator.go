@@ -145,7 +145,7 @@ func (f found) service(name string) (nova.Service, error) {
 		return nova.Service{}, notKnownYet(name, f.unclear.Host)
 	case f.record == nil:
 		return f.match.Service, f.match.Err()
-	case f.match.State == identity.One && f.cloud.Of(f.record.Record).State == identity.One:
+	case f.match.State == identity.Unique && f.cloud.Of(f.record.Record).State == identity.Unique:
 		return f.match.Service, nil
 	}
 	return nova.Service{}, nil

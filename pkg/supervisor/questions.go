@@ -83,7 +83,7 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 // canLeave reports whether a host that stays off has instances that could leave it.
 func (w *watch) canLeave(ctx context.Context, service nova.Service) (bool, error) {
 	servers, err := w.s.Nova.Servers(ctx, service.Host)
-	on := choice.Host{Zone: service.Zone}
+	on := choice.HostFacts{Zone: service.Zone}
 	return slices.ContainsFunc(servers,
 		func(i nova.Server) bool { return evacuate.Stays(i, on, w.s.Policy) == evacuate.NoReason }), err
 }

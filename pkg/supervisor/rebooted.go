@@ -87,7 +87,7 @@ func (w *lossWatch) lookAtGuests(ctx context.Context, node string, c *comeback) 
 	cloud := w.s.cloud(services)
 	m := cloud.Named(w.coverage.Nodes[node].Plug)
 	// A heartbeat from before the host was back may be from before its outage.
-	if m.State != identity.One || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.back)) {
+	if m.State != identity.Unique || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.back)) {
 		return nil
 	}
 	servers, err := w.s.Nova.Servers(ctx, m.Service.Host)

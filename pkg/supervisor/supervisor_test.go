@@ -44,7 +44,7 @@ type world struct {
 	keepOff  bool
 	slots    int // max_in_flight; 4 if 0
 	total    int // of all hosts together; 0: as by default
-	choice   choice.Rules
+	choice   choice.Set
 	leaves   bool // leaves instances on their host that were in error when it died
 	refence  bool
 	deaf     bool   // the store reports no changes of the records

@@ -126,7 +126,7 @@ func (u unfencedHost) judge() unfenced {
 
 // told reports whether Nova has said when it last heard from the host.
 func (u unfencedHost) told() bool {
-	return u.asked && u.nova.State == identity.One && !u.nova.Service.Partial
+	return u.asked && u.nova.State == identity.Unique && !u.nova.Service.Partial
 }
 
 // quiet reports whether the host's machine is silent, and Nova has not heard from the host for a minute.

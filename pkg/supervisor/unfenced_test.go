@@ -92,7 +92,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
 				answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
-				nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+				nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
 			if got != c.want {
@@ -157,7 +157,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
 			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
-			othersHeard: true, nova: identity.Match{State: identity.One, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+			othersHeard: true, nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)
 		}

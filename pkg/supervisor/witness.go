@@ -75,7 +75,7 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		m := cloud.Named(f.Target)
 		service := m.Service
 		switch {
-		case !f.CutPower(), m.State != identity.One, len(of[service.Host]) > 0, len(identity.Recorded(all, f.Target)) > 0,
+		case !f.CutPower(), m.State != identity.Unique, len(of[service.Host]) > 0, len(identity.Recorded(all, f.Target)) > 0,
 			s.Now().Sub(f.Completed) > missedSince:
 		// the host is back, or an operator has changed its service
 		case cloud.Clock.Fenced(f.Completed).Over(history.Stamp(service.Updated)):
@@ -246,7 +246,7 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 		return err
 	}
 	m := s.cloud(services).Named(lost.host)
-	if m.State != identity.One {
+	if m.State != identity.Unique {
 		return m.Err()
 	}
 	if !m.Service.ForcedDown || m.Service.DisabledReason != lost.reason {

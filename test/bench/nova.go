@@ -198,7 +198,7 @@ func novaService(ctx context.Context, client *nova.Client) (nova.Service, error)
 	if err != nil {
 		return nova.Service{}, err
 	}
-	m := identity.NewCloud(services, "", history.Clock{}).Named(novaHost)
+	m := identity.NewDirectory(services, "", history.Clock{}).Named(novaHost)
 	return m.Service, m.Err()
 }
 

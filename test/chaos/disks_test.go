@@ -13,7 +13,7 @@ import (
 
 // disks is what the operator has chosen for instances whose disks are on their hosts.
 type disks struct {
-	rules choice.Rules
+	rules choice.Set
 	// changing: an operator changes, in an aggregate, whether the hosts share their disks.
 	changing bool
 	// stops: some instances are to come back stopped, which with oldAPIs not every nova-api can do.
@@ -27,7 +27,7 @@ type disks struct {
 // stays is the tag of instances that rules leaves on their hosts.
 const stays = "stay"
 
-var rules = choice.List{{Do: choice.Leave, What: "tag", Name: stays}}
+var rules = choice.List{{Action: choice.Leave, What: "tag", Name: stays}}
 
 // onDisk is the name of instances that were booted from an image.
 const onDisk = "disk"

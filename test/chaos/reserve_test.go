@@ -35,7 +35,7 @@ func (w *world) standsBy(host string) bool {
 	services, _ := novasim.Direct{Cloud: w.cloud}.Services(w.t.Context())
 	for _, s := range services {
 		if s.Host == host {
-			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && choice.StandsBy(s)
+			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && choice.IsReserved(s)
 		}
 	}
 	return false

@@ -40,12 +40,12 @@ func (w *world) putInTiers(cfg *novasim.Config) {
 	}
 	w.tiers.mixed = w.chance("mixed tiers") < 0.4
 	if w.chance("changing tiers") < 0.3 {
-		w.tiers.changing, w.tiers.rules = true, choice.Tiers{{Tier: 1, Mark: choice.Rule{What: "tag", Name: before}}}
+		w.tiers.changing, w.tiers.rules = true, choice.Tiers{{Tier: 1, Selector: choice.Rule{What: "tag", Name: before}}}
 		w.count("tiers that users can change")
 		return
 	}
 	w.count("tiers by flavor")
-	w.tiers.rules = choice.Tiers{{By: choice.ByTier, Mark: choice.Rule{What: "flavor", Name: "tier"}}}
+	w.tiers.rules = choice.Tiers{{By: choice.ByTier, Selector: choice.Rule{What: "flavor", Name: "tier"}}}
 	if w.tiers.mixed { // on a small host the doubt covers all instances, in whatever order
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 25, Host: w.hosts[0]})
 	}

@@ -1402,7 +1402,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
-		if m := identity.NewCloud(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == identity.One && !m.Silent {
+		if m := identity.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == identity.Unique && !m.Silent {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
 			witness := clock.Recorded(s.Record, told, w.machine(at), history.Appeared{Before: w.clock(at)()}).Tell(s.NovaMarker())
