@@ -13,7 +13,7 @@ import (
 // noteArrivals finds the instances that have left the host and are to be stopped.
 func (e *Engine) noteArrivals(s Situation) {
 	for id, a := range s.Attempts {
-		if a.Stop && !s.History.Lists(id) && !a.unseen(s.History.Began) {
+		if a.Stop && !s.History.HasInstance(id) && !a.unseen(s.History.Began) {
 			e.arrived[id] = true
 		}
 	}
@@ -24,7 +24,7 @@ func (e *Engine) noteArrivals(s Situation) {
 func (e *Engine) askArrivals(ctx context.Context, s Situation) {
 	e.stopUnknown = 0
 	var away error
-	for _, id := range s.History.SentAgain {
+	for _, id := range s.History.MovedOnRetry {
 		if _, ours := s.Attempts[id]; ours || e.stopKnown[id] {
 			continue
 		}
@@ -57,7 +57,7 @@ func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
 		accepted := sent && !a.Refused && !a.unseen(s.History.Began)
-		if i.State != Rebuilding && !accepted || s.History.Lists(i.ID) || s.History.Has(i.ID) {
+		if i.State != Rebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
 			continue
 		}
 		says := deleted(i)

@@ -14,7 +14,7 @@ type Attempt struct {
 	// Answered is when this process noticed the last answer, or its loss.
 	Answered time.Time
 	// Lost is not zero if the answer was lost and the request may still take effect.
-	Lost history.Late
+	Lost history.InFlightWindow
 	// LastRecord is the highest id among the instance's evacuation records when
 	// the request was sent. A record with a higher id belongs to the request.
 	LastRecord int
@@ -48,7 +48,7 @@ func (a Attempt) unseen(began time.Time) bool { return a.Pending || !a.Answered.
 
 // lost reports whether the request may still be under way: its answer was lost, and Nova shows no record of it.
 func (a Attempt) lost(of history.Instance) bool {
-	return a.Lost.Possible() && !of.Shows(a.LastRecord)
+	return a.Lost.Open() && !of.HasEvacuationAfter(a.LastRecord)
 }
 
 // Learn returns the attempts, completed by what a new look at Nova shows of them. If an instance is
@@ -62,7 +62,7 @@ func Learn(s Situation, p Policy) map[string]Attempt {
 		}
 	}
 	for id, a := range s.Attempts {
-		if !s.History.Lists(id) && a.unseen(s.History.Began) {
+		if !s.History.HasInstance(id) && a.unseen(s.History.Began) {
 			learned[id] = a
 		}
 	}
@@ -74,19 +74,19 @@ func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
 	if a.unseen(s.History.Began) || a.Over || i.Server.Partial {
 		return a
 	}
-	a.Lost = a.Lost.Look(s.Writes, s.Now, p.APITime)
-	if i.UnderWay || a.lost(i) {
+	a.Lost = a.Lost.Advance(s.Writes, s.Now, p.APITime)
+	if i.InProgress || a.lost(i) {
 		return a
 	}
-	a.Over, a.Lost = true, history.Late{}
+	a.Over, a.Lost = true, history.InFlightWindow{}
 	a.GuestOn = a.guestOn(i)
-	if none := i.FoundNone(); none != nil && none.Dest == i.Guest.Host && i.Shows(a.LastRecord) {
+	if none := i.NoGuestProof(); none != nil && none.Dest == i.Guest.Host && i.HasEvacuationAfter(a.LastRecord) {
 		a.NoGuest = *none
 	}
-	if i.Shows(a.LastRecord) && i.Unfit() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
+	if i.HasEvacuationAfter(a.LastRecord) && i.DestinationRejected() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
 		return a // nova-evac has chosen an unfit host: that is no failure of the instance
 	}
-	if !i.Shows(a.LastRecord) || i.Failed || i.Last.Course.Err != "" {
+	if !i.HasEvacuationAfter(a.LastRecord) || i.Failed || i.Last.Events.Err != "" {
 		a.Failures++
 		a.NotBefore = s.Now.Add(p.Pause(a.Failures))
 	}
@@ -95,11 +95,11 @@ func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
 
 // guestOn returns the host on which a hypervisor has found a guest of the instance, or nothing.
 func (a Attempt) guestOn(i history.Instance) string {
-	none := i.FoundNone()
+	none := i.NoGuestProof()
 	switch {
 	case i.Guest.Exists && i.Guest.Host != "":
 		return i.Guest.Host
-	case none != nil && none.Dest == a.GuestOn && i.Shows(a.LastRecord):
+	case none != nil && none.Dest == a.GuestOn && i.HasEvacuationAfter(a.LastRecord):
 		return ""
 	}
 	return a.GuestOn

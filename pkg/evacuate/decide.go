@@ -20,7 +20,7 @@ func Decide(s Situation, p Policy) Plan {
 		if s.WantedBack && mayStay(of, i, s) {
 			of.State, of.Reason = reasons[HostWantedBack], HostWantedBack
 		}
-		if of.State == Skipped && s.guest(i).Moving && i.Server.VMState == "active" {
+		if of.State == Skipped && s.guest(i).LiveMigrating && i.Server.VMState == "active" {
 			if !s.NeverOff {
 				plan.Keep = append(plan.Keep, of.ID)
 			} else if !s.Source.On() {
@@ -50,9 +50,9 @@ func decideHost(plan *Plan, s Situation) {
 	// which it was. So the host counts as off if its nova-compute and its machine are silent now.
 	off := s.MachineOff && !service.Up && s.Heartbeat == history.Silent && s.Source == SourceOff
 	// The host's evacuations show that it was forced down before. Now it is up, so somebody has let it in.
-	letIn := !service.ForcedDown && service.Up && s.History.Evacuated
-	plan.Returned = !s.WasDown && (letIn || s.History.Heard && !off)
-	plan.LetIn = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Whole || s.WantedBack)
+	letIn := !service.ForcedDown && service.Up && s.History.EvacuationStarted
+	plan.Returned = !s.WasDown && (letIn || s.History.HeartbeatAfterFencing && !off)
+	plan.LetIn = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Intact || s.WantedBack)
 	disable, needed := service.ForceDownUpdate(s.DisabledReason)
 	plan.Disable, plan.ForceDown = disable, needed && !s.WasDown && !plan.Returned
 	if service.ForcedDown && !s.Source.Safe() {
@@ -65,7 +65,7 @@ func decideHost(plan *Plan, s Situation) {
 // an operator has to look first: its power device may have switched off another host.
 func keepsAll(s Situation) bool {
 	sent := func(i history.Instance) bool { return len(i.Evacuations) > 0 }
-	return !s.History.Evacuated && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
+	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
 }
 
 // slotTime is the longest time for which a rebuild holds its slot.
@@ -85,7 +85,7 @@ func busy(plan Plan, s Situation) int {
 	// A request without an answer holds its slot even if Nova does not
 	// list its instance any more: only the answer says what became of it.
 	for id, a := range s.Attempts {
-		if a.Pending && !s.History.Lists(id) {
+		if a.Pending && !s.History.HasInstance(id) {
 			n++
 		}
 	}

@@ -30,17 +30,17 @@ type scene struct {
 	Since    time.Time
 	Skew     time.Duration
 	Back     map[string]bool
-	Snapshot history.Look
+	Snapshot history.Snapshot
 }
 
 // situation returns the scene's situation, with its history.
 func (s scene) situation() Situation {
 	look := s.Snapshot
 	look.Host, look.Now, look.Clock = "src", s.Now, history.Clock{Ahead: s.Skew}
-	look.Fenced = look.Clock.Fenced(s.Since)
-	look.SeenOn, look.Back, look.Asked = s.Source != SourceOff, s.Back, map[int]time.Time{}
-	for id := range look.Courses {
-		look.Asked[id] = s.Now
+	look.Fenced = look.Clock.LocalFencing(s.Since)
+	look.SeenPoweredOn, look.PoweredOn, look.EventsFetchedAt = s.Source != SourceOff, s.Back, map[int]time.Time{}
+	for id := range look.Events {
+		look.EventsFetchedAt[id] = s.Now
 	}
 	s.History = history.Read(look)
 	return s.Situation
@@ -52,7 +52,7 @@ func (s scene) decide(p Policy) Plan { return Decide(s.situation(), p) }
 // blank returns the scene without any sentence: names, faults, and what Nova said of a failure.
 func (s scene) blank() scene {
 	s.Snapshot.Servers, s.Attempts = slices.Clone(s.Snapshot.Servers), maps.Clone(s.Attempts)
-	s.Snapshot.Courses = maps.Clone(s.Snapshot.Courses)
+	s.Snapshot.Events = maps.Clone(s.Snapshot.Events)
 	for n := range s.Snapshot.Servers {
 		one := &s.Snapshot.Servers[n]
 		one.Name = ""
@@ -64,11 +64,11 @@ func (s scene) blank() scene {
 		a.Err = ""
 		s.Attempts[id] = a
 	}
-	for id, c := range s.Snapshot.Courses {
+	for id, c := range s.Snapshot.Events {
 		if c.Err != "" {
 			c.Err = "?" // that there is an error is a fact
 		}
-		s.Snapshot.Courses[id] = c
+		s.Snapshot.Events[id] = c
 	}
 	return s
 }
@@ -78,7 +78,7 @@ func (s scene) blank() scene {
 func at(change func(*scene)) scene {
 	s := scene{
 		Situation: Situation{Now: t0.Add(time.Minute), Attempts: map[string]Attempt{}}, Since: t0,
-		Snapshot: history.Look{
+		Snapshot: history.Snapshot{
 			Began:    t0.Add(time.Minute),
 			Services: []nova.Service{{Host: "src", ForcedDown: true}, {Host: "d1", Up: true, Enabled: true}, {Host: "d2", Up: true, Enabled: true}},
 		},
@@ -345,7 +345,7 @@ func TestDecide(t *testing.T) {
 			name: "after a lost answer the instance is left alone for the API's time, and keeps its slot",
 			s: at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
-				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.Late{Since: answered, Until: answered.Add(time.Minute)}}
+				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}}
 			}),
 			want: "a:doubtful b:waiting c:waiting", send: "b", wait: "Nova's answer about vm-a was lost.",
 		},
@@ -354,7 +354,7 @@ func TestDecide(t *testing.T) {
 			s: at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "accepted", "")}
-				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.Late{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
+				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
 			}),
 			want: "a:rebuilding",
 		},
@@ -363,7 +363,7 @@ func TestDecide(t *testing.T) {
 			s: at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "failed", "d1")}
-				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.Late{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
+				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
 			}),
 			want: "a:waiting", send: "ad2", // a, to d2: its rebuild failed on d1
 		},
@@ -471,8 +471,8 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].Updated = s.Now // Nova still hears others
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "")}
-				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}, "b": {"src", "d1", "d2"}}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(11 * time.Second)}}
+				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}, "b": {"src", "d1", "d2"}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:waiting b:rebuilding", send: "a",
 		},
@@ -485,8 +485,8 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].Updated = s.Now // Nova still hears others
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b"), rebuilding("c"), rebuilding("d")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "d1"), evacuation(3, "c", "accepted", "d1"), evacuation(4, "d", "accepted", "d1")}
-				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(3 * time.Minute)}, 2: {Sent: t0.Add(3 * time.Minute)}, 3: {}, 4: {Sent: t0.Add(11 * time.Second)}}
+				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(3 * time.Minute)}, 2: {Sent: t0.Add(3 * time.Minute)}, 3: {}, 4: {Sent: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding c:rebuilding d:waiting", send: "",
 		},
@@ -498,7 +498,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[1].Updated = t0.Add(-time.Hour)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
-				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}}
+				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 			}),
 			want: "a:rebuilding",
 			wait: "vm-a is stuck. Only then, to start it again: openstack server set --state error a",
@@ -510,7 +510,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
 				s.Snapshot.Evacuations[0].Created = t0.Add(40 * time.Second)
-				s.Snapshot.Headed = map[string][]string{"a": {"src", "d1"}}
+				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 			}),
 			want: "a:rebuilding",
 		},
@@ -520,7 +520,7 @@ func TestDecide(t *testing.T) {
 				died(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
-				s.Snapshot.Headed = map[string][]string{"a": {"src"}}
+				s.Snapshot.Allocations = map[string][]string{"a": {"src"}}
 			}),
 			want: "a:rebuilding",
 		},
@@ -565,7 +565,7 @@ func TestDecide(t *testing.T) {
 					s.Snapshot.Servers, s.Snapshot.Evacuations = append(s.Snapshot.Servers, one), append(s.Snapshot.Evacuations, m)
 				}
 				hour := t0.Add(-time.Hour)
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Started: hour}, 2: {Started: hour, Failed: true}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Started: hour}, 2: {Started: hour, Failed: true}}
 			}),
 			want: "a:waiting b:waiting", send: "ad1 b",
 		},
@@ -578,7 +578,7 @@ func TestDecide(t *testing.T) {
 					m.Source, m.Created, m.Updated = "d1", t0.Add(-time.Minute), t0.Add(20*time.Second)
 					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, m)
 				}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Ended: t0.Add(-40 * time.Second)}, 2: {Ended: t0.Add(15 * time.Second)}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Ended: t0.Add(-40 * time.Second)}, 2: {Ended: t0.Add(15 * time.Second)}}
 			}),
 			want: "a:waiting b:skipped c:waiting", send: "a c",
 		},
@@ -612,7 +612,7 @@ func TestDecide(t *testing.T) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "")}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}, 2: {}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}, 2: {}}
 			}),
 			want: "a:waiting b:rebuilding", send: "a", wait: "starting on other hosts",
 		},
@@ -622,7 +622,7 @@ func TestDecide(t *testing.T) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "a", "accepted", "")}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Err: "MessagingTimeout"}}
 			}),
 			want: "a:rebuilding",
 		},
@@ -635,8 +635,8 @@ func TestDecide(t *testing.T) {
 				later.Created, later.Updated = t0.Add(20*time.Second), t0.Add(25*time.Second)
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "d1"), evacuation(2, "b", "accepted", "d2"), evacuation(3, "c", "accepted", ""), later}
 				sent := nova.RebuildEvents{Sent: t0.Add(11 * time.Second)}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: sent, 2: sent, 3: sent}
-				s.Snapshot.Headed = map[string][]string{"c": {"d1", "src"}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: sent, 2: sent, 3: sent}
+				s.Snapshot.Allocations = map[string][]string{"c": {"d1", "src"}}
 			}),
 			want: "a:waiting b:rebuilding c:waiting d:rebuilding",
 		},
@@ -650,7 +650,7 @@ func TestDecide(t *testing.T) {
 				later, too := evacuation(4, "d", "pre-migrating", "d1"), evacuation(5, "e", "pre-migrating", "d2")
 				later.Created, too.Created = t0.Add(20*time.Second), t0.Add(20*time.Second)
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "d1"), evacuation(2, "b", "accepted", "d2"), evacuation(3, "c", "accepted", "d2"), later, too}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(18 * time.Second)}, 3: {Sent: t0.Add(11 * time.Second), Started: t0.Add(12 * time.Second)}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(11 * time.Second)}, 2: {Sent: t0.Add(18 * time.Second)}, 3: {Sent: t0.Add(11 * time.Second), Started: t0.Add(12 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding c:rebuilding d:rebuilding e:rebuilding",
 		},
@@ -686,7 +686,7 @@ func TestDecide(t *testing.T) {
 				died(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second), Started: t0.Add(11 * time.Second)}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second), Started: t0.Add(11 * time.Second)}}
 			}),
 			want: "a:waiting", send: "a",
 		},
@@ -696,7 +696,7 @@ func TestDecide(t *testing.T) {
 				died(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1"), evacuation(2, "b", "completed", "d1")}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second)}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second)}}
 			}),
 			want: "a:rebuilding b:rebuilding",
 		},
@@ -711,7 +711,7 @@ func TestDecide(t *testing.T) {
 					m.Created = t0.Add(100 * time.Second)
 					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, m)
 				}
-				s.Snapshot.Courses = map[int]nova.RebuildEvents{2: {Started: t0.Add(101 * time.Second), Failed: true}}
+				s.Snapshot.Events = map[int]nova.RebuildEvents{2: {Started: t0.Add(101 * time.Second), Failed: true}}
 			}),
 			want: "a:rebuilding b:waiting", send: "bd1",
 		},
@@ -757,7 +757,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
 			s: at(func(s *scene) {
-				s.Doubt = history.Late{Since: t0, Until: s.Now.Add(time.Second)}
+				s.Doubt = history.InFlightWindow{Since: t0, Until: s.Now.Add(time.Second)}
 				paused := server("d")
 				paused.VMState = "paused" // the dead owner may have had another policy
 				s.Snapshot.Servers = []nova.Server{server("a"), rebuilding("b"), server("c"), paused}
@@ -806,7 +806,7 @@ func TestDoneIsCountedFromNovaAlone(t *testing.T) {
 		s.Snapshot.Evacuations = []nova.Migration{old, evacuation(2, "a", "failed", "d1"), evacuation(3, "a", "done", "d2"),
 			evacuation(4, "b", "completed", "d1"), evacuation(5, "c", "done", "d1"), evacuation(6, "d", "error", "")}
 	})
-	if done := s.situation().History.Left; done != 2 {
+	if done := s.situation().History.MovedCount; done != 2 {
 		t.Errorf("%d done; a and b are, c is still on the host, d failed and was deleted, x is of an earlier time", done)
 	}
 }
@@ -858,9 +858,9 @@ func TestLearn(t *testing.T) {
 		{"one whose answer was lost is not over before its time",
 			at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
-				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.Late{Since: answered, Until: s.Now.Add(time.Second)}}
+				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: s.Now.Add(time.Second)}}
 			}),
-			Attempt{Answered: answered, Lost: history.Late{Since: answered, Until: t0.Add(61 * time.Second)}}},
+			Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: t0.Add(61 * time.Second)}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if diff := cmp.Diff(c.want, Learn(c.s.situation(), policy)["a"], cmpopts.EquateComparable(history.Time{})); diff != "" {
@@ -1175,12 +1175,12 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 // d1 fails for want of space. Records cross: its end stands in the record of the earlier evacuation.
 func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown, s.Now, s.Snapshot.Moving = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
+		s.WasDown, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
 		s.Snapshot.Servers = []nova.Server{inError("a")}
 		s.Snapshot.Servers[0].Fault, s.Snapshot.Servers[0].Updated = "No space left on device", t0.Add(70*time.Second)
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1"), evacuation(2, "a", "accepted", "d1")}
 		s.Snapshot.Evacuations[0].Updated, s.Snapshot.Evacuations[1].Created = t0.Add(70*time.Second), t0.Add(60*time.Second)
-		s.Snapshot.Courses = map[int]nova.RebuildEvents{2: {Sent: t0.Add(61 * time.Second), Started: t0.Add(62 * time.Second), Failed: true}}
+		s.Snapshot.Events = map[int]nova.RebuildEvents{2: {Sent: t0.Add(61 * time.Second), Started: t0.Add(62 * time.Second), Failed: true}}
 		s.Snapshot.Began = s.Now
 		s.Attempts["a"] = Attempt{Answered: t0.Add(61 * time.Second), LastRecord: 1, GuestOn: "d1"}
 	})
@@ -1240,7 +1240,7 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	if plan := s.decide(p); plan.Instances[0].State != Skipped {
 		t.Errorf("before the answer: %+v", plan.Instances)
 	}
-	s.Snapshot.Courses = map[int]nova.RebuildEvents{1: {Sent: t0.Add(-time.Minute), Started: t0.Add(-55 * time.Second)}}
+	s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(-time.Minute), Started: t0.Add(-55 * time.Second)}}
 	if plan := s.decide(p); plan.Instances[0].State != Waiting || plan.Instances[1].State != Skipped || plan.Send[0].Dest != "d1" {
 		t.Errorf("after it: %+v", plan.Instances)
 	}
@@ -1316,8 +1316,8 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 			s := at(func(s *scene) {
 				s.WasDown, s.On = true, choice.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 				one := server("a")
-				one.VMState, one.Updated = c.vmState, t0.Add(history.LongRebuild+time.Minute) // an operator did it
-				s.Now = t0.Add(history.LongRebuild + 2*time.Minute)
+				one.VMState, one.Updated = c.vmState, t0.Add(history.RebuildOverdue+time.Minute) // an operator did it
+				s.Now = t0.Add(history.RebuildOverdue + 2*time.Minute)
 				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{one}, c.records
 			})
 			plan := s.decide(stop)
@@ -1364,7 +1364,7 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 			s := at(func(s *scene) {
 				s.WasDown, s.NeverOff, s.Source, s.On = true, c.neverOff, c.source, choice.HostFacts{HasAggregates: true}
 				s.Snapshot.Servers = []nova.Server{onDisk("a")}
-				s.Snapshot.Moving = map[string]string{"a": "compute-2"}
+				s.Snapshot.LiveMigrations = map[string]string{"a": "compute-2"}
 			})
 			p := DefaultPolicy
 			p.Choice.LocalDisks = choice.Leave
@@ -1379,7 +1379,7 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 func TestTheWaitForNovasLastRecordBeginsAnewWhereMoreWasToDo(t *testing.T) {
 	now := t0
 	e := &Engine{Now: func() time.Time { return now }}
-	open := history.History{Closing: 1}
+	open := history.History{UnfinalizedCount: 1}
 	if e.over(true, open) {
 		t.Error("it does not wait")
 	}

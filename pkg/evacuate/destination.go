@@ -41,7 +41,7 @@ func (r *router) route(send Send, i Verdict, of history.Instance) Send {
 		candidates = r.s.peers()
 	}
 	switch guest := r.s.guest(of); {
-	case guest.State == history.GuestInReach:
+	case guest.State == history.GuestHostUsable:
 		send.Dest = guest.Host
 	case i.SharedDisk:
 		send.Dest, send.Former = r.peer(of, candidates), r.former(of, candidates)
@@ -61,7 +61,7 @@ func (r *router) former(of history.Instance, candidates []string) []string {
 	if !r.s.Continued && !r.s.Sent[of.Server.ID] {
 		return nil
 	}
-	if len(of.Tried())+len(r.s.Attempts[of.Server.ID].Unfit) == 0 {
+	if len(of.FailedHosts())+len(r.s.Attempts[of.Server.ID].Unfit) == 0 {
 		return candidates // instances share the list
 	}
 	return r.s.untried(of, candidates)
@@ -71,7 +71,7 @@ func (r *router) former(of history.Instance, candidates []string) []string {
 // chooses. That would choose the emptiest host, which is the one on which every rebuild fails. If the named host will
 // not do, that costs nothing, and the scheduler chooses the next time. It also chooses once every host was tried.
 func (r *router) elsewhere(of history.Instance) string {
-	if of.Last == nil || of.Last.Dest == "" || !of.Tried()[of.Last.Dest] || of.Unfit() {
+	if of.Last == nil || of.Last.Dest == "" || !of.FailedHosts()[of.Last.Dest] || of.DestinationRejected() {
 		return ""
 	}
 	hosts := r.s.untried(of, r.s.inZoneOf(of.Last.Dest, r.usable))
@@ -119,7 +119,7 @@ func (s Situation) inZoneOf(host string, hosts []string) []string {
 
 // untried returns the hosts that have neither failed nor refused an instance since the fencing.
 func (s Situation) untried(of history.Instance, hosts []string) []string {
-	tried, unfit := of.Tried(), s.Attempts[of.Server.ID].Unfit
+	tried, unfit := of.FailedHosts(), s.Attempts[of.Server.ID].Unfit
 	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return tried[host] || slices.Contains(unfit, host) })
 }
 
@@ -136,7 +136,7 @@ func (s Situation) tries(of history.Instance, since time.Time) map[string]int {
 // last peer has refused it, and one more for each request since. It is 0 while a peer is untried, or if the last request
 // has failed for another reason. Only requests since a moment count, as in tries.
 func (s Situation) peersFull(of history.Instance, since time.Time) int {
-	if !of.Unfit() {
+	if !of.DestinationRejected() {
 		return 0
 	}
 	tries, n := s.tries(of, since), 1

@@ -93,12 +93,12 @@ type Engine struct {
 	First func()
 	// Source returns what is known of the host's power, given what the heartbeats of its nova-compute say. It
 	// is asked at every look and before every request, so it must not wait. nil: only the heartbeats tell.
-	Source func(history.Sign) SourceState
+	Source func(history.Liveness) SourceState
 	// Slots returns how many instances of the host may be under way now, if so many
 	// hosts take instances. A lower number than before ends nothing that is under
 	// way. Policy.MaxInFlight is the upper bound, and the number if Slots is nil.
 	Slots func(destinations int) int
-	// Others returns which hosts were fenced, for Look.Back and Look.Living. nil: no such host is known.
+	// Others returns which hosts were fenced, for Look.PoweredOn and Look.MaybeRunning. nil: no such host is known.
 	Others func([]nova.Service) (back, living map[string]bool)
 	// GoesHome reports whether the host can be powered on after the evacuation. nil: it cannot.
 	GoesHome func() bool
@@ -118,10 +118,10 @@ type Engine struct {
 
 	words        func(Plan, Situation) []record.Message // Words, or a test's function that makes none
 	fencing      history.FencingTime
-	writes       history.Writes    // to Nova's database
-	late         history.Late      // what an earlier owner may have sent
-	moving       map[string]string // where instances were being live-migrated to; nil: not asked yet
-	traces       map[int]traced    // by the ids of evacuation records
+	writes       history.WriteTracker   // to Nova's database
+	late         history.InFlightWindow // what an earlier owner may have sent
+	moving       map[string]string      // where instances were being live-migrated to; nil: not asked yet
+	traces       map[int]traced         // by the ids of evacuation records
 	noAnswer     map[question]noAnswer
 	aggregates   []nova.Aggregate      // of the host
 	toldAt       time.Time             // when Nova has told the aggregates; zero: it has not
@@ -132,7 +132,7 @@ type Engine struct {
 	told         bool      // Nova was told that the host is down, and our claim
 	wasDown      bool      // both were read back
 	heartbeats   history.Heartbeats
-	heartbeat    history.Sign
+	heartbeat    history.Liveness
 	tiersBegun   map[int]bool
 	closeUntil   time.Time // until then Run waits for Nova to mark all evacuations done
 	heardUntil   time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
@@ -242,7 +242,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	defer e.abandon()
 	e.heartbeats, e.arrived, e.noAnswer = history.Heartbeats{}, map[string]bool{}, map[question]noAnswer{}
 	e.tiersBegun, e.stopKnown, e.roomSince = map[int]bool{}, map[string]bool{}, e.Now()
-	if e.writes, e.late = (history.Writes{}), (history.Late{}); e.Doubt {
+	if e.writes, e.late = (history.WriteTracker{}), (history.InFlightWindow{}); e.Doubt {
 		e.late.Since = e.Now()
 	}
 	failed := 0
@@ -272,7 +272,7 @@ func (e *Engine) Run(ctx context.Context) error {
 }
 
 // DoubtOver reports whether no request of an earlier owner can take effect any more.
-func (e *Engine) DoubtOver() bool { return !e.late.Possible() }
+func (e *Engine) DoubtOver() bool { return !e.late.Open() }
 
 // step looks once and acts on it. It returns the pause until the next look.
 func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, err error) {
@@ -322,23 +322,23 @@ func (e *Engine) over(settled bool, h history.History) bool {
 	case e.closeUntil.IsZero():
 		e.closeUntil = e.Now().Add(closeTime)
 	}
-	return h.Closing+e.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
+	return h.UnfinalizedCount+e.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
 }
 
 // report reports what a plan means, in numbers and in words.
 func (e *Engine) report(plan Plan, s Situation) {
 	p := Progress{
-		Counts: record.Counts{Done: s.History.Left, Total: s.History.Left + len(plan.Instances),
+		Counts: record.Counts{Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
 			Failed: plan.Count(Failed), Skipped: plan.Count(Skipped)},
 		InFlight: plan.Count(Sent, Rebuilding) + len(plan.Send),
 		Wait:     e.words(plan, s), Instances: plan.Instances,
-		Held: plan.Held, Source: s.Source, Begun: s.History.Evacuated, Unanswered: plan.Count(Sent), Why: whys(plan, s),
+		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(Sent), Why: whys(plan, s),
 		NoRoom: noRoom(plan, s.History), Doubtful: plan.Count(Doubtful),
 	}
 	if len(e.orphaned) > 0 {
 		p.Wait = append(p.Wait, orphans(e.orphaned))
 	}
-	if n := s.History.Closing; n > 0 && plan.Settled {
+	if n := s.History.UnfinalizedCount; n > 0 && plan.Settled {
 		p.Wait = append(p.Wait, closing(n))
 	}
 	if n := len(e.arrived); n > 0 {

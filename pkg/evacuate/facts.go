@@ -14,7 +14,7 @@ import (
 
 // on returns the facts about the host by which instances are chosen. It asks only for those that decide about an
 // instance: for the aggregates once in a while, and for each image and root disk once.
-func (e *Engine) on(ctx context.Context, look history.Look) (choice.HostFacts, error) {
+func (e *Engine) on(ctx context.Context, look history.Snapshot) (choice.HostFacts, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	able, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {

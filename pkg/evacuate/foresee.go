@@ -82,7 +82,7 @@ func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func
 }
 
 // observed returns the situation after a look by a process that has sent nothing.
-func (e *Engine) observed(ctx context.Context, look history.Look) (Situation, error) {
+func (e *Engine) observed(ctx context.Context, look history.Snapshot) (Situation, error) {
 	look.Now, look.Clock = e.Now(), e.clock()
 	return e.answer(ctx, look, Situation{Now: look.Now, WasDown: true, History: history.Read(look)})
 }

@@ -24,10 +24,10 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		lost bool
-		want history.Sign // after 50 seconds in which updated_at moves every 10
+		want history.Liveness // after 50 seconds in which updated_at moves every 10
 	}{
 		{"every request was answered", false, history.Alive},
-		{"the answer to one was lost", true, history.Moved},
+		{"the answer to one was lost", true, history.StampChanged},
 	} {
 		now := began
 		e := Engine{Host: "d1", Nova: mute{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),

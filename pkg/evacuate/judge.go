@@ -27,16 +27,16 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 		return i
 	case of.Server.Partial:
 		return is(NotShown)
-	case s.NoAnswer[i.ID] != nil && (of.CameSince || !of.UnderWay):
+	case s.NoAnswer[i.ID] != nil && (of.ArrivedAfterFencing || !of.InProgress):
 		return is(NotTold)
-	case of.CameSince:
+	case of.ArrivedAfterFencing:
 		return is(CameSince)
-	case of.UnderWay:
+	case of.InProgress:
 		i.State, i.Dest, i.Began = Rebuilding, of.Dest, of.Began
 		return i
 	case tried && a.lost(of):
 		return is(AnswerLost)
-	case s.Doubt.Possible():
+	case s.Doubt.Open():
 		return is(SentBefore)
 	}
 	if reason := stays(of, p); reason != NoReason {
@@ -48,33 +48,33 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	i.SharedDisk, missing = s.On.SharesDiskOf(of.Server)
 	// The operator's choice leaves no instance on its host if an evacuation has left its
 	// guest elsewhere, or if its disk is lost: on its host it has nothing to wait for.
-	if (guest.State == history.NoGuest || guest.Moving) && !of.DiskLost() {
+	if (guest.State == history.NoGuest || guest.LiveMigrating) && !of.DiskLost() {
 		i.Choice = chosen
 		switch {
 		case chosen.Missing != choice.Nothing:
 			return is(ChoiceNotTold)
 		case chosen.Skip != choice.NoSkip:
 			return is(stayByChoice[chosen.Skip])
-		case i.SharedDisk && missing == choice.Nothing && guest.MayLive() && !s.On.Peers()[guest.Host]:
+		case i.SharedDisk && missing == choice.Nothing && guest.MayRun() && !s.On.Peers()[guest.Host]:
 			// A rebuild there would make a blank disk, and one anywhere else a second guest.
 			return is(LocalDisk)
 		}
 	}
-	if missing != choice.Nothing && guest.State != history.GuestInReach {
+	if missing != choice.Nothing && guest.State != history.GuestHostUsable {
 		i.Choice.Missing = missing
 		return is(ChoiceNotTold)
 	}
 	if reason := staysHome(i, of, s); reason != NoReason {
 		return is(reason)
 	}
-	if i.SharedDisk && !guest.MayLive() && waitsForPeer(of, s, p) {
+	if i.SharedDisk && !guest.MayRun() && waitsForPeer(of, s, p) {
 		return is(NoPeer)
 	}
 	i.Reason = lastFailure(of, a)
 	switch {
 	case s.Now.Before(a.NotBefore):
 		i.State = Failed
-	case guest.State == history.GuestOutOfReach:
+	case guest.State == history.GuestHostUnusable:
 		i.State, i.GuestAt = Failed, guest.Host
 	default:
 		i.State, i.Reset = Waiting, resetFor(i, of, s)
@@ -135,7 +135,7 @@ func staysHome(i Verdict, of history.Instance, s Situation) Reason {
 		return NoSuchEvacuation
 	case !s.GoesHome, !intact(of, s):
 		return NoReason
-	case of.FoundNoHost() && of.NoHostSince(s.RoomSince) >= enoughTries:
+	case of.NoValidHost() && of.NoValidHostCount(s.RoomSince) >= enoughTries:
 		return NoRoom
 	case i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.RoomSince) >= peerWait,
 		i.SharedDisk && s.peersFull(of, s.RoomSince) >= enoughTries:
@@ -151,7 +151,7 @@ func staysHome(i Verdict, of history.Instance, s Situation) Reason {
 // intact reports whether an instance can run on its host again. It has no guest elsewhere, and no evacuation that waits
 // in a queue or for which the start of the host's nova-compute destroys its disk.
 func intact(of history.Instance, s Situation) bool {
-	return s.guest(of).State == history.NoGuest && !of.DiskInDoubt()
+	return s.guest(of).State == history.NoGuest && !of.DiskMayBeLost()
 }
 
 // failsEverywhere reports whether enough rebuilds of an instance have failed: on as many hosts, or on all that it can be
@@ -202,9 +202,9 @@ func lastFailure(of history.Instance, a Attempt) Reason {
 	switch {
 	case of.Failed:
 		return RebuildFailed
-	case of.Last != nil && of.Last.Outcome == history.GivenUp:
+	case of.Last != nil && of.Last.Outcome == history.Abandoned:
 		return GivenUp
-	case of.Last != nil && of.Last.Outcome == history.Lost:
+	case of.Last != nil && of.Last.Outcome == history.MessageLost:
 		return Lost
 	case a.Refused:
 		return RequestFailed
@@ -220,26 +220,26 @@ func lastFailure(of history.Instance, a Attempt) Reason {
 func mayStay(i Verdict, of history.Instance, s Situation) bool {
 	guest := s.guest(of)
 	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold && i.Reason != NotShown) &&
-		(guest.State == history.NoGuest || guest.Moving) && !of.DiskLost()
+		(guest.State == history.NoGuest || guest.LiveMigrating) && !of.DiskLost()
 }
 
 // guest returns where an instance may have a guest that Nova does not know of. What
 // Nova shows now counts first, then what it has shown of this process's attempts.
 func (s Situation) guest(of history.Instance) history.Guest {
 	a, guest := s.Attempts[of.Server.ID], of.Guest
-	if !guest.Exists && guest.Host == a.NoGuest.Dest && !guest.Written.After(a.NoGuest.Updated) {
+	if !guest.Exists && guest.Host == a.NoGuest.Dest && !guest.RecordUpdated.After(a.NoGuest.Updated) {
 		guest = history.Guest{}
 	}
 	on := a.GuestOn
 	if guest.State != history.NoGuest || on == "" {
 		return guest
 	}
-	g := history.Guest{State: history.GuestOutOfReach, Host: on, Exists: true}
+	g := history.Guest{State: history.GuestHostUnusable, Host: on, Exists: true}
 	switch service, listed := s.History.ServiceOf(on); {
 	case !listed, service.ForcedDown:
 		g.State = history.GuestDead
 	case history.Usable(service):
-		g.State = history.GuestInReach
+		g.State = history.GuestHostUsable
 	}
 	return g
 }
@@ -249,6 +249,6 @@ func (s Situation) guest(of history.Instance) history.Guest {
 // it after that (nova/compute/manager.py, _do_rebuild_instance): its destination may have died in between, even
 // before the host's last fencing.
 func mayHaveBeenStopped(of history.Instance) bool {
-	unfinished := of.DiskInDoubt() // an evacuation from the host has neither failed nor moved it
-	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.CameBefore || unfinished)
+	unfinished := of.DiskMayBeLost() // an evacuation from the host has neither failed nor moved it
+	return of.Server.VMState == "error" || of.Server.VMState == "active" && (of.Last != nil || of.ArrivedBeforeFencing || unfinished)
 }

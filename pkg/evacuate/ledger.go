@@ -56,7 +56,7 @@ func (l *Ledger) Open() bool {
 
 // open reports whether the request has no answer, or may be under way although its answer
 // was lost.
-func (a Attempt) open() bool { return a.Pending || a.Lost.Possible() }
+func (a Attempt) open() bool { return a.Pending || a.Lost.Open() }
 
 // begin opens the ledger for another evacuation. It forgets the
 // requests that are over, as a new owner knows nothing of them either.
@@ -79,13 +79,13 @@ func (l *Ledger) planned(plan Plan, s Situation) {
 	}
 	for n, i := range plan.Instances {
 		of := s.History.Instances[n]
-		l.newest[i.ID] = of.Newest()
+		l.newest[i.ID] = of.NewestRecordID()
 		_, taken := l.slots[i.ID]
 		switch {
 		case states[i.State].slot:
 			l.slots[i.ID] = before[i.ID]
 		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.Sending:
-		case l.untroubled(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Questions(history.ToSend).None():
+		case l.untroubled(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Queries(history.Submit).IsZero():
 			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Choice.Stopped}, i, of))
 		}
 	}
@@ -168,7 +168,7 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	}
 	switch {
 	case errors.Is(err, nova.ErrUnknownOutcome):
-		a.Lost = history.Late{Since: now}
+		a.Lost = history.InFlightWindow{Since: now}
 	case errors.Is(err, nova.ErrAnswered): // the next look tells what came of it
 	case unknownHost, errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
 		// The instance is not at fault, so its pause does not grow.

@@ -18,21 +18,21 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	if err != nil {
 		return s, err
 	}
-	e.writes.Look(look.Services, look.Began)
-	e.late = e.late.Look(e.writes, e.Now(), e.Policy.APITime)
+	e.writes.Observe(look.Services, look.Began)
+	e.late = e.late.Advance(e.writes, e.Now(), e.Policy.APITime)
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	if err := e.compareWitness(ctx, service); err != nil {
 		return s, err
 	}
 	e.noteHeartbeats(service)
 	if e.Others != nil {
-		look.Back, look.Living = e.Others(look.Services)
+		look.PoweredOn, look.MaybeRunning = e.Others(look.Services)
 	}
-	look.Courses, look.Asked = courses(e.failedTraces())
+	look.Events, look.EventsFetchedAt = courses(e.failedTraces())
 	source := e.source()
-	look.Now, look.Clock, look.SeenOn = e.Now(), e.clock(), source != SourceOff
+	look.Now, look.Clock, look.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
-		Now: look.Now, DisabledReason: e.fencing.Tell(e.Witness).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
+		Now: look.Now, DisabledReason: e.fencing.AddTo(e.Witness).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
 		Doubt: e.late, Continued: e.Prior != "" || e.Doubt, Sent: e.Ledger.sent, WasDown: e.wasDown, Writes: e.writes,
 		History: history.Read(look), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
 	}
@@ -51,7 +51,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 		}
 	}
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
-	s.NeverOff, s.WantedBack = look.Living[e.Host], e.WantedBack
+	s.NeverOff, s.WantedBack = look.MaybeRunning[e.Host], e.WantedBack
 	s.RoomSince, s.NoEvacuation, s.GoesHome = e.roomSince, e.NoEvacuation, e.GoesHome != nil && e.GoesHome()
 	e.Ledger.attempts = maps.Clone(s.Attempts)
 	return e.answer(ctx, look, s)
@@ -59,7 +59,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 
 // answer asks what a situation leaves open, and returns the situation with
 // the answers. A question without an answer holds up its instance alone.
-func (e *Engine) answer(ctx context.Context, look history.Look, s Situation) (_ Situation, err error) {
+func (e *Engine) answer(ctx context.Context, look history.Snapshot, s Situation) (_ Situation, err error) {
 	// The order of sending depends on this, and the next questions follow that order.
 	if s.On, err = e.on(ctx, look); err != nil {
 		return s, err
@@ -69,10 +69,10 @@ func (e *Engine) answer(ctx context.Context, look history.Look, s Situation) (_ 
 	if len(questions.Headed)+len(questions.Trace)+len(questions.Everywhere) == 0 {
 		return s, nil
 	}
-	look.Headed = each(ctx, e, askRoom, questions.Headed, e.Nova.AllocatedHosts)
-	look.Everywhere = each(ctx, e, askRecords, questions.Everywhere, e.Nova.EvacuationsOf)
+	look.Allocations = each(ctx, e, askRoom, questions.Headed, e.Nova.AllocatedHosts)
+	look.AllRecords = each(ctx, e, askRecords, questions.Everywhere, e.Nova.EvacuationsOf)
 	e.trace(ctx, questions.Trace)
-	look.Courses, look.Asked = courses(e.traces)
+	look.Events, look.EventsFetchedAt = courses(e.traces)
 	if err := ctx.Err(); err != nil {
 		return s, err
 	}
@@ -92,28 +92,28 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 	if !late && !e.lateUntil.IsZero() {
 		e.heartbeats, e.lateUntil = history.Heartbeats{}, time.Time{} // what was seen until now may have been our requests
 	}
-	e.heartbeat = e.heartbeats.Look(service, e.Witness.Since, e.Now())
+	e.heartbeat = e.heartbeats.Observe(service, e.Witness.Since, e.Now())
 	if late {
-		e.heartbeat = min(e.heartbeat, history.Moved)
+		e.heartbeat = min(e.heartbeat, history.StampChanged)
 	}
 	if e.heardUntil.IsZero() {
 		if e.heardUntil = e.Now(); service.Up {
-			e.heardUntil = e.heardUntil.Add(history.Life)
+			e.heardUntil = e.heardUntil.Add(history.HeartbeatTimeout)
 		}
 	}
 	// Nova knows only what the hook told it, and yet updated_at is much later than the fencing. A
 	// heartbeat has moved it, or somebody's request: it is unclear whether the host has run. A late
 	// request of the hook may even come after our claim, so nothing is concluded once e.told is true.
 	told, ours := record.ParseMarker(service.DisabledReason)
-	moved := e.fencing.OverBy(e.Policy.APITime, history.Stamp(service.Updated))
+	moved := e.fencing.CertainlyBeforeBy(e.Policy.APITime, history.Stamp(service.Updated))
 	if !e.told && !e.wasDown && service.ForcedDown && ours && told.Claim == "" && moved {
-		e.suspect = e.Now().Add(history.Life)
+		e.suspect = e.Now().Add(history.HeartbeatTimeout)
 	}
 	if e.Now().Before(e.heardUntil) {
-		e.heartbeat = max(e.heartbeat, history.Heard)
+		e.heartbeat = max(e.heartbeat, history.RecentlyUp)
 	}
 	if e.Now().Before(e.suspect) {
-		e.heartbeat = max(e.heartbeat, history.Moved)
+		e.heartbeat = max(e.heartbeat, history.StampChanged)
 	}
 }
 
@@ -124,7 +124,7 @@ func (e *Engine) source() SourceState {
 		return e.Source(e.heartbeat)
 	case e.heartbeat == history.Alive:
 		return SourceRuns
-	case e.heartbeat == history.Moved:
+	case e.heartbeat == history.StampChanged:
 		return SourceUnsure
 	}
 	return SourceOff
@@ -143,7 +143,7 @@ func (e *Engine) compareWitness(ctx context.Context, service nova.Service) error
 			return err
 		}
 		e.Log.Warnf("the record has lost an earlier controller's work (%s), which Nova still knows: that one may have started instances", found.Claim)
-		e.Doubt, e.late = true, history.Late{Since: e.Now()}
+		e.Doubt, e.late = true, history.InFlightWindow{Since: e.Now()}
 	}
 	e.compared = true
 	return nil
@@ -167,16 +167,16 @@ func (e *Engine) noteFencing(service nova.Service) {
 	switch {
 	case e.fencing.Proven():
 	case e.Fenced == nil:
-		e.fencing = e.clock().Fenced(e.Witness.Since)
+		e.fencing = e.clock().LocalFencing(e.Witness.Since)
 	default:
 		told, _ := record.ParseMarker(service.DisabledReason)
 		e.fencing = e.Fenced(e.clock(), told)
 	}
 }
 
-// look asks Nova for the services, evacuation records and instances. history.Look says why in this order.
-func (e *Engine) look(ctx context.Context) (history.Look, error) {
-	s := history.Look{Began: e.Now()}
+// look asks Nova for the services, evacuation records and instances. history.Snapshot says why in this order.
+func (e *Engine) look(ctx context.Context) (history.Snapshot, error) {
+	s := history.Snapshot{Began: e.Now()}
 	services, err := e.Nova.Services(ctx)
 	if err != nil {
 		return s, err
@@ -189,15 +189,15 @@ func (e *Engine) look(ctx context.Context) (history.Look, error) {
 	}
 	e.noteFencing(service)
 	s.Fenced = e.fencing
-	if s.Evacuations, err = e.Nova.Evacuations(ctx, e.Host, s.Fenced.Records()); err != nil {
+	if s.Evacuations, err = e.Nova.Evacuations(ctx, e.Host, s.Fenced.RecordsSince()); err != nil {
 		return s, err
 	}
 	if e.moving == nil { // once: no live migration begins from a dead host
-		if e.moving, err = e.Nova.LiveMigrations(ctx, e.Host, s.Fenced.CutOff()); err != nil {
+		if e.moving, err = e.Nova.LiveMigrations(ctx, e.Host, s.Fenced.LiveMigrationsSince()); err != nil {
 			return s, err
 		}
 	}
-	s.Moving = e.moving
+	s.LiveMigrations = e.moving
 	s.Servers, err = e.Nova.Servers(ctx, e.Host)
 	return s, err
 }

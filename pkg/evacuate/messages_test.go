@@ -33,13 +33,13 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	refused := &nova.Error{Op: "evacuate instance 6f0c8a52", Kind: nova.ErrRefused, Code: 403,
 		Message: "Policy doesn't allow it to be performed."}
 	of := history.Instance{Server: nova.Server{VMState: "paused", Fault: "No valid host was found."},
-		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, At: "compute-2",
-			Course: history.Course{Err: "MessagingTimeout"}},
+		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
+			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
 		Guest: history.Guest{Host: "compute-2"}}
-	s := Situation{GoesHome: true, NoEvacuation: "ironic", Doubt: history.Late{Until: t0.Add(time.Minute)},
+	s := Situation{GoesHome: true, NoEvacuation: "ironic", Doubt: history.InFlightWindow{Until: t0.Add(time.Minute)},
 		Attempts: map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
 		NoAnswer: map[string]error{"6f0c8a52": refused, "": refused}}
-	s.History = history.Read(history.Look{Host: "compute-1"})
+	s.History = history.Read(history.Snapshot{Host: "compute-1"})
 	var all strings.Builder
 	says := func(name string, m record.Message) {
 		t.Run(name, func(t *testing.T) { wording.CheckMessage(t, m) })

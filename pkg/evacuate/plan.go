@@ -145,7 +145,7 @@ func (p Plan) hasTurn(i Verdict) bool {
 func noRoom(plan Plan, h history.History) int {
 	n := 0
 	for at, i := range plan.Instances {
-		if i.Reason == NoPeer || (i.State == Waiting || i.State == Failed) && h.Instances[at].FoundNoHost() {
+		if i.Reason == NoPeer || (i.State == Waiting || i.State == Failed) && h.Instances[at].NoValidHost() {
 			n++
 		}
 	}

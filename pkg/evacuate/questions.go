@@ -22,25 +22,25 @@ func Ask(s Situation, p Policy) Questions {
 	var all Questions
 	waiting := 0
 	for _, of := range s.History.Instances {
-		i, turn := judge(of, s, p), history.NotNow
+		i, turn := judge(of, s, p), history.Ignore
 		switch {
 		case i.State == Waiting:
 			if waiting++; waiting <= p.MaxInFlight || s.WantedBack {
-				turn = history.ToSend
+				turn = history.Submit
 			}
 		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
-			turn = history.ToSend // it is sent as soon as the host of its guest is usable
+			turn = history.Submit // it is sent as soon as the host of its guest is usable
 		case i.State == Skipped && (i.Choice.Skip != choice.NoSkip || i.Reason == LocalDisk):
-			turn = history.ToSend // it is sent after all if it has a guest elsewhere by now
+			turn = history.Submit // it is sent after all if it has a guest elsewhere by now
 		case i.State == Rebuilding:
-			turn = history.UnderWay
+			turn = history.Follow
 		}
-		q := of.Questions(turn)
-		all.Trace = append(all.Trace, q.Trace...)
-		if q.Everywhere {
+		q := of.Queries(turn)
+		all.Trace = append(all.Trace, q.Events...)
+		if q.AllRecords {
 			all.Everywhere = append(all.Everywhere, i.ID)
 		}
-		if q.Headed {
+		if q.Allocations {
 			all.Headed = append(all.Headed, i.ID)
 		}
 	}

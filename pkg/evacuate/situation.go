@@ -13,19 +13,19 @@ type Situation struct {
 	Now time.Time
 	// Doubt stands for requests of a dead owner that Nova does not show yet. While they
 	// are possible, nova-evac only follows the evacuations that Nova shows as under way.
-	Doubt history.Late
+	Doubt history.InFlightWindow
 	// Continued is true if the host was claimed before. Sent holds all instances that this evacuation has sent.
 	Continued bool
 	Sent      map[string]bool
 	// Writes tells whether Nova's database takes writes.
-	Writes history.Writes
+	Writes history.WriteTracker
 	// DisabledReason is the disabled_reason that names this owner's claim.
 	DisabledReason string
 	// WasDown is true once this run has read forced_down and DisabledReason back from Nova.
 	WasDown bool
 	// Heartbeat is what the heartbeats of the host's nova-compute
 	// say. Source is what all signs together say of the host's power.
-	Heartbeat history.Sign
+	Heartbeat history.Liveness
 	Source    SourceState
 	// Given is how many of the host's slots other hosts have for now (see Engine.Slots).
 	Given int

@@ -44,7 +44,7 @@ func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
 		}
 		of := history.Instance{Last: &history.Evacuation{}}
 		s := Situation{NoAnswer: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}},
-			History: history.Read(history.Look{})}
+			History: history.Read(history.Snapshot{})}
 		if why(Verdict{State: state, Reason: reason}, of, s) == why(Verdict{State: state}, of, s) {
 			t.Errorf("reason %q, for which an instance is %s, has no words in words.go", reason, state)
 		}
@@ -61,7 +61,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 			s.Snapshot.Servers[0].VMState, s.Snapshot.Servers[0].TaskState = vmState, task
 		}
 	}
-	late := history.Late{Since: t0, Until: t0.Add(time.Hour)}
+	late := history.InFlightWindow{Since: t0, Until: t0.Add(time.Hour)}
 	waits := map[Reason]show{
 		NotTold: func(s *scene, _ *Policy) { s.NoAnswer = map[string]error{"a": errors.New("no answer")} },
 		ChoiceNotTold: func(s *scene, p *Policy) {

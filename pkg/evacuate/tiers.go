@@ -31,8 +31,8 @@ func takeTurns(plan *Plan, s Situation, p Policy) {
 	}
 	sent := func(of history.Instance) bool { return of.Tier == plan.Tier && of.Last != nil }
 	// The first tier has no earlier one to wait for.
-	begun := s.History.Arrived.IsZero() || s.TiersBegun[plan.Tier] || slices.ContainsFunc(s.History.Instances, sent)
-	if wait := p.TierDelay - s.History.Age(s.History.Arrived); wait > 0 && !begun && plan.Tier != math.MaxInt {
+	begun := s.History.LastArrival.IsZero() || s.TiersBegun[plan.Tier] || slices.ContainsFunc(s.History.Instances, sent)
+	if wait := p.TierDelay - s.History.Age(s.History.LastArrival); wait > 0 && !begun && plan.Tier != math.MaxInt {
 		plan.TierBegins = s.Now.Add(wait)
 	}
 }
@@ -45,7 +45,7 @@ func awaited(i Verdict, of history.Instance, s Situation) bool {
 		began = of.Last.Created
 	}
 	if began.IsZero() {
-		began = s.guest(of).Written // an evacuation from before this fencing may have left a guest
+		began = s.guest(of).RecordUpdated // an evacuation from before this fencing may have left a guest
 	}
 	switch {
 	case !states[i.State].leaves, max(s.Attempts[i.ID].Failures, of.Failures()) >= enoughFailures:
@@ -57,7 +57,7 @@ func awaited(i Verdict, of history.Instance, s Situation) bool {
 	case i.Reason == ChoiceNotTold:
 		return !s.Mute[""]
 	case i.State == Rebuilding, i.GuestAt != "":
-		return s.History.Age(began) < history.LongRebuild
+		return s.History.Age(began) < history.RebuildOverdue
 	case i.State == Failed: // it is sent after its pause; without a pause, nobody knows when
 		return s.Now.Before(s.Attempts[i.ID].NotBefore)
 	}

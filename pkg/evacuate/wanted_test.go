@@ -38,7 +38,7 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 		{"its destination has died", "a:waiting", of(func(s *scene) { sent("pre-migrating", "d1")(s); died(s, "d1") }), false},
 		{"its rebuild may go on, whatever the start of its host has written", "a:rebuilding",
 			of(func(s *scene) { sent("completed", "d1")(s); died(s, "d1") }), false},
-		{"a dead owner may have sent it", "a:doubtful", of(func(s *scene) { s.Doubt = history.Late{Since: t0} }), false},
+		{"a dead owner may have sent it", "a:doubtful", of(func(s *scene) { s.Doubt = history.InFlightWindow{Since: t0} }), false},
 		{"Nova does not tell what became of its evacuations", "a:failed",
 			of(func(s *scene) { s.NoAnswer = map[string]error{"a": nova.ErrAnswered} }), false},
 	} {

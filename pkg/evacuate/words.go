@@ -99,12 +99,12 @@ func danger(plan Plan, s Situation) record.Message {
 }
 
 // unwritten says that Nova's database seems to take no writes, if that is so.
-func unwritten(w history.Writes) record.Message {
-	if w.Quiet() <= history.LongQuiet {
+func unwritten(w history.WriteTracker) record.Message {
+	if w.StalledFor() <= history.WriteStallTimeout {
 		return record.Message{}
 	}
 	return record.Message{
-		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", clock(w.None)),
+		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", clock(w.NoneSince)),
 		Next:    "Evacuations continue when it does.",
 		Action:  "Look for a backup that locks it, a full disk, or no running nova-compute.",
 	}
@@ -115,7 +115,7 @@ func unwritten(w history.Writes) record.Message {
 func slowest(plan Plan, s Situation) record.Message {
 	var slow []Verdict
 	for _, i := range plan.Instances {
-		if i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > history.LongRebuild {
+		if i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > history.RebuildOverdue {
 			slow = append(slow, i)
 		}
 	}
@@ -128,7 +128,7 @@ func slowest(plan Plan, s Situation) record.Message {
 	for _, i := range slow {
 		names = append(names, called(i))
 	}
-	says, long := "%s has been starting on %s for more than %d minutes.", int(history.LongRebuild.Minutes())
+	says, long := "%s has been starting on %s for more than %d minutes.", int(history.RebuildOverdue.Minutes())
 	if len(slow) > 1 {
 		says = "%s have been starting, the first on %s, for more than %d minutes."
 	}
@@ -278,7 +278,7 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 		return stays("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
 	case FailsEverywhere:
 		return stays("%s cannot be rebuilt on other hosts (%s).", name,
-			bare(cmp.Or(of.Server.Fault, of.Last.Course.Failure, "Nova does not say why")))
+			bare(cmp.Or(of.Server.Fault, of.Last.Events.Failure, "Nova does not say why")))
 	case NoRoom:
 		if i.SharedDisk {
 			return stays("%s", noPeer(name, s))
@@ -311,7 +311,7 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 }
 
 // later says when it will be known whether a request has taken effect.
-func later(l history.Late, now time.Time) string {
+func later(l history.InFlightWindow, now time.Time) string {
 	if !l.Until.After(now) {
 		return "some time after Nova's database takes a write"
 	}
@@ -407,9 +407,9 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 			s.NoAnswer[""],
 		)
 	case GivenUp:
-		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, bare(of.Last.Course.Err))
+		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, bare(of.Last.Events.Err))
 	case Lost:
-		m.Problem = fmt.Sprintf("%s lost the request to start %s.", of.Last.At, name)
+		m.Problem = fmt.Sprintf("%s lost the request to start %s.", of.Last.Target, name)
 	case NoEnd:
 		m.Problem = fmt.Sprintf("Nova shows no result of the start of %s on %s.", name, of.Guest.Host)
 	}
@@ -470,7 +470,7 @@ func returned(plan Plan, s Situation) record.Message {
 	}
 	var names []string
 	for _, i := range s.History.Instances {
-		if i.NeedsLook {
+		if i.NeedsInspection {
 			names = append(names, i.Server.Name)
 		}
 	}

@@ -291,7 +291,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 // has stamped the fencing, the witness has its time by Nova's clock.
 func (c *call) witness(r record.Record, service nova.Service, clock history.Clock) record.NovaMarker {
 	told, _ := record.ParseMarker(service.DisabledReason)
-	return clock.Recorded(r, told, c.Machine, history.Appeared{Before: c.Now()}).Tell(r.NovaMarker())
+	return clock.RecordedFencing(r, told, c.Machine, history.FirstSeen{Before: c.Now()}).AddTo(r.NovaMarker())
 }
 
 func (c *call) connect() (Nova, config.Config, error) {

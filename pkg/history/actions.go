@@ -48,9 +48,9 @@ func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 		state, sets := powerActions[a.Name]
 		switch {
 		case !sets:
-		case state == Stopped && a.ByNova && fenced.SinceFirst(Stamp(a.Started)):
+		case state == Stopped && a.ByNova && fenced.FirstPossiblyBefore(Stamp(a.Started)):
 			p.StoppedByCrash = true
-		case evacuated || !fenced.proven || !fenced.Over(Stamp(a.Started)):
+		case evacuated || !fenced.proven || !fenced.CertainlyBefore(Stamp(a.Started)):
 			p.Wanted = state
 			return p
 		case p.StoppedByCrash:

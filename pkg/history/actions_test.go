@@ -13,7 +13,7 @@ func TestReadPower(t *testing.T) {
 	first := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	r := record.NewlyFenced("h", "", record.Stamp{At: first, By: "ctl1"})
 	r = r.NextGeneration("", record.Stamp{At: first.Add(2 * time.Hour), By: "ctl1"})
-	fenced := Clock{}.Recorded(r, record.NovaMarker{}, "ctl1", Appeared{})
+	fenced := Clock{}.RecordedFencing(r, record.NovaMarker{}, "ctl1", FirstSeen{})
 	// The actions are oldest first. | is a fencing, and sync a stop without a user.
 	for actions, want := range map[string]Power{
 		"create | |":                      {},
@@ -58,7 +58,7 @@ func TestFaultsThatProveNoGuest(t *testing.T) {
 		"Failed to get resource provider with UUID 6f0c": false,
 		"Unable to connect to Placement":                 false,
 	} {
-		if foundNone(fault) != proves {
+		if provesNoGuest(fault) != proves {
 			t.Errorf("%q proves that the destination has no guest: %v", fault, !proves)
 		}
 	}

@@ -35,70 +35,70 @@ func (t Time) String() string { return t.at.UTC().Format(time.RFC3339) }
 // Clock converts this machine's time to Nova's. It says nothing of another machine's clock.
 type Clock struct {
 	// Ahead is how far Nova's clock is ahead of this machine's at least; negative: it
-	// is behind. Apart is how much more that may be, because Nova has several clocks.
-	Ahead, Apart time.Duration
+	// is behind. Spread is how much more that may be, because Nova has several clocks.
+	Ahead, Spread time.Duration
 }
 
 // ClockOf returns the clock that Nova's answers have shown.
-func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Min, Apart: s.Max - s.Min} }
+func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Min, Spread: s.Max - s.Min} }
 
 // Time returns the earliest time that a moment of this machine's clock can be by Nova's. So no age is overrated.
 func (c Clock) Time(ours time.Time) Time { return Time{ours.Add(c.Ahead)} }
 
 // latest returns the latest time that a moment of this machine's clock can be by Nova's.
-func (c Clock) latest(ours time.Time) Time { return Time{ours.Add(c.Ahead + c.Apart)} }
+func (c Clock) latest(ours time.Time) Time { return Time{ours.Add(c.Ahead + c.Spread)} }
 
 // FencingTime is when a host was fenced, by Nova's clock: not before from, and not after to.
 type FencingTime struct {
 	from, to Time
 	// proven is false if the moment rests only on the clocks of two machines.
 	proven bool
-	// again is true if the record has told of an earlier fencing of the host, too.
-	again bool
+	// repeated is true if the record has told of an earlier fencing of the host, too.
+	repeated bool
 	// first is the earliest moment at which the record's first fencing can have been.
 	first Time
 }
 
-// Appeared is when a controller saw the record of a fencing appear, by its own clock: after After,
+// FirstSeen is when a controller saw the record of a fencing appear, by its own clock: after After,
 // and no later than Before. After is zero if the record was there when the controller looked first.
-type Appeared struct{ After, Before time.Time }
+type FirstSeen struct{ After, Before time.Time }
 
 // Ahead returns how far the clock that has stamped the fencing as since is ahead
 // of this machine's; negative: it is behind; 0: nothing shows a difference.
-func (a Appeared) Ahead(since time.Time) time.Duration {
+func (a FirstSeen) Ahead(since time.Time) time.Duration {
 	switch {
-	case since.Sub(a.Before) > clocksAgree:
+	case since.Sub(a.Before) > clockTolerance:
 		return since.Sub(a.Before)
-	case !a.After.IsZero() && a.After.Sub(since) > clocksAgree:
+	case !a.After.IsZero() && a.After.Sub(since) > clockTolerance:
 		return since.Sub(a.After)
 	}
 	return 0
 }
 
-// Fenced returns a fencing that this very machine has stamped.
-func (c Clock) Fenced(ours time.Time) FencingTime {
+// LocalFencing returns a fencing that this very machine has stamped.
+func (c Clock) LocalFencing(ours time.Time) FencingTime {
 	return FencingTime{from: c.Time(ours), to: c.latest(ours), first: c.Time(ours), proven: true}
 }
 
-// Recorded returns the fencing that is on record. told is what Nova's service of the
+// RecordedFencing returns the fencing that is on record. told is what Nova's service of the
 // host says, here names this machine, and appeared is when this process saw the record.
 //
 // The first process that told Nova of the fencing knew the moment by Nova's clock.
 // If none has told Nova, and this process has not seen the record appear, only the
 // record's stamp is left. That is as good as the clock of the machine that made it.
-func (c Clock) Recorded(r record.Record, told record.NovaMarker, here string, appeared Appeared) FencingTime {
+func (c Clock) RecordedFencing(r record.Record, told record.NovaMarker, here string, appeared FirstSeen) FencingTime {
 	f := c.lastFencing(r, told, here, appeared)
-	if f.first = f.from; f.again || !f.proven { // only the clock of some controller tells
+	if f.first = f.from; f.repeated || !f.proven { // only the clock of some controller tells
 		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
 	}
 	return f
 }
 
-func (c Clock) lastFencing(r record.Record, told record.NovaMarker, here string, appeared Appeared) FencingTime {
+func (c Clock) lastFencing(r record.Record, told record.NovaMarker, here string, appeared FirstSeen) FencingTime {
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
 	case !told.FencedAt.IsZero() && told.SameFencing(r.NovaMarker()):
-		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true, again: r.Gen > 1}
+		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true, repeated: r.Gen > 1}
 	case r.StampedBy != "" && r.StampedBy == here:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():
@@ -107,7 +107,7 @@ func (c Clock) lastFencing(r record.Record, told record.NovaMarker, here string,
 	case r.StampedBy == "": // the record was lost, and written again, perhaps long after the fencing
 		first, proven = earlier(r.Since, appeared.After), false
 	}
-	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, again: r.Gen > 1}
+	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, repeated: r.Gen > 1}
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -117,8 +117,8 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// Tell adds the moment to the witness that Nova gets, if it is proven.
-func (f FencingTime) Tell(w record.NovaMarker) record.NovaMarker {
+// AddTo adds the moment to the witness that Nova gets, if it is proven.
+func (f FencingTime) AddTo(w record.NovaMarker) record.NovaMarker {
 	if f.proven {
 		w.FencedAt, w.Uncertainty = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
 	}
@@ -141,47 +141,49 @@ func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
 	if !told.FencedAt.IsZero() {
 		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true}, ours
 	}
-	fenced := c.Fenced(told.Since)
+	fenced := c.LocalFencing(told.Since)
 	fenced.proven = false // another machine may have stamped it
 	return fenced, ours && !told.Since.IsZero()
 }
 
 // recent reports whether an evacuation began after the fencing, or not long before.
-func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-againTime)) }
+func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-refencingWindow)) }
 
-// Begins is the earliest stamp that a record made after the fencing can bear.
-func (f FencingTime) Begins() Time { return f.from.Add(-clockMargin) }
+// Earliest is the earliest stamp that a record made after the fencing can bear.
+func (f FencingTime) Earliest() Time { return f.from.Add(-clockMargin) }
 
-// SinceFirst reports whether a moment may be later than the record's first fencing. The host may have booted between
+// FirstPossiblyBefore reports whether a moment may be later than the record's first fencing. The host may have booted between
 // that and the last one. It is false for the zero FencingTime.
-func (f FencingTime) SinceFirst(t Time) bool {
+func (f FencingTime) FirstPossiblyBefore(t Time) bool {
 	return !f.first.IsZero() && !t.Before(f.first.Add(-clockMargin))
 }
 
-// Over reports whether a moment is certainly later than the fencing.
-func (f FencingTime) Over(t Time) bool { return f.OverBy(0, t) }
+// CertainlyBefore reports whether a moment is certainly later than the fencing.
+func (f FencingTime) CertainlyBefore(t Time) bool { return f.CertainlyBeforeBy(0, t) }
 
-// MayBeOver reports whether a moment may be later than the fencing.
-func (f FencingTime) MayBeOver(t Time) bool { return t.After(f.from.Add(clockMargin)) }
+// PossiblyBefore reports whether a moment may be later than the fencing.
+func (f FencingTime) PossiblyBefore(t Time) bool { return t.After(f.from.Add(clockMargin)) }
 
-// OverBy reports whether a moment is certainly later than the fencing by more than d.
-func (f FencingTime) OverBy(d time.Duration, t Time) bool { return t.After(f.to.Add(d + clockMargin)) }
+// CertainlyBeforeBy reports whether a moment is certainly later than the fencing by more than d.
+func (f FencingTime) CertainlyBeforeBy(d time.Duration, t Time) bool {
+	return t.After(f.to.Add(d + clockMargin))
+}
 
-// Records returns from when on the evacuation records of a host are needed,
+// RecordsSince returns from when on the evacuation records of a host are needed,
 // by Nova's clock. Those from before the fencing may still be under way.
-func (f FencingTime) Records() time.Time { return f.from.Add(-longestRebuild).at }
+func (f FencingTime) RecordsSince() time.Time { return f.from.Add(-longestRebuild).at }
 
-// unsettled is how long an earlier death of a host that is fenced
+// earlierFencingWindow is how long an earlier death of a host that is fenced
 // again may still matter: its record stays until every instance runs.
-const unsettled = 24 * time.Hour
+const earlierFencingWindow = 24 * time.Hour
 
-// CutOff returns the earliest stamp of a live migration that the death of the host
+// LiveMigrationsSince returns the earliest stamp of a live migration that the death of the host
 // may have cut off. After an earlier death, the start of nova-compute has set such
 // a migration to error, but its guest may run at the destination all the same. If the
 // moment of the fencing is not proven, the clock that stamped it may be minutes ahead.
-func (f FencingTime) CutOff() time.Time {
-	if f.again || !f.proven {
-		return f.Begins().at.Add(-unsettled)
+func (f FencingTime) LiveMigrationsSince() time.Time {
+	if f.repeated || !f.proven {
+		return f.Earliest().at.Add(-earlierFencingWindow)
 	}
-	return f.Begins().at
+	return f.Earliest().at
 }

@@ -12,8 +12,8 @@ func TestARecordThatWasLostProvesNoMoment(t *testing.T) {
 	for by, proven := range map[string]bool{"ctl2": true, "": false} { // a record that is written again names no machine
 		// The clock that has stamped the fencing is ahead.
 		r := record.Record{Since: seen.Add(10 * time.Minute), StampedBy: by}
-		fenced := Clock{}.Recorded(r, record.NovaMarker{}, "ctl1", Appeared{After: seen, Before: seen.Add(time.Second)})
-		if told := fenced.Tell(record.NovaMarker{}); fenced.Proven() != proven || told.FencedAt.IsZero() == proven {
+		fenced := Clock{}.RecordedFencing(r, record.NovaMarker{}, "ctl1", FirstSeen{After: seen, Before: seen.Add(time.Second)})
+		if told := fenced.AddTo(record.NovaMarker{}); fenced.Proven() != proven || told.FencedAt.IsZero() == proven {
 			t.Errorf("stamped by %q: proven %v, and Nova is told %v", by, fenced.Proven(), told.FencedAt)
 		}
 	}

@@ -19,7 +19,7 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 		return time.Date(2026, 3, 2, day.Hour(), day.Minute(), 0, 0, time.UTC)
 	}
 	fencing := func(by string) FencingTime {
-		return Clock{}.Recorded(record.Record{Since: at("03:00:00"), StampedBy: by}, record.NovaMarker{}, "here", Appeared{Before: at("03:10:00")})
+		return Clock{}.RecordedFencing(record.Record{Since: at("03:00:00"), StampedBy: by}, record.NovaMarker{}, "here", FirstSeen{Before: at("03:10:00")})
 	}
 	for _, c := range []struct {
 		name             string
@@ -36,12 +36,12 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 		{"its rebuild has failed", "03:01:00", "03:02:00", nova.StatusFailed, "d1", "here", false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := Read(Look{Host: "src", Fenced: fencing(c.by), Began: at("03:20:00"), Now: at("03:20:00"),
+			h := Read(Snapshot{Host: "src", Fenced: fencing(c.by), Began: at("03:20:00"), Now: at("03:20:00"),
 				Services: []nova.Service{{Host: "src", ForcedDown: true}, {Host: "d1", Up: true, Enabled: true}},
 				Servers:  []nova.Server{{ID: "a", VMState: "active", Host: "src"}},
 				Evacuations: []nova.Migration{{ID: 1, Instance: "a", Source: "src", Dest: c.dest, Status: c.status,
 					Created: at(c.created), Updated: at(c.updated)}}})
-			if lost := h.Instances[0].DiskLost(); lost != c.lost || h.Instances[0].DiskInDoubt() != c.inDoubt {
+			if lost := h.Instances[0].DiskLost(); lost != c.lost || h.Instances[0].DiskMayBeLost() != c.inDoubt {
 				t.Errorf("%v: %+v", lost, h.Instances[0].Evacuations)
 			}
 		})

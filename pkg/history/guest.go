@@ -17,17 +17,17 @@ type Guest struct {
 	State GuestState
 	// Host is where the guest may be; empty: there is none. Written is when Nova
 	// last wrote the record of the evacuation that may have left the guest.
-	Host    string
-	Written Time
-	// Moving is true if the instance may have been live-migrated to Host when its own host died.
-	Moving bool
+	Host          string
+	RecordUpdated Time
+	// LiveMigrating is true if the instance may have been live-migrated to Host when its own host died.
+	LiveMigrating bool
 	// Exists is true if the hypervisor has said that the guest is there
 	// (nova/exception.py, InstanceExists).
 	Exists bool
 }
 
-// MayLive reports whether the guest may be there, on a host that is not dead.
-func (g Guest) MayLive() bool { return g.State == GuestInReach || g.State == GuestOutOfReach }
+// MayRun reports whether the guest may be there, on a host that is not dead.
+func (g Guest) MayRun() bool { return g.State == GuestHostUsable || g.State == GuestHostUnusable }
 
 // GuestState says whether there may be a guest, and what can be done about it.
 type GuestState int
@@ -35,10 +35,10 @@ type GuestState int
 const (
 	// NoGuest: there is none, or none is known of.
 	NoGuest GuestState = iota
-	// GuestInReach: the scheduler gives instances to the guest's host, so the instance can be sent there again.
-	GuestInReach
-	// GuestOutOfReach: the guest's host cannot be used, and nothing says that the guest is dead.
-	GuestOutOfReach
+	// GuestHostUsable: the scheduler gives instances to the guest's host, so the instance can be sent there again.
+	GuestHostUsable
+	// GuestHostUnusable: the guest's host cannot be used, and nothing says that the guest is dead.
+	GuestHostUnusable
 	// GuestDead: the guest's host is forced down and has not taken
 	// the evacuation since, or Nova does not list that host.
 	GuestDead
@@ -48,7 +48,7 @@ const (
 // whose record does not say how it ended. That evacuation may have begun before the fencing.
 // It may also be older than one that is accepted, because records cross (see Evacuation).
 func (r *reader) guest(i Instance) Guest {
-	g := Guest{Exists: exists(i.Server.Fault)}
+	g := Guest{Exists: isGuestExistsFault(i.Server.Fault)}
 	var last Evacuation
 	for _, e := range i.Evacuations {
 		may := (e.Source == r.Host || r.claimedForAnother(e, i)) && e.Dest != "" &&
@@ -57,10 +57,10 @@ func (r *reader) guest(i Instance) Guest {
 			last = e
 		}
 	}
-	if g.Host, g.Written = last.Dest, last.Updated; g.Host != "" {
-		g.State = r.reach(last)
-	} else if to := r.Moving[i.Server.ID]; to != "" {
-		g.Host, g.Moving, g.State = to, true, r.reach(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
+	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
+		g.State = r.guestState(last)
+	} else if to := r.LiveMigrations[i.Server.ID]; to != "" {
+		g.Host, g.LiveMigrating, g.State = to, true, r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
 	}
 	return g
 }
@@ -109,10 +109,10 @@ func overlaps(a, next nova.EvacuateAction) bool {
 	return !next.Started.After(a.Finished) && !next.Failed && next.Dest != a.Dest
 }
 
-// FoundNone returns the last evacuation whose destination has no guest of the instance; nil: no hypervisor
+// NoGuestProof returns the last evacuation whose destination has no guest of the instance; nil: no hypervisor
 // has looked.
-func (i Instance) FoundNone() *Evacuation {
-	if i.Last == nil || !inError(i.Server) || !foundNone(i.Server.Fault) {
+func (i Instance) NoGuestProof() *Evacuation {
+	if i.Last == nil || !inError(i.Server) || !provesNoGuest(i.Server.Fault) {
 		return nil
 	}
 	if i.Last.Status == nova.StatusFailed {
@@ -121,7 +121,7 @@ func (i Instance) FoundNone() *Evacuation {
 	// Records cross: the destination may have written the end of the
 	// last evacuation into an older record that was still accepted.
 	at := slices.IndexFunc(i.Evacuations, func(e Evacuation) bool {
-		return i.Last.Status == nova.StatusAccepted && e.Source == i.look.Host && e.Status == nova.StatusFailed &&
+		return i.Last.Status == nova.StatusAccepted && e.Source == i.reader.Host && e.Status == nova.StatusFailed &&
 			e.Updated.After(i.Last.Created)
 	})
 	if at < 0 {
@@ -130,24 +130,24 @@ func (i Instance) FoundNone() *Evacuation {
 	return &i.Evacuations[at]
 }
 
-// foundNone reports whether the fault of a rebuild says that the hypervisor has looked for a guest,
+// provesNoGuest reports whether the fault of a rebuild says that the hypervisor has looked for a guest,
 // and that the rebuild has failed for another reason. Nova looks before it rebuilds
 // (nova/compute/manager.py, _check_instance_exists). It does not get there if the host has
 // no room, if Nova gives up for another reason of its own (exception.BuildAbortException), or if
 // placement fails the claim (nova/compute/resource_tracker.py, _move_claim).
-func foundNone(fault string) bool {
-	return fault != "" && !leavesGuest(fault) && !strings.HasPrefix(fault, "Build of instance ") && !ofPlacement(fault)
+func provesNoGuest(fault string) bool {
+	return fault != "" && !leavesGuest(fault) && !strings.HasPrefix(fault, "Build of instance ") && !isPlacementFault(fault)
 }
 
-// ofPlacement reports whether a fault may be placement's. Nova's own errors name the resource provider. Those of
+// isPlacementFault reports whether a fault may be placement's. Nova's own errors name the resource provider. Those of
 // keystoneauth do not say which service was unreachable.
-func ofPlacement(fault string) bool {
+func isPlacementFault(fault string) bool {
 	text := strings.ToLower(fault)
-	return strings.Contains(text, "placement") || strings.Contains(text, "resource provider") || unreachable(fault)
+	return strings.Contains(text, "placement") || strings.Contains(text, "resource provider") || isConnectionFault(fault)
 }
 
-// unreachable reports whether a fault is the class of an error of keystoneauth for a service that does not answer.
-func unreachable(fault string) bool {
+// isConnectionFault reports whether a fault is the class of an error of keystoneauth for a service that does not answer.
+func isConnectionFault(fault string) bool {
 	switch fault {
 	case "ConnectFailure", "ConnectTimeout", "UnknownConnectionError", "DiscoveryFailure", "ServiceUnavailable",
 		"BadGateway", "GatewayTimeout":
@@ -156,20 +156,22 @@ func unreachable(fault string) bool {
 	return false
 }
 
-// outage reports whether a rebuild has failed because a service of the cloud was away, and not for anything about the
+// isOutage reports whether a rebuild has failed because a service of the cloud was away, and not for anything about the
 // instance (nova/exception.py, CinderConnectionFailed and GlanceConnectionFailed).
-func outage(fault string) bool {
-	return cutOff(fault) || ofPlacement(fault) || strings.HasPrefix(fault, "Connection to ")
+func isOutage(fault string) bool {
+	return isDatabaseFault(fault) || isPlacementFault(fault) || strings.HasPrefix(fault, "Connection to ")
 }
 
 // leavesGuest reports whether a rebuild that has failed with this fault may have left a guest.
 // Nova destroys none when a rebuild fails (nova/compute/manager.py, rebuild_instance).
-func leavesGuest(fault string) bool { return exists(fault) || overtaken(fault) || cutOff(fault) }
+func leavesGuest(fault string) bool {
+	return isGuestExistsFault(fault) || isTaskConflict(fault) || isDatabaseFault(fault)
+}
 
-// cutOff reports whether a fault says that nova-compute could not write to the database, by way of the broker
+// isDatabaseFault reports whether a fault says that nova-compute could not write to the database, by way of the broker
 // and the conductor. That may have been its last write, after the guest was started (seen on Nova 26.2). Of an
 // error that is not its own, Nova tells only the class (nova/compute/utils.py, exception_to_dict).
-func cutOff(fault string) bool {
+func isDatabaseFault(fault string) bool {
 	switch fault {
 	case "RemoteError", "MessagingTimeout", "MessageDeliveryFailure", "MessageUndeliverable", "MessagingException":
 		return true
@@ -177,29 +179,29 @@ func cutOff(fault string) bool {
 	return strings.HasSuffix(fault, "_Remote") // one of Python's own errors, in the conductor
 }
 
-// exists reports whether a fault says that a hypervisor has refused a rebuild because the guest is there.
-func exists(fault string) bool {
+// isGuestExistsFault reports whether a fault says that a hypervisor has refused a rebuild because the guest is there.
+func isGuestExistsFault(fault string) bool {
 	return strings.HasSuffix(strings.TrimSuffix(fault, "."), "already exists")
 }
 
-// overtaken reports whether a fault says that a rebuild has failed after its guest was started, because somebody
+// isTaskConflict reports whether a fault says that a rebuild has failed after its guest was started, because somebody
 // else had changed the instance's task (nova/compute/manager.py, the last save of _do_rebuild_instance;
 // exception.UnexpectedTaskStateError). A message that a host finds at its start does that.
-func overtaken(fault string) bool {
+func isTaskConflict(fault string) bool {
 	return strings.HasPrefix(fault, "Conflict updating instance ") &&
 		strings.Contains(fault, "Expected: {'task_state': ['rebuild_spawning']}")
 }
 
-// reach returns what can be done about the guest that an evacuation may have left.
-func (r *reader) reach(e Evacuation) GuestState {
+// guestState returns what can be done about the guest that an evacuation may have left.
+func (r *reader) guestState(e Evacuation) GuestState {
 	service, listed := r.services[e.Dest]
 	switch {
 	case !listed:
 		return GuestDead
 	case Usable(service):
-		return GuestInReach
-	case !r.dead(e.Dest), r.takenAfterFencing(e):
-		return GuestOutOfReach
+		return GuestHostUsable
+	case !r.dead(e.Dest), r.startedAfterFencing(e):
+		return GuestHostUnusable
 	}
 	return GuestDead
 }
@@ -214,13 +216,13 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 	case nova.StatusPreMigrating:
 		// There need not be an error: the database may go away after
 		// the task was cleared, and before the host is changed.
-		return over || i.lately(e)
+		return over || i.startedJustBeforeFencing(e)
 	case nova.StatusCompleted:
 		// The start of the source's nova-compute has set this status, whatever had become of the evacuation.
-		if !over && i.lately(e) {
-			return e.Course.unfinished()
+		if !over && i.startedJustBeforeFencing(e) {
+			return e.Events.unfinished()
 		}
-		return over && !e.Course.Over() && (i.Last != nil || !e.Course.Taken.IsZero() || r.crossed(i))
+		return over && !e.Events.Finished() && (i.Last != nil || !e.Events.Started.IsZero() || r.crossed(i))
 	}
 	return false
 }
@@ -229,12 +231,12 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, left bool) bool {
 // one has found none there. The instance's fault is not enough: the destination writes it after the record, and the
 // next failure replaces it. Nor are the events of the failed record's own request enough, because records cross.
 func (i Instance) failedWithGuest(host string) bool {
-	there := func(e Evacuation) bool { return cmp.Or(e.Course.On, e.Dest) == host }
+	there := func(e Evacuation) bool { return cmp.Or(e.Events.Host, e.Dest) == host }
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		disproves := func(later Evacuation) bool {
-			return there(later) && later.Course.Taken.After(e.Course.Taken) && foundNone(later.Course.Failure)
+			return there(later) && later.Events.Started.After(e.Events.Started) && provesNoGuest(later.Events.Failure)
 		}
-		return there(e) && (e.Course.unfinished() || leavesGuest(e.Course.Failure)) &&
+		return there(e) && (e.Events.unfinished() || leavesGuest(e.Events.Failure)) &&
 			!slices.ContainsFunc(i.Evacuations, disproves)
 	})
 }
@@ -244,19 +246,19 @@ func (i Instance) failedWithGuest(host string) bool {
 // accepted record of the instance, even one that was left over on another host.
 func (r *reader) claimedForAnother(e Evacuation, i Instance) bool {
 	return e.Source != r.Host && e.Dest != r.Host && slices.ContainsFunc(i.Evacuations, func(own Evacuation) bool {
-		return own.Source == r.Host && own.untaken() && own.Dest == "" && !e.Updated.Before(own.Created)
+		return own.Source == r.Host && own.unclaimed() && own.Dest == "" && !e.Updated.Before(own.Created)
 	})
 }
 
-// lately reports whether an evacuation began shortly before the fencing, and none has begun since.
-func (i Instance) lately(e Evacuation) bool {
-	return i.Last == nil && i.look.fenced.recent(e)
+// startedJustBeforeFencing reports whether an evacuation began shortly before the fencing, and none has begun since.
+func (i Instance) startedJustBeforeFencing(e Evacuation) bool {
+	return i.Last == nil && i.reader.fenced.recent(e)
 }
 
 // crossed reports whether a destination began an evacuation of the instance that has
 // no end, while the evacuation's own record names no destination: another record does.
 func (r *reader) crossed(i Instance) bool {
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
-		return e.Source == r.Host && e.Dest == "" && e.Course.unfinished()
+		return e.Source == r.Host && e.Dest == "" && e.Events.unfinished()
 	})
 }

@@ -66,15 +66,15 @@ func carryOut(t *testing.T, text string) string {
 // scene is a look that is being read.
 type scene struct {
 	*testing.T
-	look     Look
+	look     Snapshot
 	record   record.Record // the record of src
 	told     record.NovaMarker
-	appeared Appeared
+	appeared FirstSeen
 	err      error
 }
 
 func newScene(t *testing.T) *scene {
-	s := &scene{T: t, look: Look{Host: "src", Back: map[string]bool{}, Headed: map[string][]string{}, Courses: map[int]nova.RebuildEvents{}}}
+	s := &scene{T: t, look: Snapshot{Host: "src", PoweredOn: map[string]bool{}, Allocations: map[string][]string{}, Events: map[int]nova.RebuildEvents{}}}
 	s.record, s.look.Now = record.Record{Gen: 1, Since: s.moment("03:00:00"), StampedBy: "here"}, s.moment("03:01:00")
 	s.look.Services = []nova.Service{{Host: "src", ForcedDown: true}}
 	return s
@@ -122,10 +122,10 @@ func (s *scene) take(words []string) {
 		"now":        func(w []string) { s.look.Now = s.moment(w[0]) },
 		"ahead":      func(w []string) { s.look.Clock.Ahead, s.err = time.ParseDuration(w[0]) },
 		"began":      func(w []string) { s.look.Began = s.moment(w[0]) },
-		"seen-on":    func([]string) { s.look.SeenOn = true },
-		"back":       func(w []string) { s.look.Back[w[0]] = true },
-		"living":     func(w []string) { s.look.Living = map[string]bool{w[0]: true} },
-		"room":       func(w []string) { s.look.Headed[w[0]] = w[1:] },
+		"seen-on":    func([]string) { s.look.SeenPoweredOn = true },
+		"back":       func(w []string) { s.look.PoweredOn[w[0]] = true },
+		"living":     func(w []string) { s.look.MaybeRunning = map[string]bool{w[0]: true} },
+		"room":       func(w []string) { s.look.Allocations[w[0]] = w[1:] },
 		"host":       func(w []string) { s.host(w[0], w[1], s.facts(w[2:])) },
 		"instance":   func(w []string) { s.instance(w[0], w[1], s.facts(w[2:])) },
 		"evacuation": func(w []string) { s.evacuation(w[0], w[1], w[2], s.facts(w[3:])) },
@@ -219,7 +219,7 @@ func (s *scene) events(id string, facts map[string]string) {
 			*at = s.moment(text)
 		}
 	}
-	s.look.Courses[n] = c
+	s.look.Events[n] = c
 }
 
 // shown returns what the look means, in words.
@@ -227,18 +227,18 @@ func (s *scene) shown() string {
 	if s.look.Began.IsZero() {
 		s.look.Began = s.look.Now
 	}
-	s.look.Asked = map[int]time.Time{}
-	for id := range s.look.Courses {
-		s.look.Asked[id] = s.look.Now
+	s.look.EventsFetchedAt = map[int]time.Time{}
+	for id := range s.look.Events {
+		s.look.EventsFetchedAt[id] = s.look.Now
 	}
-	s.look.Fenced = s.look.Clock.Recorded(s.record, s.told, "here", s.appeared)
+	s.look.Fenced = s.look.Clock.RecordedFencing(s.record, s.told, "here", s.appeared)
 	h := Read(s.look)
 	var out strings.Builder
 	for _, about := range []struct {
 		is   bool
 		what string
-	}{{h.Heard, "src was heard of after its fencing"}, {h.Whole && h.Service.Up, "src needs nobody"}, {h.Left > 0, fmt.Sprintf("%d left src", h.Left)},
-		{len(h.SentAgain) > 0, "not by their first evacuation: " + strings.Join(h.SentAgain, " ")}} {
+	}{{h.HeartbeatAfterFencing, "src was heard of after its fencing"}, {h.Intact && h.Service.Up, "src needs nobody"}, {h.MovedCount > 0, fmt.Sprintf("%d left src", h.MovedCount)},
+		{len(h.MovedOnRetry) > 0, "not by their first evacuation: " + strings.Join(h.MovedOnRetry, " ")}} {
 		if about.is {
 			fmt.Fprintln(&out, about.what)
 		}
@@ -247,8 +247,8 @@ func (s *scene) shown() string {
 		fmt.Fprintf(&out, "%s %s\n", i.Server.ID, strings.Join(verdict(i), "; "))
 		for _, e := range i.Evacuations {
 			at := ""
-			if e.At != "" {
-				at = " (" + e.At + ")"
+			if e.Target != "" {
+				at = " (" + e.Target + ")"
 			}
 			fmt.Fprintf(&out, "  %d %s%s\n", e.ID, outcomes[e.Outcome], at)
 		}
@@ -265,16 +265,16 @@ func verdict(i Instance) []string {
 	switch {
 	case i.Server.Partial:
 		all = append(all, "is unknown")
-	case i.CameSince:
+	case i.ArrivedAfterFencing:
 		all = append(all, "runs on the host")
-	case i.UnderWay && i.Dest != "":
+	case i.InProgress && i.Dest != "":
 		all = append(all, "is under way to "+i.Dest)
-	case i.UnderWay:
+	case i.InProgress:
 		all = append(all, "is under way")
 	default:
 		all = append(all, "stays")
 	}
-	if i.Failed && !i.UnderWay {
+	if i.Failed && !i.InProgress {
 		all = append(all, "its evacuation failed")
 	}
 	if what := [...]string{"", "guest in reach on ", "guest out of reach on ", "dead guest on "}[i.Guest.State]; what != "" {
@@ -285,19 +285,19 @@ func verdict(i Instance) []string {
 
 // asks returns what has to be asked after this look.
 func asks(i Instance) []string {
-	turn := ToSend
-	if i.UnderWay || i.Server.Partial {
-		turn = UnderWay
+	turn := Submit
+	if i.InProgress || i.Server.Partial {
+		turn = Follow
 	}
-	q := i.Questions(turn)
+	q := i.Queries(turn)
 	var all []string
-	for _, m := range q.Trace {
+	for _, m := range q.Events {
 		all = append(all, fmt.Sprintf("the events of %d", m.ID))
 	}
-	if q.Headed {
+	if q.Allocations {
 		all = append(all, "placement")
 	}
-	if q.Everywhere {
+	if q.AllRecords {
 		all = append(all, "its records on all hosts")
 	}
 	return all

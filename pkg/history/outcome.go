@@ -12,14 +12,14 @@ const (
 	WithConductor
 	// Queued: it was sent to its destination, or its request named the destination, which has not taken it yet.
 	Queued
-	// QueuedDown: it is Queued, and the destination is forced down. It is left to the destination
+	// QueuedOnDownHost: it is Queued, and the destination is forced down. It is left to the destination
 	// for a while, because a host that is powered on takes the messages that waited for it.
-	QueuedDown
-	// AtWork: its destination rebuilds the instance.
-	AtWork
-	// TakenSince: its destination has taken it after that destination's own fencing. So
+	QueuedOnDownHost
+	// Rebuilding: its destination rebuilds the instance.
+	Rebuilding
+	// StartedAfterFencing: its destination has taken it after that destination's own fencing. So
 	// the destination is on again and rebuilds the instance, although it is forced down.
-	TakenSince
+	StartedAfterFencing
 	// Arriving: the rebuild is done, and Nova has still to change the instance's host, or has
 	// changed it since the instances were listed.
 	Arriving
@@ -29,29 +29,29 @@ const (
 	// InError: its instance is in error and has no task. The rebuild has
 	// failed, or an operator has said, by os-resetState, that it is stuck.
 	InError
-	// GivenUp: the conductor has given it up because the scheduler
+	// Abandoned: the conductor has given it up because the scheduler
 	// did not answer. Only an event says so (seen on Nova 26.2).
-	GivenUp
-	// Lost: its destination has lost the message.
-	Lost
+	Abandoned
+	// MessageLost: its destination has lost the message.
+	MessageLost
 	// DestinationDead: every destination that it can have is forced down. Nova
 	// never ends it (seen on Nova 26.2: the record stays pre-migrating for ever).
 	DestinationDead
 	// Stale: its record is accepted, but its destination has
 	// finished with it, and its instance has no task any more.
 	Stale
-	// LeftOver: it began before the fencing, and is not under way. Some records stay accepted
+	// Obsolete: it began before the fencing, and is not under way. Some records stay accepted
 	// or pre-migrating for ever (seen on Nova 26.2). It may have left a guest all the same.
-	LeftOver
+	Obsolete
 
-	// Came: it brought the instance to the host before the host was fenced.
-	Came
-	// CameSince: it brought the instance to the host after the host
+	// Arrived: it brought the instance to the host before the host was fenced.
+	Arrived
+	// ArrivedAfterFencing: it brought the instance to the host after the host
 	// was fenced. The host is on again, and the guest runs there.
-	CameSince
-	// Elsewhere: it was an evacuation between other hosts.
-	Elsewhere
+	ArrivedAfterFencing
+	// BetweenOtherHosts: it was an evacuation between other hosts.
+	BetweenOtherHosts
 )
 
-// UnderWay reports whether an evacuation with this outcome may still succeed.
-func (o Outcome) UnderWay() bool { return o >= WithConductor && o <= Arriving }
+// InProgress reports whether an evacuation with this outcome may still succeed.
+func (o Outcome) InProgress() bool { return o >= WithConductor && o <= Arriving }

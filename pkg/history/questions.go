@@ -6,63 +6,63 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Turn is what is about to be done with an instance. It decides
+// Intent is what is about to be done with an instance. It decides
 // what has to be asked about the instance's evacuations.
-type Turn int
+type Intent int
 
 const (
-	// NotNow: nothing is to be done with it at this look.
-	NotNow Turn = iota
-	// UnderWay: an evacuation of it is under way, and it may have ended without a word.
-	UnderWay
-	// ToSend: it is among those that may be sent now.
-	ToSend
+	// Ignore: nothing is to be done with it at this look.
+	Ignore Intent = iota
+	// Follow: an evacuation of it is under way, and it may have ended without a word.
+	Follow
+	// Submit: it is among those that may be sent now.
+	Submit
 )
 
-// Questions are what has to be asked about an instance before anything is decided.
-type Questions struct {
-	// Trace are the evacuations whose events have to be asked for (Look.Courses).
-	Trace []nova.Migration
-	// Everywhere is true if all evacuation records of the instance have to be asked for,
-	// whatever their hosts (Look.Everywhere).
-	Everywhere bool
-	// Headed is true if placement has to be asked where it has set room aside for the instance (Look.Headed).
-	Headed bool
+// Queries are what has to be asked about an instance before anything is decided.
+type Queries struct {
+	// Events are the evacuations whose events have to be asked for (Look.Events).
+	Events []nova.Migration
+	// AllRecords is true if all evacuation records of the instance have to be asked for,
+	// whatever their hosts (Look.AllRecords).
+	AllRecords bool
+	// Allocations is true if placement has to be asked where it has set room aside for the instance (Look.Allocations).
+	Allocations bool
 }
 
-// None reports whether nothing more has to be asked.
-func (q Questions) None() bool { return len(q.Trace) == 0 && !q.Everywhere && !q.Headed }
+// IsZero reports whether nothing more has to be asked.
+func (q Queries) IsZero() bool { return len(q.Events) == 0 && !q.AllRecords && !q.Allocations }
 
-// Questions returns what has to be asked about the instance.
-func (i Instance) Questions(turn Turn) Questions {
-	var q Questions
+// Queries returns what has to be asked about the instance.
+func (i Instance) Queries(turn Intent) Queries {
+	var q Queries
 	for _, e := range i.Evacuations {
-		if i.toTrace(e, turn) {
-			q.Trace = append(q.Trace, e.Migration)
+		if i.needsEvents(e, turn) {
+			q.Events = append(q.Events, e.Migration)
 		}
 	}
 	// The destination may have claimed a record that was left over on another host.
-	q.Everywhere = turn == ToSend && (inError(i.Server) && i.undecided() || i.mayBeOvertaken())
-	q.Headed = turn == UnderWay && i.undecided() && (len(q.Trace) > 0 || i.look.anyDead)
+	q.AllRecords = turn == Submit && (inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken())
+	q.Allocations = turn == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead)
 	return q
 }
 
-// toTrace reports whether the events of an evacuation have to be asked for.
-func (i Instance) toTrace(e Evacuation, turn Turn) bool {
+// needsEvents reports whether the events of an evacuation have to be asked for.
+func (i Instance) needsEvents(e Evacuation, turn Intent) bool {
 	completed := e.Status == nova.StatusCompleted
 	switch {
-	case completed && i.undated(e):
+	case completed && i.arrivalTimeUnknown(e):
 		return true
-	case e.Source != i.look.Host:
+	case e.Source != i.reader.Host:
 		return false
 	case i.mayHaveFailed(e):
 		return true // whatever the turn: any answer may make the instance the next one to be sent
-	case turn == ToSend:
-		return completed && (i.Server.VMState == vmError || i.lately(e))
-	case turn == UnderWay && inError(i.Server):
+	case turn == Submit:
+		return completed && (i.Server.VMState == vmError || i.startedJustBeforeFencing(e))
+	case turn == Follow && inError(i.Server):
 		return e.Open()
-	case turn == UnderWay:
-		return completed || e.Status == nova.StatusAccepted && i.look.age(e) > answerTime
+	case turn == Follow:
+		return completed || e.Status == nova.StatusAccepted && i.reader.age(e) > schedulerTimeout
 	}
 	return false
 }
@@ -71,20 +71,20 @@ func (i Instance) toTrace(e Evacuation, turn Turn) bool {
 // Records cross, so that is true of each evacuation that was requested before a record was marked as failed.
 func (i Instance) mayHaveFailed(e Evacuation) bool {
 	return slices.ContainsFunc(i.Evacuations, func(failed Evacuation) bool {
-		return failed.Source == i.look.Host && failed.Status == nova.StatusFailed && failed.Dest != "" &&
+		return failed.Source == i.reader.Host && failed.Status == nova.StatusFailed && failed.Dest != "" &&
 			(e.ID == failed.ID || !e.Created.After(failed.Updated))
 	})
 }
 
-// undated reports whether a completed record does not tell when the evacuation brought the instance to the host.
-func (i Instance) undated(e Evacuation) bool {
-	return e.Dest == i.look.Host && i.look.fenced.Over(e.Updated)
+// arrivalTimeUnknown reports whether a completed record does not tell when the evacuation brought the instance to the host.
+func (i Instance) arrivalTimeUnknown(e Evacuation) bool {
+	return e.Dest == i.reader.Host && i.reader.fenced.CertainlyBefore(e.Updated)
 }
 
-// undecided reports whether an evacuation from the host has a record that names no destination,
+// lacksDestination reports whether an evacuation from the host has a record that names no destination,
 // and that none has taken. Another record may name the destination, because records cross.
-func (i Instance) undecided() bool {
+func (i Instance) lacksDestination() bool {
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
-		return e.Source == i.look.Host && e.untaken() && e.Dest == ""
+		return e.Source == i.reader.Host && e.unclaimed() && e.Dest == ""
 	})
 }

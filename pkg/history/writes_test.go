@@ -10,7 +10,7 @@ import (
 func TestAWriteIsSeenWhereAHeartbeatMoves(t *testing.T) {
 	t0 := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	at := func(n int) time.Time { return t0.Add(time.Duration(n) * time.Second) }
-	var w Writes
+	var w WriteTracker
 	for n, look := range []struct {
 		what        string
 		services    []nova.Service
@@ -22,8 +22,8 @@ func TestAWriteIsSeenWhereAHeartbeatMoves(t *testing.T) {
 		{"a cell that is away has no heartbeats", []nova.Service{{Host: "a", Partial: true}, {Host: "b", Updated: at(-5)}}, at(1), at(2)},
 		{"nor does its return show one", []nova.Service{{Host: "a", Updated: at(1)}, {Host: "b", Updated: at(-5)}}, at(1), at(2)},
 	} {
-		if w.Look(look.services, at(n)); w.Since != look.since || w.None != look.none {
-			t.Errorf("%s: since %v, none since %v", look.what, w.Since, w.None)
+		if w.Observe(look.services, at(n)); w.Since != look.since || w.NoneSince != look.none {
+			t.Errorf("%s: since %v, none since %v", look.what, w.Since, w.NoneSince)
 		}
 	}
 }

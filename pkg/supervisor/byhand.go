@@ -204,7 +204,7 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 		names = append(names, at.unclear.NodeName())
 		// While Nova has the nova-compute up, the clock of another machine proves nothing.
 		ours := at.unclear.StampedBy != "" && at.unclear.StampedBy == b.Machine
-		if (ours || !service.Up) && !clock.Fenced(at.unclear.Since).MayBeOver(heard) {
+		if (ours || !service.Up) && !clock.LocalFencing(at.unclear.Since).PossiblyBefore(heard) {
 			return nil // the host was fenced, and only its name in Nova was unclear
 		}
 	}
@@ -218,7 +218,7 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 			// Operators also confirm a host that runs, to rid the cluster of its state. If Nova has the
 			// host up, it is such a host.
 			off := f.CutPower() || f.Confirmed && !f.Failed && !service.Up
-			if target && off && !clock.Fenced(f.Completed).MayBeOver(heard) {
+			if target && off && !clock.LocalFencing(f.Completed).PossiblyBefore(heard) {
 				return nil
 			}
 		}

@@ -160,7 +160,7 @@ func (e *evacuator) goesHome() bool {
 // fenced returns when the host was fenced, by Nova's clock.
 func (c *claim) fenced(clock history.Clock, told record.NovaMarker) history.FencingTime {
 	r := c.stored().Record
-	return clock.Recorded(r, told, c.s.Machine, c.s.known.appearance(r))
+	return clock.RecordedFencing(r, told, c.s.Machine, c.s.known.appearance(r))
 }
 
 // end writes into the record how the work has ended. err is the engine's, and cause is why the claim ended, if it did.

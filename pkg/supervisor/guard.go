@@ -219,7 +219,7 @@ func (w *watch) awake(records []cib.Stored, now snapshot) map[string]bool {
 		if _, waits := now.otherFirst(r.Record, m.Service.Host); waits || m.State != identity.Unique {
 			continue
 		}
-		if w.heartbeats.Look(m.Service, r.Since, w.s.Now()) == history.Alive {
+		if w.heartbeats.Observe(m.Service, r.Since, w.s.Now()) == history.Alive {
 			awake[m.Service.Host] = true
 		}
 	}

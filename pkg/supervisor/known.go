@@ -26,7 +26,7 @@ type knownRecords struct {
 	quiet, unchanged time.Time
 	// appeared is when this process saw each fencing appear in the records. A fencing whose record is gone stays
 	// here, because the CIB may show the record again.
-	appeared map[fencing]history.Appeared
+	appeared map[fencing]history.FirstSeen
 	// letIn has the last witness of each record whose host was let in. The CIB may go back in time and show the
 	// record again, although the host is alive.
 	letIn      map[life]record.NovaMarker
@@ -63,7 +63,7 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 	}
 	for _, r := range records {
 		if _, known := k.appeared[fencingOf(r.Record)]; !known {
-			k.appeared[fencingOf(r.Record)] = history.Appeared{After: k.read, Before: now}
+			k.appeared[fencingOf(r.Record)] = history.FirstSeen{After: k.read, Before: now}
 			// If a host dies while its old record is there again, the hook counts on from that record's generation.
 			delete(k.letIn, lifeOf(r.Record))
 		}
@@ -150,7 +150,7 @@ func (k *knownRecords) notLetIn(r record.Record) {
 }
 
 // appearance returns when this process saw the fencing of a record appear.
-func (k *knownRecords) appearance(r record.Record) history.Appeared {
+func (k *knownRecords) appearance(r record.Record) history.FirstSeen {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.appeared[fencingOf(r)]

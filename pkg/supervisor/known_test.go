@@ -11,7 +11,7 @@ import (
 
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	k := knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.NovaMarker{}}
+	k := knownRecords{appeared: map[fencing]history.FirstSeen{}, letIn: map[life]record.NovaMarker{}}
 	counts := func(r record.Record) bool { return len(k.take([]cib.Stored{{Record: r}}, now, now)) == 1 }
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)

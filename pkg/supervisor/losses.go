@@ -339,7 +339,7 @@ func (w *lossWatch) othersHeard(node string, lost nova.Service, services []nova.
 		w.heartbeats[node] = history.Heartbeats{}
 	}
 	for _, other := range services {
-		if other.Host != lost.Host && w.heartbeats[node].Look(other, lost.Updated, w.s.Now()) == history.Alive {
+		if other.Host != lost.Host && w.heartbeats[node].Observe(other, lost.Updated, w.s.Now()) == history.Alive {
 			heard = true
 		}
 	}

@@ -69,7 +69,7 @@ func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err er
 	case whatIsOff:
 		a, err = w.whatIsDown(ctx, h)
 	case stillSilent:
-		if a.yes = remembered.lasts(q, w.s.Now()) >= history.Life; a.yes {
+		if a.yes = remembered.lasts(q, w.s.Now()) >= history.HeartbeatTimeout; a.yes {
 			delete(remembered.since, q) // an operator who repeats his wish waits anew
 		}
 	case computeOverdue:

@@ -99,7 +99,7 @@ func (w *lossWatch) lookAtGuests(ctx context.Context, node string, c *comeback) 
 		if c.off != nil && !slices.ContainsFunc(c.off, func(known status.Instance) bool { return known.ID == i.ID }) {
 			continue
 		}
-		runs, crashed, err := w.guest(ctx, i, cloud.Clock.Fenced(c.lost))
+		runs, crashed, err := w.guest(ctx, i, cloud.Clock.LocalFencing(c.lost))
 		if err != nil {
 			return err
 		}
@@ -124,10 +124,10 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 			return false, false, nil
 		}
 		return runs, !runs, err
-	case i.VMState == "stopped" && outage.SinceFirst(history.Stamp(i.Updated)):
+	case i.VMState == "stopped" && outage.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		actions, err := w.s.Nova.Actions(ctx, i.ID)
 		last := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "stop" })
-		return false, last >= 0 && actions[last].ByNova && outage.SinceFirst(history.Stamp(actions[last].Started)), err
+		return false, last >= 0 && actions[last].ByNova && outage.FirstPossiblyBefore(history.Stamp(actions[last].Started)), err
 	}
 	return false, false, nil
 }

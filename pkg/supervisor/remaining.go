@@ -69,7 +69,7 @@ func (in inspection) down(ctx context.Context, well map[string]bool) ([]downInst
 			in.evacuations[m.Instance] = append(in.evacuations[m.Instance], m)
 		}
 	}
-	if in.moving, err = in.nova.LiveMigrations(ctx, in.host, in.fencing.CutOff()); err != nil {
+	if in.moving, err = in.nova.LiveMigrations(ctx, in.host, in.fencing.LiveMigrationsSince()); err != nil {
 		return nil, err
 	}
 	if !in.first {
@@ -114,7 +114,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 		return 0, obstacle{}, nil
 	case movedTo != "" && in.first: // Nova may have started a second guest here
 		return byOperator, mayRunOn(i, movedTo), nil
-	case i.VMState == "stopped" && movedTo == "" && !in.fencing.SinceFirst(history.Stamp(i.Updated)):
+	case i.VMState == "stopped" && movedTo == "" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		return 0, obstacle{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// The hypervisor is asked before all else, because a reboot harms a guest that runs.
@@ -158,13 +158,13 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 func (in inspection) evacuationsOf(i nova.Server) (sent, open, taken bool) {
 	for _, m := range in.evacuations[i.ID] {
 		// The start of nova-compute has changed an older record if it has destroyed the guest for it.
-		changed := i.VMState == "error" && in.fencing.SinceFirst(history.Stamp(m.Updated))
-		if !in.fencing.SinceFirst(history.Stamp(m.Created)) && !changed {
+		changed := i.VMState == "error" && in.fencing.FirstPossiblyBefore(history.Stamp(m.Updated))
+		if !in.fencing.FirstPossiblyBefore(history.Stamp(m.Created)) && !changed {
 			continue
 		}
 		failed := m.Status == nova.StatusError || m.Status == nova.StatusFailed
 		sent = true
-		open = open || !failed && (changed || !history.Stamp(m.Created).Before(in.fencing.Begins()))
+		open = open || !failed && (changed || !history.Stamp(m.Created).Before(in.fencing.Earliest()))
 		taken = taken || m.Status != nova.StatusError || m.Dest != "" // an audit may have marked the record 'error'
 	}
 	return sent, open, taken

@@ -22,7 +22,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	}
 	var sent []string
 	for _, m := range evacuations {
-		if m.Dest == host && !slices.Contains(sent, m.Instance) && !history.Stamp(m.Updated).Before(fencing.Begins()) {
+		if m.Dest == host && !slices.Contains(sent, m.Instance) && !history.Stamp(m.Updated).Before(fencing.Earliest()) {
 			sent = append(sent, m.Instance)
 		}
 	}

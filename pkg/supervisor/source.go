@@ -65,14 +65,14 @@ type sourcePower struct {
 	neverOff bool
 	// silences is how often in a row the machine has not answered.
 	silences int
-	sign     history.Sign // what the heartbeats said at the engine's last look
+	sign     history.Liveness // what the heartbeats said at the engine's last look
 	// trouble is why the last attempt to fence the host again has failed; nil: it succeeded, or there was none.
 	trouble error
 }
 
 // source returns what is known of the host's power. The engine calls it at each look and before it sends anything.
 // sign is what the host's heartbeats say.
-func (e *evacuator) source(sign history.Sign) evacuate.SourceState {
+func (e *evacuator) source(sign history.Liveness) evacuate.SourceState {
 	if e.ctx.Err() != nil {
 		return evacuate.SourceUnsure // the work ends: nothing is sent
 	}
@@ -106,7 +106,7 @@ func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 	switch {
 	case back == record.ComputeRunning:
 		return evacuate.SourceRuns
-	case p.sign == history.Moved, p.sign == history.Heard && p.mute:
+	case p.sign == history.StampChanged, p.sign == history.RecentlyUp && p.mute:
 		return evacuate.SourceUnsure
 	case back == record.PowerOn && p.gate == cluster.GateHolds:
 		return evacuate.SourceGated
@@ -261,7 +261,7 @@ func (e *evacuator) learn(l sourceLook) (back record.PowerSeen, news bool) {
 		p.looks = 0
 		return p.back, false
 	}
-	if r.PowerOverridden() && p.off() && p.sign < history.Moved { // not while heartbeats from before it went off still count
+	if r.PowerOverridden() && p.off() && p.sign < history.StampChanged { // not while heartbeats from before it went off still count
 		p.back = record.PowerOff
 		return p.back, true
 	}

@@ -17,16 +17,16 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		name   string
 		record record.Record
 		seen   sourcePower
-		sign   history.Sign
+		sign   history.Liveness
 		alone  bool // nobody can ask the machine
 		want   evacuate.SourceState
 	}{
 		{"it is silent", record.Record{}, asked, history.Silent, false, evacuate.SourceOff},
 		{"it was not asked often enough", record.Record{}, sourcePower{looks: firstLooks - 1}, history.Silent, false, evacuate.SourceUnsure},
 		{"nobody can ask it", record.Record{}, sourcePower{}, history.Silent, true, evacuate.SourceOff},
-		{"its service has changed once", record.Record{}, asked, history.Moved, false, evacuate.SourceUnsure},
+		{"its service has changed once", record.Record{}, asked, history.StampChanged, false, evacuate.SourceUnsure},
 		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{looks: firstLooks, mute: true},
-			history.Heard, false, evacuate.SourceUnsure},
+			history.RecentlyUp, false, evacuate.SourceUnsure},
 		{"its machine has answered", record.Record{}, sourcePower{looks: firstLooks, asked: true, back: record.PowerOn},
 			history.Silent, false, evacuate.SourceOn},
 		{"the record says that it is on", on, asked, history.Silent, false, evacuate.SourceOn},

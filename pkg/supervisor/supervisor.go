@@ -192,7 +192,7 @@ func New(o Options) *Supervisor {
 		clusterChanged: make(wakeup, 1),
 		permit:         permit{refusal: errNotSeenYet},
 		machines:       machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		known: knownRecords{appeared: map[fencing]history.Appeared{}, letIn: map[life]record.NovaMarker{},
+		known: knownRecords{appeared: map[fencing]history.FirstSeen{}, letIn: map[life]record.NovaMarker{},
 			vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)},
 		claims:  claims{byHost: map[string]*claim{}},
 		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},

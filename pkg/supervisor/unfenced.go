@@ -96,7 +96,7 @@ func (u unfencedHost) judge() unfenced {
 	heard := history.Stamp(u.nova.Service.Updated)
 	_, confirmed := u.course(u.fencings)
 	failedSince, confirmedSince := u.course(slices.DeleteFunc(slices.Clone(u.fencings), func(f cluster.Fencing) bool {
-		return !told || u.clock.Fenced(f.Completed).MayBeOver(heard)
+		return !told || u.clock.LocalFencing(f.Completed).PossiblyBefore(heard)
 	}))
 	if !failedSince.IsZero() { // it has failed again since Nova heard from the host: older confirmations do not count
 		confirmed = confirmedSince
@@ -131,7 +131,7 @@ func (u unfencedHost) told() bool {
 
 // quiet reports whether the host's machine is silent, and Nova has not heard from the host for a minute.
 func (u unfencedHost) quiet() bool {
-	return u.silent && !u.nova.Service.Up && u.clock.Time(u.now).Sub(history.Stamp(u.nova.Service.Updated)) >= history.Life
+	return u.silent && !u.nova.Service.Up && u.clock.Time(u.now).Sub(history.Stamp(u.nova.Service.Updated)) >= history.HeartbeatTimeout
 }
 
 // off reports whether a host in this state is to be recorded.

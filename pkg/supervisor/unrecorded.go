@@ -31,7 +31,7 @@ func (u unfencedHost) fenced() (last cluster.Fencing, found bool) {
 
 // heardSince reports whether Nova may have heard from the host after a fencing.
 func (u unfencedHost) heardSince(f cluster.Fencing) bool {
-	return u.told() && u.clock.Fenced(f.Completed).MayBeOver(history.Stamp(u.nova.Service.Updated))
+	return u.told() && u.clock.LocalFencing(f.Completed).PossiblyBefore(history.Stamp(u.nova.Service.Updated))
 }
 
 // takenCareOf reports whether an operator has forced the host down, or has had its record forgotten.

@@ -211,8 +211,8 @@ func (w *watch) known(r cib.Stored, now snapshot) host {
 	}
 	free := h.owner.state == claimable || h.owner.state == onHold && r.Hold == record.HeldByGuard
 	if !waits && !h.claimed && free && h.match.State == identity.Unique {
-		sign := w.heartbeats.Look(h.match.Service, r.Since, w.s.Now())
-		h.awake = sign == history.Alive || sign == history.Moved && h.wanted()
+		sign := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
+		h.awake = sign == history.Alive || sign == history.StampChanged && h.wanted()
 	}
 	return h
 }

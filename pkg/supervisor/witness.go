@@ -78,7 +78,7 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		case !f.CutPower(), m.State != identity.Unique, len(of[service.Host]) > 0, len(identity.Recorded(all, f.Target)) > 0,
 			s.Now().Sub(f.Completed) > missedSince:
 		// the host is back, or an operator has changed its service
-		case cloud.Clock.Fenced(f.Completed).Over(history.Stamp(service.Updated)):
+		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
 		default:
 			s.Log.WithField("host", service.Host).Warnf("the host was fenced at %s and has been silent since, but has no record. If it is off, run: nova-evac host %s",
 				f.Completed.UTC().Format(time.RFC3339), service.Host)

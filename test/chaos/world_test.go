@@ -1405,7 +1405,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		if m := identity.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == identity.Unique && !m.Silent {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
-			witness := clock.Recorded(s.Record, told, w.machine(at), history.Appeared{Before: w.clock(at)()}).Tell(s.NovaMarker())
+			witness := clock.RecordedFencing(s.Record, told, w.machine(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())
 			if disable, needed := m.Service.HookUpdate(witness); needed {
 				tell := func() error { return cloud.ForceDown(context.Background(), m.Service, disable) }
 				if !w.locked("service", "of the hook for "+host, w.nth("hook "+about), tell) {
