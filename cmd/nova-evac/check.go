@@ -101,7 +101,7 @@ func gather(c *cli.Context) (facts check.Facts, away, err error) {
 	for n, u := range users {
 		clients[n], accounts[n] = u.login(ctx)
 	}
-	cloud := askCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Choice)
+	cloud := askCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Rules)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
 	listed := listedInstances(cloud)
 	for n, u := range users {

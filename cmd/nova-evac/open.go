@@ -45,7 +45,7 @@ func begin(c *cli.Context) (s connections, err error) {
 func (conn connections) operator() supervisor.Operator {
 	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Domain: conn.cfg.Supervisor.Domain,
-		Node:   conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITime, Now: time.Now}
+		Node:   conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.

@@ -50,12 +50,12 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	}
 	host, settings := h.service.Host, supervisorSettings(c, h.cfg)
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
-	foreseen, err := evacuate.Foresee(c.Context, h.nova, host, settings.Policy, time.Now)
+	foreseen, err := evacuate.Predict(c.Context, h.nova, host, settings.Policy, time.Now)
 	if err != nil {
 		return plan, err
 	}
 	if facts.Cloud.Services = answered(h.nova.Services(c.Context)); facts.Cloud.Services.Err == nil {
-		askRoom(c.Context, h.nova, facts.Cloud, settings.Policy.Choice)
+		askRoom(c.Context, h.nova, facts.Cloud, settings.Policy.Rules)
 	}
 	took, unknown := latestTimes(c.Context, h.nova)
 	plan = check.NewForecast(facts, host, foreseen, took)

@@ -120,7 +120,7 @@ func cloudFacts(
 		return err
 	}
 	f.Latency = time.Since(asked)
-	askRoom(ctx, client, &cloud, settings.Policy.Choice)
+	askRoom(ctx, client, &cloud, settings.Policy.Rules)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume
 	f.Instances = map[string][]nova.Server{}

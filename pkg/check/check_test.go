@@ -655,17 +655,17 @@ func TestFindings(t *testing.T) {
 			f.Supervisor.Policy.LeaveError = true
 		}, []string{"hint instances error"}},
 		{"one that is to come back stopped does", nil, func(f *Facts) {
-			f.Supervisor.Policy.Choice.Instances,
+			f.Supervisor.Policy.Rules.Instances,
 				f.Cloud.StopsEvacuated = choice.List{{Action: choice.Stopped, What: choice.All}}, true
 		}, nil},
 		{"but where Nova would start it", nil, func(f *Facts) {
-			f.Supervisor.Policy.Choice.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
+			f.Supervisor.Policy.Rules.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
 		}, []string{"warning instances stopped"}},
 		{"one of Octavia's is to be left", nil, func(f *Facts) { f.Cloud.boot("compute-1", "amphora-1", 1, 1) },
 			[]string{"warning instances octavia"}},
 		{"and may be", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "amphora-1", 1, 1)
-			f.Supervisor.Policy.Choice.Instances = choice.List{{Action: choice.Leave, What: "name", Name: "amphora-*"}}
+			f.Supervisor.Policy.Rules.Instances = choice.List{{Action: choice.Leave, What: "name", Name: "amphora-*"}}
 		}, []string{"hint instances rules"}},
 		{"one that is being deleted is no loss", nil,
 			func(f *Facts) { f.Cloud.boot("compute-1", "d", 1, 1).TaskState = "deleting" }, nil},
@@ -677,12 +677,12 @@ func TestFindings(t *testing.T) {
 		}, []string{"hint disks "}},
 		{"unless its instance waits for the host", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Supervisor.Policy.Choice.LocalDisks = choice.Leave
+			f.Supervisor.Policy.Rules.LocalDisks = choice.Leave
 		}, []string{"hint disks left"}},
 		{"an aggregate says that hosts share their disks", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
-			f.Supervisor.Policy.Choice.LocalDisks = choice.Leave
+			f.Supervisor.Policy.Rules.LocalDisks = choice.Leave
 			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
 				Metadata: map[string]string{choice.SharedDisks: "true"}}}
 		}, nil},

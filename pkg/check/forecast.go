@@ -60,11 +60,11 @@ type Estimate struct {
 
 // NewForecast makes the forecast for a host. foreseen are the engine's verdicts. took is how long each of the
 // cloud's latest evacuations took, the last one first.
-func NewForecast(f Facts, host string, foreseen []evacuate.Foreseen, took []time.Duration) Forecast {
+func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []time.Duration) Forecast {
 	policy := f.Supervisor.Policy
 	c := Forecast{Host: host, Made: f.Now, AtOnce: policy.MaxInFlight, Instances: []Prospect{}, Notes: []string{}}
 	if f.Cloud.Services.Err == nil {
-		c.AtOnce = min(c.AtOnce, policy.Bound(len(history.Destinations(f.Cloud.Services.Answer, host))))
+		c.AtOnce = min(c.AtOnce, policy.Limit(len(history.Destinations(f.Cloud.Services.Answer, host))))
 	}
 	var sent []string
 	for _, i := range foreseen {

@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-func foreseen(id, state, rule string, turn int) evacuate.Foreseen {
-	return evacuate.Foreseen{Verdict: evacuate.Verdict{ID: id, Name: id},
+func foreseen(id, state, rule string, turn int) evacuate.Prediction {
+	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id},
 		Server: nova.Server{ID: id, VMState: state}, Turn: turn, Rule: rule}
 }
 
@@ -24,7 +24,7 @@ func TestTextOnATerminal(t *testing.T) {
 	f.Cloud.boot("compute-1", "db-1", 1, 512)
 	f.Cloud.service("compute-4").Zone = "two"
 	f.Cloud.inventory("compute-4", "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
-	c := NewForecast(*f, "compute-1", []evacuate.Foreseen{foreseen("web-1", "active", "active: evacuated, and runs", 1),
+	c := NewForecast(*f, "compute-1", []evacuate.Prediction{foreseen("web-1", "active", "active: evacuated, and runs", 1),
 		foreseen("web-2", "stopped", "stopped: evacuated, and stays stopped", 2),
 		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},
 		[]time.Duration{20 * time.Second, 10 * time.Second})
@@ -54,7 +54,7 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	database.Tier, web.Tier, left.Tier = 1, 500, 500
 	f := Facts{Cloud: &Cloud{}}
 	f.Supervisor.Policy = evacuate.Policy{MaxInFlight: 16, TierDelay: time.Minute}
-	c := NewForecast(f, "compute-1", []evacuate.Foreseen{database, web, left}, []time.Duration{10 * time.Second})
+	c := NewForecast(f, "compute-1", []evacuate.Prediction{database, web, left}, []time.Duration{10 * time.Second})
 	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      ?\n2     500   web-1     ?\n-     -     " +
 		"ci-1      -\n"
 	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {

@@ -38,10 +38,10 @@ func (ck *checker) instances(f Facts) {
 		on := c.on(host)
 		for _, i := range c.Instances[host].Answer {
 			name := cmp.Or(i.Name, i.ID)
-			switch reason := evacuate.Stays(i, on, f.Supervisor.Policy); {
+			switch reason := evacuate.SkipReason(i, on, f.Supervisor.Policy); {
 			case i.Partial:
 				hidden = append(hidden, name)
-			case reason == evacuate.LeftInError:
+			case reason == evacuate.SkippedInError:
 				inState["error"] = append(inState["error"], name)
 			case reason == evacuate.NotEvacuable:
 				inState[i.VMState] = append(inState[i.VMState], name)
@@ -71,7 +71,7 @@ func (ck *checker) instances(f Facts) {
 			"Nova tells nothing about "+number(n, "instance")+" ("+some(hidden)+"), which would keep their hosts off",
 			"check the cell's database, then: openstack server show ID")
 	}
-	ck.about(Hint, Instances, "rules", left[evacuate.LeftByRule], "would wait for their hosts, as instance_rules says", "")
+	ck.about(Hint, Instances, "rules", left[evacuate.SkippedByRule], "would wait for their hosts, as instance_rules says", "")
 	ck.about(Warning, Instances, "octavia", amphorae,
 		"would be evacuated without the files that Octavia has put into them, and their load balancers stay in error. "+
 			"Octavia replaces its instances itself",

@@ -110,7 +110,7 @@ func newStock(f Facts) (s stock, told bool) {
 			if g, kept := groups[i.ID]; kept {
 				r.members[g.ID]++
 			}
-			if needs[i.ID] != nil && !i.Partial && evacuate.Stays(i, on, f.Supervisor.Policy) == evacuate.NoReason {
+			if needs[i.ID] != nil && !i.Partial && evacuate.SkipReason(i, on, f.Supervisor.Policy) == evacuate.NoReason {
 				g := newGuest(i, needs[i.ID], groups[i.ID], f.Cloud.Images.Answer[i.Image])
 				if shared, _ := on.SharesDiskOf(i); shared {
 					g.peers, g.shape = peers, g.shape+" of "+h.Host

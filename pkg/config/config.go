@@ -185,7 +185,7 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 	}
 	cfg.Supervisor.Domain = strings.Trim(cfg.Supervisor.Domain, ".")
 	cfg.Supervisor.KeepOff = cfg.PowerOn == powerOnNever
-	cfg.Supervisor.Policy.APITime = cfg.Nova.Timeout
+	cfg.Supervisor.Policy.APITimeout = cfg.Nova.Timeout
 	cfg.Nova.EndpointType, _ = nova.Endpoint(cfg.Nova.EndpointType) // one of the parameter's values
 	if cfg.PasswordFile != "" {
 		switch password, warning, fileErr := ReadSecret("password_file", cfg.PasswordFile); {

@@ -181,7 +181,7 @@ func TestTheFirstSourceThatHasAValueWins(t *testing.T) {
 				"records": "/tmp/r", "verbose": "on", "max_microversion": "2.79"}},
 			plain(func(c *Config) {
 				c.Supervisor.Domain, c.Nova.Timeout, c.Records, c.Verbose, c.Nova.MaxMicroversion = "example.org", 90*time.Second, "/tmp/r", true, "2.79"
-				c.Supervisor.Policy.APITime, c.Supervisor.Policy.MaxInFlight = 90*time.Second, 4
+				c.Supervisor.Policy.APITimeout, c.Supervisor.Policy.MaxInFlight = 90*time.Second, 4
 			})},
 	}
 	for _, tt := range tests {
@@ -204,7 +204,7 @@ func TestTheFirstSourceThatHasAValueWins(t *testing.T) {
 func TestTheEnginesDefaultsAreTheTables(t *testing.T) {
 	got, _, err := Load(Sources{})
 	want := evacuate.DefaultPolicy
-	want.APITime, want.Choice.LocalDisks = nova.DefaultTimeout, choice.Evacuate
+	want.APITimeout, want.Rules.LocalDisks = nova.DefaultTimeout, choice.Evacuate
 	if diff := cmp.Diff(want, got.Supervisor.Policy); err != nil || diff != "" {
 		t.Error(err, diff)
 	}

@@ -286,7 +286,7 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "instance_rules", Group: Evacuation, Kind: Rules, Otherwise: "all", Value: "rules",
-			into:  &c.Supervisor.Policy.Choice.Instances,
+			into:  &c.Supervisor.Policy.Rules.Instances,
 			Short: "which instances are evacuated",
 			Long: "Which instances are evacuated, and which of them are stopped then: rules with commas between " +
 				"them, of which the first that fits counts, such as 'leave name:amphora-*, stopped " +
@@ -294,7 +294,7 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "instance_tiers", Group: Planning, Kind: Tiers, Otherwise: "all in one", Value: "rules",
-			into:  &c.Supervisor.Policy.Choice.Tiers,
+			into:  &c.Supervisor.Policy.Rules.Tiers,
 			Short: "in which order instances are evacuated",
 			Long: "In which order the instances of a host are evacuated: rules with commas between them, of which " +
 				"the first that fits gives an instance its tier, from 0 to 1000, such as '1 tag:database, tier " +
@@ -310,7 +310,7 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: choice.Evacuate, Value: "what",
-			into:   &c.Supervisor.Policy.Choice.LocalDisks,
+			into:   &c.Supervisor.Policy.Rules.LocalDisks,
 			Values: []string{choice.Evacuate, choice.Leave},
 			Short:  "evacuate or leave instances whose disks are on the host",
 			Long: "What becomes of an instance whose root or ephemeral disk is no volume, unless an aggregate says that " +

@@ -85,7 +85,7 @@ func TestEveryFieldOfAConfigIsFilledByOneParameter(t *testing.T) {
 		filled[p.into] = p.Name
 	}
 	policy := &c.Supervisor.Policy
-	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping, policy, &policy.Choice} {
+	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping, policy, &policy.Rules} {
 		for field, at := range reflect.ValueOf(of).Elem().Fields() {
 			// These are the program's own, or follow from others.
 			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Policy", "Choice", "KeepOff", "APITime", "RetryMin", "RetryMax",

@@ -13,15 +13,15 @@ import (
 // noteArrivals finds the instances that have left the host and are to be stopped.
 func (e *Engine) noteArrivals(s Situation) {
 	for id, a := range s.Attempts {
-		if a.Stop && !s.History.HasInstance(id) && !a.unseen(s.History.Began) {
+		if a.Stop && !s.History.HasInstance(id) && !a.newerThan(s.History.Began) {
 			e.arrived[id] = true
 		}
 	}
 }
 
-// askArrivals finds the instances of other senders that are to be stopped: an owner may have
+// queryArrivals finds the instances of other senders that are to be stopped: an owner may have
 // died before it stopped them. At one look it asks about no more of them than may be under way.
-func (e *Engine) askArrivals(ctx context.Context, s Situation) {
+func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 	e.stopUnknown = 0
 	var away error
 	for _, id := range s.History.MovedOnRetry {
@@ -44,9 +44,9 @@ func (e *Engine) askArrivals(ctx context.Context, s Situation) {
 // power returns what the actions of an instance say about its guest. known is false if Nova does not answer.
 func (e *Engine) power(ctx context.Context, id string, away *error) (power history.Power, known bool) {
 	var actions []nova.Action
-	asked := question{id, askActions}
-	e.ask(asked, away, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
-	_, silent := e.noAnswer[asked]
+	asked := query{id, queryActions}
+	e.runQuery(asked, away, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
+	_, silent := e.queryFailures[asked]
 	return history.ReadPower(actions, e.fencing), !silent
 }
 
@@ -56,7 +56,7 @@ func (e *Engine) power(ctx context.Context, id string, away *error) (power histo
 func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
-		accepted := sent && !a.Refused && !a.unseen(s.History.Began)
+		accepted := sent && !a.Refused && !a.newerThan(s.History.Began)
 		if i.State != Rebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
 			continue
 		}
@@ -66,12 +66,12 @@ func (e *Engine) noteOrphans(s Situation) {
 	}
 }
 
-// stopArrivals stops the instances that noteArrivals and askArrivals have found.
+// stopArrivals stops the instances that noteArrivals and queryArrivals have found.
 // If Nova refuses, or does not know the instance any more, nothing is left to do.
 // Any other failure is tried again after the next look, and holds up nothing else.
 func (e *Engine) stopArrivals(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(e.arrived)) {
-		if err := e.May(); err != nil {
+		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
 		log := e.Log.WithField("instance", id)

@@ -7,7 +7,7 @@ import (
 )
 
 // Attempt is what this process knows of its requests for one instance. If the
-// process dies that is lost, and the next owner waits (see Situation.Doubt).
+// process dies that is lost, and the next owner waits (see Situation.InFlight).
 type Attempt struct {
 	// Pending is true while the request has no answer.
 	Pending bool
@@ -26,8 +26,8 @@ type Attempt struct {
 	NoGuest history.Evacuation
 	// Stop is true if the instance has to be stopped once it has arrived.
 	Stop bool
-	// Over is true once what came of the request is known.
-	Over bool
+	// Finished is true once what came of the request is known.
+	Finished bool
 	// Failures counts failed attempts that are over.
 	Failures int
 	// NotBefore is when the instance may be sent again.
@@ -38,47 +38,47 @@ type Attempt struct {
 	Err               string
 	// Conflict is true once Nova has refused a request because of the instance's state or task.
 	Conflict bool
-	// Unfit are the hosts that requests have named as the destination and that Nova did not take.
-	Unfit []string
+	// RejectedHosts are the hosts that requests have named as the destination and that Nova did not take.
+	RejectedHosts []string
 }
 
-// unseen reports whether a look that began at the given time cannot show
+// newerThan reports whether a look that began at the given time cannot show
 // what came of the request: the answer came later, or has not come yet.
-func (a Attempt) unseen(began time.Time) bool { return a.Pending || !a.Answered.Before(began) }
+func (a Attempt) newerThan(began time.Time) bool { return a.Pending || !a.Answered.Before(began) }
 
 // lost reports whether the request may still be under way: its answer was lost, and Nova shows no record of it.
 func (a Attempt) lost(of history.Instance) bool {
 	return a.Lost.Open() && !of.HasEvacuationAfter(a.LastRecord)
 }
 
-// Learn returns the attempts, completed by what a new look at Nova shows of them. If an instance is
+// UpdateAttempts returns the attempts, completed by what a new look at Nova shows of them. If an instance is
 // still on the host with nothing under way, its attempt has failed, and the next one has to wait for
 // a pause. If only the destination has died, the attempt counts as no failure, and there is no pause.
-func Learn(s Situation, p Policy) map[string]Attempt {
+func UpdateAttempts(s Situation, p Policy) map[string]Attempt {
 	learned := map[string]Attempt{}
 	for _, i := range s.History.Instances {
 		if a, tried := s.Attempts[i.Server.ID]; tried {
-			learned[i.Server.ID] = a.learn(i, s, p)
+			learned[i.Server.ID] = a.update(i, s, p)
 		}
 	}
 	for id, a := range s.Attempts {
-		if !s.History.HasInstance(id) && a.unseen(s.History.Began) {
+		if !s.History.HasInstance(id) && a.newerThan(s.History.Began) {
 			learned[id] = a
 		}
 	}
 	return learned
 }
 
-// learn returns the attempt, completed by what a look shows of its instance.
-func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
-	if a.unseen(s.History.Began) || a.Over || i.Server.Partial {
+// update returns the attempt, completed by what a look shows of its instance.
+func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
+	if a.newerThan(s.History.Began) || a.Finished || i.Server.Partial {
 		return a
 	}
-	a.Lost = a.Lost.Advance(s.Writes, s.Now, p.APITime)
+	a.Lost = a.Lost.Advance(s.Writes, s.Now, p.APITimeout)
 	if i.InProgress || a.lost(i) {
 		return a
 	}
-	a.Over, a.Lost = true, history.InFlightWindow{}
+	a.Finished, a.Lost = true, history.InFlightWindow{}
 	a.GuestOn = a.guestOn(i)
 	if none := i.NoGuestProof(); none != nil && none.Dest == i.Guest.Host && i.HasEvacuationAfter(a.LastRecord) {
 		a.NoGuest = *none
@@ -88,7 +88,7 @@ func (a Attempt) learn(i history.Instance, s Situation, p Policy) Attempt {
 	}
 	if !i.HasEvacuationAfter(a.LastRecord) || i.Failed || i.Last.Events.Err != "" {
 		a.Failures++
-		a.NotBefore = s.Now.Add(p.Pause(a.Failures))
+		a.NotBefore = s.Now.Add(p.Backoff(a.Failures))
 	}
 	return a
 }

@@ -94,7 +94,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.LeaveError, policy.TierDelay = 1+2*r.IntN(2), r.IntN(2) == 0, time.Duration(r.IntN(2))*time.Minute
 	policy.ResetStates = [][]string{nil, {"paused"}}[r.IntN(2)]
-	policy.Choice = choice.Set{Instances: list, LocalDisks: some(choice.Evacuate, choice.Leave), Tiers: tiers}
+	policy.Rules = choice.Set{Instances: list, LocalDisks: some(choice.Evacuate, choice.Leave), Tiers: tiers}
 
 	cfg := novasim.Config{Hosts: []string{dead, "d1"}, RebuildTime: time.Second, Seed: seed, Now: time.Now}
 	for range 1 + r.IntN(10) {
@@ -132,7 +132,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		}
 	}
 	var said []string
-	foreseen, err := evacuate.Foresee(t.Context(), nova, dead, policy, time.Now)
+	foreseen, err := evacuate.Predict(t.Context(), nova, dead, policy, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,12 +146,12 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	}
 	states := map[string]string{} // the vm_state that each instance is to have afterwards
 	for _, s := range servers {
-		goes := evacuate.Stays(s, on, policy) == evacuate.NoReason
+		goes := evacuate.SkipReason(s, on, policy) == evacuate.NoReason
 		if goes != slices.Contains(said, s.ID) {
 			t.Errorf("seed %d: by the rules %s goes: %v; the plan says another thing", seed, s.ID, goes)
 		}
 		if goes {
-			if states[s.ID] = "active"; s.VMState == "stopped" || policy.Choice.Of(s, on).Stopped {
+			if states[s.ID] = "active"; s.VMState == "stopped" || policy.Rules.Of(s, on).Stopped {
 				states[s.ID] = "stopped"
 			}
 		}
@@ -162,9 +162,9 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	}
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
-	e := &evacuate.Engine{Host: dead, Witness: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, Nova: nova,
+	e := &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, Nova: nova,
 		Policy: policy, Now: time.Now, Log: logrus.NewEntry(silent),
-		Poll: func() time.Duration { return time.Second }, May: func() error { return nil }, Report: func(evacuate.Progress) {}}
+		PollInterval: func() time.Duration { return time.Second }, CheckQuorum: func() error { return nil }, OnProgress: func(evacuate.Progress) {}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	if err := e.Run(ctx); err != nil {
@@ -176,7 +176,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		slices.Sort(nova.sent)
 	}
 	if diff := cmp.Diff(said, nova.sent); diff != "" {
-		t.Errorf("seed %d, %q, %+v: %s", seed, rules, policy.Choice, diff)
+		t.Errorf("seed %d, %q, %+v: %s", seed, rules, policy.Rules, diff)
 	}
 	if len(nova.early) > 0 {
 		t.Errorf("seed %d, %q: sent before an earlier tier was back: %v", seed, order, nova.early)

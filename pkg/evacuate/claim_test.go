@@ -18,7 +18,7 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 		w.ID = "b"
 		return w
 	}
-	fresh, compared, named := Engine{}, Engine{compared: true}, Engine{compared: true, wasDown: true}
+	fresh, compared, named := Engine{}, Engine{compared: true}, Engine{compared: true, forcedDownConfirmed: true}
 	for _, c := range []struct {
 		name             string
 		e                Engine
@@ -40,7 +40,7 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 		{"of another record, which the hook wrote", fresh, other(3, ""), false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.e.Witness, c.e.Prior = gen(2, "ctl1/b"), "ctl3/a"
+			c.e.Marker, c.e.PriorClaim = gen(2, "ctl1/b"), "ctl3/a"
 			if superseded, lost := c.e.compareClaim(c.told); superseded != c.superseded || lost != c.lost {
 				t.Errorf("superseded %v, lost %v", superseded, lost)
 			}

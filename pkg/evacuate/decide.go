@@ -14,32 +14,32 @@ import (
 // host. Then it fills the free slots with the instances whose turn it is.
 func Decide(s Situation, p Policy) Plan {
 	plan := Plan{Service: s.History.Service}
-	s.WantedBack = s.WantedBack || s.Source == SourceRuns && s.Heartbeat == history.Alive && keepsAll(s)
+	s.AdmitRequested = s.AdmitRequested || s.Source == SourceRuns && s.Heartbeat == history.Alive && keepsAll(s)
 	for _, i := range s.History.Instances {
 		of := judge(i, s, p)
-		if s.WantedBack && mayStay(of, i, s) {
-			of.State, of.Reason = reasons[HostWantedBack], HostWantedBack
+		if s.AdmitRequested && canRunOnSource(of, i, s) {
+			of.State, of.Reason = reasons[HostAdmitted], HostAdmitted
 		}
 		if of.State == Skipped && s.guest(i).LiveMigrating && i.Server.VMState == "active" {
 			if !s.NeverOff {
-				plan.Keep = append(plan.Keep, of.ID)
+				plan.MarkError = append(plan.MarkError, of.ID)
 			} else if !s.Source.On() {
-				plan.Unseen = true
+				plan.PowerUnknown = true
 			}
 		}
 		plan.Instances = append(plan.Instances, of)
 	}
 	decideHost(&plan, s)
-	takeTurns(&plan, s, p)
+	chooseTier(&plan, s, p)
 	busy := busy(plan, s)
-	plan.Slots = max(p.MaxInFlight-s.Given, 0)
-	plan.Sending = plan.Service.ForcedDown && !plan.ForceDown && s.Source.Safe()
-	if plan.Sending {
+	plan.Slots = max(p.MaxInFlight-s.SlotsLent, 0)
+	plan.MaySend = plan.Service.ForcedDown && !plan.ForceDown && s.Source.Safe()
+	if plan.MaySend {
 		busy += send(&plan, s, plan.Slots-busy)
 	}
-	plan.Settled = plan.Service.ForcedDown && !plan.ForceDown && !plan.Unseen && busy+len(plan.Keep) == 0 &&
-		plan.count(func(m meaning) bool { return m.leaves }) == 0
-	plan.Until = until(plan, s)
+	plan.Finished = plan.Service.ForcedDown && !plan.ForceDown && !plan.PowerUnknown && busy+len(plan.MarkError) == 0 &&
+		plan.count(func(m stateTraits) bool { return m.mustMove }) == 0
+	plan.ChangesAt = until(plan, s)
 	return plan
 }
 
@@ -51,12 +51,12 @@ func decideHost(plan *Plan, s Situation) {
 	off := s.MachineOff && !service.Up && s.Heartbeat == history.Silent && s.Source == SourceOff
 	// The host's evacuations show that it was forced down before. Now it is up, so somebody has let it in.
 	letIn := !service.ForcedDown && service.Up && s.History.EvacuationStarted
-	plan.Returned = !s.WasDown && (letIn || s.History.HeartbeatAfterFencing && !off)
-	plan.LetIn = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Intact || s.WantedBack)
+	plan.Returned = !s.ForcedDownConfirmed && (letIn || s.History.HeartbeatAfterFencing && !off)
+	plan.ReadyToEnable = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Intact || s.AdmitRequested)
 	disable, needed := service.ForceDownUpdate(s.DisabledReason)
-	plan.Disable, plan.ForceDown = disable, needed && !s.WasDown && !plan.Returned
+	plan.Disable, plan.ForceDown = disable, needed && !s.ForcedDownConfirmed && !plan.Returned
 	if service.ForcedDown && !s.Source.Safe() {
-		plan.Held = plan.count(func(m meaning) bool { return m.here })
+		plan.Held = plan.count(func(m stateTraits) bool { return m.mayRunOnSource })
 	}
 }
 
@@ -68,17 +68,17 @@ func keepsAll(s Situation) bool {
 	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
 }
 
-// slotTime is the longest time for which a rebuild holds its slot.
+// slotTimeout is the longest time for which a rebuild holds its slot.
 // A longer one goes on, and another instance is sent beside it.
-const slotTime = 10 * time.Minute
+const slotTimeout = 10 * time.Minute
 
 // busy counts the slots that are taken.
 func busy(plan Plan, s Situation) int {
 	n := 0
 	for _, i := range plan.Instances {
 		// If Nova's database has missed the end of a rebuild, Nova shows that rebuild for ever.
-		endless := i.State == Rebuilding && i.Dest != "" && s.History.Age(i.Began) >= slotTime
-		if states[i.State].slot && !endless {
+		endless := i.State == Rebuilding && i.Dest != "" && s.History.Age(i.Began) >= slotTimeout
+		if states[i.State].holdsSlot && !endless {
 			n++
 		}
 	}
@@ -99,11 +99,11 @@ func send(plan *Plan, s Situation, slots int) int {
 		if i.State == Waiting && plan.hasTurn(i) && len(plan.Send) < slots {
 			of := s.History.Instances[n]
 			fromError := cmp.Or(i.Reset, of.Server.VMState) == "error"
-			starts := !s.On.CanEvacuateStopped || fromError // Nova will start it
+			starts := !s.Facts.CanEvacuateStopped || fromError // Nova will start it
 			plan.Send = append(plan.Send, router.route(Send{
-				ID: i.ID, Reset: i.Reset, Stopped: i.Choice.Stopped && !starts,
-				Stop:  i.Choice.Stopped && starts || of.Server.VMState == "stopped" && fromError,
-				Again: mayHaveBeenStopped(of), Revive: of.MayBeStoppedByCrash() && i.Choice.Rule.Action != choice.Stopped,
+				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts,
+				Stop:         i.Decision.Stopped && starts || of.Server.VMState == "stopped" && fromError,
+				CheckStopped: mayHaveBeenStopped(of), CheckCrashStop: of.MayBeStoppedByCrash() && i.Decision.Rule.Action != choice.Stopped,
 			}, i, of))
 		}
 	}
@@ -121,8 +121,8 @@ func until(plan Plan, s Situation) time.Time {
 		switch i.State {
 		case Failed:
 			t = s.Attempts[i.ID].NotBefore
-		case Doubtful:
-			t = cmp.Or(s.Attempts[i.ID].Lost.Until, s.Doubt.Until)
+		case Unconfirmed:
+			t = cmp.Or(s.Attempts[i.ID].Lost.Until, s.InFlight.Until)
 		}
 		if t.After(s.Now) && (first.IsZero() || t.Before(first)) {
 			first = t

@@ -21,7 +21,7 @@ import (
 
 var (
 	t0     = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	policy = Policy{MaxInFlight: 2, APITime: time.Minute, RetryMin: 5 * time.Second, RetryMax: 5 * time.Minute}
+	policy = Policy{MaxInFlight: 2, APITimeout: time.Minute, RetryMin: 5 * time.Second, RetryMax: 5 * time.Minute}
 )
 
 // scene is a situation, and the look at Nova of which its history is made.
@@ -132,7 +132,7 @@ func TestDecide(t *testing.T) {
 			name: "rebuilds whose end Nova has missed keep nobody from being sent, and the evacuation is not over",
 			s: at(func(s *scene) {
 				s.Now, s.Snapshot.Began = t0.Add(11*time.Minute), t0.Add(11*time.Minute)
-				s.WasDown = true
+				s.ForcedDownConfirmed = true
 				for n, id := range []string{"a", "b", "c"} {
 					s.Snapshot.Servers = append(s.Snapshot.Servers, rebuilding(id))
 					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, id, "pre-migrating", "d1"))
@@ -146,7 +146,7 @@ func TestDecide(t *testing.T) {
 			s: at(func(s *scene) {
 				claimed := evacuation(1, "a", "pre-migrating", "d1")
 				claimed.Created, claimed.Updated = t0.Add(-2*time.Minute), s.Now.Add(-time.Second)
-				s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{claimed}
+				s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{claimed}
 			}),
 			want: "a:rebuilding",
 		},
@@ -155,7 +155,7 @@ func TestDecide(t *testing.T) {
 			s: at(func(s *scene) {
 				queued := evacuation(1, "a", "accepted", "d1")
 				queued.Created, queued.Updated = t0.Add(-2*time.Minute), t0.Add(-2*time.Minute)
-				s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{queued}
+				s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{queued}
 			}),
 			want: "a:rebuilding",
 		},
@@ -170,7 +170,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a nova-compute that runs too early is named as the danger that it is, and what was not sent is held",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceRuns
+				s.ForcedDownConfirmed, s.Source = true, SourceRuns
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", wait: "DANGER: src is on again, with nova-compute, and 1 of its instances may run there.",
@@ -178,7 +178,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a host that runs again before any instance was sent keeps them",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
+				s.ForcedDownConfirmed, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:skipped", settled: true, wait: "vm-a stays: src returns to service with it.",
@@ -186,7 +186,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "but not where one was sent when it died before",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
+				s.ForcedDownConfirmed, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 				before := evacuation(1, "b", "failed", "d1")
 				before.Created = t0.Add(-time.Minute)
@@ -197,7 +197,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "nor where the host may never have been off",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source, s.Heartbeat, s.NeverOff = true, SourceRuns, history.Alive, true
+				s.ForcedDownConfirmed, s.Source, s.Heartbeat, s.NeverOff = true, SourceRuns, history.Alive, true
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", wait: "1 of its instances may run there.",
@@ -205,7 +205,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "while its nova-compute does not run, it is said that they stay",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceOn
+				s.ForcedDownConfirmed, s.Source = true, SourceOn
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", wait: "src is on again, and 1 instance was not moved. It returns to service with its instances",
@@ -213,7 +213,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a host that is on with nothing before its nova-compute is sent nothing from, and what is on its way goes on",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceOn
+				s.ForcedDownConfirmed, s.Source = true, SourceOn
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
@@ -222,7 +222,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a host that is on behind a gate is evacuated",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceGated
+				s.ForcedDownConfirmed, s.Source = true, SourceGated
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", send: "a", wait: "starting on other hosts",
@@ -230,7 +230,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "after a sign of life nothing is sent until it is known",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceUnsure
+				s.ForcedDownConfirmed, s.Source = true, SourceUnknown
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", wait: "src may be on again. 1 instance is on hold",
@@ -238,7 +238,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a host that runs and that everything has left, or is leaving, is no danger to be held for",
 			s: at(func(s *scene) {
-				s.WasDown, s.Source = true, SourceRuns
+				s.ForcedDownConfirmed, s.Source = true, SourceRuns
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
@@ -281,7 +281,7 @@ func TestDecide(t *testing.T) {
 			name: "a host whose forced_down was cleared meanwhile is not evacuated any more",
 			s: at(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown = false
-				s.WasDown = true
+				s.ForcedDownConfirmed = true
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
 			want: "a:waiting", wait: "forced_down of src was cleared",
@@ -379,7 +379,7 @@ func TestDecide(t *testing.T) {
 			name: "a lost answer that never shows is sent again when its time is over",
 			s: at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
-				s.Attempts["a"] = Attempt{Answered: answered, Over: true}
+				s.Attempts["a"] = Attempt{Answered: answered, Finished: true}
 			}),
 			want: "a:waiting", send: "a",
 		},
@@ -390,7 +390,7 @@ func TestDecide(t *testing.T) {
 				a.VMState, a.Fault = "error", "No valid host was found."
 				s.Snapshot.Servers = []nova.Server{a}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "error", "")}
-				s.Attempts["a"] = Attempt{Answered: answered, LastRecord: 0, Over: true, Failures: 1, NotBefore: s.Now.Add(time.Second)}
+				s.Attempts["a"] = Attempt{Answered: answered, LastRecord: 0, Finished: true, Failures: 1, NotBefore: s.Now.Add(time.Second)}
 			}),
 			want: "a:failed", wait: "vm-a could not be started (No valid host was found).",
 		},
@@ -399,7 +399,7 @@ func TestDecide(t *testing.T) {
 			s: at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "error", "")}
-				s.Attempts["a"] = Attempt{Answered: answered, Over: true, Failures: 1, NotBefore: s.Now}
+				s.Attempts["a"] = Attempt{Answered: answered, Finished: true, Failures: 1, NotBefore: s.Now}
 			}),
 			want: "a:waiting", send: "a",
 		},
@@ -757,7 +757,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
 			s: at(func(s *scene) {
-				s.Doubt = history.InFlightWindow{Since: t0, Until: s.Now.Add(time.Second)}
+				s.InFlight = history.InFlightWindow{Since: t0, Until: s.Now.Add(time.Second)}
 				paused := server("d")
 				paused.VMState = "paused" // the dead owner may have had another policy
 				s.Snapshot.Servers = []nova.Server{server("a"), rebuilding("b"), server("c"), paused}
@@ -786,10 +786,10 @@ func TestDecide(t *testing.T) {
 			if diff := cmp.Diff(c.send, strings.Join(sent, " ")); diff != "" {
 				t.Errorf("sent: %s", diff)
 			}
-			if plan.Settled != c.settled {
-				t.Errorf("settled: %v", plan.Settled)
+			if plan.Finished != c.settled {
+				t.Errorf("settled: %v", plan.Finished)
 			}
-			words := Words(plan, c.s.situation())
+			words := Messages(plan, c.s.situation())
 			checkWords(t, words)
 			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
@@ -839,7 +839,7 @@ func TestLearn(t *testing.T) {
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered, Failures: 1}
 			}),
-			Attempt{Answered: answered, Over: true, Failures: 2, NotBefore: t0.Add(70 * time.Second)}},
+			Attempt{Answered: answered, Finished: true, Failures: 2, NotBefore: t0.Add(70 * time.Second)}},
 		{"one whose destination died has not failed",
 			at(func(s *scene) {
 				died(s, "d1")
@@ -847,7 +847,7 @@ func TestLearn(t *testing.T) {
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered}
 			}),
-			Attempt{Answered: answered, Over: true}},
+			Attempt{Answered: answered, Finished: true}},
 		{"one under way is not over",
 			at(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
@@ -863,13 +863,13 @@ func TestLearn(t *testing.T) {
 			Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: t0.Add(61 * time.Second)}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if diff := cmp.Diff(c.want, Learn(c.s.situation(), policy)["a"], cmpopts.EquateComparable(history.Time{})); diff != "" {
+			if diff := cmp.Diff(c.want, UpdateAttempts(c.s.situation(), policy)["a"], cmpopts.EquateComparable(history.Time{})); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 	s := at(func(s *scene) { s.Attempts["a"] = Attempt{Answered: answered} })
-	if got := Learn(s.situation(), policy); len(got) != 0 {
+	if got := UpdateAttempts(s.situation(), policy); len(got) != 0 {
 		t.Errorf("an instance that has left is still remembered: %v", got)
 	}
 }
@@ -877,7 +877,7 @@ func TestLearn(t *testing.T) {
 func TestPausesGrowToTheirBound(t *testing.T) {
 	var got []time.Duration
 	for n := 1; n < 10; n++ {
-		got = append(got, policy.Pause(n)/time.Second)
+		got = append(got, policy.Backoff(n)/time.Second)
 	}
 	if want := "[5ns 10ns 20ns 40ns 80ns 160ns 300ns 300ns 300ns]"; fmt.Sprint(got) != want {
 		t.Errorf("%v", got)
@@ -919,7 +919,7 @@ func TestDecideNeverSendsWhatMayBeUnderWay(t *testing.T) {
 		if len(plan.Send)+plan.Count(Sent, Rebuilding) > max(policy.MaxInFlight, plan.Count(Sent, Rebuilding)) {
 			t.Fatal("more in flight than allowed")
 		}
-		if plan.Settled && plan.Count(Skipped) != len(plan.Instances) {
+		if plan.Finished && plan.Count(Skipped) != len(plan.Instances) {
 			t.Fatal("settled with instances left that can be evacuated")
 		}
 		for _, send := range plan.Send {
@@ -949,7 +949,7 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 		return at(func(s *scene) {
 			one := server("a")
 			one.VMState = state
-			s.WasDown, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{one}, records
+			s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{one}, records
 		})
 	}
 	failed, starting := evacuation(1, "a", "failed", "d1"), with("stopped")
@@ -960,9 +960,9 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 		change func(*Policy)
 		want   []Send
 	}{
-		{"an instance in error is evacuated", with("error"), nil, []Send{{ID: "a", Again: true}}},
+		{"an instance in error is evacuated", with("error"), nil, []Send{{ID: "a", CheckStopped: true}}},
 		{"or left", with("error"), func(p *Policy) { p.LeaveError = true }, nil},
-		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", Again: true}}},
+		{"but not one whose rebuild has failed", with("error", failed), func(p *Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", CheckStopped: true}}},
 		{"a stopped one stays stopped", with("stopped"), nil, []Send{{ID: "a"}}},
 		{"unless its user has asked the dead host to start it", starting, nil, []Send{{ID: "a", Reset: "active"}}},
 		{"a paused one is left", with("paused"), nil, nil},
@@ -983,7 +983,7 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 
 // traced returns the instances about whose evacuations Nova is asked for the events.
 func (s scene) traced(p Policy) (ids []string) {
-	for _, m := range Ask(s.situation(), p).Trace {
+	for _, m := range PendingQueries(s.situation(), p).Events {
 		ids = append(ids, m.Instance)
 	}
 	return ids
@@ -1037,7 +1037,7 @@ func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(nil)
-			s.WasDown = true
+			s.ForcedDownConfirmed = true
 			service := func(host, zone string) nova.Service {
 				return nova.Service{Host: host, Zone: zone, Up: true, Enabled: true}
 			}
@@ -1054,7 +1054,7 @@ func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 			wrong, last := 0, ""
 			for n := 2; n < 200 && last != "z2"; n++ {
 				s.Snapshot.Began = s.Now
-				s.Attempts = Learn(s.situation(), DefaultPolicy)
+				s.Attempts = UpdateAttempts(s.situation(), DefaultPolicy)
 				if nb := s.Attempts["a"].NotBefore; nb.After(s.Now) {
 					s.Now = nb
 				}
@@ -1090,13 +1090,13 @@ func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 // active, and stops it then. The destination died in between.
 func TestWhatItsDestinationMayHaveStartedOnlyIsLookedInto(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown = true
+		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 		died(s, "d1")
 	})
 	plan := s.decide(policy)
-	if len(plan.Send) != 2 || !plan.Send[0].Again || plan.Send[1].Again {
+	if len(plan.Send) != 2 || !plan.Send[0].CheckStopped || plan.Send[1].CheckStopped {
 		t.Errorf("%+v", plan.Send)
 	}
 }
@@ -1113,7 +1113,7 @@ func TestWhatFailedBeforeASecondFencingIsNotForgotten(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown = true
+				s.ForcedDownConfirmed = true
 				one := server("a")
 				one.VMState, one.Fault = "error", "No space left on device"
 				m := evacuation(1, "a", "failed", "d1")
@@ -1126,7 +1126,7 @@ func TestWhatFailedBeforeASecondFencingIsNotForgotten(t *testing.T) {
 			if plan := s.decide(leave); (len(plan.Send) == 1) != c.again {
 				t.Errorf("with leave_error: %+v", plan.Instances)
 			}
-			if plan := s.decide(policy); len(plan.Send) != 1 || !plan.Send[0].Again {
+			if plan := s.decide(policy); len(plan.Send) != 1 || !plan.Send[0].CheckStopped {
 				t.Errorf("%+v", plan.Send)
 			}
 		})
@@ -1148,14 +1148,14 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown = true
+				s.ForcedDownConfirmed = true
 				one := server("a")
 				one.VMState, one.Fault = "error", "Instance a already exists."
 				s.Snapshot.Servers = []nova.Server{one}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: t0.Add(15 * time.Second)}
 			})
-			s.Attempts = Learn(s.situation(), policy)
+			s.Attempts = UpdateAttempts(s.situation(), policy)
 			if on := s.Attempts["a"].GuestOn; on != "d1" {
 				t.Fatalf("its guest is on %q", on)
 			}
@@ -1175,7 +1175,7 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 // d1 fails for want of space. Records cross: its end stands in the record of the earlier evacuation.
 func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
+		s.ForcedDownConfirmed, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
 		s.Snapshot.Servers = []nova.Server{inError("a")}
 		s.Snapshot.Servers[0].Fault, s.Snapshot.Servers[0].Updated = "No space left on device", t0.Add(70*time.Second)
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1"), evacuation(2, "a", "accepted", "d1")}
@@ -1184,7 +1184,7 @@ func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 		s.Snapshot.Began = s.Now
 		s.Attempts["a"] = Attempt{Answered: t0.Add(61 * time.Second), LastRecord: 1, GuestOn: "d1"}
 	})
-	s.Attempts = Learn(s.situation(), policy)
+	s.Attempts = UpdateAttempts(s.situation(), policy)
 	s.Now = s.Attempts["a"].NotBefore
 	if plan := s.decide(policy); len(plan.Send) != 1 || plan.Send[0].Dest != "d2" {
 		t.Errorf("%+v, %+v", plan.Send, plan.Instances)
@@ -1202,7 +1202,7 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown = true
+				s.ForcedDownConfirmed = true
 				s.Snapshot.Servers = []nova.Server{inError("a")}
 				s.Snapshot.Servers[0].Fault = c.fault
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "a", "failed", "d1")}
@@ -1210,7 +1210,7 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 				s.Snapshot.Evacuations[1].Updated = t0.Add(12 * time.Second)
 				s.Attempts["a"] = Attempt{Answered: t0.Add(11 * time.Second), LastRecord: 1}
 			})
-			s.Attempts = Learn(s.situation(), policy)
+			s.Attempts = UpdateAttempts(s.situation(), policy)
 			// The instance is sent to d1 once more, and there is no room.
 			s.Now = s.Attempts["a"].NotBefore
 			s.Snapshot.Servers[0].Fault = "No valid host was found."
@@ -1227,14 +1227,14 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 // sent before that choice was made, and have a guest elsewhere.
 func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	p := policy
-	p.Choice.LocalDisks = choice.Leave
+	p.Rules.LocalDisks = choice.Leave
 	s := at(func(s *scene) {
-		s.WasDown, s.On = true, choice.HostFacts{HasAggregates: true}
+		s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true}
 		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b")}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 		s.Snapshot.Evacuations[0].Created, s.Snapshot.Evacuations[0].Updated = t0.Add(-time.Minute), t0.Add(-50*time.Second)
 	})
-	if asked := Ask(s.situation(), p).Trace; len(asked) != 1 || asked[0].Instance != "a" {
+	if asked := PendingQueries(s.situation(), p).Events; len(asked) != 1 || asked[0].Instance != "a" {
 		t.Fatalf("asked: %+v", asked)
 	}
 	if plan := s.decide(p); plan.Instances[0].State != Skipped {
@@ -1258,7 +1258,7 @@ func onDisk(id string) nova.Server {
 
 func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 	leave := policy
-	leave.Choice.LocalDisks = choice.Leave
+	leave.Rules.LocalDisks = choice.Leave
 	local, shared := choice.HostFacts{HasAggregates: true}, sharedDisks
 	earlier := func(dest string) []nova.Migration {
 		m := evacuation(1, "a", "completed", dest)
@@ -1281,7 +1281,7 @@ func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown, s.On = true, c.on
+				s.ForcedDownConfirmed, s.Facts = true, c.on
 				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{onDisk("a"), server("b")}, c.records
 				s.Snapshot.Services = append(s.Snapshot.Services, nova.Service{Host: "dead", ForcedDown: true, Updated: t0.Add(20 * time.Second)})
 			})
@@ -1299,7 +1299,7 @@ func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 // Nova starts every instance that it evacuates from error, even if the request wants it stopped.
 func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 	stop := policy
-	stop.Choice.Instances, stop.ResetStates = choice.List{{Action: choice.Stopped, What: choice.All}}, []string{"paused"}
+	stop.Rules.Instances, stop.ResetStates = choice.List{{Action: choice.Stopped, What: choice.All}}, []string{"paused"}
 	for _, c := range []struct {
 		name, vmState string
 		records       []nova.Migration
@@ -1307,14 +1307,14 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 	}{
 		{"Nova stops one that runs", "active", nil, Send{Stopped: true}},
 		{"one that is stopped stays so", "stopped", nil, Send{}},
-		{"one in error is reset first", "error", nil, Send{Stopped: true, Reset: "active", Again: true}},
+		{"one in error is reset first", "error", nil, Send{Stopped: true, Reset: "active", CheckStopped: true}},
 		{"so is one that is paused", "paused", nil, Send{Stopped: true, Reset: "active"}},
-		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: "active", Again: true, Dest: "d2"}},
-		{"where only its being in error tells what became of that, it is stopped when it has arrived", "error", []nova.Migration{evacuation(1, "a", "accepted", "")}, Send{Stop: true, Again: true}},
+		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: "active", CheckStopped: true, Dest: "d2"}},
+		{"where only its being in error tells what became of that, it is stopped when it has arrived", "error", []nova.Migration{evacuation(1, "a", "accepted", "")}, Send{Stop: true, CheckStopped: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown, s.On = true, choice.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
+				s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 				one := server("a")
 				one.VMState, one.Updated = c.vmState, t0.Add(history.RebuildOverdue+time.Minute) // an operator did it
 				s.Now = t0.Add(history.RebuildOverdue + 2*time.Minute)
@@ -1330,18 +1330,18 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 
 func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	p := policy
-	p.Choice.Instances = choice.List{{Action: choice.Leave, What: "image", Name: "gold"}}
+	p.Rules.Instances = choice.List{{Action: choice.Leave, What: "image", Name: "gold"}}
 	s := at(func(s *scene) {
-		s.WasDown, s.On = true, choice.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
-		s.NoAnswer = map[string]error{imageKey("gold"): &nova.Error{Message: "no answer within 1m15s"}}
+		s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
+		s.QueryErrors = map[string]error{imageKey("gold"): &nova.Error{Message: "no answer within 1m15s"}}
 		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b"), server("c")}
 		s.Snapshot.Servers[0].Image, s.Snapshot.Servers[1].Image = "gold", "silver"
 	})
 	plan := s.decide(p)
-	if len(plan.Send) != 2 || plan.Send[0].ID != "b" || plan.Instances[0].Reason != ChoiceNotTold {
+	if len(plan.Send) != 2 || plan.Send[0].ID != "b" || plan.Instances[0].Reason != RuleInputMissing {
 		t.Errorf("%+v", plan)
 	}
-	if words := record.Join(Words(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not answer about the image of vm-a, by which a rule decides (no answer within 1m15s).") {
+	if words := record.Join(Messages(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not answer about the image of vm-a, by which a rule decides (no answer within 1m15s).") {
 		t.Error(words)
 	}
 }
@@ -1362,14 +1362,14 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown, s.NeverOff, s.Source, s.On = true, c.neverOff, c.source, choice.HostFacts{HasAggregates: true}
+				s.ForcedDownConfirmed, s.NeverOff, s.Source, s.Facts = true, c.neverOff, c.source, choice.HostFacts{HasAggregates: true}
 				s.Snapshot.Servers = []nova.Server{onDisk("a")}
 				s.Snapshot.LiveMigrations = map[string]string{"a": "compute-2"}
 			})
 			p := DefaultPolicy
-			p.Choice.LocalDisks = choice.Leave
+			p.Rules.LocalDisks = choice.Leave
 			plan := s.decide(p)
-			if len(plan.Keep) != c.keep || plan.Settled != c.settled || plan.Instances[0].State != Skipped {
+			if len(plan.MarkError) != c.keep || plan.Finished != c.settled || plan.Instances[0].State != Skipped {
 				t.Errorf("%+v", plan)
 			}
 		})
@@ -1380,14 +1380,14 @@ func TestTheWaitForNovasLastRecordBeginsAnewWhereMoreWasToDo(t *testing.T) {
 	now := t0
 	e := &Engine{Now: func() time.Time { return now }}
 	open := history.History{UnfinalizedCount: 1}
-	if e.over(true, open) {
+	if e.finished(true, open) {
 		t.Error("it does not wait")
 	}
-	now = now.Add(closeTime)
-	if !e.over(true, open) {
+	now = now.Add(finalizeTimeout)
+	if !e.finished(true, open) {
 		t.Error("it waits for ever")
 	}
-	if e.over(false, open) || e.over(true, open) {
+	if e.finished(false, open) || e.finished(true, open) {
 		t.Error("it does not wait again")
 	}
 }

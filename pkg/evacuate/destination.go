@@ -44,33 +44,33 @@ func (r *router) route(send Send, i Verdict, of history.Instance) Send {
 	case guest.State == history.GuestHostUsable:
 		send.Dest = guest.Host
 	case i.SharedDisk:
-		send.Dest, send.Former = r.peer(of, candidates), r.former(of, candidates)
+		send.Dest, send.PreviousHosts = r.peer(of, candidates), r.previousHosts(of, candidates)
 	default:
-		if send.Dest = r.elsewhere(of); send.Dest == "" {
-			send.Former = r.former(of, candidates)
+		if send.Dest = r.alternativeHost(of); send.Dest == "" {
+			send.PreviousHosts = r.previousHosts(of, candidates)
 		}
 	}
 	r.count(send.Dest)
 	return send
 }
 
-// former returns the hosts for Send.Former. If a cell's database is restored, or fails over to a replica that lagged,
+// previousHosts returns the hosts for Send.PreviousHosts. If a cell's database is restored, or fails over to a replica that lagged,
 // it has instances on the dead host that run elsewhere, and no record of that. Placement has a database of its own.
 // Its room may also be left over from something else. So a host that has failed or refused the instance does not count.
-func (r *router) former(of history.Instance, candidates []string) []string {
-	if !r.s.Continued && !r.s.Sent[of.Server.ID] {
+func (r *router) previousHosts(of history.Instance, candidates []string) []string {
+	if !r.s.TakenOver && !r.s.Sent[of.Server.ID] {
 		return nil
 	}
-	if len(of.FailedHosts())+len(r.s.Attempts[of.Server.ID].Unfit) == 0 {
+	if len(of.FailedHosts())+len(r.s.Attempts[of.Server.ID].RejectedHosts) == 0 {
 		return candidates // instances share the list
 	}
 	return r.s.untried(of, candidates)
 }
 
-// elsewhere returns another destination for an instance whose last rebuild failed on a host, or nothing if the scheduler
+// alternativeHost returns another destination for an instance whose last rebuild failed on a host, or nothing if the scheduler
 // chooses. That would choose the emptiest host, which is the one on which every rebuild fails. If the named host will
 // not do, that costs nothing, and the scheduler chooses the next time. It also chooses once every host was tried.
-func (r *router) elsewhere(of history.Instance) string {
+func (r *router) alternativeHost(of history.Instance) string {
 	if of.Last == nil || of.Last.Dest == "" || !of.FailedHosts()[of.Last.Dest] || of.DestinationRejected() {
 		return ""
 	}
@@ -103,7 +103,7 @@ func (r *router) peer(of history.Instance, peers []string) string {
 
 // peers returns the usable hosts that share their disks with the dead one.
 func (s Situation) peers() []string {
-	peers := s.On.Peers()
+	peers := s.Facts.Peers()
 	return slices.DeleteFunc(s.History.Destinations(), func(host string) bool { return !peers[host] })
 }
 
@@ -119,14 +119,14 @@ func (s Situation) inZoneOf(host string, hosts []string) []string {
 
 // untried returns the hosts that have neither failed nor refused an instance since the fencing.
 func (s Situation) untried(of history.Instance, hosts []string) []string {
-	tried, unfit := of.FailedHosts(), s.Attempts[of.Server.ID].Unfit
+	tried, unfit := of.FailedHosts(), s.Attempts[of.Server.ID].RejectedHosts
 	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return tried[host] || slices.Contains(unfit, host) })
 }
 
 // tries counts the requests for an instance since a moment, by their destinations; zero: since the fencing.
 func (s Situation) tries(of history.Instance, since time.Time) map[string]int {
 	tries := of.Requests(since)
-	for _, host := range s.Attempts[of.Server.ID].Unfit { // Nova keeps no record of a request that it refuses
+	for _, host := range s.Attempts[of.Server.ID].RejectedHosts { // Nova keeps no record of a request that it refuses
 		tries[host]++
 	}
 	return tries

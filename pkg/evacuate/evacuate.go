@@ -48,18 +48,18 @@ type Nova interface {
 type Progress struct {
 	record.Counts
 	InFlight int
-	// Wait is what an operator has to know, the most important first.
-	Wait []record.Message
+	// Messages is what an operator has to know, the most important first.
+	Messages []record.Message
 	// Held counts the instances that are not sent because they may run on the host, and
 	// Source says why. Begun is true if other instances were sent in this generation.
 	Held   int
 	Source SourceState
 	Begun  bool
-	// NoRoom counts the instances that still wait after the scheduler has found no host for them.
-	NoRoom int
+	// NoCapacity counts the instances that still wait after the scheduler has found no host for them.
+	NoCapacity int
 	// Unanswered counts the instances that were sent and that Nova does not show as under way yet.
-	// Doubtful counts those that may have been: an answer was lost, or an earlier owner has died.
-	Unanswered, Doubtful int
+	// Unconfirmed counts those that may have been: an answer was lost, or an earlier owner has died.
+	Unanswered, Unconfirmed int
 	// Instances are the verdicts on the instances that are still on the host.
 	Instances []Verdict
 	// Why says, by instance, why an instance is not under way.
@@ -70,10 +70,10 @@ type Progress struct {
 type Engine struct {
 	// Host is Nova's name of the host, as package identity has found it.
 	Host string
-	// Witness and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
-	Witness record.NovaMarker
-	Prior   string
-	Doubt   bool
+	// Marker and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
+	Marker      record.NovaMarker
+	PriorClaim  string
+	Unconfirmed bool
 
 	// Fenced returns when the host was fenced, by Nova's clock. told is the witness
 	// in Nova's service of the host. nil: this machine has stamped Witness.Since.
@@ -81,16 +81,16 @@ type Engine struct {
 
 	Nova   Nova
 	Policy Policy
-	// Poll returns the least pause between two looks at Nova while something is under way.
+	// PollInterval returns the least pause between two looks at Nova while something is under way.
 	// Run asks before each pause: a supervisor that evacuates many hosts looks less often.
-	Poll func() time.Duration
+	PollInterval func() time.Duration
 	// Now returns the time by this machine's clock.
 	Now func() time.Time
-	// May is asked before every request that changes something. An error holds the request back and says why.
-	May func() error
-	// First is called once, before the first instance is sent, and
+	// CheckQuorum is asked before every request that changes something. An error holds the request back and says why.
+	CheckQuorum func() error
+	// BeforeFirstRequest is called once, before the first instance is sent, and
 	// may take long. nil: there is nothing to do first.
-	First func()
+	BeforeFirstRequest func()
 	// Source returns what is known of the host's power, given what the heartbeats of its nova-compute say. It
 	// is asked at every look and before every request, so it must not wait. nil: only the heartbeats tell.
 	Source func(history.Liveness) SourceState
@@ -98,49 +98,49 @@ type Engine struct {
 	// hosts take instances. A lower number than before ends nothing that is under
 	// way. Policy.MaxInFlight is the upper bound, and the number if Slots is nil.
 	Slots func(destinations int) int
-	// Others returns which hosts were fenced, for Look.PoweredOn and Look.MaybeRunning. nil: no such host is known.
-	Others func([]nova.Service) (back, living map[string]bool)
-	// GoesHome reports whether the host can be powered on after the evacuation. nil: it cannot.
-	GoesHome func() bool
+	// FencedHosts returns which hosts were fenced, for Look.PoweredOn and Look.MaybeRunning. nil: no such host is known.
+	FencedHosts func([]nova.Service) (back, living map[string]bool)
+	// CanReturn reports whether the host can be powered on after the evacuation. nil: it cannot.
+	CanReturn func() bool
 	// MachineOff reports whether the host's machine was asked and does not answer. nil: nobody can ask it.
 	MachineOff func() bool
-	// WantedBack and NoEvacuation are as in Situation.
-	WantedBack   bool
-	NoEvacuation string
-	// Report is called with all progress.
-	Report func(Progress)
-	// NoteDoubt is called if Nova names a claim that the record has lost: its owner may have sent
-	// instances. Nothing is sent until NoteDoubt returns nil, which means that the record has the doubt.
-	NoteDoubt func(ctx context.Context) error
+	// AdmitRequested and UnsupportedHypervisor are as in Situation.
+	AdmitRequested        bool
+	UnsupportedHypervisor string
+	// OnProgress is called with all progress.
+	OnProgress func(Progress)
+	// MarkUnconfirmed is called if Nova names a claim that the record has lost: its owner may have sent
+	// instances. Nothing is sent until MarkUnconfirmed returns nil, which means that the record has the doubt.
+	MarkUnconfirmed func(ctx context.Context) error
 	// Ledger has the requests that this process has sent for the host; nil: none.
 	Ledger *Ledger
 	Log    *logrus.Entry
 
-	words        func(Plan, Situation) []record.Message // Words, or a test's function that makes none
-	fencing      history.FencingTime
-	writes       history.WriteTracker   // to Nova's database
-	late         history.InFlightWindow // what an earlier owner may have sent
-	moving       map[string]string      // where instances were being live-migrated to; nil: not asked yet
-	traces       map[int]traced         // by the ids of evacuation records
-	noAnswer     map[question]noAnswer
-	aggregates   []nova.Aggregate      // of the host
-	toldAt       time.Time             // when Nova has told the aggregates; zero: it has not
-	images       map[string]nova.Image // the images that rules look at, by id
-	rootOnVolume map[string]bool       // by instance
-	usable       map[string]bool
-	roomSince    time.Time // when Run began, or a compute host last became usable
-	told         bool      // Nova was told that the host is down, and our claim
-	wasDown      bool      // both were read back
-	heartbeats   history.Heartbeats
-	heartbeat    history.Liveness
-	tiersBegun   map[int]bool
-	closeUntil   time.Time // until then Run waits for Nova to mark all evacuations done
-	heardUntil   time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
-	lateUntil    time.Time // until then a request of ours may still move the stamp of the host's service, as a heartbeat does
-	suspect      time.Time // until then it is unclear whether the host has run since its fencing
-	compared     bool      // the witness in Nova was compared with the claim
-	trouble      string    // the last message about looks that fail
-	last         Progress
+	messages            func(Plan, Situation) []record.Message // Words, or a test's function that makes none
+	fencing             history.FencingTime
+	writes              history.WriteTracker   // to Nova's database
+	inFlight            history.InFlightWindow // what an earlier owner may have sent
+	liveMigrations      map[string]string      // where instances were being live-migrated to; nil: not asked yet
+	events              map[int]fetchedEvents  // by the ids of evacuation records
+	queryFailures       map[query]queryFailure
+	aggregates          []nova.Aggregate      // of the host
+	aggregatesFetchedAt time.Time             // when Nova has told the aggregates; zero: it has not
+	images              map[string]nova.Image // the images that rules look at, by id
+	rootOnVolume        map[string]bool       // by instance
+	usable              map[string]bool
+	capacitySince       time.Time // when Run began, or a compute host last became usable
+	forceDownSent       bool      // Nova was told that the host is down, and our claim
+	forcedDownConfirmed bool      // both were read back
+	heartbeats          history.Heartbeats
+	heartbeat           history.Liveness
+	tiersBegun          map[int]bool
+	closeUntil          time.Time // until then Run waits for Nova to mark all evacuations done
+	heardUntil          time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
+	lateUntil           time.Time // until then a request of ours may still move the stamp of the host's service, as a heartbeat does
+	powerUnknownUntil   time.Time // until then it is unclear whether the host has run since its fencing
+	compared            bool      // the witness in Nova was compared with the claim
+	lastError           string    // the last message about looks that fail
+	last                Progress
 	// sending is the context of the requests that are on their way.
 	// It outlives Run's context, and ends when abandon is called.
 	sending     context.Context
@@ -151,38 +151,38 @@ type Engine struct {
 	orphaned    []record.Message // about deleted instances whose guest may still run on the destination
 }
 
-// traced is what the events of an evacuation said at a moment.
-type traced struct {
-	course nova.RebuildEvents
+// fetchedEvents is what the events of an evacuation said at a moment.
+type fetchedEvents struct {
+	events nova.RebuildEvents
 	at     time.Time
 	failed bool // its record or its events say so
 }
 
 // final reports whether the events say how the evacuation has ended, so that they do not change any more.
-func (t traced) final() bool {
-	return t.course.Failed || !t.course.Ended.IsZero() || t.failed && t.course.Err != ""
+func (t fetchedEvents) final() bool {
+	return t.events.Failed || !t.events.Ended.IsZero() || t.failed && t.events.Err != ""
 }
 
-// question is a question about one instance, or about the host.
-type question struct {
+// query is a question about one instance, or about the host.
+type query struct {
 	instance string
-	kind     questionKind
+	kind     queryKind
 }
 
-type questionKind int
+type queryKind int
 
 const (
-	askRoom questionKind = iota
-	askEvents
-	askActions
-	askRecords
-	askAggregates
-	askImage
-	askRootDisk
+	queryAllocations queryKind = iota
+	queryEvents
+	queryActions
+	queryRecords
+	queryAggregates
+	queryImage
+	queryRootDisk
 )
 
-// noAnswer is the last failure of a question.
-type noAnswer struct {
+// queryFailure is the last failure of a question.
+type queryFailure struct {
 	err   error
 	at    time.Time
 	since time.Time // when it failed first
@@ -190,22 +190,22 @@ type noAnswer struct {
 
 // Bounds of the loop.
 const (
-	// traceEvery is the least time between two questions for the events of
+	// queryRetryInterval is the least time between two questions for the events of
 	// one evacuation, and before a question that failed is asked again.
-	traceEvery = 15 * time.Second
-	// idlePoll is the pause between two looks while all remaining instances wait for
+	queryRetryInterval = 15 * time.Second
+	// idlePollInterval is the pause between two looks while all remaining instances wait for
 	// their pauses to end. It is short, so that new capacity is noticed within seconds.
-	idlePoll = 3 * time.Second
-	// closeTime is how long Run waits at the end for Nova to mark all evacuations done. That takes moments,
+	idlePollInterval = 3 * time.Second
+	// finalizeTimeout is how long Run waits at the end for Nova to mark all evacuations done. That takes moments,
 	// or half a minute on a busy destination. An end that Nova's database has missed stays open for ever.
-	closeTime = time.Minute
-	// maxTrouble is the longest pause between two looks that fail.
-	maxTrouble = 10 * time.Second
-	// drain is how long a stopped evacuation waits for the answers to its requests.
+	finalizeTimeout = time.Minute
+	// maxErrorBackoff is the longest pause between two looks that fail.
+	maxErrorBackoff = 10 * time.Second
+	// drainTimeout is how long a stopped evacuation waits for the answers to its requests.
 	// It has to fit into the agent's stop, which has 20 seconds in the field.
-	drain = 8 * time.Second
-	// callBack is how long the evacuation then waits for the requests that it cancels.
-	callBack = time.Second
+	drainTimeout = 8 * time.Second
+	// cancelTimeout is how long the evacuation then waits for the requests that it cancels.
+	cancelTimeout = time.Second
 )
 
 // ErrUnanswered is part of Run's error if requests are still without
@@ -231,8 +231,8 @@ var ErrReturned = errors.New("the host is up, and nothing is left to evacuate")
 // Run evacuates the host, and returns nil when nothing is left to do. It never gives a
 // host up: it ends early only with ErrReturned, with a SupersededError, or when ctx ends.
 func (e *Engine) Run(ctx context.Context) error {
-	if e.words == nil {
-		e.words = Words
+	if e.messages == nil {
+		e.messages = Messages
 	}
 	if e.Ledger == nil {
 		e.Ledger = NewLedger(e.Policy)
@@ -240,10 +240,10 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.Ledger.begin()
 	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
 	defer e.abandon()
-	e.heartbeats, e.arrived, e.noAnswer = history.Heartbeats{}, map[string]bool{}, map[question]noAnswer{}
-	e.tiersBegun, e.stopKnown, e.roomSince = map[int]bool{}, map[string]bool{}, e.Now()
-	if e.writes, e.late = (history.WriteTracker{}), (history.InFlightWindow{}); e.Doubt {
-		e.late.Since = e.Now()
+	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
+	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
+	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
+		e.inFlight.Since = e.Now()
 	}
 	failed := 0
 	for {
@@ -257,12 +257,12 @@ func (e *Engine) Run(ctx context.Context) error {
 		case settled:
 			return nil
 		case err != nil:
-			pause = max(min(e.Poll()<<min(failed, 8), maxTrouble), e.Poll())
+			pause = max(min(e.PollInterval()<<min(failed, 8), maxErrorBackoff), e.PollInterval())
 			failed++
-			e.noteTrouble(err)
+			e.reportError(err)
 		default:
 			failed = 0
-			e.noteTrouble(nil)
+			e.reportError(nil)
 			pause = e.fillSlots(ctx, pause)
 		}
 		if !e.wait(ctx, pause) {
@@ -271,8 +271,8 @@ func (e *Engine) Run(ctx context.Context) error {
 	}
 }
 
-// DoubtOver reports whether no request of an earlier owner can take effect any more.
-func (e *Engine) DoubtOver() bool { return !e.late.Open() }
+// InFlightWindowClosed reports whether no request of an earlier owner can take effect any more.
+func (e *Engine) InFlightWindowClosed() bool { return !e.inFlight.Open() }
 
 // step looks once and acts on it. It returns the pause until the next look.
 func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, err error) {
@@ -282,22 +282,22 @@ func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, e
 		return 0, false, err
 	}
 	plan := Decide(s, e.Policy)
-	if plan.LetIn {
+	if plan.ReadyToEnable {
 		return 0, false, fmt.Errorf("evacuate host %s: %w", e.Host, ErrReturned)
 	}
-	if !e.wasDown && plan.Service.ForcedDown && !plan.ForceDown {
-		e.wasDown = true
+	if !e.forcedDownConfirmed && plan.Service.ForcedDown && !plan.ForceDown {
+		e.forcedDownConfirmed = true
 		e.heartbeats = history.Heartbeats{} // telling Nova may have moved updated_at until now
 	}
-	if plan.Sending && plan.Count(Waiting) > 0 && e.First != nil {
-		e.First()
-		e.First = nil
+	if plan.MaySend && plan.Count(Waiting) > 0 && e.BeforeFirstRequest != nil {
+		e.BeforeFirstRequest()
+		e.BeforeFirstRequest = nil
 		return 0, false, nil // First may have taken long: the plan is old
 	}
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}
-	e.Ledger.planned(plan, s)
+	e.Ledger.observePlan(plan, s)
 	if err := e.act(ctx, plan); err != nil {
 		return 0, false, err
 	}
@@ -305,22 +305,22 @@ func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, e
 	if err := e.stopArrivals(ctx); err != nil {
 		return 0, false, err
 	}
-	if plan.ForceDown && !e.told {
-		e.told = true
+	if plan.ForceDown && !e.forceDownSent {
+		e.forceDownSent = true
 		return 0, false, nil // read back at once
 	}
-	return e.pause(plan, e.Now().Sub(began)), e.over(plan.Settled && len(e.arrived) == 0, s.History), nil
+	return e.nextPollDelay(plan, e.Now().Sub(began)), e.finished(plan.Finished && len(e.arrived) == 0, s.History), nil
 }
 
-// over reports whether the evacuation is over. settled says that nothing
-// is left to do: then Nova has closeTime to mark the evacuations done.
-func (e *Engine) over(settled bool, h history.History) bool {
+// finished reports whether the evacuation is over. settled says that nothing
+// is left to do: then Nova has finalizeTimeout to mark the evacuations done.
+func (e *Engine) finished(settled bool, h history.History) bool {
 	switch {
 	case !settled:
 		e.closeUntil = time.Time{}
 		return false
 	case e.closeUntil.IsZero():
-		e.closeUntil = e.Now().Add(closeTime)
+		e.closeUntil = e.Now().Add(finalizeTimeout)
 	}
 	return h.UnfinalizedCount+e.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
 }
@@ -331,18 +331,18 @@ func (e *Engine) report(plan Plan, s Situation) {
 		Counts: record.Counts{Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
 			Failed: plan.Count(Failed), Skipped: plan.Count(Skipped)},
 		InFlight: plan.Count(Sent, Rebuilding) + len(plan.Send),
-		Wait:     e.words(plan, s), Instances: plan.Instances,
-		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(Sent), Why: whys(plan, s),
-		NoRoom: noRoom(plan, s.History), Doubtful: plan.Count(Doubtful),
+		Messages: e.messages(plan, s), Instances: plan.Instances,
+		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(Sent), Why: instanceMessages(plan, s),
+		NoCapacity: countNoCapacity(plan, s.History), Unconfirmed: plan.Count(Unconfirmed),
 	}
 	if len(e.orphaned) > 0 {
-		p.Wait = append(p.Wait, orphans(e.orphaned))
+		p.Messages = append(p.Messages, orphans(e.orphaned))
 	}
-	if n := s.History.UnfinalizedCount; n > 0 && plan.Settled {
-		p.Wait = append(p.Wait, closing(n))
+	if n := s.History.UnfinalizedCount; n > 0 && plan.Finished {
+		p.Messages = append(p.Messages, finalizingMessage(n))
 	}
 	if n := len(e.arrived); n > 0 {
-		p.Wait = append(p.Wait, toStop(n))
+		p.Messages = append(p.Messages, stoppingMessage(n))
 	}
 	// An instance that failed and is sent again still counts as failed.
 	for _, i := range plan.Instances {
@@ -350,11 +350,11 @@ func (e *Engine) report(plan Plan, s Situation) {
 			p.Failed++
 		}
 	}
-	e.tell(p)
+	e.emit(p)
 }
 
-// tell reports progress. An instance that was sent after the last look counts as Sent.
-func (e *Engine) tell(p Progress) {
+// emit reports progress. An instance that was sent after the last look counts as Sent.
+func (e *Engine) emit(p Progress) {
 	p.Instances = slices.Clone(p.Instances)
 	for n, i := range p.Instances {
 		if i.State == Waiting && e.Ledger.attempts[i.ID].Pending {
@@ -363,20 +363,20 @@ func (e *Engine) tell(p Progress) {
 		}
 	}
 	e.last = p
-	e.Report(p)
+	e.OnProgress(p)
 }
 
-// noteTrouble logs and reports why looks fail, once for each reason.
-func (e *Engine) noteTrouble(err error) {
+// reportError logs and reports why looks fail, once for each reason.
+func (e *Engine) reportError(err error) {
 	text := ""
 	if err != nil {
 		p := e.last
-		p.Wait = []record.Message{Trouble(err), unwritten(e.writes)}
-		text = record.Join(p.Wait...).String()
-		e.tell(p)
+		p.Messages = []record.Message{ErrorMessage(err), writeStallMessage(e.writes)}
+		text = record.Join(p.Messages...).String()
+		e.emit(p)
 	}
-	if text != e.trouble {
-		e.trouble = text
+	if text != e.lastError {
+		e.lastError = text
 		if err != nil {
 			e.Log.Warn(text)
 		} else {
@@ -385,19 +385,19 @@ func (e *Engine) noteTrouble(err error) {
 	}
 }
 
-// pause returns how long to wait before the next look. It is at least as long
+// nextPollDelay returns how long to wait before the next look. It is at least as long
 // as the last look took: a big host must not keep nova-api busy with lists.
-func (e *Engine) pause(plan Plan, took time.Duration) time.Duration {
-	pause := max(e.Poll(), took)
-	if !plan.Settled && e.Ledger.out == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 {
-		pause = max(pause, idlePoll)
+func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
+	pause := max(e.PollInterval(), took)
+	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 {
+		pause = max(pause, idlePollInterval)
 	}
-	if plan.Count(Waiting, Doubtful, Failed) == len(plan.Send) {
+	if plan.Count(Waiting, Unconfirmed, Failed) == len(plan.Send) {
 		// All remaining instances are under way, and none waits for a slot.
-		pause = max(pause, min(e.Ledger.typical/2, idlePoll))
+		pause = max(pause, min(e.Ledger.typicalDuration/2, idlePollInterval))
 	}
-	if !plan.Until.IsZero() {
-		pause = min(pause, max(plan.Until.Sub(e.Now()), e.Poll()))
+	if !plan.ChangesAt.IsZero() {
+		pause = min(pause, max(plan.ChangesAt.Sub(e.Now()), e.PollInterval()))
 	}
 	return pause
 }
@@ -443,9 +443,9 @@ func (e *Engine) stopped(ctx context.Context) error {
 
 // drained waits for the answers to the requests for at most drain. Then it cancels the requests that are left.
 func (e *Engine) drained() error {
-	e.await(drain)
+	e.await(drainTimeout)
 	e.abandon()
-	e.await(callBack)
+	e.await(cancelTimeout)
 	if e.Ledger.Open() {
 		return fmt.Errorf("some %w", ErrUnanswered)
 	}
@@ -456,7 +456,7 @@ func (e *Engine) drained() error {
 func (e *Engine) await(limit time.Duration) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
-	for e.Ledger.out > 0 {
+	for e.Ledger.pending > 0 {
 		select {
 		case got := <-e.Ledger.answers:
 			e.answered(got)

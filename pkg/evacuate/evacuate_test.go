@@ -74,10 +74,10 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 		logger.SetOutput(io.Discard)
 		policy := evacuate.DefaultPolicy
 		policy.MaxInFlight = 4
-		w.evac = &evacuate.Engine{Host: dead, Witness: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
-			Nova: w.nova, Policy: policy, Poll: func() time.Duration { return time.Second }, Now: time.Now,
-			May: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.may }, Log: logrus.NewEntry(logger),
-			Report: func(p evacuate.Progress) {
+		w.evac = &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
+			Nova: w.nova, Policy: policy, PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
+			CheckQuorum: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.may }, Log: logrus.NewEntry(logger),
+			OnProgress: func(p evacuate.Progress) {
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				w.last, w.most = p, max(w.most, p.InFlight)
@@ -88,8 +88,8 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 
 // listen returns the last report that had the text in it.
 func (w *world) listen(text string) *string {
-	seen, report := new(string), w.evac.Report
-	w.evac.Report = func(p evacuate.Progress) {
+	seen, report := new(string), w.evac.OnProgress
+	w.evac.OnProgress = func(p evacuate.Progress) {
 		if says := said(p); strings.Contains(says, text) {
 			*seen = says
 		}
@@ -99,7 +99,7 @@ func (w *world) listen(text string) *string {
 }
 
 // said returns the line that a record has of a report.
-func said(p evacuate.Progress) string { return record.Join(p.Wait...).String() }
+func said(p evacuate.Progress) string { return record.Join(p.Messages...).String() }
 
 // reported returns the last report, while the evacuation runs.
 func (w *world) reported() evacuate.Progress {
@@ -224,7 +224,7 @@ func TestAnAnswerThatIsLostIsNotSentTwice(t *testing.T) {
 func TestARequestThatIsLostIsSentAgainAfterTheAPIsTime(t *testing.T) {
 	simulate(t, 4, func(w *world) {
 		w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "before", Count: 2})
-		if took := w.run(nil); took < evacuate.DefaultPolicy.APITime {
+		if took := w.run(nil); took < evacuate.DefaultPolicy.APITimeout {
 			w.Errorf("done after %v, before anybody could know", took)
 		}
 		w.unharmed(4, 1)

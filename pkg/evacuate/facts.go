@@ -12,9 +12,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// on returns the facts about the host by which instances are chosen. It asks only for those that decide about an
+// hostFacts returns the facts about the host by which instances are chosen. It asks only for those that decide about an
 // instance: for the aggregates once in a while, and for each image and root disk once.
-func (e *Engine) on(ctx context.Context, look history.Snapshot) (choice.HostFacts, error) {
+func (e *Engine) hostFacts(ctx context.Context, look history.Snapshot) (choice.HostFacts, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	able, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {
@@ -25,19 +25,19 @@ func (e *Engine) on(ctx context.Context, look history.Snapshot) (choice.HostFact
 	}
 	on := choice.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: able}
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		on.Aggregates, on.HasAggregates = e.inAggregates(ctx, service, look.Servers, on)
-		e.askImages(ctx, look.Servers, on)
+		on.Aggregates, on.HasAggregates = e.hostAggregates(ctx, service, look.Servers, on)
+		e.fetchImages(ctx, look.Servers, on)
 	}
-	e.askRootDisks(ctx, look.Servers, on)
+	e.fetchRootDisks(ctx, look.Servers, on)
 	return on, nil
 }
 
-// askImages asks for the images that decide about instances, for each image once.
-func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
+// fetchImages asks for the images that decide about instances, for each image once.
+func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
 	var away error
 	for _, s := range servers {
-		if e.Policy.Choice.Of(s, on).Missing == choice.Image {
-			e.ask(question{imageKey(s.Image), askImage}, &away, func() error {
+		if e.Policy.Rules.Of(s, on).Missing == choice.Image {
+			e.runQuery(query{imageKey(s.Image), queryImage}, &away, func() error {
 				image, err := e.Nova.Image(ctx, s.Image)
 				if err == nil {
 					e.images[s.Image] = image
@@ -48,46 +48,46 @@ func (e *Engine) askImages(ctx context.Context, servers []nova.Server, on choice
 	}
 }
 
-// imageKey returns the key of an image in Situation.NoAnswer.
+// imageKey returns the key of an image in Situation.QueryErrors.
 func imageKey(id string) string { return "image " + id }
 
-// inAggregates returns the aggregates of the host, if they decide about
+// hostAggregates returns the aggregates of the host, if they decide about
 // an instance. told is false if they do not, or if Nova does not answer.
-func (e *Engine) inAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
+func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
 	on choice.HostFacts) (all []nova.Aggregate, told bool) {
 	on.Aggregates, on.HasAggregates = nil, false
 	undecided := func(s nova.Server) bool {
 		_, missing := on.SharesDiskOf(s)
-		return missing == choice.Aggregates || e.Policy.Choice.Of(s, on).Missing == choice.Aggregates
+		return missing == choice.Aggregates || e.Policy.Rules.Of(s, on).Missing == choice.Aggregates
 	}
 	if !slices.ContainsFunc(servers, undecided) {
 		return nil, false
 	}
-	if e.Now().Sub(e.toldAt) > traceEvery {
-		e.aggregates, e.toldAt = nil, time.Time{}
+	if e.Now().Sub(e.aggregatesFetchedAt) > queryRetryInterval {
+		e.aggregates, e.aggregatesFetchedAt = nil, time.Time{}
 		var away error
-		e.ask(question{"", askAggregates}, &away, func() error {
+		e.runQuery(query{"", queryAggregates}, &away, func() error {
 			all, err := e.Nova.Aggregates(ctx)
 			if err == nil {
-				e.aggregates, e.toldAt = choice.FactsOf(service, all).Aggregates, e.Now()
+				e.aggregates, e.aggregatesFetchedAt = choice.FactsOf(service, all).Aggregates, e.Now()
 			}
 			return err
 		})
 	}
-	return e.aggregates, !e.toldAt.IsZero()
+	return e.aggregates, !e.aggregatesFetchedAt.IsZero()
 }
 
-// rootDisksAtOnce is how many instances are asked about concurrently.
-const rootDisksAtOnce = 8
+// rootDiskConcurrency is how many instances are asked about concurrently.
+const rootDiskConcurrency = 8
 
-// askRootDisks asks whether root disks are volumes, where that decides about an instance.
-func (e *Engine) askRootDisks(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
+// fetchRootDisks asks whether root disks are volumes, where that decides about an instance.
+func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
 	open := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
-		return e.Policy.Choice.Missing(s, on) != choice.RootDisk || !e.due(question{rootDiskKey(s.ID), askRootDisk})
+		return e.Policy.Rules.Missing(s, on) != choice.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
 	})
 	onVolume, errs := make([]bool, len(open)), make([]error, len(open))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(rootDisksAtOnce)
+	group.SetLimit(rootDiskConcurrency)
 	for n, s := range open {
 		group.Go(func() error {
 			if onVolume[n], errs[n] = e.Nova.RootOnVolume(ctx, s); nova.IsUnreachable(errs[n]) {
@@ -98,11 +98,11 @@ func (e *Engine) askRootDisks(ctx context.Context, servers []nova.Server, on cho
 	}
 	_ = group.Wait() // errs has the errors
 	for n, s := range open {
-		if e.note(question{rootDiskKey(s.ID), askRootDisk}, errs[n]); errs[n] == nil {
+		if e.recordResult(query{rootDiskKey(s.ID), queryRootDisk}, errs[n]); errs[n] == nil {
 			e.rootOnVolume[s.ID] = onVolume[n]
 		}
 	}
 }
 
-// rootDiskKey returns the key of an instance's root disk in Situation.NoAnswer.
+// rootDiskKey returns the key of an instance's root disk in Situation.QueryErrors.
 func rootDiskKey(id string) string { return "root disk of " + id }

@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Foreseen is what would be done with one instance if its host died now.
-type Foreseen struct {
+// Prediction is what would be done with one instance if its host died now.
+type Prediction struct {
 	// Verdict says what would become of the instance. Server is the instance as Nova shows it.
 	Verdict
 	Server nova.Server
@@ -27,11 +27,11 @@ type Foreseen struct {
 	Rule string
 }
 
-// Foresee says what would be done with the instances of a host if the host died now. host is its name
+// Predict says what would be done with the instances of a host if the host died now. host is its name
 // in Nova. Foresee takes a look at Nova, sets the host down in it, and asks Decide. It changes nothing.
-func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time.Time) ([]Foreseen, error) {
+func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time.Time) ([]Prediction, error) {
 	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
-	look, err := e.look(ctx)
+	look, err := e.poll(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time
 	plan := Decide(s, p)
 	plan.Tier, plan.TierBegins, plan.Send = math.MaxInt, time.Time{}, nil
 	send(&plan, s, p.MaxInFlight)
-	return foreseen(plan, s), nil
+	return predictions(plan, s), nil
 }
 
 // Observe returns the verdicts on the instances that are still on a dead host, and why an instance
@@ -60,7 +60,7 @@ func Foresee(ctx context.Context, n Nova, host string, p Policy, now func() time
 func Observe(ctx context.Context, n Nova, host string, fencing record.NovaMarker, p Policy,
 	now func() time.Time) ([]Verdict, map[string]record.Message, error) {
 	e := observer(n, host, fencing, p, now)
-	look, err := e.look(ctx)
+	look, err := e.poll(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,36 +68,36 @@ func Observe(ctx context.Context, n Nova, host string, fencing record.NovaMarker
 	if err != nil {
 		return nil, nil, err
 	}
-	s.GoesHome = true
+	s.CanReturn = true
 	plan := Decide(s, p)
-	return plan.Instances, whys(plan, s), nil
+	return plan.Instances, instanceMessages(plan, s), nil
 }
 
 // observer returns an evacuation that only looks.
 func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func() time.Time) *Engine {
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
-	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Witness: fencing,
-		Ledger: NewLedger(p), Log: logrus.NewEntry(silent), noAnswer: map[question]noAnswer{}}
+	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Marker: fencing,
+		Ledger: NewLedger(p), Log: logrus.NewEntry(silent), queryFailures: map[query]queryFailure{}}
 }
 
 // observed returns the situation after a look by a process that has sent nothing.
 func (e *Engine) observed(ctx context.Context, look history.Snapshot) (Situation, error) {
 	look.Now, look.Clock = e.Now(), e.clock()
-	return e.answer(ctx, look, Situation{Now: look.Now, WasDown: true, History: history.Read(look)})
+	return e.runQueries(ctx, look, Situation{Now: look.Now, ForcedDownConfirmed: true, History: history.Read(look)})
 }
 
-// foreseen returns the instances of a plan: first those that are sent, in order, and then the others.
-func foreseen(plan Plan, s Situation) []Foreseen {
-	var sent, others []Foreseen
+// predictions returns the instances of a plan: first those that are sent, in order, and then the others.
+func predictions(plan Plan, s Situation) []Prediction {
+	var sent, others []Prediction
 	for n, i := range plan.Instances {
 		of := s.History.Instances[n]
-		f := Foreseen{Verdict: i, Server: of.Server}
+		f := Prediction{Verdict: i, Server: of.Server}
 		if turn := len(sent); turn < len(plan.Send) && plan.Send[turn].ID == i.ID {
-			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, sentFor(i, of, s)
+			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, evacuateExplanation(i, of, s)
 			sent = append(sent, f)
 		} else {
-			f.Rule = keptFor(i, of, s)
+			f.Rule = skipExplanation(i, of, s)
 			others = append(others, f)
 		}
 	}

@@ -47,7 +47,7 @@ func TestWhatIsForeseenIsWhatIsSent(t *testing.T) {
 				c.policy(&w.evac.Policy)
 				w.evac.Policy.MaxInFlight = 1
 				before := w.cloud.State()
-				foreseen, err := evacuate.Foresee(context.Background(), w.nova, dead, w.evac.Policy, time.Now)
+				foreseen, err := evacuate.Predict(context.Background(), w.nova, dead, w.evac.Policy, time.Now)
 				w.must(err)
 				after := w.cloud.State()
 				after.Now = before.Now
@@ -73,7 +73,7 @@ func TestWhatIsForeseenIsWhatIsSent(t *testing.T) {
 				}
 				w.must(w.cloud.ChangeHost(dead, novasim.HostChange{Power: "off"}))
 				noted := &sent{Nova: w.evac.Nova}
-				w.evac.Nova, w.evac.Witness.Since = noted, time.Now()
+				w.evac.Nova, w.evac.Marker.Since = noted, time.Now()
 				ctx, cancel := context.WithTimeout(context.Background(), time.Hour) // of simulated time
 				defer cancel()
 				w.must(w.evac.Run(ctx))

@@ -31,7 +31,7 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 	} {
 		now := began
 		e := Engine{Host: "d1", Nova: mute{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
-			Now: func() time.Time { return now }, May: func() error { return nil }, heartbeats: history.Heartbeats{}, told: true}
+			Now: func() time.Time { return now }, CheckQuorum: func() error { return nil }, heartbeats: history.Heartbeats{}, forceDownSent: true}
 		e.Log.Logger.SetLevel(logrus.ErrorLevel)
 		if c.lost && e.act(t.Context(), Plan{ForceDown: true}) == nil {
 			t.Fatal("the answer was not lost")

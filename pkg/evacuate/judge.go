@@ -19,52 +19,52 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	}
 	a, tried := s.Attempts[i.ID]
 	switch {
-	case tried && a.unseen(s.History.Began):
+	case tried && a.newerThan(s.History.Began):
 		i.State = Sent
 		return i
-	case of.Server.Partial && (tried && !a.Over || of.Last != nil && of.Last.Open()):
+	case of.Server.Partial && (tried && !a.Finished || of.Last != nil && of.Last.Open()):
 		i.State = Rebuilding // as far as is known, so it keeps its slot
 		return i
 	case of.Server.Partial:
-		return is(NotShown)
-	case s.NoAnswer[i.ID] != nil && (of.ArrivedAfterFencing || !of.InProgress):
-		return is(NotTold)
+		return is(NotListed)
+	case s.QueryErrors[i.ID] != nil && (of.ArrivedAfterFencing || !of.InProgress):
+		return is(QueryFailed)
 	case of.ArrivedAfterFencing:
-		return is(CameSince)
+		return is(ArrivedAfterFencing)
 	case of.InProgress:
 		i.State, i.Dest, i.Began = Rebuilding, of.Dest, of.Began
 		return i
 	case tried && a.lost(of):
 		return is(AnswerLost)
-	case s.Doubt.Open():
-		return is(SentBefore)
+	case s.InFlight.Open():
+		return is(MayBeInFlight)
 	}
-	if reason := stays(of, p); reason != NoReason {
+	if reason := skipReason(of, p); reason != NoReason {
 		return is(reason)
 	}
-	chosen, guest := p.Choice.Of(of.Server, s.On), s.guest(of)
-	i.Choice.Rule, i.Choice.Stopped = chosen.Rule, chosen.Stopped
+	chosen, guest := p.Rules.Of(of.Server, s.Facts), s.guest(of)
+	i.Decision.Rule, i.Decision.Stopped = chosen.Rule, chosen.Stopped
 	var missing choice.Fact
-	i.SharedDisk, missing = s.On.SharesDiskOf(of.Server)
+	i.SharedDisk, missing = s.Facts.SharesDiskOf(of.Server)
 	// The operator's choice leaves no instance on its host if an evacuation has left its
 	// guest elsewhere, or if its disk is lost: on its host it has nothing to wait for.
 	if (guest.State == history.NoGuest || guest.LiveMigrating) && !of.DiskLost() {
-		i.Choice = chosen
+		i.Decision = chosen
 		switch {
 		case chosen.Missing != choice.Nothing:
-			return is(ChoiceNotTold)
+			return is(RuleInputMissing)
 		case chosen.Skip != choice.NoSkip:
-			return is(stayByChoice[chosen.Skip])
-		case i.SharedDisk && missing == choice.Nothing && guest.MayRun() && !s.On.Peers()[guest.Host]:
+			return is(ruleSkipReasons[chosen.Skip])
+		case i.SharedDisk && missing == choice.Nothing && guest.MayRun() && !s.Facts.Peers()[guest.Host]:
 			// A rebuild there would make a blank disk, and one anywhere else a second guest.
 			return is(LocalDisk)
 		}
 	}
 	if missing != choice.Nothing && guest.State != history.GuestHostUsable {
-		i.Choice.Missing = missing
-		return is(ChoiceNotTold)
+		i.Decision.Missing = missing
+		return is(RuleInputMissing)
 	}
-	if reason := staysHome(i, of, s); reason != NoReason {
+	if reason := waitsForOwnHost(i, of, s); reason != NoReason {
 		return is(reason)
 	}
 	if i.SharedDisk && !guest.MayRun() && waitsForPeer(of, s, p) {
@@ -87,9 +87,9 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 	// Before Zed, Nova refuses an instance that has a task (bug 1978983), and the dead host never ends the task.
 	endTask := s.Attempts[i.ID].Conflict && of.Server.TaskState != ""
 	switch {
-	case i.Choice.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.On.CanEvacuateStopped):
+	case i.Decision.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.Facts.CanEvacuateStopped):
 		return "active" // Nova starts what it evacuates from error
-	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Choice.Rule.Action != choice.Stopped:
+	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Decision.Rule.Action != choice.Stopped:
 		return "active" // its user has asked the dead host to start it
 	case endTask && of.Server.VMState == "active":
 		return "active"
@@ -103,45 +103,45 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 // Nova can then stop it at its destination; from error, Nova starts it. The error has to stay while
 // one of the instance's evacuations is open: nothing else shows that this evacuation has failed.
 func mayForgetError(of history.Instance, s Situation) bool {
-	return of.Server.VMState == "error" && s.On.CanEvacuateStopped && s.guest(of).State == history.NoGuest &&
+	return of.Server.VMState == "error" && s.Facts.CanEvacuateStopped && s.guest(of).State == history.NoGuest &&
 		!slices.ContainsFunc(of.Evacuations, func(e history.Evacuation) bool {
 			return e.Source == of.Server.Host && e.Open()
 		})
 }
 
-// Stays returns the reason to leave an instance on its host if the host died now, or NoReason if it
+// SkipReason returns the reason to leave an instance on its host if the host died now, or NoReason if it
 // would be evacuated. If the aggregates of the host are not known, the host counts as being in none.
-func Stays(server nova.Server, on choice.HostFacts, p Policy) Reason {
+func SkipReason(server nova.Server, on choice.HostFacts, p Policy) Reason {
 	on.HasAggregates = true
-	if reason := stays(history.Instance{Server: server}, p); reason != NoReason {
+	if reason := skipReason(history.Instance{Server: server}, p); reason != NoReason {
 		return reason
 	}
-	return stayByChoice[p.Choice.Of(server, on).Skip]
+	return ruleSkipReasons[p.Rules.Of(server, on).Skip]
 }
 
-// enoughTries is how many failed tries prove that no other host takes an
+// maxAttempts is how many failed tries prove that no other host takes an
 // instance. With the pauses between them they take more than a minute.
-const enoughTries = 4
+const maxAttempts = 4
 
-// peerWait is how long an instance with a shared disk waits for a peer to become usable, such as one that stands by.
-const peerWait = time.Minute
+// peerTimeout is how long an instance with a shared disk waits for a peer to become usable, such as one that stands by.
+const peerTimeout = time.Minute
 
-// staysHome returns the reason for which an instance waits for its own host, or NoReason. Either Nova evacuates nothing
+// waitsForOwnHost returns the reason for which an instance waits for its own host, or NoReason. Either Nova evacuates nothing
 // from the host's kind of hypervisor; or no other host takes the instance, and none has been added since.
-func staysHome(i Verdict, of history.Instance, s Situation) Reason {
+func waitsForOwnHost(i Verdict, of history.Instance, s Situation) Reason {
 	a := s.Attempts[i.ID]
 	switch {
-	case s.NoEvacuation != "" && of.Last == nil:
-		return NoSuchEvacuation
-	case !s.GoesHome, !intact(of, s):
+	case s.UnsupportedHypervisor != "" && of.Last == nil:
+		return UnsupportedHypervisor
+	case !s.CanReturn, !intact(of, s):
 		return NoReason
-	case of.NoValidHost() && of.NoValidHostCount(s.RoomSince) >= enoughTries:
-		return NoRoom
-	case i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.RoomSince) >= peerWait,
-		i.SharedDisk && s.peersFull(of, s.RoomSince) >= enoughTries:
-		return NoRoom
-	case a.Declined && a.Failures >= enoughTries:
-		return RefusedForGood
+	case of.NoValidHost() && of.NoValidHostCount(s.CapacitySince) >= maxAttempts:
+		return NoCapacity
+	case i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
+		i.SharedDisk && s.peersFull(of, s.CapacitySince) >= maxAttempts:
+		return NoCapacity
+	case a.Declined && a.Failures >= maxAttempts:
+		return AlwaysRefused
 	case failsEverywhere(i, of, s):
 		return FailsEverywhere
 	}
@@ -157,8 +157,8 @@ func intact(of history.Instance, s Situation) bool {
 // failsEverywhere reports whether enough rebuilds of an instance have failed: on as many hosts, or on all that it can be
 // sent to.
 func failsEverywhere(i Verdict, of history.Instance, s Situation) bool {
-	failed := of.FailedOn(s.RoomSince)
-	if len(failed) < enoughTries {
+	failed := of.FailedOn(s.CapacitySince)
+	if len(failed) < maxAttempts {
 		return false
 	}
 	hosts := s.peers()
@@ -166,7 +166,7 @@ func failsEverywhere(i Verdict, of history.Instance, s Situation) bool {
 		hosts = s.inZoneOf(of.Last.Dest, s.History.Destinations())
 	}
 	slices.Sort(failed)
-	return len(slices.Compact(failed)) >= enoughTries || len(s.untried(of, hosts)) == 0
+	return len(slices.Compact(failed)) >= maxAttempts || len(s.untried(of, hosts)) == 0
 }
 
 // waitsForPeer reports whether an instance with a shared disk cannot be sent now: no peer is usable, or all have refused
@@ -176,19 +176,19 @@ func waitsForPeer(of history.Instance, s Situation, p Policy) bool {
 		return true
 	}
 	n := s.peersFull(of, time.Time{})
-	return n > 0 && s.History.Age(of.Last.Created) < p.Pause(n)
+	return n > 0 && s.History.Age(of.Last.Created) < p.Backoff(n)
 }
 
-// stayByChoice has the reason for each choice of the operator that leaves an instance on its host.
-var stayByChoice = map[choice.SkipReason]Reason{choice.ByRule: LeftByRule, choice.LocalDisk: LocalDisk, choice.CannotStop: CannotStop}
+// ruleSkipReasons has the reason for each choice of the operator that leaves an instance on its host.
+var ruleSkipReasons = map[choice.SkipReason]Reason{choice.ByRule: SkippedByRule, choice.LocalDisk: LocalDisk, choice.CannotStop: CannotStop}
 
-// stays returns the reason for which an instance is not evacuated, if the instance itself shows it, and NoReason
+// skipReason returns the reason for which an instance is not evacuated, if the instance itself shows it, and NoReason
 // otherwise. Nova evacuates some vm_states, and refuses all else with 409 (see nova.Server.Evacuable).
-func stays(of history.Instance, p Policy) Reason {
+func skipReason(of history.Instance, p Policy) Reason {
 	server := of.Server
 	switch {
 	case server.VMState == "error" && p.LeaveError && of.Last == nil && !of.FailedBefore:
-		return LeftInError
+		return SkippedInError
 	case !server.Evacuable() && !slices.Contains(p.ResetStates, server.VMState):
 		return NotEvacuable
 	case server.TaskState == "deleting", server.TaskState == "soft-deleting":
@@ -203,23 +203,23 @@ func lastFailure(of history.Instance, a Attempt) Reason {
 	case of.Failed:
 		return RebuildFailed
 	case of.Last != nil && of.Last.Outcome == history.Abandoned:
-		return GivenUp
+		return Abandoned
 	case of.Last != nil && of.Last.Outcome == history.MessageLost:
-		return Lost
+		return MessageLost
 	case a.Refused:
 		return RequestFailed
 	case of.Guest.State != history.NoGuest:
-		return NoEnd
+		return NoResult
 	}
 	return NoReason
 }
 
-// mayStay reports whether an instance that would be sent can run on its host again instead. It
+// canRunOnSource reports whether an instance that would be sent can run on its host again instead. It
 // must have no guest elsewhere, except one that a live migration may have left. And it must have
 // no evacuation record for which the host's nova-compute destroys its disk at the next start.
-func mayStay(i Verdict, of history.Instance, s Situation) bool {
+func canRunOnSource(i Verdict, of history.Instance, s Situation) bool {
 	guest := s.guest(of)
-	return (i.State == Waiting || i.State == Failed && i.Reason != NotTold && i.Reason != NotShown) &&
+	return (i.State == Waiting || i.State == Failed && i.Reason != QueryFailed && i.Reason != NotListed) &&
 		(guest.State == history.NoGuest || guest.LiveMigrating) && !of.DiskLost()
 }
 

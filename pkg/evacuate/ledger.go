@@ -15,7 +15,7 @@ import (
 //
 // An evacuation that ends leaves its open requests in the ledger, for the next
 // evacuation of the same host. If the process dies, the ledger is lost, and the next
-// owner waits (see Situation.Doubt). Only one evacuation at a time uses a ledger.
+// owner waits (see Situation.InFlight). Only one evacuation at a time uses a ledger.
 type Ledger struct {
 	attempts map[string]Attempt   // by instance
 	sent     map[string]bool      // all instances that were sent, also those that have left
@@ -24,10 +24,10 @@ type Ledger struct {
 	newest   map[string]int       // the newest evacuation record of each instance at the last look
 	queue    []Send               // what may be sent before the next look, in order
 	answers  chan reply
-	out      int  // requests without an answer
+	pending  int  // requests without an answer
 	refused  bool // since the last look, an answer was not a yes
-	// typical is how long an instance stays in its slot, smoothed.
-	typical time.Duration
+	// typicalDuration is how long an instance stays in its slot, smoothed.
+	typicalDuration time.Duration
 }
 
 // reply is what came of a request.
@@ -51,7 +51,7 @@ func (l *Ledger) Open() bool {
 			return true
 		}
 	}
-	return l.out > 0
+	return l.pending > 0
 }
 
 // open reports whether the request has no answer, or may be under way although its answer
@@ -65,8 +65,8 @@ func (l *Ledger) begin() {
 	maps.DeleteFunc(l.attempts, func(_ string, a Attempt) bool { return !a.open() })
 }
 
-// planned takes in a look and its plan: which slots are taken, and what may be sent as soon as one is free.
-func (l *Ledger) planned(plan Plan, s Situation) {
+// observePlan takes in a look and its plan: which slots are taken, and what may be sent as soon as one is free.
+func (l *Ledger) observePlan(plan Plan, s Situation) {
 	before, router := l.slots, newRouter(plan, s)
 	l.slots, l.newest, l.queue, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, nil, false, plan.Slots
 	for id, a := range l.attempts {
@@ -82,30 +82,30 @@ func (l *Ledger) planned(plan Plan, s Situation) {
 		l.newest[i.ID] = of.NewestRecordID()
 		_, taken := l.slots[i.ID]
 		switch {
-		case states[i.State].slot:
+		case states[i.State].holdsSlot:
 			l.slots[i.ID] = before[i.ID]
-		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.Sending:
-		case l.untroubled(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Queries(history.Submit).IsZero():
-			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Choice.Stopped}, i, of))
+		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.MaySend:
+		case l.firstAttempt(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Queries(history.Submit).IsZero():
+			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, of))
 		}
 	}
 }
 
-// untroubled reports whether a waiting instance has had no failure
+// firstAttempt reports whether a waiting instance has had no failure
 // and needs no reset. Any other instance is sent only after a look.
-func (l *Ledger) untroubled(i Verdict) bool {
+func (l *Ledger) firstAttempt(i Verdict) bool {
 	return l.attempts[i.ID].Failures == 0 && i.Reason == NoReason && i.Reset == ""
 }
 
-// glanced takes in which instances of the host Nova was rebuilding at a moment. Any other instance
+// observeRebuilding takes in which instances of the host Nova was rebuilding at a moment. Any other instance
 // whose request was answered before has left its slot. The next look tells what became of it.
-func (l *Ledger) glanced(rebuilding []string, at time.Time) {
+func (l *Ledger) observeRebuilding(rebuilding []string, at time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(l.slots)) {
-		if a, tried := l.attempts[id]; slices.Contains(rebuilding, id) || tried && (a.unseen(at) || a.open()) {
+		if a, tried := l.attempts[id]; slices.Contains(rebuilding, id) || tried && (a.newerThan(at) || a.open()) {
 			continue
 		}
 		if sent := l.slots[id]; !sent.IsZero() {
-			l.typical += (at.Sub(sent) - l.typical) / 8
+			l.typicalDuration += (at.Sub(sent) - l.typicalDuration) / 8
 		}
 		delete(l.slots, id)
 	}
@@ -134,14 +134,14 @@ func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
-		Conflict: a.Conflict, Unfit: a.Unfit, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
+		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
 	l.slots[id], l.sent[id] = now, true
-	l.out++
+	l.pending++
 }
 
 // answered notes the answer to a request, and now as the time at which it was noticed.
 func (l *Ledger) answered(got reply, p Policy, now time.Time) {
-	l.out--
+	l.pending--
 	a := l.attempts[got.id]
 	a.Pending, a.Answered = false, now
 	if got.err != nil {
@@ -154,17 +154,17 @@ func (l *Ledger) answered(got reply, p Policy, now time.Time) {
 // refused returns the attempt after an answer that was not a yes. dest is the host that the request
 // named. Nova does not find a host of another cell or one that is not discovered yet, or fails over it.
 func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attempt {
-	a.Refused, a.Err = true, reason(err)
+	a.Refused, a.Err = true, errorText(err)
 	if nova.IsConflict(err) && !a.Conflict { // no pause: if a task is in the way, the next request ends it first
-		a.Over, a.Conflict = true, true
+		a.Finished, a.Conflict = true, true
 		return a
 	}
 	// A 404 may be about the named host. If it is about the instance, that is deleted and the next look does not list
 	// it, or the user's role may list it and not touch it.
-	unknownHost := errors.Is(err, nova.ErrNotFound) && dest != "" && !slices.Contains(a.Unfit, dest)
+	unknownHost := errors.Is(err, nova.ErrNotFound) && dest != "" && !slices.Contains(a.RejectedHosts, dest)
 	if dest != "" && (errors.Is(err, nova.ErrNotFound) || errors.Is(err, nova.ErrAnswered) ||
 		errors.Is(err, nova.ErrRefused)) {
-		a.Unfit = append(slices.Clip(a.Unfit), dest)
+		a.RejectedHosts = append(slices.Clip(a.RejectedHosts), dest)
 	}
 	switch {
 	case errors.Is(err, nova.ErrUnknownOutcome):
@@ -172,11 +172,11 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	case errors.Is(err, nova.ErrAnswered): // the next look tells what came of it
 	case unknownHost, errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
 		// The instance is not at fault, so its pause does not grow.
-		a.Over, a.NotBefore = true, now.Add(p.RetryMin)
+		a.Finished, a.NotBefore = true, now.Add(p.RetryMin)
 	default:
-		a.Over, a.Declined = true, true
+		a.Finished, a.Declined = true, true
 		a.Failures++
-		a.NotBefore = now.Add(p.Pause(a.Failures))
+		a.NotBefore = now.Add(p.Backoff(a.Failures))
 	}
 	return a
 }

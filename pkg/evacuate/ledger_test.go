@@ -21,7 +21,7 @@ func queued(l *Ledger) []string {
 // an instance that may have a guest elsewhere is not sent then.
 func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown = true
+		s.ForcedDownConfirmed = true
 		failed := server("d")
 		failed.VMState = "error"
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c"), failed, server("e")}
@@ -32,7 +32,7 @@ func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 	})
 	situation := s.situation()
 	l := NewLedger(policy)
-	l.planned(Decide(situation, policy), situation)
+	l.observePlan(Decide(situation, policy), situation)
 	if !slices.Equal(queued(l), []string{"c", "e"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}
@@ -40,13 +40,13 @@ func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 
 func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown = true
+		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c"), server("d")}
 	})
 	situation := s.situation()
 	plan := Decide(situation, policy)
 	l := NewLedger(policy)
-	l.planned(plan, situation)
+	l.observePlan(plan, situation)
 	for _, send := range plan.Send {
 		l.send(send.ID, false, s.Now)
 	}
@@ -56,12 +56,12 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	l.answered(reply{id: "a"}, policy, s.Now)
 	l.answered(reply{id: "b", err: &nova.Error{Kind: nova.ErrUnknownOutcome}}, policy, s.Now)
 	later := s.Now.Add(10 * time.Second)
-	l.glanced([]string{"a"}, later)
+	l.observeRebuilding([]string{"a"}, later)
 	if send, found := l.next(nil); found {
 		t.Errorf("%s was sent while one is rebuilt and one may be", send.ID)
 	}
 	l.refused = false // a look was taken
-	l.glanced(nil, later)
+	l.observeRebuilding(nil, later)
 	if send, _ := l.next([]string{"c"}); send.ID != "d" {
 		t.Errorf("%q is sent; c is sent by somebody else", send.ID)
 	}
@@ -70,7 +70,7 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	}).situation()
 	learn := func() {
 		again.Attempts = l.attempts
-		l.attempts = Learn(again, policy)
+		l.attempts = UpdateAttempts(again, policy)
 	}
 	if learn(); l.maySend("b") || !l.Open() {
 		t.Error("a request without an answer may hang for as long as Nova's database takes no writes, whatever that lists")
@@ -79,7 +79,7 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	if learn(); l.maySend("b") {
 		t.Error("it may take effect after the first write")
 	}
-	again.Now = again.Now.Add(policy.APITime)
+	again.Now = again.Now.Add(policy.APITimeout)
 	if learn(); l.maySend("b") {
 		t.Error("the database may be locked again")
 	}
@@ -93,7 +93,7 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 // destination dies in between, the instance looks as if it ran. So a look has to ask for its actions.
 func TestWhatCameShortlyBeforeMayHaveBeenStopped(t *testing.T) {
 	s := at(func(s *scene) {
-		s.WasDown = true
+		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 		came := evacuation(1, "b", "done", "src")
 		came.Source, came.Created, came.Updated = "d1", t0.Add(-time.Minute), t0.Add(-30*time.Second)
@@ -102,13 +102,13 @@ func TestWhatCameShortlyBeforeMayHaveBeenStopped(t *testing.T) {
 	situation := s.situation()
 	plan := Decide(situation, policy)
 	for _, send := range plan.Send {
-		if send.Again != (send.ID == "b") {
+		if send.CheckStopped != (send.ID == "b") {
 			t.Errorf("%+v", send)
 		}
 	}
 	l := NewLedger(policy)
 	plan.Send = nil // no slot is free
-	if l.planned(plan, situation); !slices.Equal(queued(l), []string{"a", "c"}) {
+	if l.observePlan(plan, situation); !slices.Equal(queued(l), []string{"a", "c"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}
 }

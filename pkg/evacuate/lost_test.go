@@ -26,10 +26,10 @@ func (w *world) takenOver(after time.Duration) {
 func (w *world) nextOwner() *evacuate.Engine {
 	before := w.evac
 	return &evacuate.Engine{Host: dead,
-		Witness: record.NovaMarker{Gen: 1, Since: before.Witness.Since, Claim: "next/1"},
-		Prior:   before.Witness.Claim, Doubt: true,
-		Nova: w.nova, Policy: before.Policy, Poll: before.Poll, Now: time.Now, May: before.May, Log: before.Log, Report: before.Report,
-		NoteDoubt: func(context.Context) error { return nil }}
+		Marker:     record.NovaMarker{Gen: 1, Since: before.Marker.Since, Claim: "next/1"},
+		PriorClaim: before.Marker.Claim, Unconfirmed: true,
+		Nova: w.nova, Policy: before.Policy, PollInterval: before.PollInterval, Now: time.Now, CheckQuorum: before.CheckQuorum, Log: before.Log, OnProgress: before.OnProgress,
+		MarkUnconfirmed: func(context.Context) error { return nil }}
 }
 
 // In each second of an evacuation, Nova's database loses a query: for one list, or for all that is asked.

@@ -36,9 +36,9 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
 			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
 		Guest: history.Guest{Host: "compute-2"}}
-	s := Situation{GoesHome: true, NoEvacuation: "ironic", Doubt: history.InFlightWindow{Until: t0.Add(time.Minute)},
-		Attempts: map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
-		NoAnswer: map[string]error{"6f0c8a52": refused, "": refused}}
+	s := Situation{CanReturn: true, UnsupportedHypervisor: "ironic", InFlight: history.InFlightWindow{Until: t0.Add(time.Minute)},
+		Attempts:    map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
+		QueryErrors: map[string]error{"6f0c8a52": refused, "": refused}}
 	s.History = history.Read(history.Snapshot{Host: "compute-1"})
 	var all strings.Builder
 	says := func(name string, m record.Message) {
@@ -47,18 +47,18 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		i := Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason,
-			Choice: choice.Decision{Rule: choice.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
-		says(string(reason), why(i, of, s))
+			Decision: choice.Decision{Rule: choice.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
+		says(string(reason), instanceMessage(i, of, s))
 		again := s
-		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: enoughTries}}
-		again.GoesHome = false
-		if other := why(i, of, again); other != why(i, of, s) {
+		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: maxAttempts}}
+		again.CanReturn = false
+		if other := instanceMessage(i, of, again); other != instanceMessage(i, of, s) {
 			says(string(reason)+", later", other)
 		}
 	}
 	exists := of
 	exists.Guest.Exists = true
-	says("a guest exists", why(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
+	says("a guest exists", instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
 	for name, err := range map[string]error{
 		"Nova is away": &nova.Error{Op: "list compute services", Kind: nova.ErrNotSent,
 			Message: "connection refused"},
@@ -70,7 +70,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 			Message: "The request you have made requires authentication."},
 		"the cluster is silent": errors.New("this node must not act: its partition has no quorum"),
 	} {
-		t.Run(name, func(t *testing.T) { wording.CheckMessage(t, Trouble(err)) })
+		t.Run(name, func(t *testing.T) { wording.CheckMessage(t, ErrorMessage(err)) })
 	}
 	golden.Compare(t, "testdata/reasons.golden", all.String())
 }

@@ -29,12 +29,12 @@ func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
 func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 	batches := []novasim.Batch{{Count: 6, Host: dead, Tags: []string{"late"}}, {Count: 5, Host: dead, VMState: "soft-delete"}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
-		w.evac.Policy.Choice.Tiers = choice.Tiers{{Tier: 2000, Selector: choice.Rule{What: "tag", Name: "late"}}}
+		w.evac.Policy.Rules.Tiers = choice.Tiers{{Tier: 2000, Selector: choice.Rule{What: "tag", Name: "late"}}}
 		w.fault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
 		took := w.run(func() {
 			time.Sleep(time.Minute)
 			last := w.reported()
-			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Join(last.Wait...).Calm(0) {
+			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Join(last.Messages...).Calm(0) {
 				w.Errorf("%d have arrived, and %d failed: %s", n, last.Failed, said(last))
 			}
 		})
@@ -64,7 +64,7 @@ func TestNotFoundForAListedInstanceIsAFailure(t *testing.T) {
 		if err := w.evac.Run(ctx); err == nil {
 			w.Error("the evacuation is over")
 		}
-		says := record.Join(w.last.Wait...)
+		says := record.Join(w.last.Messages...)
 		if n := refusing.requests.Load(); n > 5 || w.last.Failed != 1 || says.Calm(0) || !strings.Contains(says.String(), "could not be found") {
 			w.Errorf("%d requests, %d failed: %s", n, w.last.Failed, says)
 		}

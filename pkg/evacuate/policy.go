@@ -14,9 +14,9 @@ type Policy struct {
 	// Total and PerDestination bound how many instances of all hosts may be under
 	// way at once: altogether, and for each host that takes instances. 0: no bound.
 	Total, PerDestination int
-	// APITime is how long the cloud's API can hold a request that still
+	// APITimeout is how long the cloud's API can hold a request that still
 	// takes effect: the longest time limit of its proxies and workers.
-	APITime time.Duration
+	APITimeout time.Duration
 	// RetryMin and RetryMax bound the pause before an instance that failed is sent
 	// again; it doubles from failure to failure.
 	RetryMin, RetryMax time.Duration
@@ -26,8 +26,8 @@ type Policy struct {
 	// ResetStates are vm_states that Nova does not evacuate. nova-evac resets an instance in such
 	// a state to error first. It is then booted on another host, and its old state is forgotten.
 	ResetStates []string
-	// Choice says which instances are evacuated at all, and in which order.
-	Choice choice.Set
+	// Rules says which instances are evacuated at all, and in which order.
+	Rules choice.Set
 	// TierDelay is the least time from the return of a tier's last instance to the first
 	// request for the next tier. Meanwhile the services in the returned instances start.
 	TierDelay time.Duration
@@ -38,12 +38,12 @@ var DefaultPolicy = Policy{
 	MaxInFlight:    16,
 	Total:          256,
 	PerDestination: 10,
-	APITime:        time.Minute,
+	APITimeout:     time.Minute,
 	RetryMin:       5 * time.Second,
 	RetryMax:       5 * time.Minute,
 }
 
-// Pause is the pause after the given number of failures, 1 and up.
-func (p Policy) Pause(failures int) time.Duration {
+// Backoff is the pause after the given number of failures, 1 and up.
+func (p Policy) Backoff(failures int) time.Duration {
 	return min(p.RetryMin<<min(failures-1, 20), p.RetryMax)
 }

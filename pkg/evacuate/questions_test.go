@@ -95,7 +95,7 @@ func TestAQuestionThatIsNotAnsweredConcernsItsInstanceAlone(t *testing.T) {
 				defer cancel()
 				err := w.evac.Run(ctx)
 				if r := w.cloud.Report(); r.Running < c.running || len(r.Breaches) > 0 {
-					w.Errorf("after 15 minutes %d of 30 run (%v): %q", r.Running, err, w.reported().Wait)
+					w.Errorf("after 15 minutes %d of 30 run (%v): %q", r.Running, err, w.reported().Messages)
 				}
 			})
 		})

@@ -13,18 +13,18 @@ import (
 // act carries out a plan: it tells Nova that the host is down, or sends the instances.
 func (e *Engine) act(ctx context.Context, plan Plan) error {
 	if plan.ForceDown {
-		if err := e.May(); err != nil {
+		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
 		e.Log.Infof("telling Nova that %s is down", plan.Service.Host)
 		err := e.Nova.ForceDown(ctx, plan.Service, plan.Disable)
 		if errors.Is(err, nova.ErrUnknownOutcome) {
-			e.lateUntil = e.Now().Add(e.Policy.APITime)
+			e.lateUntil = e.Now().Add(e.Policy.APITimeout)
 		}
 		return err
 	}
-	for _, id := range plan.Keep {
-		if err := e.May(); err != nil {
+	for _, id := range plan.MarkError {
+		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
 		if err := e.Nova.Reset(ctx, id, "error"); err != nil && !errors.Is(err, nova.ErrNotFound) {
@@ -33,14 +33,14 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 	}
 	var away error
 	for _, send := range plan.Send {
-		if send.Revive || send.Again && !send.Stop && !send.Stopped {
+		if send.CheckCrashStop || send.CheckStopped && !send.Stop && !send.Stopped {
 			power, known := e.power(ctx, send.ID, &away)
 			if !known {
 				continue // whether it was stopped is not known yet
 			}
-			send = send.by(power)
+			send = send.withPower(power)
 		}
-		if err := e.May(); err != nil {
+		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
 		if !e.source().Safe() {
@@ -61,10 +61,10 @@ func (e *Engine) send(send Send) {
 	e.Ledger.send(send.ID, send.Stop, e.Now())
 	answers := e.Ledger.answers
 	go func() {
-		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITime)
+		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITimeout)
 		defer cancel()
-		if len(send.Former) > 0 {
-			send.Dest = cmp.Or(e.sentBefore(ctx, send), send.Dest)
+		if len(send.PreviousHosts) > 0 {
+			send.Dest = cmp.Or(e.previousDestination(ctx, send), send.Dest)
 		}
 		got := reply{id: send.ID, dest: send.Dest}
 		got.err = e.post(ctx, send, &got.request)
@@ -72,11 +72,11 @@ func (e *Engine) send(send Send) {
 	}()
 }
 
-// sentBefore returns the host of Send.Former on which placement has set room aside for an instance, or nothing.
+// previousDestination returns the host of Send.PreviousHosts on which placement has set room aside for an instance, or nothing.
 // Placement gets a tenth of the request's time. Without its answer the instance is sent all the same: in some clouds
 // only Nova can reach placement.
-func (e *Engine) sentBefore(ctx context.Context, send Send) string {
-	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITime/10)
+func (e *Engine) previousDestination(ctx context.Context, send Send) string {
+	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITimeout/10)
 	defer cancel()
 	log := e.Log.WithField("instance", send.ID)
 	hosts, err := e.Nova.AllocatedHosts(ctx, send.ID)
@@ -85,7 +85,7 @@ func (e *Engine) sentBefore(ctx context.Context, send Send) string {
 		return ""
 	}
 	for _, host := range hosts {
-		if slices.Contains(send.Former, host) {
+		if slices.Contains(send.PreviousHosts, host) {
 			log.Warnf("the instance may run on %s already, where placement has it: it is sent there", host)
 			return host
 		}
@@ -104,7 +104,7 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 			return err
 		}
 	}
-	if err := cmp.Or(ctx.Err(), e.May()); err != nil {
+	if err := cmp.Or(ctx.Err(), e.CheckQuorum()); err != nil {
 		return &nova.Error{Op: "evacuate instance " + send.ID, Kind: nova.ErrNotSent, Message: err.Error()}
 	}
 	ctx = nova.WithRequestID(ctx, request)
@@ -115,12 +115,12 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 }
 
 const (
-	// glanceMin is the least pause between two glances. glancesALook is how many
-	// glances there are between two looks. After a slow glance, the pause is glanceRest
+	// minSlotPollInterval is the least pause between two glances. slotPollsPerSnapshot is how many
+	// glances there are between two looks. After a slow glance, the pause is slotPollBackoffFactor
 	// times as long as the glance took: a busy Nova has instances to bring back.
-	glanceMin    = 400 * time.Millisecond
-	glancesALook = 12
-	glanceRest   = 4
+	minSlotPollInterval   = 400 * time.Millisecond
+	slotPollsPerSnapshot  = 12
+	slotPollBackoffFactor = 4
 )
 
 // fillSlots fills the slots that become free between two looks. A look lists everything; a glance asks only
@@ -130,8 +130,8 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 	if !e.Ledger.more() {
 		return pause
 	}
-	interval := max(min(e.Ledger.typical/12, pause*5), glanceMin, e.Poll()/2)
-	due := e.Now().Add(max(pause, glancesALook*interval))
+	interval := max(min(e.Ledger.typicalDuration/12, pause*5), minSlotPollInterval, e.PollInterval()/2)
+	due := e.Now().Add(max(pause, slotPollsPerSnapshot*interval))
 	for rest := interval; e.Ledger.more(); {
 		if left := due.Sub(e.Now()); left < rest {
 			return max(left, 0)
@@ -141,18 +141,18 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 		}
 		began := e.Now()
 		rebuilding, err := e.Nova.Rebuilding(ctx, e.Host)
-		rest = max(interval, glanceRest*e.Now().Sub(began))
+		rest = max(interval, slotPollBackoffFactor*e.Now().Sub(began))
 		if err != nil || len(rebuilding) == 0 && len(e.Ledger.slots) > 0 {
 			break // the look tells: the list is also empty if Nova's database has lost a query
 		}
-		e.Ledger.glanced(rebuilding, began)
+		e.Ledger.observeRebuilding(rebuilding, began)
 		sent := false
 		for {
 			send, found := e.Ledger.next(rebuilding)
 			if !found {
 				break
 			}
-			if e.May() != nil || !e.source().Safe() {
+			if e.CheckQuorum() != nil || !e.source().Safe() {
 				return 0 // the look will say why
 			}
 			e.send(send)
@@ -160,7 +160,7 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 		}
 		if p := e.last; sent {
 			p.InFlight = len(e.Ledger.slots)
-			e.tell(p)
+			e.emit(p)
 		}
 	}
 	return max(min(pause, due.Sub(e.Now())), 0)

@@ -50,7 +50,7 @@ func TestSharedDisksStayAmongPeersAndVolumesGoAnywhere(t *testing.T) {
 			{Host: dead, Name: "disk", FromImage: true, DataVolume: true},
 			{Host: dead, Name: "volume"}, {Host: dead, Name: "volume", BootVolume: true},
 		}, func(w *world) {
-			w.evac.Policy.Choice.LocalDisks = localDisks
+			w.evac.Policy.Rules.LocalDisks = localDisks
 			w.run(nil)
 			if disks, volumes := w.on("disk"), w.on("volume"); disks["d1"] != 5 || disks["d2"] != 5 || volumes["d3"] != 2 {
 				w.Errorf("local_disks=%s: disks on %v, volumes on %v", localDisks, disks, volumes)
@@ -92,7 +92,7 @@ func TestSharedDiskWaitsForCapacityAmongPeers(t *testing.T) {
 		w.change("d2", novasim.HostChange{Capacity: &full})
 		w.run(func() {
 			time.Sleep(time.Hour)
-			says := record.Join(w.reported().Wait...)
+			says := record.Join(w.reported().Messages...)
 			if n := w.cloud.Report().MostAccepted; n > 20 || says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit "+dead) {
 				w.Errorf("after %d requests: %s", n, says)
 			}
@@ -124,13 +124,13 @@ func TestSharedDiskWithAGuestOutsideStays(t *testing.T) {
 func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 	sharing(t, []novasim.Batch{{Host: dead, Name: "disk", FromImage: true}}, func(w *world) {
 		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{choice.SharedDisks: "true"}})
-		w.evac.GoesHome = func() bool { return true }
+		w.evac.CanReturn = func() bool { return true }
 		w.run(func() {
 			time.Sleep(3 * time.Second)
 			w.change("d1", novasim.HostChange{Power: "off"})
 			w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
 			time.Sleep(time.Hour)
-			if says := record.Join(w.reported().Wait...); says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit d1") {
+			if says := record.Join(w.reported().Messages...); says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit d1") {
 				w.Errorf("it says: %s", says)
 			}
 			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{choice.SharedDisks: "true"}})

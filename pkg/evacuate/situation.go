@@ -11,48 +11,48 @@ import (
 type Situation struct {
 	// Now is the present. This and every other time.Time here is by this machine's clock.
 	Now time.Time
-	// Doubt stands for requests of a dead owner that Nova does not show yet. While they
+	// InFlight stands for requests of a dead owner that Nova does not show yet. While they
 	// are possible, nova-evac only follows the evacuations that Nova shows as under way.
-	Doubt history.InFlightWindow
-	// Continued is true if the host was claimed before. Sent holds all instances that this evacuation has sent.
-	Continued bool
+	InFlight history.InFlightWindow
+	// TakenOver is true if the host was claimed before. Sent holds all instances that this evacuation has sent.
+	TakenOver bool
 	Sent      map[string]bool
 	// Writes tells whether Nova's database takes writes.
 	Writes history.WriteTracker
 	// DisabledReason is the disabled_reason that names this owner's claim.
 	DisabledReason string
-	// WasDown is true once this run has read forced_down and DisabledReason back from Nova.
-	WasDown bool
+	// ForcedDownConfirmed is true once this run has read forced_down and DisabledReason back from Nova.
+	ForcedDownConfirmed bool
 	// Heartbeat is what the heartbeats of the host's nova-compute
 	// say. Source is what all signs together say of the host's power.
 	Heartbeat history.Liveness
 	Source    SourceState
-	// Given is how many of the host's slots other hosts have for now (see Engine.Slots).
-	Given int
-	// NoAnswer has, by instance, the error of a question that was not answered. The instance waits, and the
+	// SlotsLent is how many of the host's slots other hosts have for now (see Engine.Slots).
+	SlotsLent int
+	// QueryErrors has, by instance, the error of a question that was not answered. The instance waits, and the
 	// others of its tier do not wait for it. Questions about aggregates and images have keys of their own.
-	NoAnswer map[string]error
-	// Mute holds the keys of NoAnswer that have been there for so
+	QueryErrors map[string]error
+	// QueryTimedOut holds the keys of QueryErrors that have been there for so
 	// long that later tiers do not wait for them any more.
-	Mute map[string]bool
+	QueryTimedOut map[string]bool
 	// TiersBegun holds the tiers that have had their turn in this run.
 	TiersBegun map[int]bool
-	// GoesHome is true if the host can be powered on after its evacuation: an instance that no
-	// other host takes runs there again. RoomSince is when this run began, or a compute
+	// CanReturn is true if the host can be powered on after its evacuation: an instance that no
+	// other host takes runs there again. CapacitySince is when this run began, or a compute
 	// host last became usable: only the failures since then count for that.
-	GoesHome  bool
-	RoomSince time.Time
-	// WantedBack is true if an operator wants the host back with the instances
+	CanReturn     bool
+	CapacitySince time.Time
+	// AdmitRequested is true if an operator wants the host back with the instances
 	// that are still on it. Only those leave that cannot run there again.
-	WantedBack bool
+	AdmitRequested bool
 	// MachineOff is true if the host's machine was asked and does not answer.
 	MachineOff bool
 	// NeverOff is true if the host may have run on, with its instances, although it was fenced.
 	NeverOff bool
-	// NoEvacuation names the host's kind of hypervisor if Nova evacuates nothing from that kind.
-	NoEvacuation string
-	// On has the facts about the host by which instances are chosen.
-	On choice.HostFacts
+	// UnsupportedHypervisor names the host's kind of hypervisor if Nova evacuates nothing from that kind.
+	UnsupportedHypervisor string
+	// Facts has the facts about the host by which instances are chosen.
+	Facts choice.HostFacts
 	// History is what a look at Nova means. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Bound returns how many instances of all hosts together may be under way at once, given how many
+// Limit returns how many instances of all hosts together may be under way at once, given how many
 // hosts take instances. Nova itself does not limit how many instances a destination rebuilds at once.
-func (p Policy) Bound(destinations int) int {
+func (p Policy) Limit(destinations int) int {
 	bound := math.MaxInt32
 	if p.PerDestination > 0 {
 		bound = p.PerDestination * max(destinations, 1)

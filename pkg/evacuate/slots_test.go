@@ -27,7 +27,7 @@ func TestSlotsOfAllHostsAreBounded(t *testing.T) {
 	for _, c := range []struct {
 		total, perDestination, destinations, want int
 	}{{256, 10, 2, 20}, {256, 10, 100, 256}, {0, 10, 0, 10}, {7, 0, 3, 7}} {
-		if got := (Policy{Total: c.total, PerDestination: c.perDestination}).Bound(c.destinations); got != c.want {
+		if got := (Policy{Total: c.total, PerDestination: c.perDestination}).Limit(c.destinations); got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}

@@ -10,8 +10,8 @@ const (
 	SourceOff SourceState = iota
 	// SourceGated: the host is on, and a gate that runs there holds its nova-compute back.
 	SourceGated
-	// SourceUnsure: there was something that may be a sign of life. Nothing is sent until that is clear.
-	SourceUnsure
+	// SourceUnknown: there was something that may be a sign of life. Nothing is sent until that is clear.
+	SourceUnknown
 	// SourceOn: the host is on, and no gate says that it holds its nova-compute back.
 	SourceOn
 	// SourceRuns: its nova-compute was seen to run.

@@ -43,9 +43,9 @@ func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
 			t.Errorf("reason %q: there is no state %q", reason, state)
 		}
 		of := history.Instance{Last: &history.Evacuation{}}
-		s := Situation{NoAnswer: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}},
+		s := Situation{QueryErrors: map[string]error{"": unknown}, Attempts: map[string]Attempt{"": {Err: "refused"}},
 			History: history.Read(history.Snapshot{})}
-		if why(Verdict{State: state, Reason: reason}, of, s) == why(Verdict{State: state}, of, s) {
+		if instanceMessage(Verdict{State: state, Reason: reason}, of, s) == instanceMessage(Verdict{State: state}, of, s) {
 			t.Errorf("reason %q, for which an instance is %s, has no words in words.go", reason, state)
 		}
 	}
@@ -63,59 +63,59 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 	}
 	late := history.InFlightWindow{Since: t0, Until: t0.Add(time.Hour)}
 	waits := map[Reason]show{
-		NotTold: func(s *scene, _ *Policy) { s.NoAnswer = map[string]error{"a": errors.New("no answer")} },
-		ChoiceNotTold: func(s *scene, p *Policy) {
-			s.Snapshot.Servers[0].FromImage, s.On.HasAggregates, p.Choice.LocalDisks = true, false, choice.Leave
+		QueryFailed: func(s *scene, _ *Policy) { s.QueryErrors = map[string]error{"a": errors.New("no answer")} },
+		RuleInputMissing: func(s *scene, p *Policy) {
+			s.Snapshot.Servers[0].FromImage, s.Facts.HasAggregates, p.Rules.LocalDisks = true, false, choice.Leave
 		},
-		NotShown: func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
+		NotListed: func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
 		NoPeer: func(s *scene, _ *Policy) {
 			s.Snapshot.Servers[0].FromImage = true
-			s.On.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}
+			s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}
 		},
-		AnswerLost: func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
-		SentBefore: func(s *scene, _ *Policy) { s.Doubt = late },
+		AnswerLost:    func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
+		MayBeInFlight: func(s *scene, _ *Policy) { s.InFlight = late },
 	}
 	stays := map[Reason]show{
-		CameSince: func(s *scene, _ *Policy) {
+		ArrivedAfterFencing: func(s *scene, _ *Policy) {
 			came := nova.Migration{ID: 1, Instance: "a", Source: "d1", Dest: "src", Status: nova.StatusDone}
 			came.Created, came.Updated = t0.Add(20*time.Second), t0.Add(30*time.Second)
 			s.Snapshot.Evacuations = []nova.Migration{came}
 		},
-		LeftInError:  func(s *scene, p *Policy) { in("error", "")(s, p); p.LeaveError = true },
-		NotEvacuable: in("paused", ""),
-		BeingDeleted: in("active", "soft-deleting"),
+		SkippedInError: func(s *scene, p *Policy) { in("error", "")(s, p); p.LeaveError = true },
+		NotEvacuable:   in("paused", ""),
+		BeingDeleted:   in("active", "soft-deleting"),
 		LocalDisk: func(s *scene, p *Policy) {
-			s.Snapshot.Servers[0].FromImage, p.Choice.LocalDisks = true, choice.Leave
+			s.Snapshot.Servers[0].FromImage, p.Rules.LocalDisks = true, choice.Leave
 		},
-		NoRoom: func(s *scene, _ *Policy) {
-			s.GoesHome = true
-			for n := range enoughTries {
+		NoCapacity: func(s *scene, _ *Policy) {
+			s.CanReturn = true
+			for n := range maxAttempts {
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusError, ""))
 			}
 		},
 		FailsEverywhere: func(s *scene, _ *Policy) {
-			s.GoesHome = true
-			for n := range enoughTries {
+			s.CanReturn = true
+			for n := range maxAttempts {
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusFailed, []string{"d1", "d2"}[n%2]))
 			}
 		},
-		RefusedForGood: func(s *scene, _ *Policy) {
-			s.GoesHome, s.Attempts["a"] = true, Attempt{Over: true, Declined: true, Failures: enoughTries}
+		AlwaysRefused: func(s *scene, _ *Policy) {
+			s.CanReturn, s.Attempts["a"] = true, Attempt{Finished: true, Declined: true, Failures: maxAttempts}
 		},
-		NoSuchEvacuation: func(s *scene, _ *Policy) { s.NoEvacuation = "ironic" },
-		HostWantedBack:   func(s *scene, _ *Policy) { s.WantedBack = true },
-		LeftByRule: func(_ *scene, p *Policy) {
-			p.Choice.Instances = choice.List{{Action: choice.Leave, What: choice.All}}
+		UnsupportedHypervisor: func(s *scene, _ *Policy) { s.UnsupportedHypervisor = "ironic" },
+		HostAdmitted:          func(s *scene, _ *Policy) { s.AdmitRequested = true },
+		SkippedByRule: func(_ *scene, p *Policy) {
+			p.Rules.Instances = choice.List{{Action: choice.Leave, What: choice.All}}
 		},
 		CannotStop: func(_ *scene, p *Policy) {
-			p.Choice.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
+			p.Rules.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
 		},
 	}
 	// These reasons say what came of the last request. Whether the instance waits depends on its pause.
-	sent := []Reason{RequestFailed, RebuildFailed, GivenUp, Lost, NoEnd}
+	sent := []Reason{RequestFailed, RebuildFailed, Abandoned, MessageLost, NoResult}
 	for reason, state := range reasons {
-		if muted := (Situation{Mute: map[string]bool{"": true}}); state == Failed &&
-			awaited(Verdict{State: state, Reason: reason}, history.Instance{}, muted) {
+		if muted := (Situation{QueryTimedOut: map[string]bool{"": true}}); state == Failed &&
+			blocksLaterTiers(Verdict{State: state, Reason: reason}, history.Instance{}, muted) {
 			t.Errorf("%s: later tiers wait for ever", reason)
 		}
 		change, stay := stays[reason]
@@ -128,25 +128,25 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 			}
 			continue
 		}
-		if states[state].leaves == stay {
+		if states[state].mustMove == stay {
 			t.Errorf("%s: an instance that is %s: does it stay, or does the evacuation wait for it?", reason, state)
 		}
 		p := policy
 		s := at(func(s *scene) {
-			s.WasDown, s.On, s.Snapshot.Servers = true, choice.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
+			s.ForcedDownConfirmed, s.Facts, s.Snapshot.Servers = true, choice.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
 			change(s, &p)
 		})
-		if got := s.decide(p); got.Instances[0].Reason != reason || len(got.Send) > 0 || got.Settled != stay {
+		if got := s.decide(p); got.Instances[0].Reason != reason || len(got.Send) > 0 || got.Finished != stay {
 			t.Errorf("%s: the instance is %s (%s), %d are sent, and the evacuation is over: %v",
-				reason, got.Instances[0].State, got.Instances[0].Reason, len(got.Send), got.Settled)
+				reason, got.Instances[0].State, got.Instances[0].Reason, len(got.Send), got.Finished)
 		}
 		if !stay {
 			continue
 		}
 		// Everything else in a situation passes by itself.
 		s.Situation = Situation{
-			Now: s.Now.Add(24 * time.Hour), WasDown: true, On: s.On, Attempts: s.Attempts, GoesHome: s.GoesHome,
-			NoEvacuation: s.NoEvacuation, WantedBack: s.WantedBack,
+			Now: s.Now.Add(24 * time.Hour), ForcedDownConfirmed: true, Facts: s.Facts, Attempts: s.Attempts, CanReturn: s.CanReturn,
+			UnsupportedHypervisor: s.UnsupportedHypervisor, AdmitRequested: s.AdmitRequested,
 		}
 		if s.Snapshot.Began = s.Now; reason != BeingDeleted {
 			s.Snapshot.Servers[0].TaskState = ""
@@ -165,7 +165,7 @@ func TestAnInstanceThatNoHostTakesWaitsForItsOwnOnlyIfThatHarmsNothing(t *testin
 		waits  bool
 	}{
 		{"its host comes back, and has all of it", func(*scene) {}, true},
-		{"its host stays off", func(s *scene) { s.GoesHome = false }, false},
+		{"its host stays off", func(s *scene) { s.CanReturn = false }, false},
 		{"a guest of it may be on another host", func(s *scene) {
 			a := s.Attempts["a"]
 			a.GuestOn = "d1"
@@ -179,11 +179,11 @@ func TestAnInstanceThatNoHostTakesWaitsForItsOwnOnlyIfThatHarmsNothing(t *testin
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.WasDown, s.GoesHome, s.Snapshot.Servers = true, true, []nova.Server{server("a")}
-				s.Attempts["a"] = Attempt{Over: true, Declined: true, Failures: enoughTries}
+				s.ForcedDownConfirmed, s.CanReturn, s.Snapshot.Servers = true, true, []nova.Server{server("a")}
+				s.Attempts["a"] = Attempt{Finished: true, Declined: true, Failures: maxAttempts}
 				c.change(s)
 			})
-			if got := s.decide(policy).Instances[0]; (got.Reason == RefusedForGood) != c.waits {
+			if got := s.decide(policy).Instances[0]; (got.Reason == AlwaysRefused) != c.waits {
 				t.Errorf("%s (%s)", got.State, got.Reason)
 			}
 		})

@@ -76,12 +76,12 @@ func TestTiersTakeTurns(t *testing.T) {
 		{"it does not wait for one that has failed twice, which is tried again all the same",
 			func(s *scene) { s.Snapshot.Evacuations = failed(2) }, 0, "b a", ""},
 		{"nor for one that Nova refuses", func(s *scene) {
-			s.Attempts["b"] = Attempt{Refused: true, Over: true, Failures: 2, NotBefore: s.Now.Add(time.Minute)}
+			s.Attempts["b"] = Attempt{Refused: true, Finished: true, Failures: 2, NotBefore: s.Now.Add(time.Minute)}
 		}, 0, "a c", "the request to evacuate vm-b"},
 		{"it waits while Nova does not tell what has become of one",
-			func(s *scene) { s.NoAnswer = map[string]error{"b": fmt.Errorf("500")} }, 0, "", waits},
+			func(s *scene) { s.QueryErrors = map[string]error{"b": fmt.Errorf("500")} }, 0, "", waits},
 		{"not for long", func(s *scene) {
-			s.NoAnswer, s.Mute = map[string]error{"b": fmt.Errorf("500")}, map[string]bool{"b": true}
+			s.QueryErrors, s.QueryTimedOut = map[string]error{"b": fmt.Errorf("500")}, map[string]bool{"b": true}
 		}, 0, "a c", "what became of vm-b"},
 		{"before the first tier there is no delay", nil, time.Minute, "b", waits},
 		{"the delay begins when the last instance has arrived", arrived(20 * time.Second), time.Minute, "",
@@ -101,9 +101,9 @@ func TestTiersTakeTurns(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := policy
-			p.Choice.Tiers, p.TierDelay = byFlavor, c.delay
+			p.Rules.Tiers, p.TierDelay = byFlavor, c.delay
 			s := at(func(s *scene) {
-				s.WasDown, s.Snapshot.Tier = true, p.Choice.Tiers.Of
+				s.ForcedDownConfirmed, s.Snapshot.Tier = true, p.Rules.Tiers.Of
 				s.Snapshot.Servers = tiered("a:2 b:1 c:2")
 				if c.change != nil {
 					c.change(s)
@@ -118,13 +118,13 @@ func TestTiersTakeTurns(t *testing.T) {
 			if got := strings.Join(send, " "); got != c.send {
 				t.Errorf("%q is sent, expected %q", got, c.send)
 			}
-			words := Words(plan, situation)
+			words := Messages(plan, situation)
 			checkWords(t, words)
 			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
 			}
-			if !plan.TierBegins.IsZero() && !plan.Until.Equal(plan.TierBegins) {
-				t.Errorf("the next look is at %v, and the tier begins at %v", plan.Until, plan.TierBegins)
+			if !plan.TierBegins.IsZero() && !plan.ChangesAt.Equal(plan.TierBegins) {
+				t.Errorf("the next look is at %v, and the tier begins at %v", plan.ChangesAt, plan.TierBegins)
 			}
 		})
 	}
@@ -133,12 +133,12 @@ func TestTiersTakeTurns(t *testing.T) {
 // Between two looks, no instance is sent whose tier has not had its turn.
 func TestTheGlancesKeepToTheTier(t *testing.T) {
 	p := policy
-	p.Choice.Tiers = byFlavor
+	p.Rules.Tiers = byFlavor
 	situation := at(func(s *scene) {
-		s.WasDown, s.Snapshot.Tier, s.Snapshot.Servers = true, byFlavor.Of, tiered("a:2 b:1 c:1 d:1 e:1 f:2")
+		s.ForcedDownConfirmed, s.Snapshot.Tier, s.Snapshot.Servers = true, byFlavor.Of, tiered("a:2 b:1 c:1 d:1 e:1 f:2")
 	}).situation()
 	l := NewLedger(p)
-	l.planned(Decide(situation, p), situation)
+	l.observePlan(Decide(situation, p), situation)
 	if !slices.Equal(queued(l), []string{"d", "e"}) {
 		t.Errorf("the glances may send %v", l.queue)
 	}

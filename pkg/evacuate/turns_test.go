@@ -18,8 +18,8 @@ func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 		w.must(err)
 		w.must(w.cloud.SetVolume(ids[0], "error"))
 		w.change(dead, novasim.HostChange{Power: "off"})
-		w.evac.Witness.Since = time.Now()
-		w.evac.Policy.Choice.Tiers, err = choice.ParseTiers("tier metadata:tier")
+		w.evac.Marker.Since = time.Now()
+		w.evac.Policy.Rules.Tiers, err = choice.ParseTiers("tier metadata:tier")
 		w.must(err)
 		waits := w.listen("5 instances of later tiers wait")
 		var others time.Duration

@@ -15,7 +15,7 @@ import (
 func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 	of := func(change func(*scene)) scene {
 		return at(func(s *scene) {
-			s.WasDown, s.WantedBack = true, true
+			s.ForcedDownConfirmed, s.AdmitRequested = true, true
 			s.Snapshot.Servers = []nova.Server{server("a")}
 			if change != nil {
 				change(s)
@@ -38,9 +38,9 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 		{"its destination has died", "a:waiting", of(func(s *scene) { sent("pre-migrating", "d1")(s); died(s, "d1") }), false},
 		{"its rebuild may go on, whatever the start of its host has written", "a:rebuilding",
 			of(func(s *scene) { sent("completed", "d1")(s); died(s, "d1") }), false},
-		{"a dead owner may have sent it", "a:doubtful", of(func(s *scene) { s.Doubt = history.InFlightWindow{Since: t0} }), false},
+		{"a dead owner may have sent it", "a:doubtful", of(func(s *scene) { s.InFlight = history.InFlightWindow{Since: t0} }), false},
 		{"Nova does not tell what became of its evacuations", "a:failed",
-			of(func(s *scene) { s.NoAnswer = map[string]error{"a": nova.ErrAnswered} }), false},
+			of(func(s *scene) { s.QueryErrors = map[string]error{"a": nova.ErrAnswered} }), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := c.s.decide(policy)
@@ -48,8 +48,8 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 			for _, i := range plan.Instances {
 				got = append(got, fmt.Sprintf("%s:%s", i.ID, i.State))
 			}
-			if strings.Join(got, " ") != c.want || plan.Settled != c.settled {
-				t.Errorf("%v, settled: %t", got, plan.Settled)
+			if strings.Join(got, " ") != c.want || plan.Finished != c.settled {
+				t.Errorf("%v, settled: %t", got, plan.Finished)
 			}
 		})
 	}
@@ -59,12 +59,12 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 func TestAHostThatIsWantedBackAndWasNeverDownIsLetIn(t *testing.T) {
 	for _, wanted := range []bool{false, true} {
 		plan := at(func(s *scene) {
-			s.WantedBack, s.Heartbeat = wanted, history.Alive
+			s.AdmitRequested, s.Heartbeat = wanted, history.Alive
 			s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: t0.Add(50 * time.Second)}
 			s.Snapshot.Servers = []nova.Server{server("a")}
 		}).decide(policy)
-		if plan.LetIn != wanted || !plan.Returned {
-			t.Errorf("wanted: %t; returned: %t, let in: %t", wanted, plan.Returned, plan.LetIn)
+		if plan.ReadyToEnable != wanted || !plan.Returned {
+			t.Errorf("wanted: %t; returned: %t, let in: %t", wanted, plan.Returned, plan.ReadyToEnable)
 		}
 	}
 }

@@ -17,24 +17,24 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Words says what an operator has to know about an evacuation, the most important first. Nothing parses it.
-func Words(plan Plan, s Situation) []record.Message {
+// Messages says what an operator has to know about an evacuation, the most important first. Nothing parses it.
+func Messages(plan Plan, s Situation) []record.Message {
 	if plan.Returned {
-		return []record.Message{returned(plan, s)}
+		return []record.Message{returnedMessage(plan, s)}
 	}
-	says := []record.Message{down(plan, s.History.Host), danger(plan, s)}
+	says := []record.Message{forceDownMessage(plan, s.History.Host), splitBrainMessage(plan, s)}
 	if len(plan.Instances) > plan.Count(Skipped) {
-		says = append(says, unwritten(s.Writes))
+		says = append(says, writeStallMessage(s.Writes))
 	}
-	says = append(says, slowest(plan, s))
-	for _, state := range []State{Failed, Doubtful, Skipped} {
-		says = append(says, example(plan, s, state))
+	says = append(says, overdueMessage(plan, s))
+	for _, state := range []State{Failed, Unconfirmed, Skipped} {
+		says = append(says, stateSummary(plan, s, state))
 	}
-	return append(says, underWay(plan), laterTiers(plan))
+	return append(says, progressMessage(plan), tierMessage(plan))
 }
 
-// down says why Nova does not have the host as down, if it does not.
-func down(plan Plan, host string) record.Message {
+// forceDownMessage says why Nova does not have the host as down, if it does not.
+func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
 		return record.NoActionNeeded(fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
@@ -55,31 +55,31 @@ func forceDown(host string) string {
 	return "openstack compute service set --down " + host + " nova-compute"
 }
 
-// BootTime is more than a host takes to boot and to start its services.
-const BootTime = 15 * time.Minute
+// BootTimeout is more than a host takes to boot and to start its services.
+const BootTimeout = 15 * time.Minute
 
-// danger says what may happen because a host is on while instances have still to leave it.
-func danger(plan Plan, s Situation) record.Message {
+// splitBrainMessage says what may happen because a host is on while instances have still to leave it.
+func splitBrainMessage(plan Plan, s Situation) record.Message {
 	host, signs := s.History.Host, "is on again"
 	switch {
 	case len(plan.Instances) == plan.Count(Skipped),
 		s.Source == SourceOff,
 		s.Source == SourceGated,
-		s.Source == SourceUnsure && plan.Held == 0:
+		s.Source == SourceUnknown && plan.Held == 0:
 		return record.Message{}
-	case s.Source == SourceUnsure:
+	case s.Source == SourceUnknown:
 		return record.NoActionNeeded(
 			fmt.Sprintf("%s may be on again.", host),
 			fmt.Sprintf("%s on hold until that is clear, within a minute.",
-				few(plan.Held, "instance is", "instances are")),
+				plural(plan.Held, "instance is", "instances are")),
 		)
 	case s.Source == SourceRuns:
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
 		return record.NoActionNeeded(
-			fmt.Sprintf("%s is on again, and %s not moved.", host, few(plan.Held, "instance was", "instances were")),
+			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute runs.",
-		).Unless(BootTime, "nova-evac host --fence "+host)
+		).Unless(BootTimeout, "nova-evac host --fence "+host)
 	}
 	if plan.Held == 0 {
 		return record.Message{
@@ -98,21 +98,21 @@ func danger(plan Plan, s Situation) record.Message {
 	}
 }
 
-// unwritten says that Nova's database seems to take no writes, if that is so.
-func unwritten(w history.WriteTracker) record.Message {
+// writeStallMessage says that Nova's database seems to take no writes, if that is so.
+func writeStallMessage(w history.WriteTracker) record.Message {
 	if w.StalledFor() <= history.WriteStallTimeout {
 		return record.Message{}
 	}
 	return record.Message{
-		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", clock(w.NoneSince)),
+		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", formatClock(w.NoneSince)),
 		Next:    "Evacuations continue when it does.",
 		Action:  "Look for a backup that locks it, a full disk, or no running nova-compute.",
 	}
 }
 
-// slowest names the instances that have been starting for too
+// overdueMessage names the instances that have been starting for too
 // long, the oldest first, and says what to do about the oldest.
-func slowest(plan Plan, s Situation) record.Message {
+func overdueMessage(plan Plan, s Situation) record.Message {
 	var slow []Verdict
 	for _, i := range plan.Instances {
 		if i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > history.RebuildOverdue {
@@ -126,7 +126,7 @@ func slowest(plan Plan, s Situation) record.Message {
 	oldest, dest := slow[0], cmp.Or(slow[0].Dest, "its new host")
 	var names []string
 	for _, i := range slow {
-		names = append(names, called(i))
+		names = append(names, displayName(i))
 	}
 	says, long := "%s has been starting on %s for more than %d minutes.", int(history.RebuildOverdue.Minutes())
 	if len(slow) > 1 {
@@ -144,12 +144,12 @@ func slowest(plan Plan, s Situation) record.Message {
 		Problem: problem,
 		Next:    "Wait while its disk is still being copied.",
 		Action: fmt.Sprintf("If nova-compute on %s or Nova's database was restarted meanwhile, %s is stuck. "+
-			"Only then, to start it again: openstack server set --state error %s", dest, called(oldest), oldest.ID),
+			"Only then, to start it again: openstack server set --state error %s", dest, displayName(oldest), oldest.ID),
 	}
 }
 
-// underWay says how many instances are under way, and how many are queued behind them.
-func underWay(plan Plan) record.Message {
+// progressMessage says how many instances are under way, and how many are queued behind them.
+func progressMessage(plan Plan) record.Message {
 	where := map[string]int{}
 	for _, i := range plan.Instances {
 		if i.State == Rebuilding && i.Dest != "" {
@@ -167,7 +167,7 @@ func underWay(plan Plan) record.Message {
 		}
 		parts = append(parts, text)
 	}
-	if n := plan.Count(Waiting) - plan.later() - len(plan.Send); n > 0 && plan.Held == 0 {
+	if n := plan.Count(Waiting) - plan.laterTierCount() - len(plan.Send); n > 0 && plan.Held == 0 {
 		parts = append(parts, fmt.Sprintf("%d queued (%d at a time)", n, plan.Slots))
 	}
 	if len(parts) == 0 {
@@ -176,92 +176,92 @@ func underWay(plan Plan) record.Message {
 	return record.NoActionNeeded("Instances: "+strings.Join(parts, ", ")+".", "")
 }
 
-// laterTiers says what the instances of later tiers wait for.
-func laterTiers(plan Plan) record.Message {
-	n := plan.later()
+// tierMessage says what the instances of later tiers wait for.
+func tierMessage(plan Plan) record.Message {
+	n := plan.laterTierCount()
 	if n == 0 || plan.Held > 0 {
 		return record.Message{}
 	}
 	if !plan.TierBegins.IsZero() {
 		return record.NoActionNeeded(
 			fmt.Sprintf("Tier %d starts at %s (tier_delay); %s for it.",
-				plan.Tier, clock(plan.TierBegins), few(n, "instance waits", "instances wait")),
+				plan.Tier, formatClock(plan.TierBegins), plural(n, "instance waits", "instances wait")),
 			"",
 		)
 	}
 	var first []string
 	for _, i := range plan.Instances {
-		if i.Awaited {
-			first = append(first, called(i))
+		if i.BlocksLaterTiers {
+			first = append(first, displayName(i))
 		}
 	}
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s for tier %d to be back: %s.",
-			few(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
+			plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
 		"",
 	)
 }
 
-// few counts one or more.
-func few(n int, one, more string) string {
+// plural counts one or more.
+func plural(n int, one, more string) string {
 	if n == 1 {
 		more = one
 	}
 	return fmt.Sprintf("%d %s", n, more)
 }
 
-// called returns an instance's name, or its id if it has none.
-func called(i Verdict) string { return cmp.Or(i.Name, i.ID) }
+// displayName returns an instance's name, or its id if it has none.
+func displayName(i Verdict) string { return cmp.Or(i.Name, i.ID) }
 
-// example says how many instances are in a state, and why the first one is.
-func example(plan Plan, s Situation, state State) record.Message {
+// stateSummary says how many instances are in a state, and why the first one is.
+func stateSummary(plan Plan, s Situation, state State) record.Message {
 	n := plan.Count(state)
 	if n == 0 {
 		return record.Message{}
 	}
 	at := slices.IndexFunc(plan.Instances, func(i Verdict) bool { return i.State == state })
-	m := why(plan.Instances[at], s.History.Instances[at], s)
+	m := instanceMessage(plan.Instances[at], s.History.Instances[at], s)
 	if n == 1 {
 		return m
 	}
 	all := map[State]string{
-		Failed:   "could not be started elsewhere yet",
-		Doubtful: "may be starting elsewhere already",
-		Skipped:  "stay on " + s.History.Host,
+		Failed:      "could not be started elsewhere yet",
+		Unconfirmed: "may be starting elsewhere already",
+		Skipped:     "stay on " + s.History.Host,
 	}[state]
 	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
 	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", s.History.Host))
 }
 
-// whys says, by instance, why an instance is not under way.
-func whys(plan Plan, s Situation) map[string]record.Message {
+// instanceMessages says, by instance, why an instance is not under way.
+func instanceMessages(plan Plan, s Situation) map[string]record.Message {
 	all := map[string]record.Message{}
 	for n, i := range plan.Instances {
-		if slices.Contains([]State{Failed, Doubtful, Skipped}, i.State) {
-			all[i.ID] = why(i, s.History.Instances[n], s)
+		if slices.Contains([]State{Failed, Unconfirmed, Skipped}, i.State) {
+			all[i.ID] = instanceMessage(i, s.History.Instances[n], s)
 		}
 	}
 	return all
 }
 
-// why says why an instance is in its state, what comes next, and what can be done.
-func why(i Verdict, of history.Instance, s Situation) record.Message {
-	name, host := called(i), s.History.Host
+// instanceMessage says why an instance is in its state, what comes next, and what can be done.
+func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message {
+	name, host := displayName(i), s.History.Host
 	// An instance that stays runs again when its host does.
 	stays := func(problem string, args ...any) record.Message {
 		m := record.NoActionNeeded(fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
-		if !s.GoesHome {
+		if !s.CanReturn {
 			m.Action = fmt.Sprintf("To start it, power %s on when all others have left.", host)
 		}
 		return m
 	}
 	switch i.Reason {
-	case CameSince:
+	case ArrivedAfterFencing:
 		return record.NoActionNeeded(
 			fmt.Sprintf("%s came to %s after that was fenced.", name, host),
 			"The host is on again, and runs it.",
 		)
-	case LeftInError:
+	case SkippedInError:
 		return record.NoActionNeeded(fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
 		return record.NoActionNeeded(
@@ -278,53 +278,53 @@ func why(i Verdict, of history.Instance, s Situation) record.Message {
 		return stays("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
 	case FailsEverywhere:
 		return stays("%s cannot be rebuilt on other hosts (%s).", name,
-			bare(cmp.Or(of.Server.Fault, of.Last.Events.Failure, "Nova does not say why")))
-	case NoRoom:
+			trimPeriod(cmp.Or(of.Server.Fault, of.Last.Events.Failure, "Nova does not say why")))
+	case NoCapacity:
 		if i.SharedDisk {
 			return stays("%s", noPeer(name, s))
 		}
-		return stays("No other host takes %s (%s).", name, cmp.Or(bare(of.Server.Fault), "No valid host was found"))
-	case RefusedForGood:
-		return stays("Nova refuses to evacuate %s (%s).", name, bare(s.Attempts[i.ID].Err))
-	case NoSuchEvacuation:
-		return stays("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.NoEvacuation)
-	case HostWantedBack:
+		return stays("No other host takes %s (%s).", name, cmp.Or(trimPeriod(of.Server.Fault), "No valid host was found"))
+	case AlwaysRefused:
+		return stays("Nova refuses to evacuate %s (%s).", name, trimPeriod(s.Attempts[i.ID].Err))
+	case UnsupportedHypervisor:
+		return stays("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.UnsupportedHypervisor)
+	case HostAdmitted:
 		return stays("%s stays: %s returns to service with it.", name, host)
-	case LeftByRule:
-		return stays("%s stays, as instance_rules says (%s).", name, i.Choice.Rule)
+	case SkippedByRule:
+		return stays("%s stays, as instance_rules says (%s).", name, i.Decision.Rule)
 	case CannotStop:
 		return stays("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
-			name, i.Choice.Rule)
+			name, i.Decision.Rule)
 	case AnswerLost:
 		return record.NoActionNeeded(
 			fmt.Sprintf("Nova's answer about %s was lost.", name),
 			fmt.Sprintf("nova-evac starts it again %s, unless Nova shows that it is starting.",
-				later(s.Attempts[i.ID].Lost, s.Now)),
+				windowEnd(s.Attempts[i.ID].Lost, s.Now)),
 		)
-	case SentBefore:
+	case MayBeInFlight:
 		return record.NoActionNeeded(
 			fmt.Sprintf("%s may be starting elsewhere already: the controller that was evacuating it died.", name),
-			fmt.Sprintf("That is known %s.", later(s.Doubt, s.Now)),
+			fmt.Sprintf("That is known %s.", windowEnd(s.InFlight, s.Now)),
 		)
 	}
-	return failed(i, of, s)
+	return failureMessage(i, of, s)
 }
 
-// later says when it will be known whether a request has taken effect.
-func later(l history.InFlightWindow, now time.Time) string {
+// windowEnd says when it will be known whether a request has taken effect.
+func windowEnd(l history.InFlightWindow, now time.Time) string {
 	if !l.Until.After(now) {
 		return "some time after Nova's database takes a write"
 	}
-	return "at " + clock(l.Until)
+	return "at " + formatClock(l.Until)
 }
 
-// sentFor says why an instance is sent.
-func sentFor(i Verdict, of history.Instance, s Situation) string {
+// evacuateExplanation says why an instance is sent.
+func evacuateExplanation(i Verdict, of history.Instance, s Situation) string {
 	switch state := of.Server.VMState; {
 	case i.Reason != NoReason:
-		return why(i, of, s).Description()
-	case i.Choice.Stopped:
-		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Choice.Rule)
+		return instanceMessage(i, of, s).Description()
+	case i.Decision.Stopped:
+		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Decision.Rule)
 	case state == "stopped" && of.Server.Starting():
 		return "stopped, and its user has asked for a start: evacuated, and runs"
 	case i.Reset != "":
@@ -340,31 +340,31 @@ func sentFor(i Verdict, of history.Instance, s Situation) string {
 	}
 }
 
-// keptFor says why an instance is not sent.
-func keptFor(i Verdict, of history.Instance, s Situation) string {
+// skipExplanation says why an instance is not sent.
+func skipExplanation(i Verdict, of history.Instance, s Situation) string {
 	if i.State == Rebuilding {
 		return "Nova is rebuilding it already: what comes of that is waited for"
 	}
-	return why(i, of, s).Description()
+	return instanceMessage(i, of, s).Description()
 }
 
-// failed says why the last attempt to evacuate an instance came to nothing.
-func failed(i Verdict, of history.Instance, s Situation) record.Message {
-	name := called(i)
+// failureMessage says why the last attempt to evacuate an instance came to nothing.
+func failureMessage(i Verdict, of history.Instance, s Situation) record.Message {
+	name := displayName(i)
 	m := record.NoActionNeeded(fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
-	if s.Attempts[i.ID].Failures >= enoughTries {
+	if s.Attempts[i.ID].Failures >= maxAttempts {
 		m.Action = "Find out what is wrong: nova-evac check"
 	}
 	switch i.Reason {
 	case RequestFailed:
-		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, bare(s.Attempts[i.ID].Err))
+		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, trimPeriod(s.Attempts[i.ID].Err))
 	case RebuildFailed:
 		at := ""
 		if of.Last.Dest != "" {
 			at = " on " + of.Last.Dest
 		}
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
-			name, at, cmp.Or(bare(of.Server.Fault), "the evacuation ended as "+string(of.Last.Status)))
+			name, at, cmp.Or(trimPeriod(of.Server.Fault), "the evacuation ended as "+string(of.Last.Status)))
 		if strings.HasPrefix(of.Server.Fault, "No valid host") && !m.Calm() {
 			m.Action = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
 			if of.Guest.Host != "" {
@@ -379,38 +379,38 @@ func failed(i Verdict, of history.Instance, s Situation) record.Message {
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)
-		if !s.GoesHome || !intact(of, s) {
+		if !s.CanReturn || !intact(of, s) {
 			m.Action = providePeer(s)
 		}
-	case NotTold:
-		return unknown(fmt.Sprintf("Nova does not say what became of %s", name), s.NoAnswer[i.ID])
-	case NotShown:
+	case QueryFailed:
+		return queryFailedMessage(fmt.Sprintf("Nova does not say what became of %s", name), s.QueryErrors[i.ID])
+	case NotListed:
 		return record.Message{
 			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
-				name, s.History.Host, cmp.Or(bare(of.Server.Fault), "its cell does not answer")),
+				name, s.History.Host, cmp.Or(trimPeriod(of.Server.Fault), "its cell does not answer")),
 			Next:   "The host stays off until Nova does.",
 			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
-	case ChoiceNotTold:
-		if i.Choice.Missing == choice.RootDisk {
-			return unknown(fmt.Sprintf("Nova does not say whether the root disk of %s is a volume", name),
-				s.NoAnswer[rootDiskKey(i.ID)])
+	case RuleInputMissing:
+		if i.Decision.Missing == choice.RootDisk {
+			return queryFailedMessage(fmt.Sprintf("Nova does not say whether the root disk of %s is a volume", name),
+				s.QueryErrors[rootDiskKey(i.ID)])
 		}
-		if i.Choice.Missing == choice.Image {
-			return unknown(
+		if i.Decision.Missing == choice.Image {
+			return queryFailedMessage(
 				fmt.Sprintf("Glance does not answer about the image of %s, by which a rule decides", name),
-				s.NoAnswer[imageKey(of.Server.Image)],
+				s.QueryErrors[imageKey(of.Server.Image)],
 			)
 		}
-		return unknown(
+		return queryFailedMessage(
 			fmt.Sprintf("Nova does not answer about aggregates, which decide whether and where %s is evacuated", name),
-			s.NoAnswer[""],
+			s.QueryErrors[""],
 		)
-	case GivenUp:
-		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, bare(of.Last.Events.Err))
-	case Lost:
+	case Abandoned:
+		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, trimPeriod(of.Last.Events.Err))
+	case MessageLost:
 		m.Problem = fmt.Sprintf("%s lost the request to start %s.", of.Last.Target, name)
-	case NoEnd:
+	case NoResult:
 		m.Problem = fmt.Sprintf("Nova shows no result of the start of %s on %s.", name, of.Guest.Host)
 	}
 	if i.GuestAt != "" {
@@ -437,7 +437,7 @@ func noPeer(name string, s Situation) string {
 // providePeer returns what to do for an instance that cannot go home either. A fenced peer may stay off because of this
 // very instance, if the request to rebuild it waits in that peer's queue.
 func providePeer(s Situation) string {
-	for _, host := range slices.Sorted(maps.Keys(s.On.Peers())) {
+	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
 		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.DisabledByUs() && len(s.peers()) == 0 {
 			return "Bring one of them back: nova-evac admit " + host
 		}
@@ -445,10 +445,10 @@ func providePeer(s Situation) string {
 	return "Make room on one of them, or enable one: openstack compute service list"
 }
 
-// unknown says that a question about an instance needs an answer first.
-func unknown(problem string, err error) record.Message {
+// queryFailedMessage says that a question about an instance needs an answer first.
+func queryFailedMessage(problem string, err error) record.Message {
 	if err != nil {
-		problem += " (" + bare(reason(err)) + ")"
+		problem += " (" + trimPeriod(errorText(err)) + ")"
 	}
 	return record.Message{
 		Problem: problem + ".",
@@ -457,13 +457,13 @@ func unknown(problem string, err error) record.Message {
 	}
 }
 
-// returned says why nothing is done about a host that was on again after its fencing.
-func returned(plan Plan, s Situation) record.Message {
+// returnedMessage says why nothing is done about a host that was on again after its fencing.
+func returnedMessage(plan Plan, s Situation) record.Message {
 	service := plan.Service
 	if !service.Up {
 		return record.Message{
 			Problem: fmt.Sprintf("Nova heard from %s at %s, after it was fenced.",
-				service.Host, clock(service.Updated)),
+				service.Host, formatClock(service.Updated)),
 			Next:   "Its instances may run there, so nova-evac does nothing.",
 			Action: "If the host is off: " + forceDown(service.Host),
 		}
@@ -478,78 +478,78 @@ func returned(plan Plan, s Situation) record.Message {
 		return record.Message{
 			Problem: fmt.Sprintf("%s is back, and Nova was never told that it had died.", service.Host),
 			Next: fmt.Sprintf("Nova has %s there, and does not know which of them run.",
-				few(len(s.History.Instances), "instance", "instances")),
+				plural(len(s.History.Instances), "instance", "instances")),
 			Action: fmt.Sprintf("See that they run: %s. Then: nova-evac admit %s", abridged(names), service.Host),
 		}
 	}
 	return record.NoActionNeeded(fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
 }
 
-// Trouble says why an evacuation cannot go on: Nova, Keystone or the cluster did not answer as it should.
-func Trouble(err error) record.Message {
+// ErrorMessage says why an evacuation cannot go on: Nova, Keystone or the cluster did not answer as it should.
+func ErrorMessage(err error) record.Message {
 	var e *nova.Error
 	switch {
 	case !errors.As(err, &e):
 		return record.Message{
-			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", bare(err.Error())),
+			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", trimPeriod(err.Error())),
 			Next:    "nova-evac keeps trying.",
 			Action:  "If that goes on: crm_mon -1",
 		}
 	case e.Proxy != "":
 		return record.Message{
-			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, bare(e.Message)),
+			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, trimPeriod(e.Message)),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
 		}
 	case e.Code == http.StatusUnauthorized:
 		return record.Message{
-			Problem: fmt.Sprintf("Keystone refuses the login (%s).", bare(e.Message)),
+			Problem: fmt.Sprintf("Keystone refuses the login (%s).", trimPeriod(e.Message)),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Check username, password and project. Then: nova-evac check",
 		}
 	case errors.Is(err, nova.ErrRefused), errors.Is(err, nova.ErrNotFound):
 		return record.Message{
-			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", bare(e.Error())),
+			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", trimPeriod(e.Error())),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Find out what is missing: nova-evac check",
 		}
 	case e.Code != 0:
 		return record.Message{
-			Problem: fmt.Sprintf("Nova fails (%s).", bare(e.Error())),
+			Problem: fmt.Sprintf("Nova fails (%s).", trimPeriod(e.Error())),
 			Next:    "nova-evac keeps trying, every 10 seconds at most.",
 			Action:  "Check nova-api and its database.",
 		}
 	}
 	return record.Message{
-		Problem: fmt.Sprintf("Nova does not answer (%s).", bare(e.Message)),
+		Problem: fmt.Sprintf("Nova does not answer (%s).", trimPeriod(e.Message)),
 		Next:    "nova-evac keeps trying, every 10 seconds at most.",
 		Action:  "Check nova-api and Keystone.",
 	}
 }
 
-// bare strips the full stop of a foreign text, so that it can stand inside a sentence.
-func bare(text string) string { return strings.TrimRight(text, ". ") }
+// trimPeriod strips the full stop of a foreign text, so that it can stand inside a sentence.
+func trimPeriod(text string) string { return strings.TrimRight(text, ". ") }
 
 // deleted says that a user has deleted an instance during its rebuild.
 func deleted(i Verdict) record.Message {
 	return record.NoActionNeeded(
-		fmt.Sprintf("%s was deleted while it was being started.", called(i)),
+		fmt.Sprintf("%s was deleted while it was being started.", displayName(i)),
 		fmt.Sprintf("Its guest may stay on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),
 	)
 }
 
-// closing says that Nova has not marked some evacuations done yet.
-func closing(count int) record.Message {
+// finalizingMessage says that Nova has not marked some evacuations done yet.
+func finalizingMessage(count int) record.Message {
 	return record.NoActionNeeded(
-		fmt.Sprintf("%s arrived; Nova is still writing that down.", few(count, "instance has", "instances have")),
+		fmt.Sprintf("%s arrived; Nova is still writing that down.", plural(count, "instance has", "instances have")),
 		"",
 	)
 }
 
-// toStop says that instances which were stopped when the host died are being stopped again.
-func toStop(count int) record.Message {
+// stoppingMessage says that instances which were stopped when the host died are being stopped again.
+func stoppingMessage(count int) record.Message {
 	return record.NoActionNeeded(
-		fmt.Sprintf("%s being stopped again, as before the host died.", few(count, "instance is", "instances are")),
+		fmt.Sprintf("%s being stopped again, as before the host died.", plural(count, "instance is", "instances are")),
 		"",
 	)
 }
@@ -564,8 +564,8 @@ func orphans(all []record.Message) record.Message {
 	return m
 }
 
-// reason returns an error's message without the operation, which the reader knows already.
-func reason(err error) string {
+// errorText returns an error's message without the operation, which the reader knows already.
+func errorText(err error) string {
 	var e *nova.Error
 	if errors.As(err, &e) {
 		return e.Message
@@ -576,5 +576,5 @@ func reason(err error) string {
 // abridged lists up to three names, and counts the others.
 func abridged(names []string) string { return identity.Abridged(names, 3) }
 
-// clock formats a time as a record shows since and updated.
-func clock(t time.Time) string { return t.UTC().Format("15:04:05Z") }
+// formatClock formats a time as a record shows since and updated.
+func formatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }

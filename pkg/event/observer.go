@@ -161,7 +161,7 @@ func (o *Observer) Looked(r record.Record, p evacuate.Progress) {
 // names are the events of instances by their new state. An instance that waits has none.
 var names = map[evacuate.State]Name{
 	evacuate.Sent: Sent, evacuate.Rebuilding: Sent,
-	evacuate.Failed: Failed, evacuate.Doubtful: Doubtful, evacuate.Skipped: Skipped,
+	evacuate.Failed: Failed, evacuate.Unconfirmed: Doubtful, evacuate.Skipped: Skipped,
 }
 
 // Unfenced takes in that a lost host has no record, or that something else is wrong with it now.

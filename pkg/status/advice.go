@@ -65,7 +65,7 @@ var states = []struct {
 	style screen.Style
 }{
 	{evacuate.Failed, "failed", screen.Red},
-	{evacuate.Doubtful, "unconfirmed", screen.Yellow},
+	{evacuate.Unconfirmed, "unconfirmed", screen.Yellow},
 	{evacuate.Skipped, "stays", screen.Yellow},
 	{evacuate.Rebuilding, "starting", screen.Cyan},
 	{evacuate.Sent, "starting", screen.Cyan},

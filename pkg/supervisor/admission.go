@@ -110,7 +110,7 @@ func (c *claim) forceUp(service nova.Service) error {
 	if !errors.Is(err, nova.ErrUnknownOutcome) {
 		return err
 	}
-	time.Sleep(c.s.Policy.APITime)
+	time.Sleep(c.s.Policy.APITimeout)
 	return err
 }
 

@@ -85,7 +85,7 @@ func (e *evacuator) run() {
 	beside.Go(func() { e.callReserve(working, host) })
 	engine := e.engine(host, ledger)
 	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.SupportsEvacuation() {
-		engine.NoEvacuation = h.Type
+		engine.UnsupportedHypervisor = h.Type
 	}
 	err := engine.Run(e.ctx)
 	e.s.ledgers.giveBack(host)
@@ -105,7 +105,7 @@ func (e *evacuator) run() {
 		return
 	}
 	e.cancel(nil) // the loop leaves the record alone from here on
-	e.end(err, cause, engine.Doubt && engine.DoubtOver())
+	e.end(err, cause, engine.Unconfirmed && engine.InFlightWindowClosed())
 }
 
 func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
@@ -113,19 +113,19 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 	forgets := claimed.Request == record.RequestForget
 	var engine *evacuate.Engine
 	engine = &evacuate.Engine{
-		Host: host, Witness: claimed.NovaMarker(), Prior: e.prior, Doubt: claimed.Unconfirmed || e.doubt, Fenced: e.fenced,
-		Nova: e.s.Nova, Policy: e.s.Policy, Poll: e.s.novaPoll, Now: e.s.Now, May: e.s.May,
+		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.doubt, Fenced: e.fenced,
+		Nova: e.s.Nova, Policy: e.s.Policy, PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.May,
 		Slots: func(destinations int) int {
 			if forgets {
 				return 0
 			}
 			return e.s.slots(claimed.Host, destinations)
 		},
-		Source: e.source, Report: e.report, NoteDoubt: e.noteDoubt,
-		Others: func(services []nova.Service) (back, living map[string]bool) {
+		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.noteDoubt,
+		FencedHosts: func(services []nova.Service) (back, living map[string]bool) {
 			// The doubt is lost with the record, and the host may be recorded again at once. So
 			// the doubt has to be over.
-			if forgets && engine.DoubtOver() {
+			if forgets && engine.InFlightWindowClosed() {
 				e.cancel(errForgotten)
 			}
 			cloud := e.s.cloud(services)
@@ -134,11 +134,11 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			living[host] = e.neverOff()
 			return back, living
 		},
-		Ledger: ledger, Log: e.log, GoesHome: e.goesHome, MachineOff: e.machineOff,
-		WantedBack: claimed.Request == record.RequestAdmit,
+		Ledger: ledger, Log: e.log, CanReturn: e.goesHome, MachineOff: e.machineOff,
+		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
-		engine.First = func() { e.succeeds("before_evacuation", before, host) } // the engine sees if the work ends
+		engine.BeforeFirstRequest = func() { e.succeeds("before_evacuation", before, host) } // the engine sees if the work ends
 	}
 	return engine
 }
@@ -199,10 +199,10 @@ func (e *evacuator) report(p evacuate.Progress) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if p.Held > 0 && e.seen.trouble != nil {
-		p.Wait = append(p.Wait, notRefenced(e.record.NodeName(), e.seen.trouble))
+		p.Messages = append(p.Messages, notRefenced(e.record.NodeName(), e.seen.trouble))
 	}
 	if p.Held > 0 && e.seen.neverOff {
-		p.Wait = append(p.Wait, neverOff(e.record.NodeName()))
+		p.Messages = append(p.Messages, neverOff(e.record.NodeName()))
 	}
 	e.progress, e.reported = p, true
 	if e.s.Observer != nil {
@@ -211,14 +211,16 @@ func (e *evacuator) report(p evacuate.Progress) {
 }
 
 // says has the record say what the evacuation waits for.
-func (e *evacuator) says(m record.Message) { e.report(evacuate.Progress{Wait: []record.Message{m}}) }
+func (e *evacuator) says(m record.Message) {
+	e.report(evacuate.Progress{Messages: []record.Message{m}})
+}
 
 // newestOf returns the record with the latest progress, and with what was seen of the host's power. The
 // caller holds the claim's mutex.
 func (e *evacuator) newestOf(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
-		r.Counts, r.Status = p.Counts, record.Join(p.Wait...)
+		r.Counts, r.Status = p.Counts, record.Join(p.Messages...)
 		r = r.WithSourceHold(p.Held > 0 && p.Source.On())
 	}
 	if !e.waits.IsZero() {

@@ -184,7 +184,7 @@ func (e *evacuator) passes(host string, advised <-chan advice) bool {
 		}
 		switch left := begins.Sub(e.s.Now()); {
 		case err != nil:
-			e.says(evacuate.Trouble(err))
+			e.says(evacuate.ErrorMessage(err))
 		case left > 0:
 			e.says(maybeMore(a.others, begins))
 			pause = min(left, pause)

@@ -115,7 +115,7 @@ func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 		case e.ctx.Err() != nil, err == nil && host == "":
 			return "", nil
 		case err != nil:
-			e.says(evacuate.Trouble(err))
+			e.says(evacuate.ErrorMessage(err))
 		default:
 			if ledger = e.s.ledgers.take(host, e.s.Policy); ledger != nil {
 				return host, ledger

@@ -206,7 +206,7 @@ func notMember(node string) obstacle {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
 		"It returns to service by itself when it is.",
-	).Unless(evacuate.BootTime, "check its power, and pacemaker_remote there.")
+	).Unless(evacuate.BootTimeout, "check its power, and pacemaker_remote there.")
 }
 
 // notStarted: the host's nova-compute does not run.
@@ -214,7 +214,7 @@ func notStarted(host string) obstacle {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
 		"The host returns to service by itself when it does.",
-	).Unless(evacuate.BootTime, "run there: systemctl start nova-compute")
+	).Unless(evacuate.BootTimeout, "run there: systemctl start nova-compute")
 }
 
 // mostNamed is how many hosts or instances a sentence names.
@@ -269,7 +269,7 @@ func leaving(count int, host string) obstacle {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
-	).Unless(evacuate.BootTime, "nova-evac host --fence "+host)
+	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
 }
 
 func admitByHand(host string) obstacle {
@@ -407,7 +407,7 @@ func wasPoweredOn(node string) obstacle {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
-	).Unless(evacuate.BootTime, "look at its console.")
+	).Unless(evacuate.BootTimeout, "look at its console.")
 }
 
 func staysOff(node string, err error) obstacle {

@@ -113,7 +113,7 @@ func (p permitted) Create(ctx context.Context, r record.Record) (cib.Stored, err
 	if err := p.s.ensureMay(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	r.Selective = p.s.Policy.Choice.Selective()
+	r.Selective = p.s.Policy.Rules.Selective()
 	created, err := p.Records.Create(ctx, r)
 	return created, p.outdated(err)
 }
@@ -122,7 +122,7 @@ func (p permitted) Replace(ctx context.Context, old cib.Stored, r record.Record)
 	if err := p.s.ensureMay(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	r.Selective = p.s.Policy.Choice.Selective()
+	r.Selective = p.s.Policy.Rules.Selective()
 	replaced, err := p.Records.Replace(ctx, old, r)
 	return replaced, p.outdated(err)
 }

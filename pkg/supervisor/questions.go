@@ -85,7 +85,7 @@ func (w *watch) canLeave(ctx context.Context, service nova.Service) (bool, error
 	servers, err := w.s.Nova.Servers(ctx, service.Host)
 	on := choice.HostFacts{Zone: service.Zone}
 	return slices.ContainsFunc(servers,
-		func(i nova.Server) bool { return evacuate.Stays(i, on, w.s.Policy) == evacuate.NoReason }), err
+		func(i nova.Server) bool { return evacuate.SkipReason(i, on, w.s.Policy) == evacuate.NoReason }), err
 }
 
 // comingTo returns an obstacle if an instance was being moved to a host when that host died. The instance's old host

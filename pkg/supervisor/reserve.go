@@ -27,7 +27,7 @@ func (e *evacuator) callReserve(ctx context.Context, host string) {
 	var uncalled trouble
 	for sleep(ctx, reserveLook) {
 		e.mu.Lock()
-		lacking, guests := e.progress.NoRoom, []string(nil)
+		lacking, guests := e.progress.NoCapacity, []string(nil)
 		for _, i := range e.progress.Instances {
 			if i.GuestAt != "" { // the instance's guest may run on that host, which cannot be used
 				guests = append(guests, i.GuestAt)

@@ -28,7 +28,7 @@ func (s *Supervisor) slots(host string, destinations int) int {
 	if own < 0 { // it was claimed a moment ago
 		own, wants = len(wants), append(wants, s.Policy.MaxInFlight)
 	}
-	return evacuate.Share(s.Policy.Bound(destinations), wants)[own]
+	return evacuate.Share(s.Policy.Limit(destinations), wants)[own]
 }
 
 // ledgers are the accounts of the requests that this process has sent, by Nova's names of the hosts. If an evacuation

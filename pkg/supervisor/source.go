@@ -74,7 +74,7 @@ type sourcePower struct {
 // sign is what the host's heartbeats say.
 func (e *evacuator) source(sign history.Liveness) evacuate.SourceState {
 	if e.ctx.Err() != nil {
-		return evacuate.SourceUnsure // the work ends: nothing is sent
+		return evacuate.SourceUnknown // the work ends: nothing is sent
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -99,7 +99,7 @@ func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 		back = p.back
 	} else if r.PowerOverridden() {
 		if p.off() {
-			return evacuate.SourceUnsure // the host may boot now: first the record has to say that it was off
+			return evacuate.SourceUnknown // the host may boot now: first the record has to say that it was off
 		}
 		return evacuate.SourceOff
 	}
@@ -107,15 +107,15 @@ func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 	case back == record.ComputeRunning:
 		return evacuate.SourceRuns
 	case p.sign == history.StampChanged, p.sign == history.RecentlyUp && p.mute:
-		return evacuate.SourceUnsure
+		return evacuate.SourceUnknown
 	case back == record.PowerOn && p.gate == cluster.GateHolds:
 		return evacuate.SourceGated
 	case back == record.PowerOn && asks && (!p.asked || p.gate == cluster.GateHeard):
-		return evacuate.SourceUnsure
+		return evacuate.SourceUnknown
 	case back == record.PowerOn:
 		return evacuate.SourceOn
 	case asks && p.looks < firstLooks:
-		return evacuate.SourceUnsure
+		return evacuate.SourceUnknown
 	}
 	return evacuate.SourceOff
 }
@@ -312,7 +312,7 @@ func (e *evacuator) mayRefence() bool {
 	progress := e.progress
 	// The guard or Nova may hold up the first look for longer than a boot. A dead owner's requests do not wait for it.
 	if e.claimed.Unconfirmed && progress.Total == 0 && e.seen.looks >= 2*firstLooks && !e.s.cluster.last().Maintenance {
-		progress = evacuate.Progress{Held: 1, Doubtful: 1, Source: e.seen.source(r, true)}
+		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.seen.source(r, true)}
 	}
 	return e.s.Refence && e.seen.refences(r, progress, e.s.machines.justOff(r, now), quick)
 }
@@ -330,7 +330,7 @@ func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, qui
 		return false
 	case r.Refenced == r.Gen: // it was decided in this generation, and has not happened yet
 		return !p.booted // otherwise an earlier owner has decided it, perhaps long ago
-	case now.Unanswered+now.Doubtful > 0:
+	case now.Unanswered+now.Unconfirmed > 0:
 		// A request may take effect when the guests run again. After an owner's death, nobody may have seen the host off.
 		return boots || p.starting
 	}

@@ -306,7 +306,7 @@ func (w *world) start(node string) *process {
 	logger, w.log = logtest.NewNullLogger()
 	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown}
 	policy := evacuate.DefaultPolicy
-	policy.MaxInFlight, policy.Choice, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
+	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
 	policy.Total = cmp.Or(w.total, policy.Total)
 	settings := supervisor.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manual,
 		Flapping: w.flapping, HealthyDelay: w.healthy, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}

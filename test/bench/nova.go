@@ -209,9 +209,9 @@ func evacuateWith(ctx context.Context, client *nova.Client, claim record.NovaMar
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight = inFlight
 	failed := 0
-	e := evacuate.Engine{Host: novaHost, Witness: claim, Nova: client, Policy: policy,
-		Poll: func() time.Duration { return time.Second }, Now: time.Now,
-		May: func() error { return nil }, Report: func(p evacuate.Progress) { failed = p.Failed }, Log: logrus.NewEntry(log)}
+	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: client, Policy: policy,
+		PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
+		CheckQuorum: func() error { return nil }, OnProgress: func(p evacuate.Progress) { failed = p.Failed }, Log: logrus.NewEntry(log)}
 	ctx, cancel := context.WithTimeout(ctx, novaWait)
 	defer cancel()
 	if err := e.Run(ctx); err != nil {

@@ -221,7 +221,7 @@ func (w *world) hungSince(began time.Time, host string) bool {
 	if hung.Before(began) {
 		return false
 	}
-	if time.Since(hung) > evacuate.BootTime {
+	if time.Since(hung) > evacuate.BootTimeout {
 		w.refuse("%s was powered on in vain, and nobody has tried that again", host)
 		return false
 	}

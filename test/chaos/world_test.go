@@ -1434,17 +1434,17 @@ func (w *world) start(n *node) {
 	p.next = w.versioned(p.id)
 	w.mu.Unlock()
 	// Settings change from start to start.
-	policy := evacuate.Policy{MaxInFlight: 2 + int(w.chance("slots "+p.id)*5), APITime: apiTime, RetryMin: 5 * time.Second,
-		RetryMax: time.Minute, Choice: w.disks.rules}
+	policy := evacuate.Policy{MaxInFlight: 2 + int(w.chance("slots "+p.id)*5), APITimeout: apiTime, RetryMin: 5 * time.Second,
+		RetryMax: time.Minute, Rules: w.disks.rules}
 	if w.chance("few slots") < 0.3 { // for all hosts together
 		policy.Total, policy.PerDestination = 1+int(w.chance("total "+p.id)*8), int(w.chance("each "+p.id)*4)
 	}
 	if p.total = policy.Total; w.guards.noSlots {
 		policy.Total, policy.PerDestination = 0, 0
 	}
-	policy.Choice.Tiers, policy.TierDelay = w.tiersOf(p.id), time.Duration(max(0, w.chance("tier_delay")-0.7)*float64(2*time.Minute))
-	if p.tiered = policy.Choice.Tiers != nil; w.guards.noTurns {
-		policy.Choice.Tiers = nil
+	policy.Rules.Tiers, policy.TierDelay = w.tiersOf(p.id), time.Duration(max(0, w.chance("tier_delay")-0.7)*float64(2*time.Minute))
+	if p.tiered = policy.Rules.Tiers != nil; w.guards.noTurns {
+		policy.Rules.Tiers = nil
 	}
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
