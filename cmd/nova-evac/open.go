@@ -45,7 +45,7 @@ func begin(c *cli.Context) (s connections, err error) {
 func (conn connections) operator() supervisor.Operator {
 	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Domain: conn.cfg.Supervisor.Domain,
-		Node:   conn.nodeOf, APITime: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
+		Node:   conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.
@@ -68,7 +68,7 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.Options {
 	return supervisor.Options{
 		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Power: conn.power, Reach: cluster.Probe,
+		Power: conn.power, Probe: cluster.Probe,
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),

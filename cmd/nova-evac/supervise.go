@@ -157,9 +157,9 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 			if n != control.Recorded {
 				remotes.Alerted()
 			}
-			s.Happened(n != control.Recorded)
+			s.OnClusterEvent(n != control.Recorded)
 			if n == control.FencingEnded {
-				s.FencingEnded()
+				s.OnFencingEnded()
 			}
 		}
 		if err := control.Listen(ctx, stateDir, told); err != nil {

@@ -332,7 +332,7 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "storm_delay", Group: Supervision, Kind: Seconds, Default: "0", Value: "seconds",
-			into:  &c.Supervisor.Guard.Calm,
+			into:  &c.Supervisor.Guard.Cooldown,
 			Short: "seconds between a storm and the next evacuation",
 			Long: "For how many seconds after too many hosts were down no evacuation begins: time for hosts that " +
 				"have their power back to boot.",

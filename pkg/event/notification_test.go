@@ -92,7 +92,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		for _, r := range records {
 			all = append(all, cib.Stored{Record: r})
 		}
-		first.Saw(all)
+		first.OnRecords(all)
 	}
 	one := func(state evacuate.State, why string) evacuate.Progress {
 		return evacuate.Progress{Instances: []evacuate.Verdict{{ID: "a", Name: "web", State: state}},
@@ -101,7 +101,10 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 	first, told := notifications()
 	second, toldToo := notifications() // on another controller
 	fails := func(why string) func() {
-		return func() { first.Looked(again, one(evacuate.Sent, "")); first.Looked(again, one(evacuate.Failed, why)) }
+		return func() {
+			first.OnProgress(again, one(evacuate.Sent, ""))
+			first.OnProgress(again, one(evacuate.Failed, why))
+		}
 	}
 	sees(first)
 	sees(second)
@@ -118,7 +121,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		{"and fails for the same reason", fails("no room"), ""},
 		{"and for another one", fails("no disk"), "failed a"},
 		{"its owner dies", func() { sees(first, other); sees(second, other) }, "taken_over"},
-		{"and the next one goes on", func() { second.Looked(other, one(evacuate.Sent, "")) }, ""},
+		{"and the next one goes on", func() { second.OnProgress(other, one(evacuate.Sent, "")) }, ""},
 		{"it is evacuated", func() { sees(first, other.Finished(t0)); sees(second, other.Finished(t0)) }, "evacuated"},
 		{"and let in", func() { sees(first); sees(second) }, "let_in"},
 	} {

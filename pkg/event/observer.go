@@ -38,8 +38,8 @@ type instance struct {
 	sent time.Time // zero: it was not seen to be sent
 }
 
-// Saw takes in all records, as they are now.
-func (o *Observer) Saw(records []cib.Stored) {
+// OnRecords takes in all records, as they are now.
+func (o *Observer) OnRecords(records []cib.Stored) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	there := map[string]bool{}
@@ -116,8 +116,8 @@ func sameFencing(a, b record.Record) bool { return a.Host == b.Host && a.ID == b
 
 func held(r record.Record) bool { return status.OfRecord(r, nil).Phase == status.Held }
 
-// Looked takes in what the owner of a host has seen of its instances.
-func (o *Observer) Looked(r record.Record, p evacuate.Progress) {
+// OnProgress takes in what the owner of a host has seen of its instances.
+func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	h, known := o.hosts[r.Host]

@@ -73,7 +73,7 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 				if r.Host != "" {
 					all = []cib.Stored{{Record: r}}
 				}
-				o.Saw(all)
+				o.OnRecords(all)
 			}
 			if got := told(); got != c.want {
 				t.Errorf("%s\nexpected %s", got, c.want)
@@ -100,7 +100,7 @@ func shown(instances ...[3]string) evacuate.Progress {
 func TestAChangeOfAnInstanceIsAnEvent(t *testing.T) {
 	o, told := observer()
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Claimed("ctl1", false, t0)
-	o.Saw([]cib.Stored{{Record: r}})
+	o.OnRecords([]cib.Stored{{Record: r}})
 	told()
 	for _, c := range []struct {
 		name string
@@ -116,27 +116,27 @@ func TestAChangeOfAnInstanceIsAnEvent(t *testing.T) {
 		{"and waits again", shown([3]string{"a", "waiting"}), ""},
 		{"and leaves", shown(), "left a"},
 	} {
-		o.Looked(r, c.look)
+		o.OnProgress(r, c.look)
 		if got := told(); got != c.want {
 			t.Errorf("%s: %q, expected %q", c.name, got, c.want)
 		}
 	}
 	newer := r.Claimed("ctl1", false, t0.Add(time.Second))
-	o.Looked(newer, shown([3]string{"a", "sent"}))
+	o.OnProgress(newer, shown([3]string{"a", "sent"}))
 	if got := told(); got != "claimed ctl1 ctl1; sent a" {
 		t.Errorf("a claim that the supervisor has not read yet: %q", got)
 	}
-	o.Saw([]cib.Stored{{Record: newer.Claimed("ctl2", false, t0.Add(time.Minute))}})
+	o.OnRecords([]cib.Stored{{Record: newer.Claimed("ctl2", false, t0.Add(time.Minute))}})
 	told()
-	o.Looked(newer, shown([3]string{"a", "rebuilding", "compute-2"}))
+	o.OnProgress(newer, shown([3]string{"a", "rebuilding", "compute-2"}))
 	if got := told(); got != "sent a compute-2" {
 		t.Errorf("the last look of an owner that another one has replaced: %q", got)
 	}
 	again := r
 	again.Gen, again.Phase, again.Updated = 2, record.Fenced, t0.Add(time.Hour)
-	o.Saw([]cib.Stored{{Record: again}})
+	o.OnRecords([]cib.Stored{{Record: again}})
 	told()
-	o.Looked(newer, shown([3]string{"a", "failed", "no room"}))
+	o.OnProgress(newer, shown([3]string{"a", "failed", "no room"}))
 	if got := told(); got != "" {
 		t.Errorf("the last look of an owner whose host was fenced again: %q", got)
 	}
@@ -150,21 +150,21 @@ func TestAnEventSaysHowLongItTook(t *testing.T) {
 			Sinks: []func(Event){func(e Event) { took[e.Name] = e.Took }}}
 		after := func(seconds int, step func()) { now = t0.Add(time.Duration(seconds) * time.Second); step() }
 		if !late {
-			o.Saw(nil)
+			o.OnRecords(nil)
 		}
-		o.Saw([]cib.Stored{{Record: r}})
-		after(10, func() { o.Looked(r, shown([3]string{"a", "sent"})) })
-		after(11, func() { o.Looked(r, shown([3]string{"a", "failed", "no room"})) })
-		after(15, func() { o.Looked(r, shown([3]string{"a", "sent"}, [3]string{"b", "waiting"})) })
-		after(22, func() { o.Looked(r, shown([3]string{"b", "waiting"})) })
+		o.OnRecords([]cib.Stored{{Record: r}})
+		after(10, func() { o.OnProgress(r, shown([3]string{"a", "sent"})) })
+		after(11, func() { o.OnProgress(r, shown([3]string{"a", "failed", "no room"})) })
+		after(15, func() { o.OnProgress(r, shown([3]string{"a", "sent"}, [3]string{"b", "waiting"})) })
+		after(22, func() { o.OnProgress(r, shown([3]string{"b", "waiting"})) })
 		if took[Left] != 7*time.Second {
 			t.Errorf("from the last request until it has left: %v", took[Left])
 		}
-		after(30, func() { o.Looked(r, shown()) })
+		after(30, func() { o.OnProgress(r, shown()) })
 		if took[Left] != 0 {
 			t.Errorf("nobody has seen when it was sent: %v", took[Left])
 		}
-		after(60, func() { o.Saw([]cib.Stored{{Record: r.Finished(t0)}}) })
+		after(60, func() { o.OnRecords([]cib.Stored{{Record: r.Finished(t0)}}) })
 		if want := map[bool]time.Duration{false: time.Minute}[late]; took[Evacuated] != want {
 			t.Errorf("from the fencing to the end (late: %v): %v", late, took[Evacuated])
 		}

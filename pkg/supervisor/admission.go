@@ -12,12 +12,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// upWait is how long Nova may take to show a host as up, or as enabled, after it was told so.
-const upWait = 2 * time.Minute
+// serviceUpdateTimeout is how long Nova may take to show a host as up, or as enabled, after it was told so.
+const serviceUpdateTimeout = 2 * time.Minute
 
 // admit lets a claimed host in. If that fails, it gives the claim back, and the record says why.
 func (c *claim) admit() {
-	err := c.letIn()
+	err := c.returnToService()
 	c.cancel(nil) // the loop leaves the record alone from here on
 	if err == nil {
 		return
@@ -27,7 +27,7 @@ func (c *claim) admit() {
 		return
 	}
 	c.log.Warnf("the host could not return to service: %v", err)
-	c.giveBack(anyGeneration, func(r *record.Record) {
+	c.release(anyGeneration, func(r *record.Record) {
 		if !r.Unfinished() {
 			r.Status = record.Join(notAdmitted(r.Host, err))
 		}
@@ -37,9 +37,9 @@ func (c *claim) admit() {
 	})
 }
 
-// letIn undoes what Nova was told of the host, starts the instances that stayed there, and deletes the record. Each
+// returnToService undoes what Nova was told of the host, starts the instances that stayed there, and deletes the record. Each
 // step follows from what Nova says at that moment. So another supervisor can continue after any step.
-func (c *claim) letIn() error {
+func (c *claim) returnToService() error {
 	service, err := c.service()
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (c *claim) letIn() error {
 }
 
 func (c *claim) enable(service nova.Service) error {
-	if err := c.s.May(); err != nil {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
 	if err := c.s.Nova.Enable(context.WithoutCancel(c.ctx), service); err != nil {
@@ -103,7 +103,7 @@ func (c *claim) enable(service nova.Service) error {
 // forceUp tells Nova that the host is up. If the answer is lost, it waits until the request cannot take effect any
 // more: a late one would undo what the next fencing of the host tells Nova.
 func (c *claim) forceUp(service nova.Service) error {
-	if err := c.s.May(); err != nil {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
 	err := c.s.Nova.ForceUp(context.WithoutCancel(c.ctx), service)
@@ -124,7 +124,7 @@ func (c *claim) clearForcedDown() {
 		c.log.Warnf("clear forced_down: %v. If TripleO's check-run-nova-compute waits for that, remove "+
 			"/var/lib/nova/instanceha/enabled on the host, and restart nova-compute", err)
 	}
-	c.giveBack(anyGeneration, func(*record.Record) {})
+	c.release(anyGeneration, func(*record.Record) {})
 }
 
 func (c *claim) service() (nova.Service, error) {
@@ -139,8 +139,8 @@ func (c *claim) service() (nova.Service, error) {
 // awaitService waits until Nova shows the host's service as it should be: until is returns true. not says in the
 // error what the service lacks.
 func (c *claim) awaitService(not string, is func(nova.Service) bool) (service nova.Service, err error) {
-	end := c.s.Now().Add(upWait)
-	for range every(c.ctx, time.Second, atOnce) {
+	end := c.s.Now().Add(serviceUpdateTimeout)
+	for range every(c.ctx, time.Second, immediately) {
 		service, err = c.service()
 		if err == nil && is(service) {
 			return service, nil
@@ -151,7 +151,7 @@ func (c *claim) awaitService(not string, is func(nova.Service) bool) (service no
 		}
 		if c.s.Now().After(end) {
 			if err == nil {
-				err = fmt.Errorf("its nova-compute %s %v after Nova was told so", not, upWait)
+				err = fmt.Errorf("its nova-compute %s %v after Nova was told so", not, serviceUpdateTimeout)
 			}
 			return service, err
 		}
@@ -163,7 +163,7 @@ func (c *claim) awaitService(not string, is func(nova.Service) bool) (service no
 // again: twice does no harm.
 func (c *claim) powerOn() {
 	node, again := c.node(), c.stored().Power != record.PowerOff
-	err := c.s.May()
+	err := c.s.CheckQuorum()
 	if err == nil {
 		c.log.Info("its instances have moved: powering the host on")
 		err = c.s.Power.On(c.ctx, node)
@@ -174,7 +174,7 @@ func (c *claim) powerOn() {
 		says = staysOff(node, err)
 	}
 	// If the host's fencing level has the hook, the hook has already noted that the host is on.
-	c.giveBack(sameGeneration, func(r *record.Record) {
+	c.release(sameGeneration, func(r *record.Record) {
 		if err == nil {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
@@ -193,7 +193,7 @@ func (c *claim) forget() {
 		return
 	}
 	c.log.Warnf("forget the host: %v; trying again", err)
-	c.giveBack(anyGeneration, func(r *record.Record) { *r = r.Released(false, c.s.Now()) })
+	c.release(anyGeneration, func(r *record.Record) { *r = r.Released(false, c.s.Now()) })
 }
 
 func (c *claim) deleteForgotten() error {
@@ -202,7 +202,7 @@ func (c *claim) deleteForgotten() error {
 		return err
 	}
 	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.Unique && !m.Service.Enabled && m.Service.DisabledByUs() {
-		if err := c.s.May(); err != nil {
+		if err := c.s.CheckQuorum(); err != nil {
 			return err
 		}
 		if err := c.s.Nova.Disown(context.WithoutCancel(c.ctx), m.Service); err != nil {

@@ -74,7 +74,7 @@ func (b ByHand) Record(ctx context.Context, host string) (cib.Stored, error) {
 	s, _, err := cib.Modify(ctx, b.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		now := record.Stamp{At: b.Now(), By: b.Machine}
 		next := r.NextGeneration(cmp.Or(r.Node, node), now)
-		told, fenced := witnessOf(service)
+		told, fenced := markerOf(service)
 		switch readable := found && r.Err == nil; {
 		case readable && r.Unfinished() && at.unclear == nil:
 			return r.Record, false
@@ -239,7 +239,7 @@ func (b ByHand) silent(ctx context.Context, host string) error {
 	if b.Probe == nil {
 		return nil
 	}
-	for range firstLooks {
+	for range minProbes {
 		if address, answer := b.Probe(ctx, host); answer.On() {
 			return &HostUpError{fmt.Errorf("host %s: its machine answers at %s, so its instances may run. If it is off, and something "+
 				"else answers there: openstack compute service set --down %[1]s nova-compute, then run this again", host, address)}

@@ -17,11 +17,11 @@ import (
 
 // Why the work under a claim ends before it is done.
 var (
-	errStopping = errors.New("the supervisor is stopping")
-	errLost     = errors.New("the record has another owner now")
-	errAgain    = errors.New("the host was fenced again")
-	errHeld     = errors.New("the host is held")
-	errWish     = errors.New("an operator wants something else of the host")
+	errStopping       = errors.New("the supervisor is stopping")
+	errLost           = errors.New("the record has another owner now")
+	errRefenced       = errors.New("the host was fenced again")
+	errHeld           = errors.New("the host is held")
+	errRequestChanged = errors.New("an operator wants something else of the host")
 	// errForgotten: an operator wants the host forgotten, and no request of a dead owner can take effect any more.
 	errForgotten = errors.New("the host is forgotten")
 )
@@ -59,15 +59,15 @@ func newClaim(s *Supervisor, claimed cib.Stored, prior string) *claim {
 	return c
 }
 
-// work does what the record was claimed for, and ends the claim.
-func (c *claim) work(do func()) {
+// perform does what the record was claimed for, and ends the claim.
+func (c *claim) perform(do func()) {
 	defer close(c.ended)
 	defer c.s.claims.remove(c)
 	defer c.cancel(nil)
 	do()
 }
 
-func (c *claim) saw(r cib.Stored) {
+func (c *claim) setRecord(r cib.Stored) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.record = r
@@ -94,7 +94,7 @@ func (c *claim) current() record.Record {
 	if c.evacuator == nil {
 		return c.record.Record
 	}
-	return c.evacuator.newestOf(c.record.Record)
+	return c.evacuator.withProgress(c.record.Record)
 }
 
 // listed returns the instances that are still on the host, if the work knows them.
@@ -107,44 +107,44 @@ func (c *claim) listed() []status.Instance {
 	return listed(c.evacuator.progress.Instances, c.evacuator.progress.Why)
 }
 
-func (c *claim) mine() mine {
+func (c *claim) snapshot() claimSnapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return mine{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing}
+	return claimSnapshot{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing}
 }
 
 // follow compares the record in the store with the claim. It ends the work if the claim is lost.
 func (c *claim) follow(r cib.Stored, found bool) {
-	lost, ended := c.mine().compare(r, found)
+	lost, ended := c.snapshot().compare(r, found)
 	switch {
 	case lost:
 		c.restore(r, found)
 		return
 	case !found, r.Err != nil:
 		return
-	case errors.Is(ended, errAgain), errors.Is(ended, errLost):
+	case errors.Is(ended, errRefenced), errors.Is(ended, errLost):
 		c.cancel(ended)
 		return
 	case ended != nil:
 		c.cancel(ended)
 	case r.Unfinished() && r.Request != c.stored().Request: // the next claim fulfils the wish
-		c.cancel(errWish)
+		c.cancel(errRequestChanged)
 	}
-	c.saw(r)
+	c.setRecord(r)
 }
 
 // restore writes the record again. The record is gone, or went back in time to old: when two partitions of a cluster
 // merge, the CIB loses the writes of one.
 func (c *claim) restore(old cib.Stored, found bool) {
-	if c.ctx.Err() != nil || c.s.May() != nil {
+	if c.ctx.Err() != nil || c.s.CheckQuorum() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastWrite)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	r := c.current()
 	r.Updated = c.s.Now()
 	if !found { // a record from before the host was last let in may be there again in its place
-		old, found = cib.Find(c.s.known.again(), c.host)
+		old, found = cib.Find(c.s.cache.reappearedRecords(), c.host)
 	}
 	var s cib.Stored
 	var err error
@@ -158,17 +158,17 @@ func (c *claim) restore(old cib.Stored, found bool) {
 		return
 	}
 	c.log.Warn("the record had lost our last change; it was written again")
-	c.saw(s)
+	c.setRecord(s)
 }
 
 // update changes the record. It returns errLost if the claim is lost.
 func (c *claim) update(which generation, change func(*record.Record)) error {
-	if err := c.s.May(); err != nil {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastWrite)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
-	mine, lost := c.mine(), false
+	mine, lost := c.snapshot(), false
 	_, _, err := cib.Modify(ctx, c.s.Records, c.host, func(r cib.Stored, found bool) (record.Record, bool) {
 		if lost = !mine.mayWrite(r, found, which); !lost {
 			change(&r.Record)
@@ -181,8 +181,8 @@ func (c *claim) update(which generation, change func(*record.Record)) error {
 	return err
 }
 
-// giveBack changes the record and takes the owner off it. It returns false if that has failed.
-func (c *claim) giveBack(which generation, change func(*record.Record)) bool {
+// release changes the record and takes the owner off it. It returns false if that has failed.
+func (c *claim) release(which generation, change func(*record.Record)) bool {
 	err := c.update(which, func(r *record.Record) {
 		change(r)
 		r.Owner, r.Updated = "", c.s.Now()
@@ -195,10 +195,10 @@ func (c *claim) giveBack(which generation, change func(*record.Record)) bool {
 
 // deleteRecord deletes the record, unless it has changed since it was last seen.
 func (c *claim) deleteRecord() error {
-	if err := c.s.May(); err != nil {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastWrite)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	c.mu.Lock()
 	mine := c.record

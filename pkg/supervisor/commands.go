@@ -49,17 +49,17 @@ func Program(line pacemaker.Line, limit time.Duration) Command {
 // commandMin and commandMax bound the pauses between two tries of a command. They grow.
 const commandMin, commandMax = 5 * time.Second, time.Minute
 
-// succeeds runs a command until it succeeds, and returns what it has printed then. ok is false if the work ends before
+// runUntilSuccess runs a command until it succeeds, and returns what it has printed then. ok is false if the work ends before
 // that. parameter is the name of the parameter that has the command.
-func (e *evacuator) succeeds(parameter string, run Command, host string) (lines []string, ok bool) {
+func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) (lines []string, ok bool) {
 	if run == nil {
 		return nil, true
 	}
-	defer e.waitFor(obstacle{})
-	e.waitFor(commandRuns(parameter))
+	defer e.setCommandStatus(blocker{})
+	e.setCommandStatus(commandRuns(parameter))
 	again := e.prior != ""
 	for pause := commandMin; e.ctx.Err() == nil; pause = min(2*pause, commandMax) {
-		began, err := e.s.Now(), e.s.May()
+		began, err := e.s.Now(), e.s.CheckQuorum()
 		if err == nil {
 			lines, err = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again})
 			again = true
@@ -76,7 +76,7 @@ func (e *evacuator) succeeds(parameter string, run Command, host string) (lines 
 			return lines, true
 		}
 		e.log.Warnf("%s: %v; trying again", parameter, err)
-		e.waitFor(commandFails(parameter, err))
+		e.setCommandStatus(commandFails(parameter, err))
 		if !sleep(e.ctx, pause) {
 			break
 		}
@@ -84,10 +84,10 @@ func (e *evacuator) succeeds(parameter string, run Command, host string) (lines 
 	return nil, false
 }
 
-// waitFor has the record say what the evacuation waits for, in place of what its instances wait for.
+// setCommandStatus has the record say what the evacuation waits for, in place of what its instances wait for.
 // The zero obstacle ends that.
-func (e *evacuator) waitFor(what obstacle) {
+func (e *evacuator) setCommandStatus(what blocker) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.waits = what
+	e.command = what
 }

@@ -14,8 +14,8 @@ import (
 type configuration struct {
 	// reads is how often the records had been read when the configuration was read; -1: it has to be read again.
 	reads int
-	// apart are the nodes that are kept apart from the cluster.
-	apart []string
+	// banned are the nodes that are kept apart from the cluster.
+	banned []string
 	// unrecorded has those of them that have had no record since, and when this process first saw each kept apart.
 	unrecorded map[string]time.Time
 	// disarmed are the maintenance windows, and appeared is when this process saw each of them appear, by host and
@@ -26,17 +26,17 @@ type configuration struct {
 
 func (w *watch) readConfiguration(ctx context.Context) error {
 	c := configuration{unrecorded: map[string]time.Time{}, appeared: map[[2]string]time.Time{}}
-	if _, c.reads = w.s.known.lastRead(); c.reads == w.configuration.reads {
+	if _, c.reads = w.s.cache.lastRead(); c.reads == w.configuration.reads {
 		return nil
 	}
 	var err error
 	if w.s.Power != nil && w.s.Only == nil {
-		if c.apart, err = w.s.Power.BannedRemotes(ctx); err != nil {
+		if c.banned, err = w.s.Power.BannedRemotes(ctx); err != nil {
 			return err
 		}
 	}
-	for _, node := range c.apart {
-		if !slices.Contains(w.configuration.apart, node) {
+	for _, node := range c.banned {
+		if !slices.Contains(w.configuration.banned, node) {
 			c.unrecorded[node] = w.s.Now()
 		} else if since, still := w.configuration.unrecorded[node]; still {
 			c.unrecorded[node] = since
@@ -81,12 +81,12 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 
 // maintenance returns the maintenance window, if any, that keeps the evacuation of a record's host from beginning. host
 // is Nova's name of the host, empty if that is not known.
-func maintenance(disarmed []record.Disarmed, r record.Record, host string) obstacle {
+func maintenance(disarmed []record.Disarmed, r record.Record, host string) blocker {
 	for _, d := range disarmed {
 		// A short name may fit two hosts. Then neither is evacuated.
 		if d.Host == record.AllHosts || identity.Of(r).Matches(d.Host) || identity.Matches(d.Host, host) {
 			return duringMaintenance(d)
 		}
 	}
-	return obstacle{}
+	return blocker{}
 }

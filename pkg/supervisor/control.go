@@ -34,7 +34,7 @@ func (s *Supervisor) Handle(ctx context.Context, request control.Request) contro
 
 // Healthy returns an error if the supervisor's loop is stuck.
 func (s *Supervisor) Healthy() error {
-	if age := s.Now().Sub(time.Unix(0, s.beaten.Load())); age > stuckAfter {
+	if age := s.Now().Sub(time.Unix(0, s.lastBeat.Load())); age > stuckAfter {
 		return fmt.Errorf("the supervisor is stuck: its loop came round %v ago", age.Round(time.Second))
 	}
 	return nil
@@ -60,7 +60,7 @@ func (s *Supervisor) Status() []status.Host { return s.status(context.Background
 // status is Status, with the instances of the hosts if instances is true.
 func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 	hosts := []status.Host{}
-	for _, r := range s.known.all() {
+	for _, r := range s.cache.all() {
 		rec := r.Record
 		var on []status.Instance
 		if c := s.claims.of(r.Host); c != nil {
@@ -93,7 +93,7 @@ func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Ins
 	if r.Phase == record.Returning && r.Failed == 0 || r.Phase == record.Evacuated && r.Skipped == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, observeTime)
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
@@ -128,5 +128,5 @@ func (s *Supervisor) observe(ctx context.Context, r record.Record, service nova.
 	return instances, err
 }
 
-// observeTime bounds the wait for Nova when somebody wants to see instances.
-const observeTime = 8 * time.Second
+// observeTimeout bounds the wait for Nova when somebody wants to see instances.
+const observeTimeout = 8 * time.Second

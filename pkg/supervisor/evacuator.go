@@ -22,13 +22,13 @@ type evacuator struct {
 	fresh   bool             // the evacuation has not begun before, so the guard is asked
 	claimed record.Record    // the record as it was claimed
 	warned  record.PowerSeen // what the log has said of the host's power
-	steps   *steps           // how long it took until the first instance was sent
+	latency *latency         // how long it took until the first instance was sent
 	purged  bool             // the command after the evacuation has purged the host's RPC queue
 
 	// A host can have a second record: see snapshot.otherFirst.
 
-	// doubt is true if the second record says that instances may have been sent unseen.
-	doubt bool
+	// unconfirmed is true if the second record says that instances may have been sent unseen.
+	unconfirmed bool
 	// others is what the records said of the host's return when the work began, by their names.
 	others map[string]record.PowerSeen
 
@@ -36,12 +36,12 @@ type evacuator struct {
 
 	progress evacuate.Progress
 	reported bool // there is progress
-	seen     sourcePower
-	waits    obstacle // the operator's command for which the evacuation waits
+	power    sourcePower
+	command  blocker // the operator's command for which the evacuation waits
 }
 
-func newEvacuator(c *claim, steps *steps) *evacuator {
-	e := &evacuator{claim: c, steps: steps}
+func newEvacuator(c *claim, steps *latency) *evacuator {
+	e := &evacuator{claim: c, latency: steps}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.claimed, c.evacuator = c.record.Record, e
@@ -56,10 +56,10 @@ func (e *evacuator) run() {
 	var beside sync.WaitGroup
 	beside.Go(func() { e.writeProgress(working) })
 	beside.Go(func() { e.watchSource(working, looked) })
-	advised := make(chan advice, 1)
+	advised := make(chan guardResult, 1)
 	if e.fresh { // the guard is asked while the host is identified
 		beside.Go(func() {
-			a, _ := e.s.advice.get(e.ctx) // passes asks again if this failed
+			a, _ := e.s.guardResults.get(e.ctx) // passes asks again if this failed
 			advised <- a
 		})
 	}
@@ -73,25 +73,25 @@ func (e *evacuator) run() {
 		}
 		return
 	}
-	e.steps.did("name", e.s.Now())
-	if e.fresh && !e.passes(host, advised) {
-		e.s.ledgers.giveBack(host)
+	e.latency.mark("name", e.s.Now())
+	if e.fresh && !e.awaitGuard(host, advised) {
+		e.s.ledgers.release(host)
 		e.cancel(nil)
 		beside.Wait()
 		return
 	}
-	e.steps.did("guard", e.s.Now())
+	e.latency.mark("guard", e.s.Now())
 	<-looked // before that the engine would send nothing, and look again only seconds later
-	beside.Go(func() { e.callReserve(working, host) })
+	beside.Go(func() { e.enableReserve(working, host) })
 	engine := e.engine(host, ledger)
 	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.SupportsEvacuation() {
 		engine.UnsupportedHypervisor = h.Type
 	}
 	err := engine.Run(e.ctx)
-	e.s.ledgers.giveBack(host)
+	e.s.ledgers.release(host)
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
 	if (err == nil || returned) && e.stored().Request == "" {
-		lines, ok := e.succeeds("after_evacuation", e.s.Commands.After, host)
+		lines, ok := e.runUntilSuccess("after_evacuation", e.s.Commands.After, host)
 		if e.purged = slices.Contains(lines, QueuePurged); !ok {
 			err, returned = e.ctx.Err(), false
 		}
@@ -113,15 +113,15 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 	forgets := claimed.Request == record.RequestForget
 	var engine *evacuate.Engine
 	engine = &evacuate.Engine{
-		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.doubt, Fenced: e.fenced,
-		Nova: e.s.Nova, Policy: e.s.Policy, PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.May,
+		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.unconfirmed, Fenced: e.fenced,
+		Nova: e.s.Nova, Policy: e.s.Policy, PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
 		Slots: func(destinations int) int {
 			if forgets {
 				return 0
 			}
 			return e.s.slots(claimed.Host, destinations)
 		},
-		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.noteDoubt,
+		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.markUnconfirmed,
 		FencedHosts: func(services []nova.Service) (back, living map[string]bool) {
 			// The doubt is lost with the record, and the host may be recorded again at once. So
 			// the doubt has to be over.
@@ -129,16 +129,16 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 				e.cancel(errForgotten)
 			}
 			cloud := e.s.cloud(services)
-			e.heedOthers(cloud, host)
-			back, living = e.s.back(cloud), e.s.living(cloud)
+			e.mergeDuplicates(cloud, host)
+			back, living = e.s.poweredOn(cloud), e.s.maybeRunning(cloud)
 			living[host] = e.neverOff()
 			return back, living
 		},
-		Ledger: ledger, Log: e.log, CanReturn: e.goesHome, MachineOff: e.machineOff,
+		Ledger: ledger, Log: e.log, CanReturn: e.canReturn, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
-		engine.BeforeFirstRequest = func() { e.succeeds("before_evacuation", before, host) } // the engine sees if the work ends
+		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) } // the engine sees if the work ends
 	}
 	return engine
 }
@@ -147,11 +147,11 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && e.seen.gate != cluster.GateHolds && e.s.machines.neverOff(e.record.Record)
+	return e.s.Power != nil && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
 }
 
-// goesHome returns whether the host is powered on and returns to service after its evacuation.
-func (e *evacuator) goesHome() bool {
+// canReturn returns whether the host is powered on and returns to service after its evacuation.
+func (e *evacuator) canReturn() bool {
 	view := e.s.cluster.last()
 	_, member := view.Nodes[e.node()]
 	return member && e.s.Power != nil && !e.s.KeepOff && !view.Maintenance
@@ -160,7 +160,7 @@ func (e *evacuator) goesHome() bool {
 // fenced returns when the host was fenced, by Nova's clock.
 func (c *claim) fenced(clock history.Clock, told record.NovaMarker) history.FencingTime {
 	r := c.stored().Record
-	return clock.RecordedFencing(r, told, c.s.Machine, c.s.known.appearance(r))
+	return clock.RecordedFencing(r, told, c.s.Machine, c.s.cache.firstSeen(r))
 }
 
 // end writes into the record how the work has ended. err is the engine's, and cause is why the claim ended, if it did.
@@ -170,7 +170,7 @@ func (e *evacuator) end(err, cause error, doubtOver bool) {
 	var superseded *evacuate.SupersededError
 	switch {
 	case err == nil:
-		e.settle()
+		e.finish()
 	case errors.As(err, &superseded):
 		e.log.Warn(err)
 		err := e.update(sameGeneration, func(r *record.Record) { *r = r.CorrectedFrom(superseded.Found, e.s.Now()) })
@@ -181,53 +181,53 @@ func (e *evacuator) end(err, cause error, doubtOver bool) {
 		e.log.Warn("stopped: the record has another owner now")
 	case errors.Is(cause, errForgotten) && !unanswered:
 		e.forget()
-	case errors.Is(cause, errAgain):
+	case errors.Is(cause, errRefenced):
 		e.log.Info("stopped: the host was fenced again; its evacuation starts over")
 		if !unanswered {
-			e.release(anyGeneration, doubtOver)
+			e.releaseClaim(anyGeneration, doubtOver)
 		}
 	case unanswered:
 		// The claim is not released, so that the next owner waits until no request can take effect any more.
 		e.log.Warnf("stopped, and no other controller may continue yet: %v", err)
 	default:
-		e.release(sameGeneration, doubtOver)
+		e.releaseClaim(sameGeneration, doubtOver)
 	}
 }
 
 func (e *evacuator) report(p evacuate.Progress) {
-	e.steps.looked(p, e.log, e.s.Now())
+	e.latency.onProgress(p, e.log, e.s.Now())
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if p.Held > 0 && e.seen.trouble != nil {
-		p.Messages = append(p.Messages, notRefenced(e.record.NodeName(), e.seen.trouble))
+	if p.Held > 0 && e.power.refenceErr != nil {
+		p.Messages = append(p.Messages, notRefenced(e.record.NodeName(), e.power.refenceErr))
 	}
-	if p.Held > 0 && e.seen.neverOff {
+	if p.Held > 0 && e.power.neverOff {
 		p.Messages = append(p.Messages, neverOff(e.record.NodeName()))
 	}
 	e.progress, e.reported = p, true
 	if e.s.Observer != nil {
-		e.s.Observer.Looked(e.record.Record, p)
+		e.s.Observer.OnProgress(e.record.Record, p)
 	}
 }
 
-// says has the record say what the evacuation waits for.
-func (e *evacuator) says(m record.Message) {
+// setStatus has the record say what the evacuation waits for.
+func (e *evacuator) setStatus(m record.Message) {
 	e.report(evacuate.Progress{Messages: []record.Message{m}})
 }
 
-// newestOf returns the record with the latest progress, and with what was seen of the host's power. The
+// withProgress returns the record with the latest progress, and with what was seen of the host's power. The
 // caller holds the claim's mutex.
-func (e *evacuator) newestOf(r record.Record) record.Record {
+func (e *evacuator) withProgress(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
 		r.Counts, r.Status = p.Counts, record.Join(p.Messages...)
 		r = r.WithSourceHold(p.Held > 0 && p.Source.On())
 	}
-	if !e.waits.IsZero() {
-		r.Status = record.Join(e.waits)
+	if !e.command.IsZero() {
+		r.Status = record.Join(e.command)
 	}
-	if e.seen.back.StrongerThan(r.Power) {
-		r, _ = r.WithPowerSeen(e.seen.back, r.Updated)
+	if e.power.power.StrongerThan(r.Power) {
+		r, _ = r.WithPowerSeen(e.power.power, r.Updated)
 	}
 	return r
 }
@@ -245,21 +245,21 @@ func listed(instances []evacuate.Verdict, why map[string]record.Message) []statu
 	return all
 }
 
-// noteDoubt notes in the record that another owner may have sent instances.
-func (e *evacuator) noteDoubt(context.Context) error {
+// markUnconfirmed notes in the record that another owner may have sent instances.
+func (e *evacuator) markUnconfirmed(context.Context) error {
 	return e.update(sameGeneration, func(r *record.Record) { r.Unconfirmed = true })
 }
 
 // writeProgress writes the record every few seconds while it changes, and less often with many hosts.
 func (e *evacuator) writeProgress(ctx context.Context) {
 	written := e.s.Now()
-	var unwritten trouble
-	for range every(ctx, writeEvery, later) {
+	var unwritten failureLog
+	for range every(ctx, progressWriteInterval, afterInterval) {
 		e.mu.Lock()
 		old := e.record
-		next := e.newestOf(old.Record)
+		next := e.withProgress(old.Record)
 		e.mu.Unlock()
-		if next == old.Record || e.s.May() != nil {
+		if next == old.Record || e.s.CheckQuorum() != nil {
 			continue
 		}
 		share := time.Duration(e.s.claims.count()) * writeShare
@@ -271,19 +271,19 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 		// After a conflict the next round of the loop tells whether the record is still ours.
 		s, err := e.s.Records.Replace(ctx, old, next)
 		if err == nil {
-			e.saw(s)
+			e.setRecord(s)
 		}
 		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
-			unwritten.took(err, e.log, "the progress is not written")
+			unwritten.observe(err, e.log, "the progress is not written")
 		}
 	}
 }
 
-// settle writes that the host is evacuated. It tries until it succeeds, the record has another owner, or the supervisor
+// finish writes that the host is evacuated. It tries until it succeeds, the record has another owner, or the supervisor
 // stops.
-func (e *evacuator) settle() {
+func (e *evacuator) finish() {
 	final := e.current()
-	var unwritten trouble
+	var unwritten failureLog
 	for {
 		withdrawn := false
 		err := e.update(sameGeneration, func(r *record.Record) {
@@ -300,7 +300,7 @@ func (e *evacuator) settle() {
 			}
 		})
 		if err == nil && withdrawn {
-			e.log.Info("stopped: " + errWish.Error())
+			e.log.Info("stopped: " + errRequestChanged.Error())
 			return
 		}
 		if err == nil {
@@ -314,17 +314,17 @@ func (e *evacuator) settle() {
 			e.log.Warnf("the host is evacuated, but its record could not be written: %v", err)
 			return
 		}
-		unwritten.took(err, e.log, "the host is evacuated, but the record cannot say so yet")
+		unwritten.observe(err, e.log, "the host is evacuated, but the record cannot say so yet")
 		if !sleep(e.s.running, time.Second) {
 			return
 		}
 	}
 }
 
-// release gives the claim back. doubtOver does not count if the host was fenced again since.
-func (e *evacuator) release(which generation, doubtOver bool) {
+// releaseClaim gives the claim back. doubtOver does not count if the host was fenced again since.
+func (e *evacuator) releaseClaim(which generation, doubtOver bool) {
 	now := e.current()
-	if e.giveBack(which, func(r *record.Record) {
+	if e.release(which, func(r *record.Record) {
 		r.Counts = now.Counts
 		*r = r.Released(doubtOver && r.Gen == now.Gen, e.s.Now())
 	}) {

@@ -42,13 +42,13 @@ func fencings(evacuations []nova.Migration, host string, within time.Duration) i
 	return count
 }
 
-// bound returns what keeps a host from service that was fenced too often.
-func (f Flapping) bound(record, host string, evacuations []nova.Migration) obstacle {
+// check returns what keeps a host from service that was fenced too often.
+func (f Flapping) check(record, host string, evacuations []nova.Migration) blocker {
 	if f.Fencings == 0 {
-		return obstacle{}
+		return blocker{}
 	}
 	if n := fencings(evacuations, host, f.Within); n >= f.Fencings {
 		return flaps(record, n, f.Within)
 	}
-	return obstacle{}
+	return blocker{}
 }

@@ -19,42 +19,42 @@ import (
 )
 
 const (
-	// noticeTime is how long Pacemaker may take to notice that a host died: more than the interval and the timeout of
+	// detectionTimeout is how long Pacemaker may take to notice that a host died: more than the interval and the timeout of
 	// the monitors in the field. If two hosts die at once, Pacemaker may notice the second one that much later.
-	noticeTime = time.Minute
+	detectionTimeout = time.Minute
 	// settleTime is how long an evacuation waits for other hosts to be noticed if nobody can ask them.
 	settleTime = 3 * time.Second
-	// guardLook is how old the guard's view of the cluster may be. Hosts that are claimed together share one view.
-	guardLook = time.Second
+	// guardViewMaxAge is how old the guard's view of the cluster may be. Hosts that are claimed together share one view.
+	guardViewMaxAge = time.Second
 )
 
-// advice is what speaks against new evacuations.
-type advice struct {
+// guardResult is what speaks against new evacuations.
+type guardResult struct {
 	// disarmed are the operators' maintenance windows.
 	disarmed []record.Disarmed
 	// guard is what the guard has against all new evacuations.
-	guard obstacle
+	guard blocker
 	// others are hosts that may have died, too.
 	others unnoticed
-	// came is when all of it was known.
-	came time.Time
+	// at is when all of it was known.
+	at time.Time
 }
 
-// against returns what keeps the evacuation of a record's host from beginning. host is Nova's name of the host.
-func (a advice) against(r record.Record, host string) obstacle {
+// blockerFor returns what keeps the evacuation of a record's host from beginning. host is Nova's name of the host.
+func (a guardResult) blockerFor(r record.Record, host string) blocker {
 	return cmp.Or(maintenance(a.disarmed, r, host), a.guard)
 }
 
-// askAdvice asks for the maintenance windows and for the guard's judgement at once. The guard counts the hosts that
+// evaluateGuard asks for the maintenance windows and for the guard's judgement at once. The guard counts the hosts that
 // are down, and those that may be, in one view of the cluster, so that it misses none.
-func (s *Supervisor) askAdvice(ctx context.Context) (advice, error) {
-	var a advice
+func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
+	var a guardResult
 	asking, ctx := errgroup.WithContext(ctx)
 	if s.Disarmings != nil {
 		asking.Go(func() (err error) { a.disarmed, err = s.Disarmings.Disarmed(ctx); return err })
 	}
 	asking.Go(func() error {
-		now, err := s.snapshot(ctx, guardLook)
+		now, err := s.snapshot(ctx, guardViewMaxAge)
 		if err != nil {
 			return err
 		}
@@ -63,27 +63,27 @@ func (s *Supervisor) askAdvice(ctx context.Context) (advice, error) {
 		return nil
 	})
 	if err := asking.Wait(); err != nil {
-		return advice{}, err
+		return guardResult{}, err
 	}
-	a.came = s.Now()
+	a.at = s.Now()
 	return a, nil
 }
 
 // mayBegin returns what the guard has against new evacuations.
-func (s *Supervisor) mayBegin(ctx context.Context, now snapshot) (obstacle, error) {
+func (s *Supervisor) mayBegin(ctx context.Context, now snapshot) (blocker, error) {
 	if now.view.Maintenance {
 		return inMaintenance(), nil
 	}
-	if storm := s.Guard.storm(now.down(*s.awake.Load(), s.Now())); !storm.IsZero() {
+	if storm := s.Guard.storm(now.down(*s.aliveComputes.Load(), s.Now())); !storm.IsZero() {
 		s.stormed.Store(s.Now().UnixNano())
 		return storm, nil
 	}
 	if s.justStormed(now.records) {
-		return stormedLately(s.Guard.Calm), nil
+		return stormedLately(s.Guard.Cooldown), nil
 	}
 	missing, err := s.Nova.MissingServices(ctx)
 	if err != nil || len(missing) == 0 {
-		return obstacle{}, err
+		return blocker{}, err
 	}
 	return serviceMissing(missing), nil
 }
@@ -95,7 +95,7 @@ func (s *Supervisor) justStormed(records []cib.Stored) bool {
 	if last == 0 && slices.ContainsFunc(records, func(r cib.Stored) bool { return r.Hold == record.HeldByGuard }) {
 		last = s.began.UnixNano()
 	}
-	return last != 0 && s.Now().Sub(time.Unix(0, last)) < s.Guard.Calm
+	return last != 0 && s.Now().Sub(time.Unix(0, last)) < s.Guard.Cooldown
 }
 
 // unnoticed is about hosts that may have died together with a fenced one, although the cluster or
@@ -113,7 +113,7 @@ type unnoticed struct {
 // hosts may be down. Nova may also start instances on a dead host that it still has as up. They would wait there
 // until that host, too, is evacuated and boots.
 func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
-	fencedLately := func(c *claim) bool { return s.Now().Sub(s.fencedBy(c.stored().Record)) < noticeTime }
+	fencedLately := func(c *claim) bool { return s.Now().Sub(s.fencedBy(c.stored().Record)) < detectionTimeout }
 	if !slices.ContainsFunc(s.claims.all(), fencedLately) {
 		return unnoticed{}
 	}
@@ -131,7 +131,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 			nodes[name] = ""
 		}
 	}
-	answers, err := s.answers(ctx, nodes)
+	answers, err := s.probeAll(ctx, nodes)
 	if err != nil {
 		return unasked
 	}
@@ -150,33 +150,33 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 	}
 	switch {
 	case silent > 0 && !s.Guard.storm(now.down(nil, s.Now())).IsZero():
-		return unnoticed{noticeTime, silent, true}
+		return unnoticed{detectionTimeout, silent, true}
 	case believed > 0:
-		return unnoticed{noticeTime, believed, false}
+		return unnoticed{detectionTimeout, believed, false}
 	}
 	return unnoticed{}
 }
 
-// passes waits until nothing speaks against the evacuation any more, and returns true. If an operator or the guard is
+// awaitGuard waits until nothing speaks against the evacuation any more, and returns true. If an operator or the guard is
 // against it, the record is held, the claim is given back, and passes returns false. host is Nova's name of the host.
 // advised gives the advice that was asked for while the host was looked up in Nova.
-func (e *evacuator) passes(host string, advised <-chan advice) bool {
+func (e *evacuator) awaitGuard(host string, advised <-chan guardResult) bool {
 	fenced := e.s.fencedBy(e.stored().Record)
 	if now := e.s.Now(); fenced.After(now) { // the clock of the hook's controller is ahead
 		fenced = now
 	}
 	if e.s.EvacuateDelay > settleTime {
-		e.says(delayed(e.s.EvacuateDelay))
+		e.setStatus(delayed(e.s.EvacuateDelay))
 	}
 	sleep(e.ctx, fenced.Add(e.s.EvacuateDelay).Sub(e.s.Now()))
 	a, err := <-advised, error(nil)
-	if e.s.Now().Sub(a.came) > guardLook {
-		a, err = e.s.advice.get(e.ctx)
+	if e.s.Now().Sub(a.at) > guardViewMaxAge {
+		a, err = e.s.guardResults.get(e.ctx)
 	}
-	for ; e.ctx.Err() == nil; a, err = e.s.advice.get(e.ctx) {
+	for ; e.ctx.Err() == nil; a, err = e.s.guardResults.get(e.ctx) {
 		pause := time.Second
 		begins := fenced.Add(a.others.least)
-		against := a.against(e.stored().Record, host)
+		against := a.blockerFor(e.stored().Record, host)
 		if err == nil && !against.IsZero() {
 			if err = e.hold(record.HeldByGuard, against); err == nil {
 				return false
@@ -184,9 +184,9 @@ func (e *evacuator) passes(host string, advised <-chan advice) bool {
 		}
 		switch left := begins.Sub(e.s.Now()); {
 		case err != nil:
-			e.says(evacuate.ErrorMessage(err))
+			e.setStatus(evacuate.ErrorMessage(err))
 		case left > 0:
-			e.says(maybeMore(a.others, begins))
+			e.setStatus(otherHostsUnreachable(a.others, begins))
 			pause = min(left, pause)
 		default:
 			return true
@@ -197,7 +197,7 @@ func (e *evacuator) passes(host string, advised <-chan advice) bool {
 }
 
 // hold has the record held, and gives the claim back. It is no error if the claim is lost.
-func (e *evacuator) hold(by record.Hold, because obstacle) error {
+func (e *evacuator) hold(by record.Hold, because blocker) error {
 	e.setReleasing(true)
 	err := e.update(sameGeneration, func(r *record.Record) {
 		*r = held(*r, by, because, e.s.Now())
@@ -211,8 +211,8 @@ func (e *evacuator) hold(by record.Hold, because obstacle) error {
 	return nil
 }
 
-// awake returns the hosts of records, by Nova's names, whose nova-compute is alive.
-func (w *watch) awake(records []cib.Stored, now snapshot) map[string]bool {
+// aliveComputes returns the hosts of records, by Nova's names, whose nova-compute is alive.
+func (w *watch) aliveComputes(records []cib.Stored, now snapshot) map[string]bool {
 	awake := map[string]bool{}
 	for _, r := range records {
 		m := now.cloud.Of(r.Record)

@@ -110,13 +110,13 @@ func TestTheBoundsOfTheGuard(t *testing.T) {
 	for _, c := range []struct {
 		guard Guard
 		down  int
-		want  obstacle
+		want  blocker
 	}{
-		{Guard{}, 10, obstacle{}},
-		{Guard{Share: 100}, 10, obstacle{}},
-		{Guard{Share: 50}, 5, obstacle{}},
+		{Guard{}, 10, blocker{}},
+		{Guard{Share: 100}, 10, blocker{}},
+		{Guard{Share: 50}, 5, blocker{}},
 		{Guard{Share: 50}, 6, tooLargeShare(outage{unnamed: 6, all: 10}, 50)},
-		{Guard{Hosts: 2}, 2, obstacle{}},
+		{Guard{Hosts: 2}, 2, blocker{}},
 		{Guard{Hosts: 2}, 3, tooManyHosts(outage{unnamed: 3, all: 10}, 2)},
 		{Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(outage{unnamed: 3, all: 10}, 20)},
 	} {
@@ -138,16 +138,16 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		known func(*Supervisor, *snapshot) // changes a cloud with which all is well
-		waits obstacle
+		waits blocker
 	}{
-		{"all is well", func(*Supervisor, *snapshot) {}, obstacle{}},
+		{"all is well", func(*Supervisor, *snapshot) {}, blocker{}},
 		{"the cluster is in maintenance mode", func(_ *Supervisor, now *snapshot) { now.view.Maintenance = true }, inMaintenance()},
 		{"too many hosts are down", func(s *Supervisor, now *snapshot) {
 			s.Guard.Share = 50
 			now.cloud = identity.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
 		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
 		{"too many were a moment ago", func(s *Supervisor, _ *snapshot) {
-			s.Guard.Calm = time.Minute
+			s.Guard.Cooldown = time.Minute
 			s.stormed.Store(t0.Add(-time.Second).UnixNano())
 		}, stormedLately(time.Minute)},
 		{"no conductor runs", func(s *Supervisor, _ *snapshot) { s.Nova = lacking{services: []string{"nova-conductor"}} },
@@ -155,7 +155,7 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, now := &Supervisor{Options: Options{Nova: lacking{}, Now: func() time.Time { return t0 }}}, snapshot{}
-			s.awake.Store(&map[string]bool{})
+			s.aliveComputes.Store(&map[string]bool{})
 			c.known(s, &now)
 			if got, err := s.mayBegin(t.Context(), now); got != c.waits || err != nil {
 				t.Errorf("%#v, %v; expected %#v", got, err, c.waits)

@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// knownRecords are the records as they were read last.
-type knownRecords struct {
+// recordCache are the records as they were read last.
+type recordCache struct {
 	mu      sync.Mutex
 	records []cib.Stored
 	// read is when the records were read last, and reads how often they were read.
@@ -27,9 +27,9 @@ type knownRecords struct {
 	// appeared is when this process saw each fencing appear in the records. A fencing whose record is gone stays
 	// here, because the CIB may show the record again.
 	appeared map[fencing]history.FirstSeen
-	// letIn has the last witness of each record whose host was let in. The CIB may go back in time and show the
+	// returned has the last witness of each record whose host was let in. The CIB may go back in time and show the
 	// record again, although the host is alive.
-	letIn      map[life]record.NovaMarker
+	returned   map[outageID]record.NovaMarker
 	reappeared []cib.Stored // records that the CIB shows again in this way
 	// vanished are the records that have disappeared from the CIB, as they were last seen, until they have been compared
 	// with Nova. onVanish is signalled for each.
@@ -37,24 +37,24 @@ type knownRecords struct {
 	onVanish wakeup
 }
 
-// life is the time from a host's first fencing until it is let in. All of it has one record.
-type life struct{ host, id string }
+// outageID is the time from a host's first fencing until it is let in. All of it has one record.
+type outageID struct{ host, id string }
 
-func lifeOf(r record.Record) life { return life{r.Host, r.ID} }
+func outageOf(r record.Record) outageID { return outageID{r.Host, r.ID} }
 
 // fencing identifies one fencing of a host.
 type fencing struct {
-	life
+	outageID
 	gen   int
 	since int64
 }
 
-func fencingOf(r record.Record) fencing { return fencing{lifeOf(r), r.Gen, r.Since.Unix()} }
+func fencingOf(r record.Record) fencing { return fencing{outageOf(r), r.Gen, r.Since.Unix()} }
 
-// take takes in the records, and remembers those that are gone because their hosts were let in. asked is when the CIB
+// update takes in the records, and remembers those that are gone because their hosts were let in. asked is when the CIB
 // was asked for the records, and now is when it had answered. take returns the records without those of hosts that
 // were let in before: see deleteReappeared.
-func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.Stored {
+func (k *recordCache) update(records []cib.Stored, asked, now time.Time) []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.reads++
@@ -65,7 +65,7 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 		if _, known := k.appeared[fencingOf(r.Record)]; !known {
 			k.appeared[fencingOf(r.Record)] = history.FirstSeen{After: k.read, Before: now}
 			// If a host dies while its old record is there again, the hook counts on from that record's generation.
-			delete(k.letIn, lifeOf(r.Record))
+			delete(k.returned, outageOf(r.Record))
 		}
 	}
 	k.read = asked
@@ -74,16 +74,16 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 			continue
 		}
 		if !r.Unfinished() {
-			k.letIn[lifeOf(r.Record)] = r.NovaMarker()
+			k.returned[outageOf(r.Record)] = r.NovaMarker()
 		}
 		if r.Request != record.RequestForget {
 			k.vanished[r.Host] = r
-			k.onVanish.give()
+			k.onVanish.signal()
 		}
 	}
 	k.reappeared, k.records = nil, nil
 	for _, r := range records {
-		if then, known := k.letIn[lifeOf(r.Record)]; known && r.Err == nil && !r.NovaMarker().LaterThan(then) {
+		if then, known := k.returned[outageOf(r.Record)]; known && r.Err == nil && !r.NovaMarker().LaterThan(then) {
 			k.reappeared = append(k.reappeared, r)
 			continue
 		}
@@ -92,8 +92,8 @@ func (k *knownRecords) take(records []cib.Stored, asked, now time.Time) []cib.St
 	return k.records
 }
 
-// told takes in whether the records have changed since the store said so last.
-func (k *knownRecords) told(changed bool, now time.Time) {
+// onNotification takes in whether the records have changed since the store said so last.
+func (k *recordCache) onNotification(changed bool, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if changed {
@@ -104,35 +104,35 @@ func (k *knownRecords) told(changed bool, now time.Time) {
 }
 
 // all returns the records as they were read last. The caller must not change them.
-func (k *knownRecords) all() []cib.Stored {
+func (k *recordCache) all() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.records
 }
 
 // lastRead returns when the records were read last, and how often they were.
-func (k *knownRecords) lastRead() (at time.Time, reads int) {
+func (k *recordCache) lastRead() (at time.Time, reads int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.read, k.reads
 }
 
-// again returns the records that the CIB shows again although their hosts were let in.
-func (k *knownRecords) again() []cib.Stored {
+// reappearedRecords returns the records that the CIB shows again although their hosts were let in.
+func (k *recordCache) reappearedRecords() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.reappeared
 }
 
 // vanishedRecords returns the records that have disappeared and were not compared with Nova yet, ordered by host.
-func (k *knownRecords) vanishedRecords() []cib.Stored {
+func (k *recordCache) vanishedRecords() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.SortedFunc(maps.Values(k.vanished), func(a, b cib.Stored) int { return cmp.Compare(a.Host, b.Host) })
 }
 
 // dropVanished forgets vanished records that have been restored, or were deleted on purpose.
-func (k *knownRecords) dropVanished(records []cib.Stored) {
+func (k *recordCache) dropVanished(records []cib.Stored) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range records {
@@ -142,15 +142,15 @@ func (k *knownRecords) dropVanished(records []cib.Stored) {
 	}
 }
 
-// notLetIn forgets that the host of a record was let in.
-func (k *knownRecords) notLetIn(r record.Record) {
+// forgetReturn forgets that the host of a record was let in.
+func (k *recordCache) forgetReturn(r record.Record) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	delete(k.letIn, lifeOf(r))
+	delete(k.returned, outageOf(r))
 }
 
-// appearance returns when this process saw the fencing of a record appear.
-func (k *knownRecords) appearance(r record.Record) history.FirstSeen {
+// firstSeen returns when this process saw the fencing of a record appear.
+func (k *recordCache) firstSeen(r record.Record) history.FirstSeen {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.appeared[fencingOf(r)]
@@ -159,7 +159,7 @@ func (k *knownRecords) appearance(r record.Record) history.FirstSeen {
 // fencedBy returns the latest moment, by this machine's clock, at which the host of a record can have been fenced.
 // fencedAt may be earlier, by the pause between two reads. If nobody can tell, both are the same.
 func (s *Supervisor) fencedBy(r record.Record) time.Time {
-	if seen := s.known.appearance(r); !seen.After.IsZero() && (r.StampedBy == "" || r.StampedBy != s.Machine) {
+	if seen := s.cache.firstSeen(r); !seen.After.IsZero() && (r.StampedBy == "" || r.StampedBy != s.Machine) {
 		return seen.Before
 	}
 	return s.fencedAt(r)
@@ -167,7 +167,7 @@ func (s *Supervisor) fencedBy(r record.Record) time.Time {
 
 // fencedAt returns the earliest moment, by this machine's clock, at which the host of a record can have been fenced.
 func (s *Supervisor) fencedAt(r record.Record) time.Time {
-	switch seen := s.known.appearance(r); {
+	switch seen := s.cache.firstSeen(r); {
 	case r.StampedBy == s.Machine && r.StampedBy != "", seen.After.IsZero() && r.Since.Before(seen.Before):
 		return r.Since
 	case seen.After.IsZero():
@@ -180,7 +180,7 @@ func (s *Supervisor) fencedAt(r record.Record) time.Time {
 // deleteReappeared deletes the records that are there again although their hosts were let in: the CIB went back in
 // time. If Nova still has a host forced down, or disabled by us, the host was not let in, and its record stays.
 func (s *Supervisor) deleteReappeared(ctx context.Context) error {
-	again := s.known.again()
+	again := s.cache.reappearedRecords()
 	if len(again) == 0 {
 		return nil
 	}
@@ -189,12 +189,12 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range again {
-		out := slices.ContainsFunc(toldOf(s.cloud(services), r.Record),
+		out := slices.ContainsFunc(servicesOf(s.cloud(services), r.Record),
 			func(service nova.Service) bool {
 				return service.ForcedDown || !service.Enabled && service.DisabledByUs()
 			})
 		if out {
-			s.known.notLetIn(r.Record)
+			s.cache.forgetReturn(r.Record)
 			s.reread()
 			continue
 		}

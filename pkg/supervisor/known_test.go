@@ -11,12 +11,12 @@ import (
 
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	k := knownRecords{appeared: map[fencing]history.FirstSeen{}, letIn: map[life]record.NovaMarker{}}
-	counts := func(r record.Record) bool { return len(k.take([]cib.Stored{{Record: r}}, now, now)) == 1 }
+	k := recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{}}
+	counts := func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)
 	counts(first.NextGeneration("", record.Stamp{At: now.Add(time.Minute)}).Finished(now))
-	k.take(nil, now, now) // the host has returned
+	k.update(nil, now, now) // the host has returned
 	if counts(first) {
 		t.Error("the old record counts")
 	}

@@ -20,25 +20,25 @@ import (
 )
 
 const (
-	// lossEvery is the pause between two looks at hosts that lack a record. lossOver is the pause if all hosts that are
+	// lossPollInterval is the pause between two looks at hosts that lack a record. lossIdleInterval is the pause if all hosts that are
 	// away have one. Such a host may come back and die again: then nova-evac has to have seen that it was back.
-	lossEvery, lossOver = 5 * time.Second, 30 * time.Second
-	// lossLeast is the least time from one look to the next, however many alerts come.
-	lossLeast = 500 * time.Millisecond
-	// countLife is how long the number of instances on a dead host is kept.
-	countLife = time.Minute
+	lossPollInterval, lossIdleInterval = 5 * time.Second, 30 * time.Second
+	// minLossPollInterval is the least time from one look to the next, however many alerts come.
+	minLossPollInterval = 500 * time.Millisecond
+	// countMaxAge is how long the number of instances on a dead host is kept.
+	countMaxAge = time.Minute
 	// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off. Nova's
 	// report_interval is 10 seconds by default.
 	missedBeats = 25 * time.Second
 )
 
-// FencingEnded takes in an alert that a fencing is over. The supervisor asks the cluster how the fencing has ended.
-func (s *Supervisor) FencingEnded() { s.fencingEnded.give() }
+// OnFencingEnded takes in an alert that a fencing is over. The supervisor asks the cluster how the fencing has ended.
+func (s *Supervisor) OnFencingEnded() { s.fencingEnded.signal() }
 
 // changed notes that the cluster's configuration or its membership may have changed.
 func (s *Supervisor) changed() {
 	s.coverageStale.Store(true)
-	s.clusterChanged.give()
+	s.clusterChanged.signal()
 }
 
 // lossWatch looks after the compute hosts that the cluster has lost or fenced, and that have no record. It names them to
@@ -50,13 +50,13 @@ type lossWatch struct {
 	alive, settled, answered map[string]time.Time
 	// lost are the nodes that the cluster has lost, and that have not been back since.
 	lost map[string]loss
-	// comebacks are the hosts whose guests may be off, by node.
-	comebacks map[string]*comeback
+	// reboots are the hosts whose guests may be off, by node.
+	reboots map[string]*reboot
 	// coverage is the cluster's configuration as it was at covered. disarmed is read when it is needed; nil: not yet.
 	coverage cluster.Coverage
 	covered  time.Time
 	disarmed []record.Disarmed
-	counts   map[string]headcount
+	counts   map[string]instanceCount
 	// heartbeats are those of the other hosts, by the node of a host with a watchdog.
 	heartbeats map[string]history.Heartbeats
 	// away is true while a host is not back that the watch has looked at. awaits is true while one may soon be named.
@@ -65,8 +65,8 @@ type lossWatch struct {
 	states map[string]unfenced
 }
 
-// headcount is how many instances Nova had on a host at a moment, and how many of them it took for running.
-type headcount struct {
+// instanceCount is how many instances Nova had on a host at a moment, and how many of them it took for running.
+type instanceCount struct {
 	n, running int
 	at         time.Time
 }
@@ -75,33 +75,33 @@ type headcount struct {
 // is over, soon after another change, and now and then.
 func (s *Supervisor) watchUnfenced(ctx context.Context) {
 	w := &lossWatch{s: s, alive: map[string]time.Time{}, settled: map[string]time.Time{}, answered: map[string]time.Time{},
-		lost: map[string]loss{}, comebacks: map[string]*comeback{}, counts: map[string]headcount{},
+		lost: map[string]loss{}, reboots: map[string]*reboot{}, counts: map[string]instanceCount{},
 		heartbeats: map[string]history.Heartbeats{}}
-	var failing trouble
+	var failing failureLog
 	for told := (time.Time{}); ; {
 		looked := s.Now()
-		err := w.look(ctx)
-		failing.took(err, s.Log, "look after hosts that the cluster has lost")
-		if w.rest(ctx, w.pause(err, told)) {
+		err := w.poll(ctx)
+		failing.observe(err, s.Log, "look after hosts that the cluster has lost")
+		if w.awaitWakeup(ctx, w.pause(err, told)) {
 			told = s.Now()
 		}
 		// Pacemaker may repeat a fencing that is refused at once, again and again without a pause.
-		if !sleep(ctx, lossLeast-s.Now().Sub(looked)) {
+		if !sleep(ctx, minLossPollInterval-s.Now().Sub(looked)) {
 			return
 		}
 	}
 }
 
-// rest waits until the pause is over, or workingTick if the cluster changes: an evacuation changes the CIB every few
+// awaitWakeup waits until the pause is over, or busyPollInterval if the cluster changes: an evacuation changes the CIB every few
 // seconds. It returns true at once if a fencing ends.
-func (w *lossWatch) rest(ctx context.Context, pause time.Duration) (ended bool) {
+func (w *lossWatch) awaitWakeup(ctx context.Context, pause time.Duration) (ended bool) {
 	began, changes := w.s.Now(), w.s.clusterChanged
 	for {
 		select {
 		case <-w.s.fencingEnded:
 			return true
 		case <-changes:
-			pause, changes = min(pause, workingTick), nil
+			pause, changes = min(pause, busyPollInterval), nil
 		case <-time.After(pause - w.s.Now().Sub(began)):
 			return false
 		case <-ctx.Done():
@@ -115,25 +115,25 @@ func (w *lossWatch) rest(ctx context.Context, pause time.Duration) (ended bool) 
 func (w *lossWatch) pause(err error, told time.Time) time.Duration {
 	switch {
 	case w.s.Now().Sub(told) < settling:
-		return lossLeast // the cluster may not show all of it yet
+		return minLossPollInterval // the cluster may not show all of it yet
 	case err != nil, w.awaits, len(*w.s.unfenced.Load()) > 0:
-		return lossEvery
-	case len(w.comebacks) > 0, !w.s.cluster.hears() && !w.away:
-		return workingTick
-	case w.unfencing(): // only the controller that has its connection gets an alert of a remote node's death
-		return workingTick
+		return lossPollInterval
+	case len(w.reboots) > 0, !w.s.cluster.receivesAlerts() && !w.away:
+		return busyPollInterval
+	case w.fencingImpossible(): // only the controller that has its connection gets an alert of a remote node's death
+		return busyPollInterval
 	case w.away:
-		return lossOver
+		return lossIdleInterval
 	}
-	return rarely
+	return idlePollInterval
 }
 
-// unfencing reports whether the cluster would not fence a host that dies now.
-func (w *lossWatch) unfencing() bool {
+// fencingImpossible reports whether the cluster would not fence a host that dies now.
+func (w *lossWatch) fencingImpossible() bool {
 	return len(w.coverage.Nodes) > 0 && (w.coverage.FencingOff || w.coverage.OutlivesQuorum && !w.s.cluster.last().Quorum)
 }
 
-func (w *lossWatch) look(ctx context.Context) error {
+func (w *lossWatch) poll(ctx context.Context) error {
 	first := w.covered.IsZero()
 	if err := w.readCoverage(ctx); err != nil {
 		return err
@@ -151,12 +151,12 @@ func (w *lossWatch) look(ctx context.Context) error {
 	states, away := map[string]unfenced{}, map[string]bool{}
 	name := func(node string, state unfenced, h status.Host) {
 		states[node], hosts = state, append(hosts, h)
-		w.tell(node, state, h)
+		w.notify(node, state, h)
 	}
 	w.away = false
 	for _, l := range all {
-		away[l.name] = !l.back()
-		w.away = w.away || !l.back()
+		away[l.name] = !l.online()
+		w.away = w.away || !l.online()
 		state := l.judge()
 		if before := w.states[l.name]; state == awaited && before > awaited && before != rebooted {
 			state = before // Pacemaker fences a dead remote node again after each attempt to connect
@@ -172,7 +172,7 @@ func (w *lossWatch) look(ctx context.Context) error {
 			name(l.name, state, w.status(ctx, l, state))
 		}
 	}
-	off, err := w.lookAtComebacks(ctx, away)
+	off, err := w.pollReboots(ctx, away)
 	for _, node := range slices.Sorted(maps.Keys(off)) {
 		name(node, rebooted, off[node])
 	}
@@ -194,8 +194,8 @@ func (w *lossWatch) excused(ctx context.Context, l unfencedHost) bool {
 	return w.s.cluster.last().Maintenance || l.node.Maintenance || w.isDisarmed(ctx, l.plug, l.name)
 }
 
-// tell tells operators about a host whose state has changed since the last look, if they can help.
-func (w *lossWatch) tell(node string, state unfenced, h status.Host) {
+// notify tells operators about a host whose state has changed since the last look, if they can help.
+func (w *lossWatch) notify(node string, state unfenced, h status.Host) {
 	if state == w.states[node] || state == confirmedEarly || state == confirmedOff {
 		return
 	}
@@ -224,7 +224,7 @@ func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 			return false
 		}
 		f, _ := l.fenced()
-		if of := cib.Plugged(w.s.known.all(), w.coverage.Nodes[l.name].Plug, l.name); len(of) > 0 {
+		if of := cib.Plugged(w.s.cache.all(), w.coverage.Nodes[l.name].Plug, l.name); len(of) > 0 {
 			// The ordinary case. A supervisor that starts cannot tell which of two clocks has stamped what.
 			if l.record = &of[0]; l.recorded() || f.Completed.Before(w.s.began) {
 				w.settled[l.name] = f.Completed
@@ -239,10 +239,10 @@ func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedHost, error) {
 	members := slices.ContainsFunc(slices.Collect(maps.Values(w.coverage.Nodes)), func(c cluster.Cover) bool { return c.Member })
 	maps.DeleteFunc(w.lost, func(node string, _ loss) bool { _, compute := w.coverage.Nodes[node]; return !compute })
-	if !w.unfencing() && !w.coverage.OutlivesQuorum && !members && len(w.lost) == 0 {
+	if !w.fencingImpossible() && !w.coverage.OutlivesQuorum && !members && len(w.lost) == 0 {
 		return all, nil
 	}
-	view, err := w.s.view(ctx, workingTick)
+	view, err := w.s.view(ctx, busyPollInterval)
 	if err != nil {
 		return nil, err
 	}
@@ -291,7 +291,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	var view cluster.View
 	var services []nova.Service
 	var unasked error
-	records, most := w.s.known.all(), workingTick
+	records, most := w.s.cache.all(), busyPollInterval
 	if fresh {
 		most = 0
 	}
@@ -308,10 +308,10 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	for n := range all {
 		l := &all[n]
 		l.cover, l.lost, l.quorum = w.coverage.Nodes[l.name], w.lost[l.name], view.Quorum
-		l.plug, l.node, l.asked, l.clock = l.cover.Plug, view.Nodes[l.name], unasked == nil, cloud.Clock
+		l.plug, l.node, l.novaAnswered, l.clock = l.cover.Plug, view.Nodes[l.name], unasked == nil, cloud.Clock
 		l.now = w.s.Now()
 		l.nova = cloud.Named(l.plug)
-		l.othersHeard = l.cover.Watchdog && l.told() && w.othersHeard(l.name, l.nova.Service, services)
+		l.othersHeard = l.cover.Watchdog && l.novaKnows() && w.othersHeard(l.name, l.nova.Service, services)
 		if of := cib.Plugged(records, l.plug, l.name); len(of) > 0 {
 			l.record = &of[0]
 		}
@@ -320,13 +320,13 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 			nodes[l.name] = l.nova.Service.Host
 		}
 	}
-	answers, err := w.s.answers(ctx, nodes)
+	answers, err := w.s.probeAll(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
 	for n := range all {
 		l := &all[n]
-		l.answer, l.silent = answers[l.name], w.s.machines.isOff(l.name, w.s.Now())
+		l.answer, l.silent = answers[l.name], w.s.probes.isOff(l.name, w.s.Now())
 		w.remember(l)
 	}
 	return all, nil
@@ -355,11 +355,11 @@ func (w *lossWatch) remember(l *unfencedHost) {
 	}
 	l.answered = fenced && w.answered[l.name].Equal(f.Completed)
 	switch {
-	case l.back():
+	case l.online():
 		_, named := w.states[l.name]
 		mayHaveBooted := named || fenced && !old || l.cover.Member && !l.lost.at.IsZero()
-		if mayHaveBooted && l.record == nil && w.comebacks[l.name] == nil {
-			w.comebacks[l.name] = &comeback{lost: l.since(), back: l.now}
+		if mayHaveBooted && l.record == nil && w.reboots[l.name] == nil {
+			w.reboots[l.name] = &reboot{lost: l.since(), back: l.now}
 		}
 		if len(l.fencings) > 0 {
 			w.alive[l.name] = l.fencings[0].Completed
@@ -385,16 +385,16 @@ func (u unfencedHost) since() time.Time {
 }
 
 // count returns the instances that Nova has on a host; zero: nobody knows.
-func (w *lossWatch) count(ctx context.Context, l unfencedHost) headcount {
-	if !l.asked || l.nova.State != identity.Unique {
-		return headcount{}
+func (w *lossWatch) count(ctx context.Context, l unfencedHost) instanceCount {
+	if !l.novaAnswered || l.nova.State != identity.Unique {
+		return instanceCount{}
 	}
 	host := l.nova.Service.Host
-	if w.s.Now().Sub(w.counts[host].at) >= countLife {
+	if w.s.Now().Sub(w.counts[host].at) >= countMaxAge {
 		if there, err := w.s.Nova.Servers(ctx, host); err == nil {
 			n := len(there)
 			running := slices.DeleteFunc(there, func(i nova.Server) bool { return !i.Partial && i.VMState != "active" })
-			w.counts[host] = headcount{n, len(running), w.s.Now()}
+			w.counts[host] = instanceCount{n, len(running), w.s.Now()}
 		}
 	}
 	return w.counts[host]
@@ -402,14 +402,14 @@ func (w *lossWatch) count(ctx context.Context, l unfencedHost) headcount {
 
 func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) status.Host {
 	host, instances := l.plug, -1
-	if l.asked && l.nova.State == identity.Unique {
+	if l.novaAnswered && l.nova.State == identity.Unique {
 		host = l.nova.Service.Host
 	}
 	if known := w.count(ctx, l); !known.at.IsZero() {
 		instances = known.n
 	}
 	h := status.Host{Host: host, Phase: status.Unfenced, Cause: state.cause(), Since: l.since(), Updated: l.since(),
-		WaitingFor: record.Join(state.words(l.name, host, instances)).String()}
+		WaitingFor: record.Join(state.message(l.name, host, instances)).String()}
 	if len(l.fencings) > 0 {
 		h.Updated = l.fencings[0].Completed
 	}

@@ -67,8 +67,8 @@ func (f *failures) questions() int {
 func (w *world) ends(f cluster.Fencing) {
 	w.failures.add(f)
 	for _, p := range w.running {
-		p.Happened(true)
-		p.FencingEnded()
+		p.OnClusterEvent(true)
+		p.OnFencingEnded()
 	}
 	synctest.Wait()
 	time.Sleep(time.Second)
@@ -192,7 +192,7 @@ func TestFencingsThatAreRefusedWithoutAPauseAreNoLoad(t *testing.T) {
 		for range 200 {
 			w.failures.add(cluster.Fencing{Failed: true})
 			for _, p := range w.running {
-				p.FencingEnded()
+				p.OnFencingEnded()
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
@@ -210,7 +210,7 @@ func withoutFencing(t *testing.T, test func(w *world)) {
 			return cluster.Coverage{FencingOff: true, Option: "stonith-enabled",
 				Nodes: map[string]cluster.Cover{"compute-1": {Plug: "compute-1", Hooked: true}}}, nil
 		}
-		w.start("ctl1").Happened(true)
+		w.start("ctl1").OnClusterEvent(true)
 		time.Sleep(time.Minute)
 		test(w)
 	})
@@ -244,7 +244,7 @@ func TestLostWithoutFencing(t *testing.T) {
 func TestLostHostsCostAnIdleClusterLittle(t *testing.T) {
 	unfenceable(t, 12, func(w *world) {
 		for _, p := range w.running {
-			p.Happened(true)
+			p.OnClusterEvent(true)
 		}
 		time.Sleep(10 * time.Minute)
 		views := w.members.count()

@@ -25,12 +25,12 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 		{"it was off, and is on again", record.PowerOn, []cluster.ProbeResult{silent, silent, silent, on}, true, false},
 		{"it is on by its record, and nobody has asked it", record.PowerOn, nil, false, false},
 	} {
-		m := machines{silences: map[string]silence{}, off: map[fencing]time.Time{}}
+		m := probeHistory{silences: map[string]silence{}, off: map[fencing]time.Time{}}
 		r := record.Record{Host: "compute-1", Gen: 1, Power: c.back}
 		for n, answer := range c.answers {
-			now := time.Unix(0, 0).Add(time.Duration(n) * watchEvery)
-			m.answered(r.Host, answer, now)
-			m.answeredFenced(r, answer.On(), m.isOff(r.Host, now), n < 3, now)
+			now := time.Unix(0, 0).Add(time.Duration(n) * watchInterval)
+			m.observe(r.Host, answer, now)
+			m.observeFenced(r, answer.On(), m.isOff(r.Host, now), n < 3, now)
 		}
 		if m.wasOff(r) != c.wasOff || m.neverOff(r) != c.neverOff {
 			t.Errorf("%s: was off %v, was never off %v", c.name, m.wasOff(r), m.neverOff(r))
@@ -58,7 +58,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 		{"another cluster has just fenced it", down("rack-1", "rackctl1/a", lately), true},
 		{"an operator has forced it down", nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: "broken"}, false},
 	} {
-		if may := s.living(identity.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
+		if may := s.maybeRunning(identity.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
 			t.Errorf("%s: %v", c.name, may)
 		}
 	}
@@ -69,7 +69,7 @@ func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
 	if !e.neverOff() {
 		t.Error("nobody has seen it off")
 	}
-	if e.seen.gate = cluster.GateHolds; e.neverOff() {
+	if e.power.gate = cluster.GateHolds; e.neverOff() {
 		t.Error("the gate says that it has booted")
 	}
 }

@@ -21,7 +21,7 @@ import (
 // messages returns all that obstacle.go and remaining_messages.go can say, with the names of its functions.
 func messages() []struct {
 	name string
-	says obstacle
+	says blocker
 } {
 	silent := nova.Service{Host: "compute-1.old", ID: "6f0c8a52", Updated: t0.Add(-time.Hour)}
 	several := identity.Match{Name: "compute-1", Service: silent, Candidates: []nova.Service{silent, {Host: "compute-1.new"}}}
@@ -33,7 +33,7 @@ func messages() []struct {
 	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
 	return []struct {
 		name string
-		says obstacle
+		says blocker
 	}{
 		{"inMaintenance", resumable(inMaintenance(), "compute-1")},
 		{"tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50), "compute-1")},
@@ -55,7 +55,7 @@ func messages() []struct {
 		{"powerInMaintenance", powerInMaintenance()},
 		{"queuedHere", queuedHere("web-1", "compute-2", "compute-1")},
 		{"comingHere", comingHere("web-1", "compute-2", "compute-1")},
-		{"unreadMessage", unreadMessage("compute-1", "compute-1", "web-1", "stop")},
+		{"unreadMessage", queuedUserRequest("compute-1", "compute-1", "web-1", "stop")},
 		{"notListed", notListed("compute-1")},
 		{"cellDown", cellDown("compute-1")},
 		{"notMember", notMember("compute-1")},
@@ -64,7 +64,7 @@ func messages() []struct {
 		{"evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"})},
 		{"sentHere", sentHere("web-1", "compute-2")},
 		{"sentFromWaiting", sentFromWaiting("web-1", "compute-2", "compute-1")},
-		{"notTold", notTold("list evacuations", "HTTP 503")},
+		{"notTold", queryFailed("list evacuations", "HTTP 503")},
 		{"leaving", leaving(2, "compute-1")},
 		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}})},
 		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}, {Server: nova.Server{Name: "web-2"}}})},
@@ -88,11 +88,11 @@ func messages() []struct {
 		{"misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false)},
 		{"admitByHand", admitByHand("compute-1")},
 		{"flaps", flaps("compute-1", 3, 24*time.Hour)},
-		{"notWellYet", notWellYet("compute-1", 5*time.Minute)},
+		{"notWellYet", healthyDelayPending("compute-1", 5*time.Minute)},
 		{"delayed", delayed(90 * time.Second)},
-		{"maybeMore", maybeMore(unnoticed{}, t0)},
-		{"maybeMore", maybeMore(unnoticed{silent: 4, storm: true}, t0.Add(time.Minute))},
-		{"maybeMore", maybeMore(unnoticed{silent: 2}, t0.Add(time.Minute))},
+		{"maybeMore", otherHostsUnreachable(unnoticed{}, t0)},
+		{"maybeMore", otherHostsUnreachable(unnoticed{silent: 4, storm: true}, t0.Add(time.Minute))},
+		{"maybeMore", otherHostsUnreachable(unnoticed{silent: 2}, t0.Add(time.Minute))},
 		{"commandRuns", commandRuns("before_evacuation")},
 		{"commandFails", commandFails("before_evacuation", errors.New("exit status 1"))},
 		{"ownerUnsure", ownerUnsure("compute-1", "ctl1", cluster.OwnerNodeUnfenced)},

@@ -28,8 +28,8 @@ type snapshot struct {
 	view    cluster.View
 	// fresh: the cluster was asked for this view a moment ago. Only then is a host powered on or let in.
 	fresh bool
-	// advice is what operators and the guard say, if they were asked.
-	advice advice
+	// guard is what operators and the guard say, if they were asked.
+	guard guardResult
 }
 
 // snapshot asks Nova, the store and the cluster at once. The view of the cluster may be as old as most.
@@ -77,8 +77,8 @@ func (n snapshot) otherFirst(r record.Record, host string) (cib.Stored, bool) {
 	return cib.Stored{}, false
 }
 
-// unclear returns the reason, if any, why the host of a record cannot be evacuated under that record now.
-func (s *Supervisor) unclear(ctx context.Context, r record.Record, n snapshot) (obstacle, error) {
+// nameConflict returns the reason, if any, why the host of a record cannot be evacuated under that record now.
+func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapshot) (blocker, error) {
 	m := n.cloud.Of(r)
 	switch m.State {
 	case identity.Unknown:
@@ -95,12 +95,12 @@ func (s *Supervisor) unclear(ctx context.Context, r record.Record, n snapshot) (
 		return sameHost(r.Host, other.Host), nil
 	}
 	if !m.Silent || r.Gen > 1 {
-		return obstacle{}, nil
+		return blocker{}, nil
 	}
 	// Its service was silent long before the fencing. If Nova has no instances there, the host may have a new name.
 	servers, err := s.Nova.Servers(ctx, m.Service.Host)
 	if err != nil || len(servers) > 0 {
-		return obstacle{}, err
+		return blocker{}, err
 	}
 	return hostEmpty(m), nil
 }
@@ -109,13 +109,13 @@ func (s *Supervisor) unclear(ctx context.Context, r record.Record, n snapshot) (
 // has answered. If the host cannot be evacuated under this record now, identify has the record held, and returns no
 // ledger. Nothing has been sent by then.
 func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
-	for range every(e.ctx, time.Second, atOnce) {
+	for range every(e.ctx, time.Second, immediately) {
 		host, err := e.identifyNow()
 		switch {
 		case e.ctx.Err() != nil, err == nil && host == "":
 			return "", nil
 		case err != nil:
-			e.says(evacuate.ErrorMessage(err))
+			e.setStatus(evacuate.ErrorMessage(err))
 		default:
 			if ledger = e.s.ledgers.take(host, e.s.Policy); ledger != nil {
 				return host, ledger
@@ -129,7 +129,7 @@ func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 func (e *evacuator) identifyNow() (host string, err error) {
 	// The records are read after the claim was written. So if two supervisors claim two records of one host, at
 	// least one of them sees the other's claim.
-	now, err := e.s.snapshot(e.ctx, workingTick)
+	now, err := e.s.snapshot(e.ctx, busyPollInterval)
 	if err != nil {
 		return "", err
 	}
@@ -139,7 +139,7 @@ func (e *evacuator) identifyNow() (host string, err error) {
 		return "", e.ctx.Err()
 	}
 	r := e.stored().Record
-	because, err := e.s.unclear(e.ctx, r, now)
+	because, err := e.s.nameConflict(e.ctx, r, now)
 	if err != nil {
 		return "", err
 	}
@@ -151,26 +151,26 @@ func (e *evacuator) identifyNow() (host string, err error) {
 	defer e.mu.Unlock()
 	e.others = map[string]record.PowerSeen{}
 	for _, other := range now.byHost[host] {
-		e.doubt = e.doubt || other.Unconfirmed
+		e.unconfirmed = e.unconfirmed || other.Unconfirmed
 		e.others[other.Host] = other.Power
 	}
 	return host, nil
 }
 
-// heedOthers takes in that another record of the host says that the host is on, and did not say so when the work
+// mergeDuplicates takes in that another record of the host says that the host is on, and did not say so when the work
 // began. A fence hook of an older version notes that in one record only.
-func (e *evacuator) heedOthers(cloud identity.Directory, host string) {
+func (e *evacuator) mergeDuplicates(cloud identity.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, r := range cloud.ByHost(e.s.known.all())[host] {
-		if r.Host != e.host && r.Power.StrongerThan(e.others[r.Host]) && r.Power.StrongerThan(e.seen.back) {
-			e.seen.back = r.Power
+	for _, r := range cloud.ByHost(e.s.cache.all())[host] {
+		if r.Host != e.host && r.Power.StrongerThan(e.others[r.Host]) && r.Power.StrongerThan(e.power.power) {
+			e.power.power = r.Power
 		}
 	}
 }
 
-// toldOf returns the hosts in Nova from which instances may have been sent under a record.
-func toldOf(cloud identity.Directory, r record.Record) []nova.Service {
+// servicesOf returns the hosts in Nova from which instances may have been sent under a record.
+func servicesOf(cloud identity.Directory, r record.Record) []nova.Service {
 	m := cloud.Of(r)
 	if m.State == identity.Unique {
 		return []nova.Service{m.Service}

@@ -12,48 +12,48 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// obstacle tells an operator what keeps something from being done for a host. The zero obstacle is none, and equal
+// blocker tells an operator what keeps something from being done for a host. The zero obstacle is none, and equal
 // obstacles compare as equal. No decision depends on the words, except for asksToPurge.
-type obstacle = record.Message
+type blocker = record.Message
 
 // resumable adds to the obstacle of a held host the command that starts its evacuation all the same.
-func resumable(o obstacle, host string) obstacle {
+func resumable(o blocker, host string) blocker {
 	return o.WithCommand("start now", "nova-evac resume "+host)
 }
 
 // What may stand in the way of a new evacuation. A held record shows these obstacles with the command of resumable.
 
-func inMaintenance() obstacle {
-	return obstacle{Problem: "The cluster is in maintenance mode.", Next: "Evacuation starts when that ends."}
+func inMaintenance() blocker {
+	return blocker{Problem: "The cluster is in maintenance mode.", Next: "Evacuation starts when that ends."}
 }
 
-func tooLargeShare(o outage, share int) obstacle {
+func tooLargeShare(o outage, share int) blocker {
 	return tooManyDown(o, fmt.Sprintf("%d%% (storm_share)", share))
 }
 
-func tooManyHosts(o outage, hosts int) obstacle {
+func tooManyHosts(o outage, hosts int) blocker {
 	return tooManyDown(o, fmt.Sprintf("%d (storm_hosts)", hosts))
 }
 
 // tooManyDown: so many compute hosts are down that something else may be broken.
-func tooManyDown(o outage, limit string) obstacle {
+func tooManyDown(o outage, limit string) blocker {
 	names := ""
 	if len(o.hosts) > 0 {
-		names = " (" + identity.Abridged(slices.Sorted(slices.Values(o.hosts)), mostNamed) + ")"
+		names = " (" + identity.Abridged(slices.Sorted(slices.Values(o.hosts)), maxNamed) + ")"
 	}
-	return obstacle{
+	return blocker{
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
 		Next:    "Check the network. Evacuation starts by itself when fewer are down.",
 	}
 }
 
-func stormedLately(calm time.Duration) obstacle {
+func stormedLately(calm time.Duration) blocker {
 	return record.NoActionNeeded("Too many compute hosts were down a moment ago.",
-		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", span(calm)))
+		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", formatDuration(calm)))
 }
 
 // duringMaintenance: an operator does not want a host to be evacuated now.
-func duringMaintenance(d record.Disarmed) obstacle {
+func duringMaintenance(d record.Disarmed) blocker {
 	died := fmt.Sprintf("The host died during maintenance (%s).", d.Reason)
 	if !d.Until.IsZero() {
 		return record.NoActionNeeded(
@@ -61,36 +61,36 @@ func duringMaintenance(d record.Disarmed) obstacle {
 			fmt.Sprintf("Evacuation starts at %s.", record.FormatTime(d.Until)),
 		)
 	}
-	return obstacle{Problem: died, Next: "Evacuation starts when an operator ends that."}
+	return blocker{Problem: died, Next: "Evacuation starts when an operator ends that."}
 }
 
 // serviceMissing: Nova lacks live services without which no evacuation succeeds.
-func serviceMissing(names []string) obstacle {
-	return obstacle{Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
+func serviceMissing(names []string) blocker {
+	return blocker{Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
 		Next: "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
 }
 
 // What may keep a host from being evacuated under its record.
 
 // hostUnknown: Nova knows no such host. maybe are the hosts that it can be.
-func hostUnknown(host string, maybe []string) obstacle {
+func hostUnknown(host string, maybe []string) blocker {
 	do := record.Steps("Find its name in Nova: openstack compute service list", "Then evacuate it: nova-evac host NAME")
 	switch {
 	case len(maybe) == 1:
 		do = fmt.Sprintf("If it is %s: nova-evac host %[1]s", maybe[0])
 	case len(maybe) > 1:
 		do = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
-			identity.Abridged(maybe, mostNamed))
+			identity.Abridged(maybe, maxNamed))
 	}
-	return obstacle{Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
+	return blocker{Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
 		Action: record.Steps(do,
 			"Correct pcmk_host_map of the fence device. Then drop this record: nova-evac forget "+host)}
 }
 
 // ambiguous: several hosts of Nova's fit.
-func ambiguous(m identity.Match) obstacle {
+func ambiguous(m identity.Match) blocker {
 	names := m.Names()
-	return obstacle{
+	return blocker{
 		Problem: fmt.Sprintf("%s was fenced, and that name fits %s in Nova.", m.Name, strings.Join(names, " and ")),
 		Next:    "Nothing is evacuated yet.",
 		Action: "Correct pcmk_host_map of the fence device. Then run this with the right name: " +
@@ -99,9 +99,9 @@ func ambiguous(m identity.Match) obstacle {
 }
 
 // stale: the service that fits best was silent long before the fencing, another was not.
-func stale(m identity.Match) obstacle {
+func stale(m identity.Match) blocker {
 	host, other := m.Service.Host, m.Names()[1]
-	return obstacle{
+	return blocker{
 		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
 			m.Name, host, silentSince(m), other),
 		Next: "Nothing is evacuated yet.",
@@ -115,8 +115,8 @@ func stale(m identity.Match) obstacle {
 func silentSince(m identity.Match) string { return m.Service.Updated.UTC().Format(time.RFC3339) }
 
 // hostEmpty: the only service that fits was silent long before the fencing, and has no instances.
-func hostEmpty(m identity.Match) obstacle {
-	return obstacle{
+func hostEmpty(m identity.Match) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
 			m.Service.Host, silentSince(m)),
 		Next: "It may have another name there now.",
@@ -128,22 +128,22 @@ func hostEmpty(m identity.Match) obstacle {
 }
 
 // sameHost: the host has another record, which goes first.
-func sameHost(recorded, other string) obstacle {
+func sameHost(recorded, other string) blocker {
 	return record.NoActionNeeded(fmt.Sprintf("%s and %s are the same host.", recorded, other),
 		fmt.Sprintf("This record waits until %s is finished.", other))
 }
 
 // What may stand in the way of powering an evacuated host on.
 
-func powerOnByHand(node string) obstacle {
-	return obstacle{
+func powerOnByHand(node string) blocker {
+	return blocker{
 		Problem: node + " is evacuated, and off.",
 		Next:    "nova-evac powers no host on (power_on=never).",
 		Action:  "When the host may return, power it on.",
 	}
 }
 
-func powerInMaintenance() obstacle {
+func powerInMaintenance() blocker {
 	return record.NoActionNeeded(
 		"The host is evacuated, and off.",
 		"It is powered on when the cluster leaves its maintenance mode.",
@@ -151,7 +151,7 @@ func powerInMaintenance() obstacle {
 }
 
 // queuedHere: a request to rebuild an instance of another host may wait in this host's queue.
-func queuedHere(instance, source, host string) obstacle {
+func queuedHere(instance, source, host string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
 		"An older request to rebuild that instance here may still be queued.",
@@ -159,14 +159,14 @@ func queuedHere(instance, source, host string) obstacle {
 }
 
 // comingHere: an instance was being moved to the host when the host died.
-func comingHere(instance, from, host string) obstacle {
+func comingHere(instance, from, host string) blocker {
 	return record.NoActionNeeded(fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
 		"The host stays out of service until Nova has ended that move.")
 }
 
-// unreadMessage: a user's request for an instance waits in the host's queue.
-func unreadMessage(recorded, host, instance, action string) obstacle {
-	return obstacle{
+// queuedUserRequest: a user's request for an instance waits in the host's queue.
+func queuedUserRequest(recorded, host, instance, action string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("A user's '%s' of instance %s waits in the queue of %s.", action, instance, host),
 		Next:    "The host stays off: it would carry that out, although the instance runs elsewhere now.",
 		Action: record.Steps(
@@ -178,23 +178,23 @@ func unreadMessage(recorded, host, instance, action string) obstacle {
 // purgeQueue is the command by which RabbitMQ empties a queue.
 const purgeQueue = "rabbitmqctl purge_queue"
 
-// asksToPurge returns whether a record's text has the command of unreadMessage. No field of the record could tell that.
+// asksToPurge returns whether a record's text has the command of queuedUserRequest. No field of the record could tell that.
 // An operator does only what he has read, and a supervisor of any version may have replaced the text.
 func asksToPurge(wait record.Status) bool { return strings.Contains(wait.String(), purgeQueue) }
 
 // What may stand in the way of the return of a host.
 
 // notListed: Nova lists no host that fits the record, or several.
-func notListed(host string) obstacle {
-	return obstacle{
+func notListed(host string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("Nova does not list %s any more.", host),
 		Next:    "The host returns to service when it does.",
 		Action:  "If the host is gone for good: nova-evac forget " + host,
 	}
 }
 
-func cellDown(host string) obstacle {
-	return obstacle{
+func cellDown(host string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("The database of the cell of %s does not answer Nova.", host),
 		Next:    "The host returns to service when it does.",
 		Action:  "Check the cell's database.",
@@ -202,7 +202,7 @@ func cellDown(host string) obstacle {
 }
 
 // notMember: the host's node is no live member of the cluster.
-func notMember(node string) obstacle {
+func notMember(node string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
 		"It returns to service by itself when it is.",
@@ -210,19 +210,19 @@ func notMember(node string) obstacle {
 }
 
 // notStarted: the host's nova-compute does not run.
-func notStarted(host string) obstacle {
+func notStarted(host string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
 		"The host returns to service by itself when it does.",
 	).Unless(evacuate.BootTimeout, "run there: systemctl start nova-compute")
 }
 
-// mostNamed is how many hosts or instances a sentence names.
-const mostNamed = 3
+// maxNamed is how many hosts or instances a sentence names.
+const maxNamed = 3
 
 // evacuationsOpen: evacuations of these instances are not completed in Nova.
-func evacuationsOpen(host string, back record.PowerSeen, instances []string) obstacle {
-	m := obstacle{
+func evacuationsOpen(host string, back record.PowerSeen, instances []string) blocker {
+	m := blocker{
 		Problem: fmt.Sprintf(
 			"%d evacuations from %s ended after its nova-compute had started; Nova closes them at its next start.",
 			len(instances),
@@ -233,14 +233,14 @@ func evacuationsOpen(host string, back record.PowerSeen, instances []string) obs
 	}
 	if back == record.ComputeRunning { // nova-compute may have started guests there before their instances were sent
 		m.Problem = fmt.Sprintf("DANGER: instances may run twice, on %s and elsewhere: %s.",
-			host, identity.Abridged(instances, mostNamed))
+			host, identity.Abridged(instances, maxNamed))
 		m.Next = "A start of nova-compute ends those on this host."
 	}
 	return m
 }
 
 // sentHere: an evacuation of another host has sent an instance here, and is still open.
-func sentHere(instance, source string) obstacle {
+func sentHere(instance, source string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		"The host returns to service when that instance was sent elsewhere.",
@@ -249,31 +249,31 @@ func sentHere(instance, source string) obstacle {
 
 // sentFromWaiting: as sentHere, but nobody evacuates the other host now. Its evacuation is held, or the host was
 // forgotten.
-func sentFromWaiting(instance, source, host string) obstacle {
-	return obstacle{
+func sentFromWaiting(instance, source, host string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		Next:    fmt.Sprintf("Nobody evacuates %s now, so this host stays out of service.", source),
 		Action:  "To let it return now: nova-evac admit " + host,
 	}
 }
 
-// notTold: Nova or placement did not answer a question that has to be answered first.
-func notTold(question, answer string) obstacle {
-	return obstacle{Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, answer),
+// queryFailed: Nova or placement did not answer a question that has to be answered first.
+func queryFailed(question, answer string) blocker {
+	return blocker{Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, answer),
 		Next: "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
 }
 
 // leaving: instances are on their way from a host that an operator wants back. The start of its nova-compute would
 // destroy their disks there.
-func leaving(count int, host string) obstacle {
+func leaving(count int, host string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
 }
 
-func admitByHand(host string) obstacle {
-	return obstacle{
+func admitByHand(host string) blocker {
+	return blocker{
 		Problem: host + " is ready.",
 		Next:    "It returns to service when an operator says so (manual_return).",
 	}.WithCommand(
@@ -283,24 +283,24 @@ func admitByHand(host string) obstacle {
 }
 
 // flaps: the host was fenced so often that an operator has to look at it.
-func flaps(host string, times int, within time.Duration) obstacle {
-	return obstacle{
-		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, span(within)),
+func flaps(host string, times int, within time.Duration) blocker {
+	return blocker{
+		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, formatDuration(within)),
 		Next:    "It runs, and gets no new instances.",
 		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
 	}
 }
 
-// notWellYet: the host has to be well for a while.
-func notWellYet(host string, delay time.Duration) obstacle {
+// healthyDelayPending: the host has to be well for a while.
+func healthyDelayPending(host string, delay time.Duration) blocker {
 	return record.NoActionNeeded(
 		host+" is ready.",
-		fmt.Sprintf("It returns to service when it has been well for %s (healthy_delay).", span(delay)),
+		fmt.Sprintf("It returns to service when it has been well for %s (healthy_delay).", formatDuration(delay)),
 	)
 }
 
-// span is a time as people write it: 5m, and not 5m0s.
-func span(d time.Duration) string {
+// formatDuration is a time as people write it: 5m, and not 5m0s.
+func formatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")
@@ -314,16 +314,16 @@ func span(d time.Duration) string {
 // What may keep an evacuation from going on.
 
 // delayed: the evacuation begins so long after the fencing.
-func delayed(delay time.Duration) obstacle {
-	return record.NoActionNeeded(fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", span(delay)), "")
+func delayed(delay time.Duration) blocker {
+	return record.NoActionNeeded(fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", formatDuration(delay)), "")
 }
 
-// maybeMore: hosts may have died of which the cluster or Nova does not know yet.
-func maybeMore(others unnoticed, until time.Time) obstacle {
+// otherHostsUnreachable: hosts may have died of which the cluster or Nova does not know yet.
+func otherHostsUnreachable(others unnoticed, until time.Time) blocker {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
 	case others.silent == 0:
-		return record.NoActionNeeded(fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", span(settleTime)), "")
+		return record.NoActionNeeded(fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
 	case others.storm:
 		return record.NoActionNeeded(
 			fmt.Sprintf("%d more hosts do not respond; with them, too many are down to start (storm_share, storm_hosts).",
@@ -338,15 +338,15 @@ func maybeMore(others unnoticed, until time.Time) obstacle {
 }
 
 // commandRuns and commandFails: an operator's command has to succeed first.
-func commandRuns(parameter string) obstacle {
+func commandRuns(parameter string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("The command of %s is running.", parameter),
 		"nova-evac goes on when it has succeeded.",
 	)
 }
 
-func commandFails(parameter string, err error) obstacle {
-	return obstacle{
+func commandFails(parameter string, err error) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("The command of %s fails (%v).", parameter, err),
 		Next:    "nova-evac repeats it until it succeeds.",
 		Action:  "Correct what it complains about.",
@@ -357,9 +357,9 @@ func commandFails(parameter string, err error) obstacle {
 const fencingTime = 2 * time.Minute
 
 // ownerUnsure: the controller that evacuates a host may be alive or not.
-func ownerUnsure(host, owner string, state cluster.OwnerState) obstacle {
+func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 	node, _ := record.OwnerNode(owner)
-	o := obstacle{
+	o := blocker{
 		Problem: fmt.Sprintf("%s was evacuating %s.", node, host),
 		Next:    "Another controller continues as soon as the cluster says that it is off.",
 	}
@@ -381,8 +381,8 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) obstacle {
 }
 
 // notRefenced: a host that is on too early could not be powered off again.
-func notRefenced(node string, err error) obstacle {
-	return obstacle{
+func notRefenced(node string, err error) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("%s could not be fenced again (%v).", node, err),
 		Next:    "nova-evac goes on trying to power it off.",
 		Action:  "Check its power device.",
@@ -390,8 +390,8 @@ func notRefenced(node string, err error) obstacle {
 }
 
 // neverOff: the fence device has not switched the host off.
-func neverOff(node string) obstacle {
-	return obstacle{
+func neverOff(node string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf(
 			"%s answers since it was fenced: its power device has switched off another machine, or none.",
 			node,
@@ -403,25 +403,25 @@ func neverOff(node string) obstacle {
 
 // What may become of an evacuated host.
 
-func wasPoweredOn(node string) obstacle {
+func wasPoweredOn(node string) blocker {
 	return record.NoActionNeeded(
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
 	).Unless(evacuate.BootTimeout, "look at its console.")
 }
 
-func staysOff(node string, err error) obstacle {
-	return obstacle{
+func staysOff(node string, err error) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%v).", node, err),
-		Next:    fmt.Sprintf("nova-evac tries again every %s.", span(powerEvery)),
+		Next:    fmt.Sprintf("nova-evac tries again every %s.", formatDuration(powerOnRetryInterval)),
 		Action:  "Check its power device, or power it on by hand.",
 	}
 }
 
 // notAdmitted: the host could not return to service.
-func notAdmitted(host string, err error) obstacle {
-	return obstacle{
-		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaSays(err)),
+func notAdmitted(host string, err error) blocker {
+	return blocker{
+		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaMessage(err)),
 		Next:    "nova-evac tries again by itself.",
 		Action:  "If that goes on, check nova-compute there, and nova-api.",
 	}

@@ -33,8 +33,8 @@ type Operator struct {
 	// Node returns the cluster's node of the host that has one of these names; empty if the host is no node. Node is
 	// nil if there is no cluster.
 	Node func(ctx context.Context, names ...string) (string, error)
-	// APITime is how long a request can live inside Nova's API before it takes effect.
-	APITime time.Duration
+	// APITimeout is how long a request can live inside Nova's API before it takes effect.
+	APITimeout time.Duration
 	// Work starts a supervisor in this process, if none runs in the cluster. It is called when the wish is written: a
 	// supervisor that ran before would evacuate a host that is to be forgotten. Optional.
 	Work func() error
@@ -182,7 +182,7 @@ func (o Operator) Admit(ctx context.Context, host string) error {
 			return err
 		}
 	}
-	return o.wish(ctx, host, f, service, record.RequestAdmit)
+	return o.request(ctx, host, f, service, record.RequestAdmit)
 }
 
 // movedAway returns an error if an instance was being live-migrated from a host when that host died. The instance may
@@ -208,14 +208,14 @@ func (o Operator) Forget(ctx context.Context, host string) error {
 	if err != nil || f.record == nil && (service.Enabled || !service.DisabledByUs()) {
 		return err
 	}
-	return o.wish(ctx, host, f, service, record.RequestForget)
+	return o.request(ctx, host, f, service, record.RequestForget)
 }
 
-// wish writes a wish into all records of a host, and waits until it is carried out.
-func (o Operator) wish(ctx context.Context, host string, f found, service nova.Service, wish record.OperatorRequest) error {
+// request writes a wish into all records of a host, and waits until it is carried out.
+func (o Operator) request(ctx context.Context, host string, f found, service nova.Service, request record.OperatorRequest) error {
 	for _, other := range f.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
-			return r.WithRequest(wish, o.Now()), found && r.Err == nil
+			return r.WithRequest(request, o.Now()), found && r.Err == nil
 		})
 		if err != nil {
 			return err
@@ -240,7 +240,7 @@ func (o Operator) wish(ctx context.Context, host string, f found, service nova.S
 		case r.Err != nil:
 			next = r.FencedUnreadable(r.Node, record.Stamp{At: o.Now()})
 		}
-		return next.WithRequest(wish, o.Now()), true
+		return next.WithRequest(request, o.Now()), true
 	})
 	if err != nil || !written {
 		return err
@@ -255,7 +255,7 @@ func (o Operator) wish(ctx context.Context, host string, f found, service nova.S
 
 // unrecorded returns a record for a host that has none.
 func unrecorded(service nova.Service, node string, now time.Time) record.Record {
-	if told, fenced := witnessOf(service); fenced {
+	if told, fenced := markerOf(service); fenced {
 		told.Node = cmp.Or(told.Node, node)
 		return record.FromMarker(service.Host, told, now)
 	}
@@ -281,10 +281,10 @@ const (
 // why the wish was not carried out.
 func (o Operator) follow(ctx context.Context, host string, r cib.Stored) error {
 	last, changed := r, o.Now()
-	for range every(ctx, followEvery, later) {
+	for range every(ctx, followEvery, afterInterval) {
 		all, err := o.Records.Query(ctx)
 		now, found := cib.Find(all, r.Host)
-		switch late := o.Now().Sub(changed) > patience+o.APITime; {
+		switch late := o.Now().Sub(changed) > patience+o.APITimeout; {
 		case err != nil && late:
 			return err
 		case err != nil:

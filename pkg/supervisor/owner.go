@@ -11,8 +11,8 @@ import (
 // ownership says whether a supervisor may claim a record on which it has no claim.
 type ownership struct {
 	state claimState
-	// doubt is true if the previous owner may have sent instances of which Nova shows nothing yet.
-	doubt bool
+	// unconfirmed is true if the previous owner may have sent instances of which Nova shows nothing yet.
+	unconfirmed bool
 	// owner is what the cluster says of the record's owner.
 	owner cluster.OwnerState
 	// why says for the log why the previous owner is gone.
@@ -50,19 +50,19 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) ownership {
 	case r.Owner == "":
 		return ownership{state: claimable, why: "no controller evacuates it"}
 	case r.Owner == s.Owner:
-		return ownership{state: claimable, doubt: true, why: "the supervisor on this controller was started again"}
+		return ownership{state: claimable, unconfirmed: true, why: "the supervisor on this controller was started again"}
 	case shell && node == here && s.ShellGone != nil && s.ShellGone():
-		return ownership{state: claimable, doubt: true, why: "the nova-evac command on this controller has ended"}
+		return ownership{state: claimable, unconfirmed: true, why: "the nova-evac command on this controller has ended"}
 	}
 	owner := view.Owner(r.Owner)
 	if owner.Gone() {
-		return ownership{state: claimable, doubt: true, owner: owner, why: owner.Explain(r.Owner)}
+		return ownership{state: claimable, unconfirmed: true, owner: owner, why: owner.Explain(r.Owner)}
 	}
 	return ownership{owner: owner}
 }
 
-// mine is what has to be known of a claim of this supervisor to compare it with the record in the store.
-type mine struct {
+// claimSnapshot is what has to be known of a claim of this supervisor to compare it with the record in the store.
+type claimSnapshot struct {
 	owner   string
 	claimed record.NovaMarker // of the record that was claimed
 	// deleting and releasing are the claim's fields of these names.
@@ -71,7 +71,7 @@ type mine struct {
 
 // compare compares a claim with the record as it stands in the store. lost is true if the store has lost the claim: the
 // record has to be written again. ended says why the claim does not count any more; nil: it does.
-func (m mine) compare(r cib.Stored, found bool) (lost bool, ended error) {
+func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error) {
 	switch now := r.NovaMarker(); {
 	case !found:
 		return !m.deleting, nil
@@ -80,7 +80,7 @@ func (m mine) compare(r cib.Stored, found bool) (lost bool, ended error) {
 	case m.claimed.LaterThan(now):
 		return true, nil
 	case another(now, m.claimed) && r.Owner == m.owner:
-		return false, errAgain
+		return false, errRefenced
 	case another(now, m.claimed):
 		return false, errLost
 	case r.Owner == "" && r.Unfinished() && !m.releasing: // nobody else takes our name off the record
@@ -104,7 +104,7 @@ const (
 )
 
 // mayWrite returns whether the holder of a claim may still change the record.
-func (m mine) mayWrite(r cib.Stored, found bool, which generation) bool {
+func (m claimSnapshot) mayWrite(r cib.Stored, found bool, which generation) bool {
 	if !found || r.Err != nil || r.Owner != m.owner {
 		return false
 	}

@@ -46,12 +46,12 @@ var malformed = cib.Stored{Err: record.ErrMalformed}
 
 // ctl1 has the claim ctl1/b of generation 2.
 func TestAClaimAndTheRecordInTheStore(t *testing.T) {
-	ours := mine{owner: "ctl1", claimed: gen(2, "ctl1/b")}
+	ours := claimSnapshot{owner: "ctl1", claimed: gen(2, "ctl1/b")}
 	deleting, releasing := ours, ours
 	deleting.deleting, releasing.releasing = true, true
 	for _, c := range []struct {
 		name   string
-		mine   mine
+		mine   claimSnapshot
 		stored cib.Stored // without a host: there is none
 		lost   bool
 		ended  error
@@ -71,12 +71,12 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 		{"it has another owner", ours, inStore(gen(2, "ctl2/c"), "ctl2"), false, errLost},
 		{"it has another owner, and is held", ours, inStore(gen(2, "ctl2/c"), "ctl2", byHuman), false, errLost},
 		{"somebody else has finished it", ours, inStore(gen(2, "ctl2/c"), "", evacuated), false, errLost},
-		{"the host was fenced again", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced), false, errAgain},
-		{"it was fenced again, and is held", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced, byHuman), false, errAgain},
+		{"the host was fenced again", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced), false, errRefenced},
+		{"it was fenced again, and is held", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced, byHuman), false, errRefenced},
 		{"the host was fenced again, and claimed by another", ours, inStore(gen(3, "ctl2/c"), "ctl2"), false, errLost},
 		{"the host was fenced again, and has no owner", ours, inStore(gen(3, ""), "", fenced), false, errLost},
 		{"it was let in and fenced, and has no owner", ours, inStore(otherLife(1, ""), "", fenced), false, errLost},
-		{"it was let in and fenced, and is ours", ours, inStore(otherLife(1, "ctl1/c"), "ctl1"), false, errAgain},
+		{"it was let in and fenced, and is ours", ours, inStore(otherLife(1, "ctl1/c"), "ctl1"), false, errRefenced},
 		{"an operator holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byHuman), false, errHeld},
 		{"the guard holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byGuard), false, errHeld},
 		{"its source holds it, and it is followed", ours, inStore(gen(2, "ctl1/b"), "ctl1", bySource), false, nil},
@@ -92,7 +92,7 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 }
 
 func TestTheLastWordIsTheOwners(t *testing.T) {
-	ours := mine{owner: "ctl1", claimed: gen(2, "ctl1/b")}
+	ours := claimSnapshot{owner: "ctl1", claimed: gen(2, "ctl1/b")}
 	for _, c := range []struct {
 		name   string
 		stored cib.Stored
@@ -162,7 +162,7 @@ func TestWhoMayClaimARecord(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := inStore(gen(1, ""), c.owner, c.phase, c.hold).Record
-			if o := supervisor(c.shellGone).ownership(r, views[c.ctl2]); o.state != c.want || o.doubt != c.doubt {
+			if o := supervisor(c.shellGone).ownership(r, views[c.ctl2]); o.state != c.want || o.unconfirmed != c.doubt {
 				t.Errorf("%+v", o)
 			}
 		})
@@ -176,7 +176,7 @@ func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
 		for _, phase := range []record.Phase{fenced, evacuating, evacuated, record.Returning} {
 			for _, hold := range []record.Hold{"", byGuard, byHuman, bySource, record.Resumed} {
 				o := s.ownership(inStore(gen(1, "ctl2/a"), "ctl2", phase, hold).Record, view)
-				if o.state == claimable && (!state.Gone() || !o.doubt) {
+				if o.state == claimable && (!state.Gone() || !o.unconfirmed) {
 					t.Errorf("%s hold=%s, the owner's state is %d: %+v", phase, hold, state, o)
 				}
 			}

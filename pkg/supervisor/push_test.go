@@ -167,7 +167,7 @@ func TestWhoeverOnlyWaitsLeavesTheClusterAlone(t *testing.T) {
 			powered(t, 5, func(w *world, h *hand) {
 				prepare(w, h)
 				p := w.start("ctl1")
-				p.Happened(true) // an alert tells of its start
+				p.OnClusterEvent(true) // an alert tells of its start
 				time.Sleep(10 * time.Minute)
 				cluster, records := w.members.count(), p.queries()
 				time.Sleep(time.Hour)
@@ -206,13 +206,13 @@ func TestTheNextOwnerTakesOverAtOnce(t *testing.T) {
 				w.fence()
 				w.owned()
 				p := w.start("ctl2")
-				p.Happened(true)
+				p.OnClusterEvent(true)
 				time.Sleep(20 * time.Second)
 				w.running["ctl1"].kill()
 				w.members.set(func(v *cluster.View) { v.Nodes["ctl1"] = cluster.Node{Unclean: true} })
-				p.Happened(true)
+				p.OnClusterEvent(true)
 				time.Sleep(10 * time.Second)
-				p.Happened(true)
+				p.OnClusterEvent(true)
 				time.Sleep(c.late)
 				w.dies("ctl1")
 				for died := time.Now(); w.record().Owner != "ctl2"; time.Sleep(time.Millisecond) {
@@ -231,7 +231,7 @@ func TestAControllerThatDiesWithoutAnAlertIsFollowed(t *testing.T) {
 		w.fence()
 		w.owned()
 		p := w.start("ctl2")
-		p.Happened(true)
+		p.OnClusterEvent(true)
 		time.Sleep(5 * time.Second)
 		w.dies("ctl1")
 		w.until("taken over", func(r record.Record) bool { return r.Owner == "ctl2" })

@@ -19,89 +19,89 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// headedTime is how long the return of a host waits at most until an instance that is headed for it was sent elsewhere.
-const headedTime = 10 * time.Minute
+// inboundEvacuationTimeout is how long the return of a host waits at most until an instance that is headed for it was sent elsewhere.
+const inboundEvacuationTimeout = 10 * time.Minute
 
-func (w *watch) answer(ctx context.Context, h *host, q question) (a fact, err error) {
-	name, remembered := h.match.Service.Host, w.remembers(h.Host)
+func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (a result, err error) {
+	name, remembered := h.match.Service.Host, w.memoryOf(h.Host)
 	switch q {
-	case ourTurn:
-		a.yes = w.turns.mine(h.Host, q, w.s.Now())
-	case itsName:
-		a.because, err = w.s.unclear(ctx, h.Record, h.snapshot)
-	case whoCanLeave:
-		remembered.asked = w.s.Now()
-		a.yes, err = w.canLeave(ctx, h.match.Service)
-	case sentBefore:
-		a.because, err = w.s.queuedFor(ctx, name, h.cloud)
-	case sentByOther:
+	case queryTurn:
+		a.ok = w.turns.mine(h.Host, q, w.s.Now())
+	case queryNameConflict:
+		a.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
+	case queryMovableInstances:
+		remembered.movableCheckedAt = w.s.Now()
+		a.ok, err = w.hasMovableInstances(ctx, h.match.Service)
+	case queryQueuedRebuilds:
+		a.blocker, err = w.s.queuedRebuild(ctx, name, h.cloud)
+	case queryForeignEvacuations:
 		// If the host's nova-compute started, it would destroy the disks of these instances, and nobody would send
 		// them again if their destination died.
 		var open []nova.Migration
-		open, err = w.s.underWay(ctx, name)
+		open, err = w.s.evacuationsInProgress(ctx, name)
 		for _, m := range open {
 			if m.ID > remembered.followed {
-				remembered.followed, a.yes = m.ID, true
+				remembered.followed, a.ok = m.ID, true
 			}
 		}
-	case whoCame: // a live migration to the host can end there up to a minute after its death
+	case queryLateArrivals: // a live migration to the host can end there up to a minute after its death
 		var there []nova.Server
 		there, err = w.s.Nova.Servers(ctx, name)
-		a.yes = len(there) > h.Skipped || slices.ContainsFunc(there, func(i nova.Server) bool { return i.Partial })
-	case whoWasComing:
-		a.because, err = w.s.comingTo(ctx, name)
-	case itsMessages:
-		a.because, err = w.messageTo(ctx, h.Host, name)
-	case evacuations:
+		a.ok = len(there) > h.Skipped || slices.ContainsFunc(there, func(i nova.Server) bool { return i.Partial })
+	case queryInboundMigrations:
+		a.blocker, err = w.s.inboundMigration(ctx, name)
+	case queryQueuedRPCs:
+		a.blocker, err = w.queuedRPC(ctx, h.Host, name)
+	case queryEvacuations:
 		a.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
-	case headedHere:
-		a.because, a.yes, err = w.s.sentTo(ctx, name, h.cloud)
-		if remembered.lasts(q, w.s.Now()) >= headedTime { // its owner may wait for this host in turn
-			a = fact{}
+	case queryInboundEvacuations:
+		a.blocker, a.ok, err = w.s.inboundEvacuation(ctx, name, h.cloud)
+		if remembered.pendingFor(q, w.s.Now()) >= inboundEvacuationTimeout { // its owner may wait for this host in turn
+			a = result{}
 		}
-	case notWellLong:
-		a.yes = remembered.lasts(q, w.s.Now()) < w.s.HealthyDelay
-	case onTheirWay:
+	case queryHealthyDelay:
+		a.ok = remembered.pendingFor(q, w.s.Now()) < w.s.HealthyDelay
+	case queryOutboundEvacuations:
 		var open []nova.Migration
-		if open, err = w.s.underWay(ctx, name); len(open) > 0 {
-			a.because = leaving(len(open), name)
+		if open, err = w.s.evacuationsInProgress(ctx, name); len(open) > 0 {
+			a.blocker = leaving(len(open), name)
 		}
-	case whatIsOff:
-		a, err = w.whatIsDown(ctx, h)
-	case stillSilent:
-		if a.yes = remembered.lasts(q, w.s.Now()) >= history.HeartbeatTimeout; a.yes {
+	case queryDownInstances:
+		a, err = w.downInstances(ctx, h)
+	case queryComputeSilent:
+		if a.ok = remembered.pendingFor(q, w.s.Now()) >= history.HeartbeatTimeout; a.ok {
 			delete(remembered.since, q) // an operator who repeats his wish waits anew
 		}
-	case computeOverdue:
-		a.yes = remembered.lasts(q, w.s.Now()) >= computeStartTime
+	case queryComputeOverdue:
+		a.ok = remembered.pendingFor(q, w.s.Now()) >= computeStartTime
 	default:
 		err = fmt.Errorf("nobody answers the question %q", q)
 	}
 	return a, err
 }
 
-// canLeave reports whether a host that stays off has instances that could leave it.
-func (w *watch) canLeave(ctx context.Context, service nova.Service) (bool, error) {
+// hasMovableInstances reports whether a host that stays off has instances that could leave it.
+func (w *watch) hasMovableInstances(ctx context.Context, service nova.Service) (bool, error) {
 	servers, err := w.s.Nova.Servers(ctx, service.Host)
 	on := choice.HostFacts{Zone: service.Zone}
 	return slices.ContainsFunc(servers,
 		func(i nova.Server) bool { return evacuate.SkipReason(i, on, w.s.Policy) == evacuate.NoReason }), err
 }
 
-// comingTo returns an obstacle if an instance was being moved to a host when that host died. The instance's old host
+// inboundMigration returns an obstacle if an instance was being moved to a host when that host died. The instance's old host
 // waits a minute for the dead one, and then has Nova say that the instance is there (nova/compute/manager.py,
 // _post_live_migration_update_host). The instance has to be evacuated from there before the host is powered on.
-func (s *Supervisor) comingTo(ctx context.Context, host string) (obstacle, error) {
+func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker, error) {
 	ids, err := s.Nova.AllocationsOn(ctx, host)
 	if errors.Is(err, nova.ErrRefused) || errors.Is(err, nova.ErrNotFound) { // then nothing else could tell
-		return obstacle{}, nil
+		return blocker{}, nil
 	}
 	if err != nil {
-		return obstacle{}, err
+		return blocker{}, err
 	}
 	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
 	if err != nil {
-		return obstacle{}, err
+		return blocker{}, err
 	}
 	for _, id := range ids {
 		// An evacuated instance keeps its room until nova-compute starts. After that it may have been moved back.
@@ -114,16 +114,16 @@ func (s *Supervisor) comingTo(ctx context.Context, host string) (obstacle, error
 		switch {
 		case errors.Is(err, nova.ErrNotFound): // the id is a migration's, or the instance was deleted
 		case err != nil:
-			return obstacle{}, err
+			return blocker{}, err
 		case i.Host != host && (i.TaskState == "migrating" || strings.HasPrefix(i.TaskState, "resize_")):
 			return comingHere(cmp.Or(i.Name, id), i.Host, host), nil
 		}
 	}
-	return obstacle{}, nil
+	return blocker{}, nil
 }
 
-// underWay returns the evacuations from a host that are open, and whose instance Nova may be rebuilding.
-func (s *Supervisor) underWay(ctx context.Context, host string) ([]nova.Migration, error) {
+// evacuationsInProgress returns the evacuations from a host that are open, and whose instance Nova may be rebuilding.
+func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]nova.Migration, error) {
 	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
 	open := slices.DeleteFunc(evacuations, func(m nova.Migration) bool { return m.Source != host || !m.Open() })
 	if err != nil || len(open) == 0 {
@@ -137,22 +137,22 @@ func (s *Supervisor) underWay(ctx context.Context, host string) ([]nova.Migratio
 	}), err
 }
 
-// queuedFor returns an obstacle if a host's queue may have a request to rebuild an instance of another host. The
+// queuedRebuild returns an obstacle if a host's queue may have a request to rebuild an instance of another host. The
 // instance was sent to a third host since, or will be. If it has not left its host when nova-compute finds the request,
 // both hosts rebuild it.
-func (s *Supervisor) queuedFor(ctx context.Context, host string, cloud identity.Directory) (obstacle, error) {
+func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud identity.Directory) (blocker, error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
 		servers, err := s.Nova.Servers(ctx, from.host)
 		if err != nil {
-			return obstacle{}, err
+			return blocker{}, err
 		}
 		if len(servers) == 0 {
 			continue
 		}
 		evacuations, err := s.Nova.Evacuations(ctx, from.host, time.Time{})
 		if err != nil {
-			return obstacle{}, err
+			return blocker{}, err
 		}
 		for _, server := range servers {
 			queued := slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
@@ -162,20 +162,20 @@ func (s *Supervisor) queuedFor(ctx context.Context, host string, cloud identity.
 			if !queued {
 				continue
 			}
-			chosen, err := s.chosen(ctx, server.ID, host)
+			chosen, err := s.hasAllocation(ctx, server.ID, host)
 			if err != nil {
-				return obstacle{}, err
+				return blocker{}, err
 			}
 			if chosen {
 				return queuedHere(cmp.Or(server.Name, server.ID), from.name, host), nil
 			}
 		}
 	}
-	return obstacle{}, nil
+	return blocker{}, nil
 }
 
-// chosen reports whether the scheduler has chosen a host for an instance.
-func (s *Supervisor) chosen(ctx context.Context, instance, host string) (bool, error) {
+// hasAllocation reports whether the scheduler has chosen a host for an instance.
+func (s *Supervisor) hasAllocation(ctx context.Context, instance, host string) (bool, error) {
 	hosts, err := s.Nova.AllocatedHosts(ctx, instance)
 	if errors.Is(err, nova.ErrNotFound) {
 		return false, nil
@@ -197,8 +197,8 @@ type source struct {
 func (s *Supervisor) sources(cloud identity.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
-	for _, r := range s.known.all() {
-		for _, service := range toldOf(cloud, r.Record) {
+	for _, r := range s.cache.all() {
+		for _, service := range servicesOf(cloud, r.Record) {
 			recorded[service.Host] = true
 			if r.Err == nil && r.Unfinished() {
 				all = append(all, source{r.Host, service.Host, r.OnHold()})
@@ -213,25 +213,25 @@ func (s *Supervisor) sources(cloud identity.Directory) []source {
 	return all
 }
 
-// sentTo returns an obstacle if another host's evacuation has sent an instance to a host before that host died, and is
+// inboundEvacuation returns an obstacle if another host's evacuation has sent an instance to a host before that host died, and is
 // still open. Nova never ends such an evacuation by itself. While the host is forced down, every owner knows that, and
 // sends the instance elsewhere. Once the host is let in, the evacuation looks for 20 minutes like one that goes on.
 // goesOn is true if the other host is being evacuated, so that the instance is sent elsewhere soon.
-func (s *Supervisor) sentTo(ctx context.Context, host string,
-	cloud identity.Directory) (found obstacle, goesOn bool, err error) {
+func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
+	cloud identity.Directory) (found blocker, goesOn bool, err error) {
 	for _, from := range s.sources(cloud) {
-		open, err := s.underWay(ctx, from.host)
+		open, err := s.evacuationsInProgress(ctx, from.host)
 		if err != nil {
-			return obstacle{}, false, err
+			return blocker{}, false, err
 		}
 		for _, m := range open {
 			headed := m.Dest == host
 			if m.Dest == "" { // no destination has taken it yet
-				headed, err = s.chosen(ctx, m.Instance, host)
+				headed, err = s.hasAllocation(ctx, m.Instance, host)
 			}
 			switch {
 			case err != nil:
-				return obstacle{}, false, err
+				return blocker{}, false, err
 			case headed && from.waits:
 				found = sentFromWaiting(m.Instance, from.name, host)
 			case headed:
@@ -242,10 +242,10 @@ func (s *Supervisor) sentTo(ctx context.Context, host string,
 	return found, false, nil
 }
 
-// unreadAtOnce is how many instances are asked about at once.
-const unreadAtOnce = 8
+// actionQueryConcurrency is how many instances are asked about at once.
+const actionQueryConcurrency = 8
 
-// messageTo returns an obstacle if a user has asked something of an instance after its host had died, and before the
+// queuedRPC returns an obstacle if a user has asked something of an instance after its host had died, and before the
 // instance was evacuated. Nova has put that request into the host's queue, and takes none back. When the host is
 // powered on, its nova-compute stops the instance on its new host, or starts a second guest of it (see
 // nova.Client.Unread).
@@ -255,10 +255,10 @@ const unreadAtOnce = 8
 // So no request waits for an instance whose newest evacuation is completed.
 //
 // This costs a request for each instance. So if none waits, they are asked about again only after another evacuation.
-func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle, error) {
+func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, error) {
 	evacuations, err := w.s.Nova.Evacuations(ctx, host, time.Time{})
-	if err != nil || len(evacuations) == 0 || evacuations[0] == w.remembers(recorded).empty {
-		return obstacle{}, err
+	if err != nil || len(evacuations) == 0 || evacuations[0] == w.memoryOf(recorded).queueEmptyAt {
+		return blocker{}, err
 	}
 	newest := map[string]nova.Migration{}
 	for _, m := range evacuations {
@@ -267,9 +267,9 @@ func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle,
 		}
 	}
 	ids := slices.Sorted(maps.Keys(newest))
-	messages := make([]obstacle, len(ids))
+	messages := make([]blocker, len(ids))
 	group, asking := errgroup.WithContext(ctx)
-	group.SetLimit(unreadAtOnce)
+	group.SetLimit(actionQueryConcurrency)
 	for n, id := range ids {
 		if newest[id].Status == nova.StatusCompleted {
 			continue
@@ -280,17 +280,17 @@ func (w *watch) messageTo(ctx context.Context, recorded, host string) (obstacle,
 				return nil
 			}
 			if len(names) > 0 {
-				messages[n] = unreadMessage(recorded, host, id, names[0])
+				messages[n] = queuedUserRequest(recorded, host, id, names[0])
 			}
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return obstacle{}, err
+		return blocker{}, err
 	}
 	first := cmp.Or(messages...)
 	if first.IsZero() {
-		w.remembers(recorded).empty = evacuations[0]
+		w.memoryOf(recorded).queueEmptyAt = evacuations[0]
 	}
 	return first, nil
 }

@@ -28,8 +28,8 @@ const (
 	computeStart = 15 * time.Minute
 )
 
-// comeback is a host that may have rebooted.
-type comeback struct {
+// reboot is a host that may have rebooted.
+type reboot struct {
 	// lost is the earliest moment of its outage, back is when it was seen back, and looked is when its guests were.
 	lost, back, looked time.Time
 	// off are the instances whose guests were off then; nil: nobody has looked yet. host is its name in Nova.
@@ -41,42 +41,42 @@ type comeback struct {
 func (w *lossWatch) suspectMembers() {
 	for node, cover := range w.coverage.Nodes {
 		if cover.Member {
-			w.comebacks[node] = &comeback{lost: w.s.began.Add(-unseenOutage), back: w.s.Now()}
+			w.reboots[node] = &reboot{lost: w.s.began.Add(-unseenOutage), back: w.s.Now()}
 		}
 	}
 }
 
-// lookAtComebacks returns the hosts that are back and whose guests are off, by node. away are the nodes that are not back.
-func (w *lossWatch) lookAtComebacks(ctx context.Context, away map[string]bool) (map[string]status.Host, error) {
-	ctx, cancel := context.WithTimeout(ctx, observeTime) // a question to a nova-compute that is dead takes a minute
+// pollReboots returns the hosts that are back and whose guests are off, by node. away are the nodes that are not back.
+func (w *lossWatch) pollReboots(ctx context.Context, away map[string]bool) (map[string]status.Host, error) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout) // a question to a nova-compute that is dead takes a minute
 	defer cancel()
 	hosts := map[string]status.Host{}
 	var errs []error
-	for _, node := range slices.Sorted(maps.Keys(w.comebacks)) {
-		c, plug := w.comebacks[node], w.coverage.Nodes[node].Plug
-		if plug == "" || len(cib.Plugged(w.s.known.all(), plug, node)) > 0 || w.isDisarmed(ctx, plug, node) {
-			delete(w.comebacks, node)
+	for _, node := range slices.Sorted(maps.Keys(w.reboots)) {
+		c, plug := w.reboots[node], w.coverage.Nodes[node].Plug
+		if plug == "" || len(cib.Plugged(w.s.cache.all(), plug, node)) > 0 || w.isDisarmed(ctx, plug, node) {
+			delete(w.reboots, node)
 			continue
 		}
 		if away[node] {
 			continue
 		}
-		if c.off == nil || w.s.Now().Sub(c.looked) >= lossOver {
-			errs = append(errs, w.lookAtGuests(ctx, node, c))
+		if c.off == nil || w.s.Now().Sub(c.looked) >= lossIdleInterval {
+			errs = append(errs, w.inspectGuests(ctx, node, c))
 		}
 		switch {
 		case len(c.off) > 0:
 			hosts[node] = c.status(node)
 		case c.off != nil, w.s.Now().Sub(c.back) > computeStart:
-			delete(w.comebacks, node)
+			delete(w.reboots, node)
 		}
 	}
 	return hosts, errors.Join(errs...)
 }
 
-// lookAtGuests finds out which guests of a host are off, if its nova-compute runs.
-func (w *lossWatch) lookAtGuests(ctx context.Context, node string, c *comeback) error {
-	view, err := w.s.view(ctx, workingTick)
+// inspectGuests finds out which guests of a host are off, if its nova-compute runs.
+func (w *lossWatch) inspectGuests(ctx context.Context, node string, c *reboot) error {
+	view, err := w.s.view(ctx, busyPollInterval)
 	if err != nil || !view.Nodes[node].Live() {
 		return err
 	}
@@ -120,7 +120,7 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 	switch {
 	case i.TaskState != "":
 	case i.VMState == "active":
-		if runs, err = w.s.Nova.IsGuestRunning(ctx, i.ID); refuses(err) {
+		if runs, err = w.s.Nova.IsGuestRunning(ctx, i.ID); isRefusal(err) {
 			return false, false, nil
 		}
 		return runs, !runs, err
@@ -132,7 +132,7 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 	return false, false, nil
 }
 
-func (c *comeback) status(node string) status.Host {
+func (c *reboot) status(node string) status.Host {
 	h := status.Host{Host: c.host, Phase: status.Unfenced, Cause: status.Rebooted, Power: "running", Since: c.back,
 		Updated: c.looked, Instances: c.off, WaitingFor: record.Join(guestsAreOff(c.host, len(c.off))).String()}
 	if h.Total = len(c.off); node != c.host {
@@ -142,8 +142,8 @@ func (c *comeback) status(node string) status.Host {
 }
 
 // guestsAreOff says that a host has rebooted without a record.
-func guestsAreOff(host string, instances int) obstacle {
-	return obstacle{
+func guestsAreOff(host string, instances int) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("%s has rebooted without a record. Instances that are off, and that no user has stopped: %d.", host, instances),
 		Next:    "nova-evac does not start them.",
 		Action: record.Steps("List them: nova-evac status --instances "+host,

@@ -22,7 +22,7 @@ type downInstance struct {
 	nova.Server
 	remedy remedy
 	// why tells an operator the cause and the command.
-	why obstacle
+	why blocker
 }
 
 // remedy is what has to be done about a downInstance. The most urgent one for an operator comes first.
@@ -86,7 +86,7 @@ func (in inspection) down(ctx context.Context, well map[string]bool) ([]downInst
 		switch {
 		case nova.IsUnreachable(err):
 			return nil, err
-		case refuses(err):
+		case isRefusal(err):
 			remedy, why = byOperator, notInspected(i, err)
 		case err != nil: // a 404, too: if the instance was deleted, the next look does not list it
 			remedy, why = byWaiting, notInspected(i, err)
@@ -105,21 +105,21 @@ func byUrgency(down []downInstance) []downInstance {
 }
 
 // instance returns the remedy for one instance, or 0 if it needs none.
-func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obstacle, error) {
+func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, blocker, error) {
 	movedTo := in.moving[i.ID]
 	switch {
 	case i.Partial:
-		return 0, obstacle{}, errors.New(cmp.Or(i.Fault, "its cell does not answer"))
+		return 0, blocker{}, errors.New(cmp.Or(i.Fault, "its cell does not answer"))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
-		return 0, obstacle{}, nil
+		return 0, blocker{}, nil
 	case movedTo != "" && in.first: // Nova may have started a second guest here
 		return byOperator, mayRunOn(i, movedTo), nil
 	case i.VMState == "stopped" && movedTo == "" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
-		return 0, obstacle{}, nil
+		return 0, blocker{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// The hypervisor is asked before all else, because a reboot harms a guest that runs.
 		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
-			return 0, obstacle{}, err
+			return 0, blocker{}, err
 		}
 	}
 	if movedTo != "" { // its user may have stopped it, and its guest on the other host runs on
@@ -127,16 +127,16 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 	}
 	actions, err := in.nova.Actions(ctx, i.ID)
 	if err != nil {
-		return 0, obstacle{}, err
+		return 0, blocker{}, err
 	}
 	off := offInstance{Server: i, power: history.ReadPower(actions, in.fencing), retried: startedSinceEvacuation(actions)}
 	off.sent, off.open, off.taken = in.evacuationsOf(i)
 	if remedy, _ := off.remedy(); remedy == 0 && !off.taken {
-		return 0, obstacle{}, nil
+		return 0, blocker{}, nil
 	}
 	account, err := in.nova.EvacuateActions(ctx, i.ID, time.Time{})
 	if err != nil {
-		return 0, obstacle{}, err
+		return 0, blocker{}, err
 	}
 	if off.guestOn = history.GuestElsewhere(in.host, account); off.sent {
 		off.guestOn = history.GuestAfterFailure(i, account)
@@ -148,7 +148,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, obsta
 	if i.VMState == "error" && remedy.automatic() {
 		// Only now, because Nova overwrites the instance's fault with its refusal if the guest is off (seen on Nova 26.2).
 		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
-			return 0, obstacle{}, err
+			return 0, blocker{}, err
 		}
 	}
 	return remedy, why, nil
@@ -193,7 +193,7 @@ type offInstance struct {
 }
 
 // remedy decides what to do about the instance, and says why. It returns 0 if the instance is as its user wants it.
-func (i offInstance) remedy() (remedy, obstacle) {
+func (i offInstance) remedy() (remedy, blocker) {
 	// Nobody goes on with these tasks: the message was dropped, or nova-compute ignores it.
 	rebuilding := strings.HasPrefix(i.TaskState, "rebuild")
 	idle := i.TaskState == "" || rebuilding && i.sent || !rebuilding && i.VMState == "error"
@@ -201,7 +201,7 @@ func (i offInstance) remedy() (remedy, obstacle) {
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
 	case asWanted && !i.Starting() && i.misplaced.IsZero():
-		return 0, obstacle{}
+		return 0, blocker{}
 	case !idle:
 		return byWaiting, inTask(i.Server)
 	case i.guestOn != "":
@@ -230,8 +230,8 @@ func (i offInstance) remedy() (remedy, obstacle) {
 	return byReboot, beingStarted(i.Server)
 }
 
-// refuses returns whether Nova has refused a request for good.
-func refuses(err error) bool {
+// isRefusal returns whether Nova has refused a request for good.
+func isRefusal(err error) bool {
 	var refused *nova.Error
 	return errors.Is(err, nova.ErrRefused) || errors.As(err, &refused) && refused.Code == http.StatusNotImplemented
 }

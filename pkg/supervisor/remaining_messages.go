@@ -18,9 +18,9 @@ import (
 const longestDo = 490
 
 // instancesOff: a host is in service again, and instances there do not run. It has the message of the first one.
-func instancesOff(host string, down []downInstance) obstacle {
+func instancesOff(host string, down []downInstance) blocker {
 	if len(down) == 0 {
-		return obstacle{}
+		return blocker{}
 	}
 	var names []string
 	for _, i := range down {
@@ -28,7 +28,7 @@ func instancesOff(host string, down []downInstance) obstacle {
 	}
 	m := down[0].why
 	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
-		host, len(down), identity.Abridged(names, mostNamed))
+		host, len(down), identity.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > longestDo {
 		m.Action = "To see the commands: " + list
@@ -72,8 +72,8 @@ func restoreCommand(i nova.Server, wasStopped bool) string {
 	return "start it: " + serverCommand(i, hardReboot)
 }
 
-// novaSays returns the message of an error, to stand inside a sentence.
-func novaSays(err error) string {
+// novaMessage returns the message of an error, to stand inside a sentence.
+func novaMessage(err error) string {
 	text := err.Error()
 	if e := (*nova.Error)(nil); errors.As(err, &e) {
 		text = e.Message
@@ -81,21 +81,21 @@ func novaSays(err error) string {
 	return strings.TrimRight(text, ". ")
 }
 
-func beingStarted(i nova.Server) obstacle {
+func beingStarted(i nova.Server) blocker {
 	return record.NoActionNeeded(nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
-func inTask(i nova.Server) obstacle {
+func inTask(i nova.Server) blocker {
 	return record.NoActionNeeded(fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
 		Unless(startTime, serverCommand(i, hardReboot))
 }
 
-func suspended(i nova.Server) obstacle {
+func suspended(i nova.Server) blocker {
 	return record.NoActionNeeded(nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted: the instance was in a state from which only its user knows the right way on.
-func interrupted(i nova.Server, state string) obstacle {
+func interrupted(i nova.Server, state string) blocker {
 	do := "To boot it: " + serverCommand(i, hardReboot)
 	switch state {
 	case "rescued":
@@ -103,25 +103,25 @@ func interrupted(i nova.Server, state string) obstacle {
 	case "resized":
 		do = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
-	return obstacle{Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
+	return blocker{Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
 		Next: notStartedByUs, Action: do}
 }
 
-func inError(i nova.Server, wasStopped bool) obstacle {
-	return obstacle{
+func inError(i nova.Server, wasStopped bool) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(strings.TrimRight(i.Fault, ". "), "Nova does not say why")),
 		Next:    notStartedByUs,
 		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
 }
 
-func neverArrived(i nova.Server, wasStopped bool) obstacle {
-	return obstacle{Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
+func neverArrived(i nova.Server, wasStopped bool) blocker {
+	return blocker{Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
-func mayRunOn(i nova.Server, host string) obstacle {
-	return obstacle{
+func mayRunOn(i nova.Server, host string) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
 		Next:    notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
@@ -129,25 +129,25 @@ func mayRunOn(i nova.Server, host string) obstacle {
 	}
 }
 
-func offAgain(i nova.Server) obstacle {
-	return obstacle{Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
+func offAgain(i nova.Server) blocker {
+	return blocker{Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
 		Action: record.Steps("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
-func startRefused(i nova.Server, err error) obstacle {
-	return obstacle{Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaSays(err)), Next: notStartedByUs,
+func startRefused(i nova.Server, err error) blocker {
+	return blocker{Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaMessage(err)), Next: notStartedByUs,
 		Action: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
 }
 
-func notInspected(i nova.Server, err error) obstacle {
-	return obstacle{Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaSays(err)),
+func notInspected(i nova.Server, err error) blocker {
+	return blocker{Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaMessage(err)),
 		Next: "nova-evac asks again.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
-func bindingsUnknown(i nova.Server, err error) obstacle {
-	return obstacle{
+func bindingsUnknown(i nova.Server, err error) blocker {
+	return blocker{
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
-			nameOf(i), novaSays(err)),
+			nameOf(i), novaMessage(err)),
 		Next: notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("See that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
 			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
@@ -156,7 +156,7 @@ func bindingsUnknown(i nova.Server, err error) obstacle {
 
 // misplaced: ports or volumes point to the destination of a failed rebuild. nova-manage refreshes the attachments only
 // of a stopped instance (since Nova 24).
-func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) obstacle {
+func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 	var do []string
 	for _, port := range m.Ports {
 		do = append(do, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
@@ -178,6 +178,6 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) obstacle {
 			do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
 		}
 	}
-	return obstacle{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
+	return blocker{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
 		Action: record.Steps(do...)}
 }

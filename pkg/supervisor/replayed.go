@@ -46,7 +46,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 		if i.Host == host || !at.Up || i.VMState != "error" || !strings.HasPrefix(i.TaskState, "rebuild") {
 			continue
 		}
-		if err := c.clear(i); err != nil && !errors.Is(err, nova.ErrNotFound) && !refuses(err) {
+		if err := c.clear(i); err != nil && !errors.Is(err, nova.ErrNotFound) && !isRefusal(err) {
 			return err
 		}
 	}
@@ -65,7 +65,7 @@ func (c *claim) clear(i nova.Server) error {
 	if err != nil || !runs && !stopped {
 		return err
 	}
-	if err := c.s.May(); err != nil {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
 	ctx := context.WithoutCancel(c.ctx)

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	// reserveLook is the pause between two looks whether instances find no room.
-	reserveLook = time.Second
+	// reservePollInterval is the pause between two looks whether instances find no room.
+	reservePollInterval = time.Second
 	// reservePause is how long an enabled host is given to take the instances that found no room. The engine sends them
 	// again at once, and the scheduler answers within seconds.
 	reservePause = 15 * time.Second
 )
 
-// callReserve enables a host of the reserve when instances of the dead host find no room, and the next one if that was
+// enableReserve enables a host of the reserve when instances of the dead host find no room, and the next one if that was
 // not enough. It also enables a host of the reserve on which a guest may run that Nova does not know of.
-func (e *evacuator) callReserve(ctx context.Context, host string) {
+func (e *evacuator) enableReserve(ctx context.Context, host string) {
 	if e.s.Reserve == "" {
 		return
 	}
 	var called time.Time
-	var uncalled trouble
-	for sleep(ctx, reserveLook) {
+	var uncalled failureLog
+	for sleep(ctx, reservePollInterval) {
 		e.mu.Lock()
 		lacking, guests := e.progress.NoCapacity, []string(nil)
 		for _, i := range e.progress.Instances {
@@ -39,7 +39,7 @@ func (e *evacuator) callReserve(ctx context.Context, host string) {
 		}
 		called = e.s.Now()
 		name, err := e.s.enableNext(ctx, host, lacking, guests)
-		uncalled.took(err, e.log, "no host of the reserve could be enabled")
+		uncalled.observe(err, e.log, "no host of the reserve could be enabled")
 		switch {
 		case slices.Contains(guests, name):
 			e.log.Warnf("an instance may run on %s, which stood by: it is enabled", name)
@@ -70,7 +70,7 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 	if !found {
 		return "", nil
 	}
-	if err := s.May(); err != nil {
+	if err := s.CheckQuorum(); err != nil {
 		return "", err
 	}
 	return next.Host, s.Nova.Enable(ctx, next)
@@ -78,18 +78,18 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 
 // keepReserve has hosts of the reserve stand by again that are not needed any more, whoever has enabled them.
 func (s *Supervisor) keepReserve(ctx context.Context) {
-	var unkept trouble
-	for sleep(ctx, witnessEvery) {
-		if err := s.giveBack(ctx); ctx.Err() == nil {
-			unkept.took(err, s.Log, "hosts of the reserve are not given back")
+	var unkept failureLog
+	for sleep(ctx, markerInterval) {
+		if err := s.disableIdleReserve(ctx); ctx.Err() == nil {
+			unkept.observe(err, s.Log, "hosts of the reserve are not given back")
 		}
 	}
 }
 
-// giveBack disables the enabled hosts of the reserve that have no instances. It disables none while a host is fenced,
+// disableIdleReserve disables the enabled hosts of the reserve that have no instances. It disables none while a host is fenced,
 // or is still being evacuated although an operator has had it forgotten.
-func (s *Supervisor) giveBack(ctx context.Context) error {
-	if slices.ContainsFunc(s.known.all(), func(r cib.Stored) bool { return r.Err != nil || r.Unfinished() }) {
+func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
+	if slices.ContainsFunc(s.cache.all(), func(r cib.Stored) bool { return r.Err != nil || r.Unfinished() }) {
 		return nil
 	}
 	services, err := s.Nova.Services(ctx)

@@ -24,7 +24,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 	in := inspection{nova: c.s.Nova, host: host, fencing: fencing, first: c.stored().Failed == 0}
 	well, results := map[string]bool{}, map[string]error{}
 	end := c.s.Now().Add(restartWait)
-	for range every(c.ctx, restartPoll, atOnce) {
+	for range every(c.ctx, restartPoll, immediately) {
 		if down, err = in.down(c.ctx, well); err != nil {
 			return nil, err
 		}
@@ -37,13 +37,13 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 			case tried:
 				down[n].remedy, down[n].why = byOperator, startRefused(i.Server, result)
 			default:
-				if err := c.s.May(); err != nil {
+				if err := c.s.CheckQuorum(); err != nil {
 					return nil, err
 				}
 				switch err := c.apply(i); {
 				case nova.IsUnreachable(err):
 					return nil, err
-				case err == nil, refuses(err) && !nova.IsConflict(err): // after any other error the next look decides
+				case err == nil, isRefusal(err) && !nova.IsConflict(err): // after any other error the next look decides
 					results[i.ID] = err
 				}
 			}
@@ -80,20 +80,20 @@ func (c *claim) apply(i downInstance) error {
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing.
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
 	told, _ := record.ParseMarker(service.DisabledReason)
-	fencing := history.ClockOf(s.Nova.Skew()).RecordedFencing(r, told, s.Machine, s.known.appearance(r))
+	fencing := history.ClockOf(s.Nova.Skew()).RecordedFencing(r, told, s.Machine, s.cache.firstSeen(r))
 	return inspection{nova: s.Nova, host: service.Host, fencing: fencing}.down(ctx, map[string]bool{})
 }
 
-// whatIsDown answers the question whatIsOff, anew every downPoll. The answer is yes if a supervisor can start an instance
+// downInstances answers the question queryDownInstances, anew every downPoll. The answer is yes if a supervisor can start an instance
 // now, as after an operator has bound its ports, and this one has not tried those very instances before.
-func (w *watch) whatIsDown(ctx context.Context, h *host) (fact, error) {
-	m := w.remembers(h.Host)
-	if w.s.Now().Sub(m.lookedOff) < downPoll {
-		return m.off, nil
+func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error) {
+	m := w.memoryOf(h.Host)
+	if w.s.Now().Sub(m.downCheckedAt) < downPoll {
+		return m.down, nil
 	}
 	down, err := w.s.stillDown(ctx, h.Record, h.match.Service)
 	if err != nil {
-		return fact{}, err
+		return result{}, err
 	}
 	startable := ""
 	for _, i := range down {
@@ -101,10 +101,10 @@ func (w *watch) whatIsDown(ctx context.Context, h *host) (fact, error) {
 			startable += i.ID + i.Updated.String()
 		}
 	}
-	m.off = fact{because: instancesOff(h.Host, down), yes: startable != m.restarted && startable != "", count: len(down)}
-	if startable != "" && !m.off.yes {
-		m.off.because = obstacle{} // the record has Nova's refusal, which only a request tells
+	m.down = result{blocker: instancesOff(h.Host, down), ok: startable != m.restarted && startable != "", count: len(down)}
+	if startable != "" && !m.down.ok {
+		m.down.blocker = blocker{} // the record has Nova's refusal, which only a request tells
 	}
-	m.startable, m.lookedOff = startable, w.s.Now()
-	return m.off, nil
+	m.startable, m.downCheckedAt = startable, w.s.Now()
+	return m.down, nil
 }

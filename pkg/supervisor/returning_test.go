@@ -28,7 +28,7 @@ func (w *world) service() nova.Service {
 	return services[0]
 }
 
-// letIn waits until the record is gone, and returns how long that took.
+// returnToService waits until the record is gone, and returns how long that took.
 func (w *world) letIn() time.Duration {
 	w.Helper()
 	began := time.Now()
@@ -261,7 +261,7 @@ func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 
 func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50, Calm: 5 * time.Minute}
+		w.guard = supervisor.Guard{Share: 50, Cooldown: 5 * time.Minute}
 		w.members.set(func(v *cluster.View) {
 			v.Nodes["compute-1"], v.Nodes["compute-2"] = cluster.Node{Remote: true}, cluster.Node{Remote: true}
 		})
@@ -352,7 +352,7 @@ func TestAShellThatWorksItselfGoesOnToo(t *testing.T) {
 // ---- the operator
 
 func (w *world) operator() supervisor.Operator {
-	return supervisor.Operator{Records: w.records, Nova: novasim.Direct{Cloud: w.cloud}, Now: time.Now, Members: w.members, APITime: time.Minute}
+	return supervisor.Operator{Records: w.records, Nova: novasim.Direct{Cloud: w.cloud}, Now: time.Now, Members: w.members, APITimeout: time.Minute}
 }
 
 func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
@@ -524,7 +524,7 @@ func TestAHostIsAdmittedWhenNoRequestOfItsDeadOwnerCanTakeEffect(t *testing.T) {
 		for _, host := range []string{"compute-2", "compute-3"} {
 			w.must(w.cloud.ChangeHost(host, novasim.HostChange{RebuildTime: "5m"})) // the instance is still on its way
 		}
-		late := time.AfterFunc(w.operator().APITime-time.Second, func() {
+		late := time.AfterFunc(w.operator().APITimeout-time.Second, func() {
 			for _, i := range w.cloud.State().Instances {
 				if i.Host == "compute-1" {
 					w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), i.ID, ""))

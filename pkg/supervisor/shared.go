@@ -9,31 +9,31 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// shared is a question with one answer for all who ask at the same time. When a hundred hosts die, a hundred
+// sharedQuery is a question with one answer for all who ask at the same time. When a hundred hosts die, a hundred
 // evacuations ask the same question. Make one with share. A question does not end with the context of the first who
 // asked, because others may wait for the same answer. It ends with the supervisor.
-type shared[T any] struct {
+type sharedQuery[T any] struct {
 	s   *Supervisor
 	ask func(ctx context.Context) (T, error)
 
 	mu   sync.Mutex
-	last *sharedAnswer[T] // to the latest question, perhaps still awaited
+	last *sharedResult[T] // to the latest question, perhaps still awaited
 }
 
-type sharedAnswer[T any] struct {
+type sharedResult[T any] struct {
 	asked time.Time
 	come  chan struct{} // closed when value and err are set
 	value T
 	err   error
 }
 
-func share[T any](s *Supervisor, ask func(context.Context) (T, error)) *shared[T] {
-	return &shared[T]{s: s, ask: ask}
+func share[T any](s *Supervisor, ask func(context.Context) (T, error)) *sharedQuery[T] {
+	return &sharedQuery[T]{s: s, ask: ask}
 }
 
 // get returns an answer to a question that was asked at the time of the call, or later. So it reflects all that
 // happened before the call.
-func (q *shared[T]) get(ctx context.Context) (T, error) {
+func (q *sharedQuery[T]) get(ctx context.Context) (T, error) {
 	called := q.s.Now()
 	for {
 		a := q.answer(ctx)
@@ -52,7 +52,7 @@ func (q *shared[T]) get(ctx context.Context) (T, error) {
 }
 
 // answer returns the answer that is awaited. If none is, it asks.
-func (q *shared[T]) answer(ctx context.Context) *sharedAnswer[T] {
+func (q *sharedQuery[T]) answer(ctx context.Context) *sharedResult[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.last != nil {
@@ -62,13 +62,13 @@ func (q *shared[T]) answer(ctx context.Context) *sharedAnswer[T] {
 			return q.last
 		}
 	}
-	a := &sharedAnswer[T]{asked: q.s.Now(), come: make(chan struct{})}
+	a := &sharedResult[T]{asked: q.s.Now(), come: make(chan struct{})}
 	q.last = a
-	q.s.questions.Go(func() {
+	q.s.queries.Go(func() {
 		defer close(a.come)
 		asking, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
-		defer context.AfterFunc(q.s.asking, cancel)()
+		defer context.AfterFunc(q.s.queryCtx, cancel)()
 		a.value, a.err = q.ask(asking)
 	})
 	return a
@@ -77,7 +77,7 @@ func (q *shared[T]) answer(ctx context.Context) *sharedAnswer[T] {
 // sharedNova is Nova with one list of services for all who ask for it at the same time.
 type sharedNova struct {
 	Nova
-	services *shared[[]nova.Service]
+	services *sharedQuery[[]nova.Service]
 }
 
 func (n sharedNova) Services(ctx context.Context) ([]nova.Service, error) {

@@ -12,7 +12,7 @@ import (
 func (s *Supervisor) slots(host string, destinations int) int {
 	var wants []int
 	own := -1
-	for _, r := range s.known.all() {
+	for _, r := range s.cache.all() {
 		if r.Err != nil || !r.Unfinished() || r.OnHold() {
 			continue
 		}
@@ -54,8 +54,8 @@ func (l *ledgers) take(host string, p evacuate.Policy) *evacuate.Ledger {
 	return l.byHost[host]
 }
 
-// giveBack ends the use of a ledger. It is dropped unless it has an open request.
-func (l *ledgers) giveBack(host string) {
+// release ends the use of a ledger. It is dropped unless it has an open request.
+func (l *ledgers) release(host string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.taken, host)

@@ -33,14 +33,14 @@ type Power interface {
 }
 
 const (
-	// sourceEvery is the pause between two looks at the machine of a host that is being evacuated. A machine that
+	// probeInterval is the pause between two looks at the machine of a host that is being evacuated. A machine that
 	// boots answers long before its nova-compute starts.
-	sourceEvery = time.Second
-	// bootLeast is the shortest time from the moment a compute host is powered on until its
+	probeInterval = time.Second
+	// minBootTime is the shortest time from the moment a compute host is powered on until its
 	// nova-compute starts guests.
-	bootLeast = 30 * time.Second
-	// firstLooks is how often a machine is asked before it counts as off: a packet may be lost.
-	firstLooks = 3
+	minBootTime = 30 * time.Second
+	// minProbes is how often a machine is asked before it counts as off: a packet may be lost.
+	minProbes = 3
 	// refenceMin and refenceMax bound the pause between two attempts to fence a host again. The pause grows: the
 	// first attempts are urgent, because the host may still be booting.
 	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
@@ -51,23 +51,23 @@ const (
 
 // sourcePower is what an evacuation knows of its host's power, besides the record.
 type sourcePower struct {
-	looks int              // how often the machine was asked
-	back  record.PowerSeen // the strongest sign since the fencing that the host is on
-	gate  cluster.GateState
-	// mute: nobody can ask the machine, so only the heartbeats tell whether the host is on.
-	mute  bool
-	asked bool // the gate was asked, after a sign that the host is on
+	probes int              // how often the machine was asked
+	power  record.PowerSeen // the strongest sign since the fencing that the host is on
+	gate   cluster.GateState
+	// unprobeable: nobody can ask the machine, so only the heartbeats tell whether the host is on.
+	unprobeable bool
+	gateQueried bool // the gate was asked, after a sign that the host is on
 	// starting: the machine answers, and its pacemaker_remote does not run yet.
 	// booted: its pacemaker_remote has run at every look of this evacuation.
 	starting, booted bool
 	// neverOff: every look has found a sign that the machine is on, since before it could have booted. So the fencing
 	// has not switched it off.
 	neverOff bool
-	// silences is how often in a row the machine has not answered.
-	silences int
-	sign     history.Liveness // what the heartbeats said at the engine's last look
-	// trouble is why the last attempt to fence the host again has failed; nil: it succeeded, or there was none.
-	trouble error
+	// failedProbes is how often in a row the machine has not answered.
+	failedProbes int
+	liveness     history.Liveness // what the heartbeats said at the engine's last look
+	// refenceErr is why the last attempt to fence the host again has failed; nil: it succeeded, or there was none.
+	refenceErr error
 }
 
 // source returns what is known of the host's power. The engine calls it at each look and before it sends anything.
@@ -78,25 +78,25 @@ func (e *evacuator) source(sign history.Liveness) evacuate.SourceState {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.seen.sign = sign; sign == history.Alive {
-		e.seen.back = record.ComputeRunning
+	if e.power.liveness = sign; sign == history.Alive {
+		e.power.power = record.ComputeRunning
 	}
-	return e.seen.source(e.record.Record, e.s.Power != nil)
+	return e.power.source(e.record.Record, e.s.Power != nil)
 }
 
 // machineOff returns whether the host's machine was asked often enough, and nothing says that the host is on.
 func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && !e.seen.mute && e.seen.looks >= firstLooks && e.seen.back == record.PowerOff &&
+	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= minProbes && e.power.power == record.PowerOff &&
 		e.record.Power == record.PowerOff
 }
 
 // source judges the power of a record's host. asks is true if the machine and its gate can be asked.
 func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 	back := r.Power
-	if p.back.StrongerThan(back) {
-		back = p.back
+	if p.power.StrongerThan(back) {
+		back = p.power
 	} else if r.PowerOverridden() {
 		if p.off() {
 			return evacuate.SourceUnknown // the host may boot now: first the record has to say that it was off
@@ -106,26 +106,26 @@ func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 	switch {
 	case back == record.ComputeRunning:
 		return evacuate.SourceRuns
-	case p.sign == history.StampChanged, p.sign == history.RecentlyUp && p.mute:
+	case p.liveness == history.StampChanged, p.liveness == history.RecentlyUp && p.unprobeable:
 		return evacuate.SourceUnknown
 	case back == record.PowerOn && p.gate == cluster.GateHolds:
 		return evacuate.SourceGated
-	case back == record.PowerOn && asks && (!p.asked || p.gate == cluster.GateHeard):
+	case back == record.PowerOn && asks && (!p.gateQueried || p.gate == cluster.GateHeard):
 		return evacuate.SourceUnknown
 	case back == record.PowerOn:
 		return evacuate.SourceOn
-	case asks && p.looks < firstLooks:
+	case asks && p.probes < minProbes:
 		return evacuate.SourceUnknown
 	}
 	return evacuate.SourceOff
 }
 
-// off returns whether the last questions to the machine, firstLooks or more, got no answer.
-func (p sourcePower) off() bool { return p.silences >= firstLooks }
+// off returns whether the last questions to the machine, minProbes or more, got no answer.
+func (p sourcePower) off() bool { return p.failedProbes >= minProbes }
 
-// noteOff notes in the record that the host is off now. An operator has had instances sent although the host was on.
+// recordPowerOff notes in the record that the host is off now. An operator has had instances sent although the host was on.
 // If the host is seen on again, it has booted, and the operator has not spoken about that.
-func (e *evacuator) noteOff() {
+func (e *evacuator) recordPowerOff() {
 	err := e.update(sameGeneration, func(r *record.Record) {
 		if r.PowerOverridden() {
 			*r = r.WentOff(e.s.Now())
@@ -136,7 +136,7 @@ func (e *evacuator) noteOff() {
 		return
 	}
 	e.mu.Lock()
-	e.seen.silences = 0
+	e.power.failedProbes = 0
 	e.mu.Unlock()
 }
 
@@ -148,21 +148,21 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 		close(looked)
 		return
 	}
-	if r := e.stored(); r.Power == record.PowerOff && e.s.machines.isOff(r.NodeName(), e.s.Now()) {
+	if r := e.stored(); r.Power == record.PowerOff && e.s.probes.isOff(r.NodeName(), e.s.Now()) {
 		e.mu.Lock()
-		e.seen.looks = firstLooks
+		e.power.probes = minProbes
 		e.mu.Unlock()
 	} else {
-		e.askSource(ctx, firstLooks)
+		e.probeSource(ctx, minProbes)
 	}
 	close(looked)
-	tick := time.NewTicker(sourceEvery)
+	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	var tried time.Time
 	pause := time.Duration(0)
 	fencing := make(chan struct{}, 1)
 	defer func() {
-		if !errors.Is(context.Cause(e.ctx), errAgain) { // wait for refence, unless the host is fenced already
+		if !errors.Is(context.Cause(e.ctx), errRefenced) { // wait for refence, unless the host is fenced already
 			fencing <- struct{}{}
 		}
 	}()
@@ -182,7 +182,7 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 			if ctx.Err() != nil { // select may take the tick even if ctx has ended
 				return
 			}
-			e.askSource(ctx, 1)
+			e.probeSource(ctx, 1)
 		}
 	}
 }
@@ -191,22 +191,22 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 // booted since. If its machine answers all the same, it is just going off, or the power device has switched off
 // another machine, or none.
 func (s *Supervisor) cannotBeBack(r record.Record) bool {
-	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < bootLeast/2
+	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < minBootTime/2
 }
 
-// askSource asks the machine, several times at once, and then the cluster and the gate. It notes
+// probeSource asks the machine, several times at once, and then the cluster and the gate. It notes
 // in the record what is new.
-func (e *evacuator) askSource(ctx context.Context, times int) {
+func (e *evacuator) probeSource(ctx context.Context, times int) {
 	r := e.stored().Record
 	node, host := r.NodeName(), e.claim.host
 	if e.s.isMember(node) { // the cluster knows whether a full member is on
 		host = ""
 	}
-	l := sourceLook{gen: r.Gen, times: times, early: e.s.cannotBeBack(r)}
+	l := probeRound{gen: r.Gen, times: times, early: e.s.cannotBeBack(r)}
 	answers := make([]cluster.ProbeResult, times)
 	group, asking := errgroup.WithContext(ctx)
 	for n := range answers {
-		group.Go(func() (err error) { answers[n], err = e.s.askMachine(asking, node, host); return err })
+		group.Go(func() (err error) { answers[n], err = e.s.probe(asking, node, host); return err })
 	}
 	err := group.Wait()
 	if err != nil || ctx.Err() != nil {
@@ -219,16 +219,16 @@ func (e *evacuator) askSource(ctx context.Context, times int) {
 			return
 		}
 	}
-	switch back, news := e.learn(l); {
+	switch back, news := e.applyProbe(l); {
 	case news && back == record.PowerOff:
-		e.noteOff()
+		e.recordPowerOff()
 	case news:
-		e.noteBack(back)
+		e.recordPowerOn(back)
 	}
 }
 
-// sourceLook is what one look at the host's power has found.
-type sourceLook struct {
+// probeRound is what one look at the host's power has found.
+type probeRound struct {
 	gen    int // the record's generation when the look began
 	times  int // how often the machine was asked
 	answer cluster.ProbeResult
@@ -238,43 +238,43 @@ type sourceLook struct {
 	asked  bool // the gate was asked
 }
 
-// learn takes in a look. It returns the strongest sign that the host is on, and whether that is news for the record.
-func (e *evacuator) learn(l sourceLook) (back record.PowerSeen, news bool) {
+// applyProbe takes in a look. It returns the strongest sign that the host is on, and whether that is news for the record.
+func (e *evacuator) applyProbe(l probeRound) (back record.PowerSeen, news bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r, p := e.record.Record, &e.seen
+	r, p := e.record.Record, &e.power
 	if r.Gen != l.gen { // the host was fenced again during the look
-		return p.back, false
+		return p.power, false
 	}
-	p.mute = l.answer == cluster.NotProbed && !e.s.isMember(r.NodeName())
+	p.unprobeable = l.answer == cluster.NotProbed && !e.s.isMember(r.NodeName())
 	switch {
-	case !l.on && !p.mute:
-		p.silences += l.times
+	case !l.on && !p.unprobeable:
+		p.failedProbes += l.times
 	case !r.PowerOverridden() || !p.off(): // otherwise the record has to say first that the host was off
-		p.silences = 0
+		p.failedProbes = 0
 	}
-	if p.back == record.PowerOff && r.Power == record.PowerOff { // otherwise silence proves nothing: a switch may have rebooted
-		e.s.machines.answeredFenced(r, l.on, !l.on && p.off(), l.early, e.s.Now())
+	if p.power == record.PowerOff && r.Power == record.PowerOff { // otherwise silence proves nothing: a switch may have rebooted
+		e.s.probes.observeFenced(r, l.on, !l.on && p.off(), l.early, e.s.Now())
 	}
-	p.neverOff = l.on && !e.s.machines.wasOff(r) && (l.early || p.neverOff)
+	p.neverOff = l.on && !e.s.probes.wasOff(r) && (l.early || p.neverOff)
 	if l.early && p.neverOff { // ask on until the machine is silent, or has had time to go off
-		p.looks = 0
-		return p.back, false
+		p.probes = 0
+		return p.power, false
 	}
-	if r.PowerOverridden() && p.off() && p.sign < history.StampChanged { // not while heartbeats from before it went off still count
-		p.back = record.PowerOff
-		return p.back, true
+	if r.PowerOverridden() && p.off() && p.liveness < history.StampChanged { // not while heartbeats from before it went off still count
+		p.power = record.PowerOff
+		return p.power, true
 	}
-	p.gate, p.asked, p.starting = l.gate, l.asked, l.answer == cluster.Reachable && !e.s.isMember(r.NodeName())
-	p.booted = l.answer == cluster.Connectable && (p.booted || p.looks == 0)
-	p.looks += l.times
-	if l.on && p.back == record.PowerOff {
-		p.back = record.PowerOn
+	p.gate, p.gateQueried, p.starting = l.gate, l.asked, l.answer == cluster.Reachable && !e.s.isMember(r.NodeName())
+	p.booted = l.answer == cluster.Connectable && (p.booted || p.probes == 0)
+	p.probes += l.times
+	if l.on && p.power == record.PowerOff {
+		p.power = record.PowerOn
 	}
-	return p.back, p.back.StrongerThan(r.Power)
+	return p.power, p.power.StrongerThan(r.Power)
 }
 
-func (e *evacuator) noteBack(back record.PowerSeen) {
+func (e *evacuator) recordPowerOn(back record.PowerSeen) {
 	if e.warned != back {
 		e.warned = back
 		e.log.Warnf("the host is on again before its instances have left (%s)",
@@ -298,7 +298,7 @@ func (s *Supervisor) memberOnline(ctx context.Context, node string) bool {
 	if n, known := s.cluster.last().Nodes[node]; known && n.Remote {
 		return false
 	}
-	view, err := s.view(ctx, workingTick)
+	view, err := s.view(ctx, busyPollInterval)
 	n, known := view.Nodes[node]
 	return err == nil && known && !n.Remote && n.Online
 }
@@ -308,23 +308,23 @@ func (e *evacuator) mayRefence() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
-	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < bootLeast
+	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < minBootTime
 	progress := e.progress
 	// The guard or Nova may hold up the first look for longer than a boot. A dead owner's requests do not wait for it.
-	if e.claimed.Unconfirmed && progress.Total == 0 && e.seen.looks >= 2*firstLooks && !e.s.cluster.last().Maintenance {
-		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.seen.source(r, true)}
+	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*minProbes && !e.s.cluster.last().Maintenance {
+		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
-	return e.s.Refence && e.seen.refences(r, progress, e.s.machines.justOff(r, now), quick)
+	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick)
 }
 
-// refences returns whether a host is to be fenced again, before its nova-compute runs. boots is true if its machine was
+// shouldRefence returns whether a host is to be fenced again, before its nova-compute runs. boots is true if its machine was
 // off a moment ago. quick is true if the host came on within a moment after its fencing, and after its evacuation began.
-func (p sourcePower) refences(r record.Record, now evacuate.Progress, boots, quick bool) bool {
+func (p sourcePower) shouldRefence(r record.Record, now evacuate.Progress, boots, quick bool) bool {
 	_, may := r.Refencing(record.PowerOn, r.Updated)
 	switch {
 	case !may: // the host was fenced again once already, in an earlier generation
 		return false
-	case !p.asked, p.gate != cluster.NoGate, now.Source != evacuate.SourceOn:
+	case !p.gateQueried, p.gate != cluster.NoGate, now.Source != evacuate.SourceOn:
 		return false
 	case now.Held+now.Unanswered == 0: // no instance may run there, and each request has its answer
 		return false
@@ -344,7 +344,7 @@ func (e *evacuator) refence(ctx context.Context) {
 	decided := false
 	decide := func(r *record.Record) {
 		e.mu.Lock()
-		seen := e.seen.back
+		seen := e.power.power
 		e.mu.Unlock()
 		*r, decided = r.Refencing(seen, e.s.Now())
 	}
@@ -364,7 +364,7 @@ func (e *evacuator) refence(ctx context.Context) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.seen.trouble = err
+	e.power.refenceErr = err
 }
 
 // Fence has a node fenced, and returns when the node is off and recorded. First it has the cluster end its connection
@@ -375,7 +375,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 	node string) (apart bool, err error) {
 	waiting, cancel := context.WithTimeout(ctx, disconnectTime)
 	defer cancel()
-	for range every(waiting, disconnectEvery, atOnce) {
+	for range every(waiting, disconnectEvery, immediately) {
 		// Ask each time: another supervisor may have let the cluster connect a moment ago.
 		if power.BanRemote(waiting, node) != nil {
 			continue
@@ -389,14 +389,14 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 	return apart, power.Off(ctx, node)
 }
 
-// back returns the hosts, by Nova's names, that were fenced and are on again.
-func (s *Supervisor) back(cloud identity.Directory) map[string]bool {
+// poweredOn returns the hosts, by Nova's names, that were fenced and are on again.
+func (s *Supervisor) poweredOn(cloud identity.Directory) map[string]bool {
 	on := map[string]bool{}
-	for _, r := range s.known.all() {
+	for _, r := range s.cache.all() {
 		if r.Err != nil || r.Power == record.PowerOff {
 			continue
 		}
-		for _, service := range toldOf(cloud, r.Record) {
+		for _, service := range servicesOf(cloud, r.Record) {
 			on[service.Host] = true
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 	on, runs, resumed := record.Record{Power: record.PowerOn}, record.Record{Power: record.ComputeRunning},
 		record.Record{Power: record.PowerOn, Hold: record.Resumed}
-	asked := sourcePower{looks: firstLooks, asked: true}
+	asked := sourcePower{probes: minProbes, gateQueried: true}
 	for _, c := range []struct {
 		name   string
 		record record.Record
@@ -22,26 +22,26 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		want   evacuate.SourceState
 	}{
 		{"it is silent", record.Record{}, asked, history.Silent, false, evacuate.SourceOff},
-		{"it was not asked often enough", record.Record{}, sourcePower{looks: firstLooks - 1}, history.Silent, false, evacuate.SourceUnknown},
+		{"it was not asked often enough", record.Record{}, sourcePower{probes: minProbes - 1}, history.Silent, false, evacuate.SourceUnknown},
 		{"nobody can ask it", record.Record{}, sourcePower{}, history.Silent, true, evacuate.SourceOff},
 		{"its service has changed once", record.Record{}, asked, history.StampChanged, false, evacuate.SourceUnknown},
-		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{looks: firstLooks, mute: true},
+		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{probes: minProbes, unprobeable: true},
 			history.RecentlyUp, false, evacuate.SourceUnknown},
-		{"its machine has answered", record.Record{}, sourcePower{looks: firstLooks, asked: true, back: record.PowerOn},
+		{"its machine has answered", record.Record{}, sourcePower{probes: minProbes, gateQueried: true, power: record.PowerOn},
 			history.Silent, false, evacuate.SourceOn},
 		{"the record says that it is on", on, asked, history.Silent, false, evacuate.SourceOn},
-		{"and its gate was not asked yet", on, sourcePower{looks: firstLooks}, history.Silent, false, evacuate.SourceUnknown},
-		{"and its gate holds", on, sourcePower{asked: true, gate: cluster.GateHolds}, history.Silent, false, evacuate.SourceGated},
-		{"and its gate was heard before", on, sourcePower{asked: true, gate: cluster.GateHeard}, history.Silent, false, evacuate.SourceUnknown},
-		{"its nova-compute runs, whatever the gate says", runs, sourcePower{asked: true, gate: cluster.GateHolds},
+		{"and its gate was not asked yet", on, sourcePower{probes: minProbes}, history.Silent, false, evacuate.SourceUnknown},
+		{"and its gate holds", on, sourcePower{gateQueried: true, gate: cluster.GateHolds}, history.Silent, false, evacuate.SourceGated},
+		{"and its gate was heard before", on, sourcePower{gateQueried: true, gate: cluster.GateHeard}, history.Silent, false, evacuate.SourceUnknown},
+		{"its nova-compute runs, whatever the gate says", runs, sourcePower{gateQueried: true, gate: cluster.GateHolds},
 			history.Silent, false, evacuate.SourceRuns},
 		{"an operator says that nothing runs there", resumed, asked, history.Silent, false, evacuate.SourceOff},
 		{"it has gone off after that, which is not on record yet", resumed,
-			sourcePower{looks: firstLooks, asked: true, silences: firstLooks}, history.Silent, false, evacuate.SourceUnknown},
+			sourcePower{probes: minProbes, gateQueried: true, failedProbes: minProbes}, history.Silent, false, evacuate.SourceUnknown},
 		{"its nova-compute was started after that", resumed,
-			sourcePower{looks: firstLooks, asked: true, back: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
+			sourcePower{probes: minProbes, gateQueried: true, power: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
 	} {
-		c.seen.sign = c.sign
+		c.seen.liveness = c.sign
 		if got := c.seen.source(c.record, !c.alone); got != c.want {
 			t.Errorf("%s: %v, expected %v", c.name, got, c.want)
 		}
@@ -74,13 +74,13 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		{"an owner that died had decided it", func(s *state) { s.record.Refenced, s.boots, s.quick = 2, false, false }, true},
 		{"that owner died long ago, and the host has booted", func(s *state) { s.record.Refenced, s.boots, s.seen.booted = 2, false, true }, false},
 		{"its gate holds", func(s *state) { s.seen.gate = cluster.GateHolds }, false},
-		{"its gate was not asked", func(s *state) { s.seen.asked = false }, false},
+		{"its gate was not asked", func(s *state) { s.seen.gateQueried = false }, false},
 		{"its nova-compute runs", func(s *state) { s.now.Source = evacuate.SourceRuns }, false},
 	} {
-		s := state{seen: sourcePower{asked: true}, record: record.Record{Gen: 2, Power: record.PowerOn}, boots: true, quick: true,
+		s := state{seen: sourcePower{gateQueried: true}, record: record.Record{Gen: 2, Power: record.PowerOn}, boots: true, quick: true,
 			now: evacuate.Progress{Held: 1, Source: evacuate.SourceOn}}
 		c.change(&s)
-		if got := s.seen.refences(s.record, s.now, s.boots, s.quick); got != c.want {
+		if got := s.seen.shouldRefence(s.record, s.now, s.boots, s.quick); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}

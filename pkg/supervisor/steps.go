@@ -8,38 +8,38 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 )
 
-// steps are the times that the steps of an evacuation take until its first instance is sent. They are logged once. Only
+// latency are the times that the steps of an evacuation take until its first instance is sent. They are logged once. Only
 // the goroutine of the evacuation uses them.
-type steps struct {
+type latency struct {
 	began, last time.Time
 	took        logrus.Fields
-	told        bool
+	logged      bool
 }
 
-// newSteps begins with a claim. read is when the records were asked for that showed a host without an owner, free is
+// newLatency begins with a claim. read is when the records were asked for that showed a host without an owner, free is
 // when the supervisor saw that, and claimed is when the claim was written.
-func newSteps(read, free, claimed time.Time) *steps {
+func newLatency(read, free, claimed time.Time) *latency {
 	if free.Before(read) { // it was seen in an earlier round
 		read = free
 	}
-	s := &steps{began: read, last: read, took: logrus.Fields{}}
-	s.did("read", free)
-	s.did("claim", claimed)
+	s := &latency{began: read, last: read, took: logrus.Fields{}}
+	s.mark("read", free)
+	s.mark("claim", claimed)
 	return s
 }
 
-func (s *steps) did(step string, now time.Time) {
+func (s *latency) mark(step string, now time.Time) {
 	s.took[step] = now.Sub(s.last).Round(time.Millisecond).String()
 	s.last = now
 }
 
-// looked notes the progress of the evacuation, and logs the steps when the first instance is under way.
-func (s *steps) looked(p evacuate.Progress, log *logrus.Entry, now time.Time) {
-	if s.told || p.InFlight == 0 {
+// onProgress notes the progress of the evacuation, and logs the steps when the first instance is under way.
+func (s *latency) onProgress(p evacuate.Progress, log *logrus.Entry, now time.Time) {
+	if s.logged || p.InFlight == 0 {
 		return
 	}
-	s.told = true
-	s.did("nova", now)
+	s.logged = true
+	s.mark("nova", now)
 	log.WithFields(s.took).Infof("the first instance is sent %v after the host was seen to need an owner",
 		now.Sub(s.began).Round(time.Millisecond))
 }

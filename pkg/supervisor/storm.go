@@ -17,9 +17,9 @@ type Guard struct {
 	Share int
 	// Hosts is a number of compute hosts; 0 is no bound.
 	Hosts int
-	// Calm is how long no evacuation begins after too many hosts were down: hosts that have their power back boot one
+	// Cooldown is how long no evacuation begins after too many hosts were down: hosts that have their power back boot one
 	// after the other.
-	Calm time.Duration
+	Cooldown time.Duration
 }
 
 func (g Guard) sharesBounded() bool { return g.Share > 0 && g.Share < 100 }
@@ -35,19 +35,19 @@ type outage struct {
 func (o outage) down() int { return len(o.hosts) + o.unnamed }
 
 // storm returns an obstacle if too many of all compute hosts are down.
-func (g Guard) storm(o outage) obstacle {
+func (g Guard) storm(o outage) blocker {
 	switch {
 	case g.sharesBounded() && o.down()*100 > g.Share*o.all:
 		return tooLargeShare(o, g.Share)
 	case g.Hosts > 0 && o.down() > g.Hosts:
 		return tooManyHosts(o, g.Hosts)
 	}
-	return obstacle{}
+	return blocker{}
 }
 
-// longAgo is how long a nova-compute has to be silent until its host does not count any more. Such a host is long gone,
+// abandonedAfter is how long a nova-compute has to be silent until its host does not count any more. Such a host is long gone,
 // and nobody has deleted its service.
-const longAgo = 24 * time.Hour
+const abandonedAfter = 24 * time.Hour
 
 // down finds the compute hosts that are down or do not answer Nova. Hosts that an operator has disabled do not
 // count, nor those that have been silent for long and are not being evacuated. awake are the hosts whose
@@ -56,7 +56,7 @@ func (n snapshot) down(awake map[string]bool, now time.Time) outage {
 	var o outage
 	c := n.census(awake)
 	counts := func(s nova.Service) bool {
-		past := !s.Up && !s.Partial && !s.Updated.IsZero() && n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > longAgo
+		past := !s.Up && !s.Partial && !s.Updated.IsZero() && n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
 		return (s.Enabled || s.DisabledByUs()) && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	silent := func(s nova.Service) bool {

@@ -49,10 +49,10 @@ type Nova interface {
 
 // Observer keeps an account of evacuations for people. Its methods must not wait.
 type Observer interface {
-	// Saw is given all records each time they are read.
-	Saw(records []cib.Stored)
-	// Looked is given the evacuation's progress after each look at Nova.
-	Looked(r record.Record, p evacuate.Progress)
+	// OnRecords is given all records each time they are read.
+	OnRecords(records []cib.Stored)
+	// OnProgress is given the evacuation's progress after each look at Nova.
+	OnProgress(r record.Record, p evacuate.Progress)
 	// Unfenced is given a host that is lost or fenced and has no record, each time its state changes. old is true if that was its state
 	// already when the supervisor started.
 	Unfenced(h status.Host, old bool)
@@ -100,8 +100,8 @@ type Options struct {
 	Commands Commands
 	// Power controls the power of the hosts. Optional.
 	Power Power
-	// Reach asks the machine at an address whether it is on. Optional.
-	Reach func(ctx context.Context, address string) cluster.ProbeResult
+	// Probe asks the machine at an address whether it is on. Optional.
+	Probe func(ctx context.Context, address string) cluster.ProbeResult
 	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the work to some hosts. Optional.
@@ -124,16 +124,16 @@ const (
 	// after a failure.
 	claimTick = time.Second
 	retryTick = 500 * time.Millisecond
-	// leastTick is the least pause between two rounds, however much happens.
-	leastTick = 100 * time.Millisecond
+	// minRoundInterval is the least pause between two rounds, however much happens.
+	minRoundInterval = 100 * time.Millisecond
 	// beatTick is how often the loop shows that it is alive while it waits.
 	beatTick = 10 * time.Second
-	// writeEvery is the least pause between two writes of one host's progress. With many claims the pause is writeShare
+	// progressWriteInterval is the least pause between two writes of one host's progress. With many claims the pause is writeShare
 	// for each claim, because the cluster computes a transition after every write.
-	writeEvery = 5 * time.Second
-	writeShare = 500 * time.Millisecond
-	// lastWrite bounds each write under a claim. A supervisor that stops still makes such writes.
-	lastWrite = 5 * time.Second
+	progressWriteInterval = 5 * time.Second
+	writeShare            = 500 * time.Millisecond
+	// writeTimeout bounds each write under a claim. A supervisor that stops still makes such writes.
+	writeTimeout = 5 * time.Second
 	// pollMin is the least pause between two looks of an evacuation at Nova. With many claims the pause is pollShare
 	// for each claim, so that Nova gets no more requests for many hosts than for some.
 	pollMin   = time.Second
@@ -150,20 +150,20 @@ type Supervisor struct {
 	quit    context.CancelFunc
 	// wake begins the next round of the loop at once.
 	wake wakeup
-	// beaten is when the loop last showed that it is alive, in nanoseconds since 1970.
-	beaten atomic.Int64
+	// lastBeat is when the loop last showed that it is alive, in nanoseconds since 1970.
+	lastBeat atomic.Int64
 
-	permit   permit
-	cluster  lastView
-	machines machines
-	known    knownRecords
+	lease    quorumLease
+	cluster  viewCache
+	probes   probeHistory
+	cache    recordCache
 	claims   claims
 	ledgers  ledgers
 	takeover takeover
 	// stormed is when the guard last saw too many hosts down, in nanoseconds since 1970; 0: never.
 	stormed atomic.Int64
-	// awake are the hosts of held records whose nova-compute was alive at the watch's last look, by Nova's names.
-	awake atomic.Pointer[map[string]bool]
+	// aliveComputes are the hosts of held records whose nova-compute was alive at the watch's last look, by Nova's names.
+	aliveComputes atomic.Pointer[map[string]bool]
 	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
 	// shows them.
 	unfenced, unprotected atomic.Pointer[[]status.Host]
@@ -173,13 +173,13 @@ type Supervisor struct {
 	clusterChanged wakeup
 	coverageStale  atomic.Bool
 
-	quorum *shared[bool]
-	views  *shared[cluster.View]
-	advice *shared[advice]
-	// asking is the context of the shared questions, stopAsking ends it, and questions counts the open questions.
-	asking     context.Context
-	stopAsking context.CancelFunc
-	questions  sync.WaitGroup
+	quorum       *sharedQuery[bool]
+	views        *sharedQuery[cluster.View]
+	guardResults *sharedQuery[guardResult]
+	// queryCtx is the context of the shared questions, cancelQueries ends it, and questions counts the open questions.
+	queryCtx      context.Context
+	cancelQueries context.CancelFunc
+	queries       sync.WaitGroup
 }
 
 // New makes a supervisor.
@@ -190,23 +190,23 @@ func New(o Options) *Supervisor {
 		wake:           make(wakeup, 1),
 		fencingEnded:   make(wakeup, 1),
 		clusterChanged: make(wakeup, 1),
-		permit:         permit{refusal: errNotSeenYet},
-		machines:       machines{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		known: knownRecords{appeared: map[fencing]history.FirstSeen{}, letIn: map[life]record.NovaMarker{},
+		lease:          quorumLease{refusal: errNotSeenYet},
+		probes:         probeHistory{silences: map[string]silence{}, off: map[fencing]time.Time{}},
+		cache: recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{},
 			vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)},
 		claims:  claims{byHost: map[string]*claim{}},
 		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
 	}
 	s.running, s.quit = context.WithCancel(context.Background())
-	s.asking, s.stopAsking = context.WithCancel(context.Background())
-	s.awake.Store(&map[string]bool{})
+	s.queryCtx, s.cancelQueries = context.WithCancel(context.Background())
+	s.aliveComputes.Store(&map[string]bool{})
 	s.unfenced.Store(&[]status.Host{})
 	s.unprotected.Store(&[]status.Host{})
 	s.takeover = takeover{s: s, noted: map[string]record.Status{}}
-	s.quorum = share(s, s.askQuorum)
-	s.views = share(s, s.askView)
-	s.advice = share(s, s.askAdvice)
-	s.Records = permitted{o.Records, s, share(s, o.Records.Query)}
+	s.quorum = share(s, s.queryQuorum)
+	s.views = share(s, s.queryView)
+	s.guardResults = share(s, s.evaluateGuard)
+	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
 	s.Nova = sharedNova{o.Nova, share(s, o.Nova.Services)}
 	s.beat()
 	return s
@@ -216,13 +216,13 @@ func New(o Options) *Supervisor {
 // its claims and returns nil.
 func (s *Supervisor) Run(ctx context.Context) error {
 	s.Log.Infof("supervisor of %s has started", s.Owner)
-	defer s.questions.Wait()
-	defer s.stopAsking()
+	defer s.queries.Wait()
+	defer s.cancelQueries()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.watchHosts(ctx) })
 	if s.Only == nil {
-		watching.Go(func() { s.watchWitnesses(ctx) })
+		watching.Go(func() { s.watchMarkers(ctx) })
 	}
 	if s.Only == nil && s.Fencings != nil && s.Coverage != nil && s.Power != nil {
 		watching.Go(func() { s.watchUnfenced(ctx) })
@@ -232,9 +232,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	acting, done := context.WithCancel(context.WithoutCancel(ctx)) // a supervisor that stops needs the permit, too
 	defer done()
-	watching.Go(func() { s.keepPermit(acting) })
-	watching.Go(func() { s.Records.Subscribe(ctx, s.told) })
-	for s.rest(ctx, s.round(ctx)) {
+	watching.Go(func() { s.renewLease(acting) })
+	watching.Go(func() { s.Records.Subscribe(ctx, s.onRecordsChanged) })
+	for s.awaitWakeup(ctx, s.round(ctx)) {
 	}
 	s.stop()
 	s.Log.Infof("supervisor of %s has stopped", s.Owner)
@@ -250,18 +250,18 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 	default:
 	}
 	// Quorum comes first: this node's CIB may be out of date if it was read without quorum.
-	if s.claims.count() > 0 && s.ensureMay(ctx) != nil {
+	if s.claims.count() > 0 && s.ensureQuorum(ctx) != nil {
 		return retryTick
 	}
 	asked := s.Now()
 	records, err := s.Records.Query(ctx)
 	if err != nil {
-		s.refuse(ctx, err)
+		s.revokeLease(ctx, err)
 		return retryTick
 	}
-	records = s.known.take(records, asked, s.Now())
+	records = s.cache.update(records, asked, s.Now())
 	if s.Observer != nil {
-		s.Observer.Saw(records)
+		s.Observer.OnRecords(records)
 	}
 	for _, c := range s.claims.all() {
 		c.follow(cib.Find(records, c.host))
@@ -275,12 +275,12 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 	return pause
 }
 
-// rest waits until the pause is over or the loop is woken. It returns false if the supervisor has to stop.
-func (s *Supervisor) rest(ctx context.Context, pause time.Duration) bool {
-	if !sleep(ctx, leastTick) {
+// awaitWakeup waits until the pause is over or the loop is woken. It returns false if the supervisor has to stop.
+func (s *Supervisor) awaitWakeup(ctx context.Context, pause time.Duration) bool {
+	if !sleep(ctx, minRoundInterval) {
 		return false
 	}
-	end := s.Now().Add(pause - leastTick)
+	end := s.Now().Add(pause - minRoundInterval)
 	for s.Now().Before(end) {
 		s.beat()
 		select {
@@ -294,13 +294,13 @@ func (s *Supervisor) rest(ctx context.Context, pause time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-func (s *Supervisor) beat() { s.beaten.Store(s.Now().UnixNano()) }
+func (s *Supervisor) beat() { s.lastBeat.Store(s.Now().UnixNano()) }
 
-func (s *Supervisor) reread() { s.wake.give() }
+func (s *Supervisor) reread() { s.wake.signal() }
 
-// told notes what the store reports: whether the records have changed since its last report.
-func (s *Supervisor) told(changed bool) {
-	s.known.told(changed, s.Now())
+// onRecordsChanged notes what the store reports: whether the records have changed since its last report.
+func (s *Supervisor) onRecordsChanged(changed bool) {
+	s.cache.onNotification(changed, s.Now())
 	if changed {
 		s.changed()
 		s.reread()

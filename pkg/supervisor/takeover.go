@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// claimsAtOnce is how many claims this supervisor writes at once. The cluster carries out one write after the
+	// claimConcurrency is how many claims this supervisor writes at once. The cluster carries out one write after the
 	// other, but each write takes a process of its own.
-	claimsAtOnce = 8
-	// shareTime is how long the other supervisors leave a host to the supervisor in whose share it is.
-	shareTime = time.Second
+	claimConcurrency = 8
+	// claimHeadStart is how long the other supervisors leave a host to the supervisor in whose share it is.
+	claimHeadStart = time.Second
 )
 
 // takeover claims the records of hosts that have to be evacuated and have no live owner. Only the supervisor's loop
@@ -35,7 +35,7 @@ type takeover struct {
 	// free are the records that may be claimed, by host.
 	free map[string]freeRecord
 	// unseen is the trouble with questions to the cluster, unclaimed the trouble with writing claims.
-	unseen, unclaimed trouble
+	unseen, unclaimed failureLog
 }
 
 // freeRecord is a record that this supervisor may claim, and the step that the claim is for. since is when this
@@ -50,10 +50,10 @@ type freeRecord struct {
 // cut short.
 func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Duration {
 	t.asked = false
-	pause, free := rarely, map[string]freeRecord{}
+	pause, free := idlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
 		o, err := t.judge(ctx, r)
-		t.unseen.took(err, t.s.Log, "ask the cluster who owns the hosts")
+		t.unseen.observe(err, t.s.Log, "ask the cluster who owns the hosts")
 		if err != nil {
 			return retryTick
 		}
@@ -62,12 +62,12 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 				t.note(ctx, r, o)
 			}
 			if r.Owner != "" {
-				pause = min(pause, max(leastTick, t.s.cluster.validFor(workingTick, t.s.Now())))
+				pause = min(pause, max(minRoundInterval, t.s.cluster.validFor(busyPollInterval, t.s.Now())))
 			}
 			continue
 		}
-		s := decide(host{Record: r.Record, options: &t.s.Options, owner: o, now: t.s.Now()})
-		if s.undecided() {
+		s := decide(hostState{Record: r.Record, options: &t.s.Options, owner: o, now: t.s.Now()})
+		if s.isZero() {
 			continue // the watch has to ask Nova first
 		}
 		if s.do != write {
@@ -90,7 +90,7 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 }
 
 // toClaim returns the free records that this supervisor claims now. The supervisors share the hosts, so that none
-// evacuates them all. After shareTime any supervisor may claim a host: the share only decides who tries first.
+// evacuates them all. After claimHeadStart any supervisor may claim a host: the share only decides who tries first.
 func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	all := slices.SortedFunc(maps.Values(t.free), func(a, b freeRecord) int {
 		return cmp.Compare(a.record.Host, b.record.Host)
@@ -98,7 +98,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	if len(all) == 1 || t.s.Only != nil {
 		return all
 	}
-	view, err := t.s.view(ctx, rarely)
+	view, err := t.s.view(ctx, idlePollInterval)
 	if err != nil {
 		return all
 	}
@@ -109,7 +109,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 		return all
 	}
 	return slices.DeleteFunc(all, func(f freeRecord) bool {
-		early := t.s.Now().Sub(f.since) < shareTime
+		early := t.s.Now().Sub(f.since) < claimHeadStart
 		return early && f.record.Owner != t.s.Owner && firstClaimant(f.record.Host, len(living)) != mine
 	})
 }
@@ -125,7 +125,7 @@ func firstClaimant(host string, supervisors int) int {
 func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 	errs := make([]error, len(free))
 	var claiming errgroup.Group
-	claiming.SetLimit(claimsAtOnce)
+	claiming.SetLimit(claimConcurrency)
 	for n, f := range free {
 		claiming.Go(func() error {
 			errs[n] = t.claim(ctx, f)
@@ -135,29 +135,29 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 	}
 	_ = claiming.Wait()
 	for n, f := range free {
-		t.unclaimed.took(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
+		t.unclaimed.observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
 	}
 }
 
 // claim claims a record and begins the evacuation of its host.
 func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
-	read, _ := s.known.lastRead()
+	read, _ := s.cache.lastRead()
 	c, err := s.claim(ctx, r, f.step.next)
 	if c == nil {
 		return err
 	}
 	s.Log.WithField("host", r.Host).Info(f.step.log)
 	t.compareClocks(r)
-	e := newEvacuator(c, newSteps(read, f.since, s.Now()))
+	e := newEvacuator(c, newLatency(read, f.since, s.Now()))
 	e.fresh = f.step.do == begin
-	go c.work(e.run) // Supervisor.stop ends the work, and not ctx: the work waits for answers, and releases its claim
+	go c.perform(e.run) // Supervisor.stop ends the work, and not ctx: the work waits for answers, and releases its claim
 	return nil
 }
 
 // compareClocks warns if the clock that has stamped a fencing differs from this machine's.
 func (t *takeover) compareClocks(r cib.Stored) {
-	ahead := t.s.known.appearance(r.Record).Ahead(r.Since)
+	ahead := t.s.cache.firstSeen(r.Record).Ahead(r.Since)
 	if ahead == 0 || r.StampedBy == "" || r.StampedBy == t.s.Machine {
 		return
 	}
@@ -178,7 +178,7 @@ func (t *takeover) judge(ctx context.Context, r cib.Stored) (ownership, error) {
 	if r.Owner == "" || o.state == claimable || o.state == orphaned {
 		return o, nil // the answer does not depend on the cluster
 	}
-	view, err := t.s.view(ctx, workingTick)
+	view, err := t.s.view(ctx, busyPollInterval)
 	if err != nil {
 		return o, err
 	}
@@ -229,7 +229,7 @@ func (s *Supervisor) claim(ctx context.Context, r cib.Stored, next record.Record
 	// If the cluster falls apart during a write, each part carries the write out. Only the part that has quorum
 	// afterwards has the claim.
 	if _, err := s.quorum.get(ctx); err != nil {
-		s.refuse(ctx, errQuorumGoing)
+		s.revokeLease(ctx, errQuorumGoing)
 		return nil, nil
 	}
 	c := newClaim(s, claimed, r.Claim)

@@ -9,8 +9,8 @@ import (
 
 // When every gives its first turn.
 const (
-	atOnce = true
-	later  = false
+	immediately   = true
+	afterInterval = false
 )
 
 // every is a loop with a turn after each pause, until ctx ends.
@@ -45,19 +45,19 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // wakeup tells one goroutine that something has happened. Several wakeups before it looks are one.
 type wakeup chan struct{}
 
-func (w wakeup) give() {
+func (w wakeup) signal() {
 	select {
 	case w <- struct{}{}:
 	default:
 	}
 }
 
-// trouble is true while something fails that is tried again and again. Only the first failure is logged: a night
+// failureLog is true while something fails that is tried again and again. Only the first failure is logged: a night
 // without quorum would give tens of thousands of lines.
-type trouble bool
+type failureLog bool
 
-// took notes how an attempt has ended, and logs the first failure. what says for the log what was attempted.
-func (t *trouble) took(err error, log *logrus.Entry, what string) {
+// observe notes how an attempt has ended, and logs the first failure. what says for the log what was attempted.
+func (t *failureLog) observe(err error, log *logrus.Entry, what string) {
 	if err != nil && !bool(*t) {
 		log.Warnf("%s: %v; trying again", what, err)
 	}

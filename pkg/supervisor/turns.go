@@ -8,9 +8,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// turnTime is how much later each next supervisor does what the first one could have done. The first one may be cut off
+// turnDelay is how much later each next supervisor does what the first one could have done. The first one may be cut off
 // from Nova, and not know.
-const turnTime = 30 * time.Second
+const turnDelay = 30 * time.Second
 
 // turns decides which of several supervisors does what each of them could do.
 type turns struct {
@@ -30,12 +30,12 @@ type due struct {
 // one if the task is still to be done when its turn comes.
 func (t *turns) mine(host string, task any, now time.Time) bool {
 	d := t.due[host]
-	if d.task != task || now.Sub(d.seen) > 3*watchEvery {
+	if d.task != task || now.Sub(d.seen) > 3*watchInterval {
 		d = due{task: task, since: now}
 	}
 	d.seen = now
 	t.due[host] = d
-	return now.Sub(d.since) >= time.Duration(t.before)*turnTime
+	return now.Sub(d.since) >= time.Duration(t.before)*turnDelay
 }
 
 // supervisorsBefore returns how many live supervisors come before owner's by name. One supervisor is enough to look

@@ -27,7 +27,7 @@ func TestATaskIsThatOfTheFirstSupervisorUntilTheTurnOfTheNext(t *testing.T) {
 		}
 	}
 	turns.before = 0
-	if !turns.mine("host", ourTurn, t0) {
+	if !turns.mine("host", queryTurn, t0) {
 		t.Error("the first one waits")
 	}
 }

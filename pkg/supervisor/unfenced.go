@@ -25,10 +25,10 @@ type unfencedHost struct {
 	// record is the host's record; nil: it has none.
 	record *cib.Stored
 	// nova is the host in Nova. asked is false if Nova did not answer.
-	nova  identity.Match
-	asked bool
-	clock history.Clock
-	now   time.Time
+	nova         identity.Match
+	novaAnswered bool
+	clock        history.Clock
+	now          time.Time
 
 	// cover is how the cluster's configuration has the host recorded.
 	cover cluster.Cover
@@ -61,10 +61,10 @@ const (
 	confirmedAnswers
 	// confirmedHeard: the host is confirmed to be off, but Nova has heard from it since its fencing failed.
 	confirmedHeard
-	// confirmedMute: the host is confirmed to be off, but nobody knows how to ask its machine.
-	confirmedMute
-	// confirmedUntold: the host is confirmed to be off, but Nova does not say when it last heard from it.
-	confirmedUntold
+	// confirmedUnprobeable: the host is confirmed to be off, but nobody knows how to ask its machine.
+	confirmedUnprobeable
+	// confirmedNovaUnavailable: the host is confirmed to be off, but Nova does not say when it last heard from it.
+	confirmedNovaUnavailable
 	// confirmedEarly: the host is confirmed to be off, but has not been silent for long enough.
 	confirmedEarly
 	// confirmedOff: the host is confirmed to be off, and everything else agrees.
@@ -92,17 +92,17 @@ const (
 // operator has confirmed that it is off. Its machine is silent, and Nova has heard nothing from it since before the
 // failure.
 func (u unfencedHost) judge() unfenced {
-	told := u.told()
+	told := u.novaKnows()
 	heard := history.Stamp(u.nova.Service.Updated)
-	_, confirmed := u.course(u.fencings)
-	failedSince, confirmedSince := u.course(slices.DeleteFunc(slices.Clone(u.fencings), func(f cluster.Fencing) bool {
+	_, confirmed := u.failureAndConfirmation(u.fencings)
+	failedSince, confirmedSince := u.failureAndConfirmation(slices.DeleteFunc(slices.Clone(u.fencings), func(f cluster.Fencing) bool {
 		return !told || u.clock.LocalFencing(f.Completed).PossiblyBefore(heard)
 	}))
 	if !failedSince.IsZero() { // it has failed again since Nova heard from the host: older confirmations do not count
 		confirmed = confirmedSince
 	}
 	switch {
-	case u.back(), u.recorded():
+	case u.online(), u.recorded():
 		return notUnfenced
 	case u.failed().IsZero():
 		return u.judgeUnrecorded()
@@ -113,9 +113,9 @@ func (u unfencedHost) judge() unfenced {
 	case u.answer.On():
 		return confirmedAnswers
 	case u.answer == cluster.NotProbed:
-		return confirmedMute
+		return confirmedUnprobeable
 	case !told:
-		return confirmedUntold
+		return confirmedNovaUnavailable
 	case confirmedSince.IsZero():
 		return confirmedHeard
 	case !u.quiet():
@@ -124,9 +124,9 @@ func (u unfencedHost) judge() unfenced {
 	return confirmedOff
 }
 
-// told reports whether Nova has said when it last heard from the host.
-func (u unfencedHost) told() bool {
-	return u.asked && u.nova.State == identity.Unique && !u.nova.Service.Partial
+// novaKnows reports whether Nova has said when it last heard from the host.
+func (u unfencedHost) novaKnows() bool {
+	return u.novaAnswered && u.nova.State == identity.Unique && !u.nova.Service.Partial
 }
 
 // quiet reports whether the host's machine is silent, and Nova has not heard from the host for a minute.
@@ -139,13 +139,13 @@ func (u unfenced) off() bool { return u == confirmedOff || u == resetOff }
 
 // failed returns when a fencing first failed after the last success of a device; zero: none has.
 func (u unfencedHost) failed() time.Time {
-	failed, _ := u.course(u.fencings)
+	failed, _ := u.failureAndConfirmation(u.fencings)
 	return failed
 }
 
-// course returns what came after the last success of a device. failed is when a fencing first failed. confirmed is when
+// failureAndConfirmation returns what came after the last success of a device. failed is when a fencing first failed. confirmed is when
 // an operator last confirmed after that failure that the host is off.
-func (u unfencedHost) course(fencings []cluster.Fencing) (failed, confirmed time.Time) {
+func (u unfencedHost) failureAndConfirmation(fencings []cluster.Fencing) (failed, confirmed time.Time) {
 	for _, f := range slices.Backward(fencings) { // the last one stands first
 		switch {
 		case u.record != nil && f.Completed.Before(u.record.Updated): // the record tells of this fencing
@@ -161,9 +161,9 @@ func (u unfencedHost) course(fencings []cluster.Fencing) (failed, confirmed time
 	return failed, confirmed
 }
 
-// back reports whether the host is a live member again. A remote node has to answer, too: Pacemaker shows even a dead
+// online reports whether the host is a live member again. A remote node has to answer, too: Pacemaker shows even a dead
 // one as online while it tries to connect to it.
-func (u unfencedHost) back() bool { return u.node.Live() && (!u.node.Remote || u.answer.On()) }
+func (u unfencedHost) online() bool { return u.node.Live() && (!u.node.Remote || u.answer.On()) }
 
 // recorded reports whether the host's record tells of its death already. While the record says that the host is off,
 // another fencing is only Pacemaker's next try.
@@ -171,9 +171,9 @@ func (u unfencedHost) recorded() bool {
 	return u.record != nil && (u.record.Err != nil || u.record.Unfinished() || u.record.Power == record.PowerOff)
 }
 
-// words says what is wrong with a host, what becomes of it, and what an operator can do. node is the cluster's name of
+// message says what is wrong with a host, what becomes of it, and what an operator can do. node is the cluster's name of
 // the host, and host is Nova's. instances is how many it has; negative: nobody knows.
-func (u unfenced) words(node, host string, instances int) obstacle {
+func (u unfenced) message(node, host string, instances int) blocker {
 	there, all := fmt.Sprintf("%d instances are on it", instances), fmt.Sprintf("its %d instances", instances)
 	switch {
 	case instances < 0:
@@ -188,25 +188,25 @@ func (u unfenced) words(node, host string, instances int) obstacle {
 	stay := fmt.Sprintf("nova-evac leaves %s there, since they may run.", all)
 	switch u {
 	case unconfirmed:
-		return obstacle{
+		return blocker{
 			Problem: failed + ". " + there + ".",
 			Next:    "nova-evac evacuates it once it is off for sure.",
 			Action:  off,
 		}
 	case unconfirmedAnswers:
-		return obstacle{Problem: failed + ", and its machine answers.", Next: stay, Action: off}
+		return blocker{Problem: failed + ", and its machine answers.", Next: stay, Action: off}
 	case confirmedAnswers:
-		return obstacle{Problem: said + ", but it answers.", Next: stay, Action: off}
+		return blocker{Problem: said + ", but it answers.", Next: stay, Action: off}
 	case confirmedHeard:
-		return obstacle{
+		return blocker{
 			Problem: said + ", but Nova has heard from it since its fencing failed.",
 			Next:    stay,
 			Action:  byHand,
 		}
-	case confirmedMute:
-		return obstacle{Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Action: byHand}
-	case confirmedUntold:
-		return obstacle{
+	case confirmedUnprobeable:
+		return blocker{Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Action: byHand}
+	case confirmedNovaUnavailable:
+		return blocker{
 			Problem: said + ", but Nova does not say when it has heard from it.",
 			Next:    "nova-evac waits for that.",
 			Action:  byHand,
@@ -214,5 +214,5 @@ func (u unfenced) words(node, host string, instances int) obstacle {
 	case confirmedEarly, confirmedOff:
 		return record.NoActionNeeded(said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
 	}
-	return u.unrecordedWords(node, host, there)
+	return u.unrecordedMessage(node, host, there)
 }

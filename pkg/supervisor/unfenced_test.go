@@ -56,10 +56,10 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"its machine answers", func(l *unfencedHost) { l.answer = cluster.Connectable }, confirmedAnswers},
 		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Reachable }, confirmedAnswers},
 		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, confirmedEarly},
-		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, confirmedMute},
-		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, confirmedUntold},
-		{"Nova does not know it", func(l *unfencedHost) { l.nova = identity.Match{} }, confirmedUntold},
-		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedUntold},
+		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, confirmedUnprobeable},
+		{"Nova does not answer", func(l *unfencedHost) { l.novaAnswered = false }, confirmedNovaUnavailable},
+		{"Nova does not know it", func(l *unfencedHost) { l.nova = identity.Match{} }, confirmedNovaUnavailable},
+		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedNovaUnavailable},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, confirmedEarly},
 		{"Nova has heard from it after the failure", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, confirmedHeard},
 		{"it has failed and was confirmed since Nova has heard from it", func(l *unfencedHost) {
@@ -91,14 +91,14 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
-				answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
+				answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
 				nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
 			if got != c.want {
 				t.Errorf("%d, expected %d", got, c.want)
 			}
-			if said := got.words("node-1", "compute-1", 12); said.IsZero() != (got == notUnfenced || got == awaited) {
+			if said := got.message("node-1", "compute-1", 12); said.IsZero() != (got == notUnfenced || got == awaited) {
 				t.Errorf("it says %q", said)
 			}
 		})
@@ -117,16 +117,16 @@ func TestAnUnfencedHostIsNamedWithWhatIsDownAndTheCommandLast(t *testing.T) {
 		{confirmedAnswers, 12, "An operator has confirmed that node-1 is off, but it answers. nova-evac leaves its 12 instances there, since they may run. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
 		{confirmedHeard, 12, "An operator has confirmed that node-1 is off, but Nova has heard from it since its fencing failed. nova-evac leaves its 12 instances there, since they may run. If its power is off, run: nova-evac host --i-have-powered-it-off compute-1"},
 	} {
-		if got := c.stand.words("node-1", "compute-1", c.instances); got.String() != c.want {
+		if got := c.stand.message("node-1", "compute-1", c.instances); got.String() != c.want {
 			t.Errorf("%s\nexpected: %s", got, c.want)
 		}
 	}
 	for stand := unconfirmed; stand <= resetOff; stand++ {
 		if stand != awaited {
-			wording.CheckMessage(t, stand.words("node-1", "compute-1", 12))
+			wording.CheckMessage(t, stand.message("node-1", "compute-1", 12))
 		}
 	}
-	for _, m := range []obstacle{guestsAreOff("compute-1", 3), fencingIsOff("stonith-enabled"), levelHasNoHook("node-1", cluster.Cover{Level: 2})} {
+	for _, m := range []blocker{guestsAreOff("compute-1", 3), fencingIsOff("stonith-enabled"), levelHasNoHook("node-1", cluster.Cover{Level: 2})} {
 		wording.CheckMessage(t, m)
 	}
 }
@@ -148,7 +148,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, resetUnproven},
 		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, resetUnproven},
 		{"the cluster wants to fence it again", func(l *unfencedHost) { l.node.Unclean = true }, resetUnproven},
-		{"Nova does not answer", func(l *unfencedHost) { l.asked = false }, resetUnproven},
+		{"Nova does not answer", func(l *unfencedHost) { l.novaAnswered = false }, resetUnproven},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
 		{"Nova stores no host's heartbeats", func(l *unfencedHost) { l.othersHeard = false }, resetUnproven},
 		{"Nova has it up, shortly after", func(l *unfencedHost) { l.nova.Service.Up, l.now = true, after(50) }, awaited},
@@ -156,7 +156,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
-			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, asked: true, now: after(500),
+			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
 			othersHeard: true, nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)

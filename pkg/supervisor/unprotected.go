@@ -14,7 +14,7 @@ import (
 // readCoverage reads the cluster's configuration again if it may have changed, and names the hosts that would not be
 // evacuated under it.
 func (w *lossWatch) readCoverage(ctx context.Context) error {
-	if !w.s.coverageStale.Swap(false) && !w.covered.IsZero() && w.s.Now().Sub(w.covered) < rarely {
+	if !w.s.coverageStale.Swap(false) && !w.covered.IsZero() && w.s.Now().Sub(w.covered) < idlePollInterval {
 		return nil
 	}
 	coverage, err := w.s.Coverage(ctx)
@@ -22,10 +22,10 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 		w.s.coverageStale.Store(true)
 		return err
 	}
-	w.dropStrangers(ctx, coverage)
+	w.dropNonCompute(ctx, coverage)
 	w.coverage, w.covered, w.disarmed = coverage, w.s.Now(), nil
 	hosts := []status.Host{}
-	add := func(host, node string, cause status.Cause, says obstacle) {
+	add := func(host, node string, cause status.Cause, says blocker) {
 		if w.isDisarmed(ctx, host, node) {
 			return
 		}
@@ -34,7 +34,7 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 		if node != host {
 			h.Node = node
 		}
-		hosts = append(hosts, w.tellUnprotected(h))
+		hosts = append(hosts, w.notifyUnprotected(h))
 	}
 	if coverage.FencingOff && len(coverage.Nodes) > 0 {
 		add(record.AllHosts, record.AllHosts, status.FencingOff, fencingIsOff(coverage.Option))
@@ -48,9 +48,9 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 	return nil
 }
 
-// dropStrangers drops the remote nodes that neither a hook nor Nova knows: they are no compute hosts. While Nova does
+// dropNonCompute drops the remote nodes that neither a hook nor Nova knows: they are no compute hosts. While Nova does
 // not answer, the last judgement stands.
-func (w *lossWatch) dropStrangers(ctx context.Context, coverage cluster.Coverage) {
+func (w *lossWatch) dropNonCompute(ctx context.Context, coverage cluster.Coverage) {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(coverage.Nodes)), func(c cluster.Cover) bool { return !c.Hooked }) {
 		return
 	}
@@ -65,8 +65,8 @@ func (w *lossWatch) dropStrangers(ctx context.Context, coverage cluster.Coverage
 	})
 }
 
-// tellUnprotected tells operators of a host, unless they know. It returns the host with the time of the first telling.
-func (w *lossWatch) tellUnprotected(h status.Host) status.Host {
+// notifyUnprotected tells operators of a host, unless they know. It returns the host with the time of the first telling.
+func (w *lossWatch) notifyUnprotected(h status.Host) status.Host {
 	for _, known := range *w.s.unprotected.Load() {
 		if known.Host == h.Host && known.WaitingFor == h.WaitingFor {
 			return known

@@ -31,12 +31,12 @@ func (u unfencedHost) fenced() (last cluster.Fencing, found bool) {
 
 // heardSince reports whether Nova may have heard from the host after a fencing.
 func (u unfencedHost) heardSince(f cluster.Fencing) bool {
-	return u.told() && u.clock.LocalFencing(f.Completed).PossiblyBefore(history.Stamp(u.nova.Service.Updated))
+	return u.novaKnows() && u.clock.LocalFencing(f.Completed).PossiblyBefore(history.Stamp(u.nova.Service.Updated))
 }
 
 // takenCareOf reports whether an operator has forced the host down, or has had its record forgotten.
 func (u unfencedHost) takenCareOf() bool {
-	return u.record == nil && u.told() && u.nova.Service.ForcedDown
+	return u.record == nil && u.novaKnows() && u.nova.Service.ForcedDown
 }
 
 // judgeUnrecorded returns the state of a host that is not back, and whose fencing has not failed.
@@ -55,7 +55,7 @@ func (u unfencedHost) judgeUnrecorded() unfenced {
 		return notRecorded
 	case u.node.Unclean && !u.quorum:
 		return lostWithoutQuorum
-	case u.lost.fencingOff && (u.silent || u.told() && !u.nova.Service.Up):
+	case u.lost.fencingOff && (u.silent || u.novaKnows() && !u.nova.Service.Up):
 		return lostWithoutFencing
 	case u.node.Unclean, u.lost.fencingOff && !u.answer.On():
 		return awaited
@@ -71,7 +71,7 @@ func (u unfencedHost) judgeReset(f cluster.Fencing) unfenced {
 	switch {
 	case u.answer.On(), u.answered, u.heardSince(f):
 		state = resetAlive
-	case u.answer != cluster.NotProbed && u.told() && !u.node.Unclean && u.quiet() && u.othersHeard:
+	case u.answer != cluster.NotProbed && u.novaKnows() && !u.node.Unclean && u.quiet() && u.othersHeard:
 		return resetOff
 	}
 	if u.now.Sub(f.Completed) < resetTime {
@@ -97,35 +97,35 @@ func (u unfenced) cause() status.Cause {
 	return status.FencingFailed
 }
 
-// unrecordedWords is the part of words for the states of this file. there says how many instances the host has.
-func (u unfenced) unrecordedWords(node, host, there string) obstacle {
+// unrecordedMessage is the part of words for the states of this file. there says how many instances the host has.
+func (u unfenced) unrecordedMessage(node, host, there string) blocker {
 	byHand := "Check that its power is off: an instance that still runs there would run twice. " +
 		"Then run: nova-evac host --i-have-powered-it-off " + host
 	const nothing = "nova-evac does not evacuate it by itself."
 	assumed := "The cluster assumes that the watchdog has reset " + node
 	switch u {
 	case lostWithoutFencing:
-		return obstacle{Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
+		return blocker{Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
 			Next: nothing, Action: byHand}
 	case lostWithoutQuorum:
-		return obstacle{Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
+		return blocker{Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
 			Next: "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
 	case notRecorded:
-		return obstacle{Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
+		return blocker{Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
 			Next: nothing, Action: byHand}
 	case resetAlive:
-		return obstacle{Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
+		return blocker{Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
 			Next: "It has booted already, or was never reset. " + nothing, Action: byHand}
 	case resetUnproven, resetOff:
-		return obstacle{Problem: assumed + ". " + there + ".",
+		return blocker{Problem: assumed + ". " + there + ".",
 			Next: "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: byHand}
 	}
-	return obstacle{}
+	return blocker{}
 }
 
 // fencingIsOff says that no host is evacuated. option is the name of stonith-enabled.
-func fencingIsOff(option string) obstacle {
-	return obstacle{
+func fencingIsOff(option string) blocker {
+	return blocker{
 		Problem: "Fencing is switched off (" + option + "=false).",
 		Next:    "No host that dies is evacuated.",
 		Action:  "If every node has a power device, switch it on; to see what is missing: nova-evac setup",
@@ -133,10 +133,10 @@ func fencingIsOff(option string) obstacle {
 }
 
 // levelHasNoHook says that a node's fencing may not lead to a record.
-func levelHasNoHook(node string, cover cluster.Cover) obstacle {
+func levelHasNoHook(node string, cover cluster.Cover) blocker {
 	problem := fmt.Sprintf("Fencing level %d of %s does not record the host.", cover.Level, node)
 	if cover.Level == 0 {
 		problem = node + " has no fencing level with the hook."
 	}
-	return obstacle{Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
+	return blocker{Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
 }

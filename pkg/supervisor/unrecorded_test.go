@@ -18,7 +18,7 @@ func covered(t *testing.T, coverage cluster.Coverage, cover cluster.Cover, test 
 	coverage.Nodes = map[string]cluster.Cover{"compute-1": cover}
 	powered(t, 12, func(w *world, _ *hand) {
 		w.coverage = func(context.Context) (cluster.Coverage, error) { return coverage, nil }
-		w.start("ctl1").Happened(true)
+		w.start("ctl1").OnClusterEvent(true)
 		time.Sleep(time.Minute)
 		test(w)
 	})
@@ -27,7 +27,7 @@ func covered(t *testing.T, coverage cluster.Coverage, cover cluster.Cover, test 
 func TestLostWithoutQuorum(t *testing.T) {
 	covered(t, cluster.Coverage{OutlivesQuorum: true}, cluster.Cover{}, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
-		w.running["ctl1"].Happened(true)
+		w.running["ctl1"].OnClusterEvent(true)
 		w.loses()
 		if h := w.shown(); h.Phase != status.Unfenced || h.Cause != status.NoQuorum || h.Total != 12 || w.record().Phase != "" {
 			w.Errorf("%+v, %+v", h, w.record())

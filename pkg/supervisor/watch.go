@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// watchEvery is the pause between two looks of the watch.
-const watchEvery = 5 * time.Second
+// watchInterval is the pause between two looks of the watch.
+const watchInterval = 5 * time.Second
 
 // watch looks after the hosts on which nobody works: their evacuation is held, or they are evacuated.
 type watch struct {
@@ -25,13 +25,13 @@ type watch struct {
 	services      []nova.Service         // as Nova listed them last
 	memories      map[string]*hostMemory // by the names under which the hosts are recorded
 	configuration configuration
-	// unconnected is the trouble with the connections to fenced hosts, unended the trouble with the end of maintenance.
-	unconnected, unended trouble
+	// connectionErrors is the trouble with the connections to fenced hosts, unended the trouble with the end of maintenance.
+	connectionErrors, maintenanceErrors failureLog
 }
 
-func (w *watch) remembers(host string) *hostMemory {
+func (w *watch) memoryOf(host string) *hostMemory {
 	if w.memories[host] == nil {
-		w.memories[host] = &hostMemory{since: map[question]time.Time{}}
+		w.memories[host] = &hostMemory{since: map[query]time.Time{}}
 	}
 	return w.memories[host]
 }
@@ -44,33 +44,33 @@ func (s *Supervisor) watchHosts(ctx context.Context) {
 		memories:      map[string]*hostMemory{},
 		configuration: configuration{reads: -1},
 	}
-	var failing trouble
-	for range every(ctx, watchEvery, later) {
-		if err := w.look(ctx); ctx.Err() == nil {
-			failing.took(err, s.Log, "look after the hosts on which nobody works")
+	var failing failureLog
+	for range every(ctx, watchInterval, afterInterval) {
+		if err := w.poll(ctx); ctx.Err() == nil {
+			failing.observe(err, s.Log, "look after the hosts on which nobody works")
 		}
 	}
 }
 
-// look asks the store, the cluster and Nova once, and does what that calls for.
-func (w *watch) look(ctx context.Context) error {
+// poll asks the store, the cluster and Nova once, and does what that calls for.
+func (w *watch) poll(ctx context.Context) error {
 	if err := w.readConfiguration(ctx); err != nil {
 		return err
 	}
-	w.unended.took(w.endMaintenance(ctx), w.s.Log, "end maintenance that is over")
-	recorded := w.s.known.all()
+	w.maintenanceErrors.observe(w.endMaintenance(ctx), w.s.Log, "end maintenance that is over")
+	recorded := w.s.cache.all()
 	if w.s.Only == nil {
 		if err := w.s.deleteReappeared(ctx); err != nil {
 			return err
 		}
 	}
-	if w.s.Power != nil && w.s.Only == nil && (len(recorded) > 0 || len(w.configuration.apart) > 0) {
+	if w.s.Power != nil && w.s.Only == nil && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
 		// If this fails for one host, the other hosts are let in all the same.
-		w.unconnected.took(w.reconnect(ctx, recorded), w.s.Log, "look after the connections to hosts that were fenced")
+		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "look after the connections to hosts that were fenced")
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
 	if len(records) == 0 {
-		w.forget()
+		w.reset()
 		return nil
 	}
 	services, err := w.s.Nova.Services(ctx)
@@ -81,7 +81,7 @@ func (w *watch) look(ctx context.Context) error {
 		return a.Host == b.Host && a.Up == b.Up && a.ForcedDown == b.ForcedDown && a.Enabled == b.Enabled
 	}
 	if !slices.EqualFunc(services, w.services, same) { // a remote node may be on again, and this node gets no alert of that
-		w.s.cluster.happened(false, w.s.Now())
+		w.s.cluster.invalidate(false, w.s.Now())
 	}
 	w.services = services
 	view, err := w.s.view(ctx, w.maxViewAge(records))
@@ -89,7 +89,7 @@ func (w *watch) look(ctx context.Context) error {
 		return err
 	}
 	if !view.Quorum {
-		w.forget()
+		w.reset()
 		return nil
 	}
 	w.turns.before = supervisorsBefore(w.s.Owner, view)
@@ -106,9 +106,9 @@ func (w *watch) maxViewAge(records []cib.Stored) time.Duration {
 		return r.Owner != "" || r.Power != record.PowerOff && !view.Nodes[r.NodeName()].Live()
 	}
 	if view.Maintenance || slices.ContainsFunc(records, changing) {
-		return workingTick
+		return busyPollInterval
 	}
-	return rarely
+	return idlePollInterval
 }
 
 // concerns returns whether the watch looks after the host of a record.
@@ -124,8 +124,8 @@ func (w *watch) concerns(r cib.Stored) bool {
 	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Host)
 }
 
-// forget drops the heartbeats that were seen, the turns of the supervisors, and since when questions have been asked.
-func (w *watch) forget() {
+// reset drops the heartbeats that were seen, the turns of the supervisors, and since when questions have been asked.
+func (w *watch) reset() {
 	clear(w.heartbeats)
 	clear(w.turns.due)
 	for _, m := range w.memories {
@@ -139,13 +139,13 @@ func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapsho
 	guarded := func(r cib.Stored) bool { return r.Unfinished() && r.Hold == record.HeldByGuard }
 	for _, last := range []bool{false, true} {
 		if last && slices.ContainsFunc(records, guarded) {
-			awake := w.awake(records, now)
-			w.s.awake.Store(&awake) // the guard also counts by this when a host is claimed
+			awake := w.aliveComputes(records, now)
+			w.s.aliveComputes.Store(&awake) // the guard also counts by this when a host is claimed
 			guard, err := w.s.mayBegin(ctx, now)
 			if err != nil {
 				return err
 			}
-			now.advice = advice{disarmed: w.configuration.disarmed, guard: guard}
+			now.guard = guardResult{disarmed: w.configuration.disarmed, guard: guard}
 		}
 		for _, r := range records {
 			if guarded(r) != last {
@@ -162,10 +162,10 @@ func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapsho
 // decide does what has to be done for a host. If Nova does not answer a question about the host, its record says so,
 // and the watch goes on with the other hosts.
 func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
-	h := w.known(r, now)
+	h := w.stateOf(r, now)
 	s := decide(h)
-	for s.ask != "" {
-		if s.ask == theCluster {
+	for s.query != "" {
+		if s.query == queryCluster {
 			var err error
 			now.view, err = w.s.viewNow(ctx)
 			if now.fresh = true; err != nil || !now.view.Quorum {
@@ -173,56 +173,56 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 			}
 			return w.decide(ctx, r, now)
 		}
-		a, err := w.answer(ctx, &h, s.ask)
-		h.facts[s.ask], h.now = a, w.s.Now()
+		a, err := w.runQuery(ctx, &h, s.query)
+		h.results[s.query], h.now = a, w.s.Now()
 		var unanswered *nova.Error
 		switch {
 		case errors.As(err, &unanswered):
-			h.awake = false
-			return w.do(ctx, r, h.waits(notTold(unanswered.Op, unanswered.Message)))
+			h.computeAlive = false
+			return w.apply(ctx, r, h.wait(queryFailed(unanswered.Op, unanswered.Message)))
 		case err != nil:
 			return err
 		}
 		s = decide(h)
 	}
 	if h.owner.state == claimable && !h.claimed {
-		maps.DeleteFunc(h.since, func(q question, _ time.Time) bool { _, asked := h.facts[q]; return !asked })
+		maps.DeleteFunc(h.since, func(q query, _ time.Time) bool { _, asked := h.results[q]; return !asked })
 	}
-	return w.do(ctx, r, s)
+	return w.apply(ctx, r, s)
 }
 
-func (w *watch) known(r cib.Stored, now snapshot) host {
-	h := host{
-		Record:     r.Record,
-		options:    &w.s.Options,
-		snapshot:   now,
-		match:      now.cloud.Of(r.Record),
-		hostMemory: *w.remembers(r.Host),
-		now:        w.s.Now(),
-		claimed:    w.s.claims.of(r.Host) != nil,
-		silent:     w.s.machines.silentSince(r.NodeName(), w.s.Now()),
-		owner:      w.s.ownership(r.Record, now.view),
-		fenced:     w.s.fencedAt(r.Record),
-		facts:      map[question]fact{},
+func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
+	h := hostState{
+		Record:           r.Record,
+		options:          &w.s.Options,
+		snapshot:         now,
+		match:            now.cloud.Of(r.Record),
+		hostMemory:       *w.memoryOf(r.Host),
+		now:              w.s.Now(),
+		claimed:          w.s.claims.of(r.Host) != nil,
+		unreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
+		owner:            w.s.ownership(r.Record, now.view),
+		fenced:           w.s.fencedAt(r.Record),
+		results:          map[query]result{},
 	}
 	other, waits := now.otherFirst(r.Record, h.match.Service.Host)
 	if waits {
-		h.goesFirst = other.Host
+		h.duplicateOf = other.Host
 	}
 	free := h.owner.state == claimable || h.owner.state == onHold && r.Hold == record.HeldByGuard
 	if !waits && !h.claimed && free && h.match.State == identity.Unique {
 		sign := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
-		h.awake = sign == history.Alive || sign == history.StampChanged && h.wanted()
+		h.computeAlive = sign == history.Alive || sign == history.StampChanged && h.admitRequested()
 	}
 	return h
 }
 
-// do carries out a step, unless the step changes nothing, or it is another supervisor's turn.
-func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
+// apply carries out a step, unless the step changes nothing, or it is another supervisor's turn.
+func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
 	unchanged := r.Record
 	unchanged.Updated = s.next.Updated
 	switch {
-	case s.undecided(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.mine(r.Host, s.turn, w.s.Now()):
+	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.mine(r.Host, s.turn, w.s.Now()):
 		return nil
 	case s.warn:
 		w.s.Log.WithField("host", r.Host).Warn(s.log)
@@ -233,8 +233,8 @@ func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
 		return w.s.change(ctx, r, s.next)
 	}
 	if s.do == powerOn {
-		m := w.remembers(r.Host)
-		if m.tried = w.s.Now(); r.Power != record.PowerOff {
+		m := w.memoryOf(r.Host)
+		if m.powerOnTried = w.s.Now(); r.Power != record.PowerOff {
 			m.retried = fencingOf(r.Record)
 		}
 	}
@@ -242,16 +242,16 @@ func (w *watch) do(ctx context.Context, r cib.Stored, s step) error {
 	switch {
 	case c == nil:
 	case s.do == powerOn:
-		go c.work(c.powerOn)
-	case s.do == letIn:
-		m := w.remembers(r.Host)
-		m.restarted, m.lookedOff = m.startable, time.Time{}
-		go c.work(c.admit)
+		go c.perform(c.powerOn)
+	case s.do == returnToService:
+		m := w.memoryOf(r.Host)
+		m.restarted, m.downCheckedAt = m.startable, time.Time{}
+		go c.perform(c.admit)
 	case s.do == forget:
-		go c.work(c.forget)
+		go c.perform(c.forget)
 	case s.do == clearForcedDown:
-		w.remembers(r.Host).forcedUp = w.s.Now()
-		go c.work(c.clearForcedDown)
+		w.memoryOf(r.Host).forcedUp = w.s.Now()
+		go c.perform(c.clearForcedDown)
 	}
 	return err
 }

@@ -17,34 +17,34 @@ import (
 )
 
 const (
-	// witnessEvery is the interval at which the records are compared with Nova's services. It matters only for a loss
+	// markerInterval is the interval at which the records are compared with Nova's services. It matters only for a loss
 	// that this supervisor has not noticed, and a list of services every half minute is nothing to Nova.
-	witnessEvery = 30 * time.Second
+	markerInterval = 30 * time.Second
 	// restoreDelay is how long a vanished record is left to its owner, which knows it best. It is also the retry interval.
 	restoreDelay = 2 * claimTick
 )
 
-// watchWitnesses restores records that the CIB has lost, from memory or from their witnesses in Nova.
-func (s *Supervisor) watchWitnesses(ctx context.Context) {
+// watchMarkers restores records that the CIB has lost, from memory or from their witnesses in Nova.
+func (s *Supervisor) watchMarkers(ctx context.Context) {
 	compared, foreign := s.Fencings == nil, map[string]record.NovaMarker{}
-	var failing trouble
+	var failing failureLog
 	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
-		vanished := s.known.vanishedRecords()
-		err := s.compareWitnesses(ctx, vanished, foreign)
+		vanished := s.cache.vanishedRecords()
+		err := s.compareMarkers(ctx, vanished, foreign)
 		switch {
 		case err == nil:
-			s.known.dropVanished(vanished)
+			s.cache.dropVanished(vanished)
 		case len(vanished) > 0:
-			s.known.onVanish.give()
+			s.cache.onVanish.signal()
 		}
 		if ctx.Err() == nil {
-			failing.took(err, s.Log, "compare the records with Nova")
+			failing.observe(err, s.Log, "compare the records with Nova")
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(witnessEvery):
-		case <-s.known.onVanish:
+		case <-time.After(markerInterval):
+		case <-s.cache.onVanish:
 			sleep(ctx, restoreDelay)
 		}
 	}
@@ -87,10 +87,10 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 	return nil
 }
 
-// compareWitnesses compares once. It asks Nova first: the hook writes the record before it tells Nova, so every witness
+// compareMarkers compares once. It asks Nova first: the hook writes the record before it tells Nova, so every witness
 // that Nova shows had a record. vanished are the records that this supervisor has seen disappear. foreign has, by
 // host, the witnesses of other clusters that the log has named.
-func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker) error {
+func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 	cloud := s.cloud(services)
 	lastSeen := cloud.ByHost(vanished)
 	// If the records that were read last agree with Nova, the store need not be asked.
-	if len(lostRecords(services, cloud.ByHost(s.known.all()), lastSeen)) == 0 {
+	if len(lostRecords(services, cloud.ByHost(s.cache.all()), lastSeen)) == 0 {
 		return nil
 	}
 	s.reread() // the store may not have reported that the records have changed
@@ -108,9 +108,9 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 	}
 	for _, lost := range lostRecords(services, cloud.ByHost(all), lastSeen) {
 		log := s.Log.WithField("host", lost.host)
-		if r := lost.stored; r != nil && lost.witness.SameFencing(r.NovaMarker()) {
+		if r := lost.stored; r != nil && lost.marker.SameFencing(r.NovaMarker()) {
 			next := r.Record
-			next.Node, next.Updated = lost.witness.Node, s.Now()
+			next.Node, next.Updated = lost.marker.Node, s.Now()
 			if err := s.change(ctx, *r, next); err != nil {
 				return err
 			}
@@ -123,48 +123,48 @@ func (s *Supervisor) compareWitnesses(ctx context.Context, vanished []cib.Stored
 		case !view.Quorum:
 			return errNoQuorum
 		}
-		if lost.lastSeen == nil && !ownWitness(lost.witness, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
-			if foreign[lost.host] != lost.witness {
-				foreign[lost.host] = lost.witness
+		if lost.lastSeen == nil && !ownMarker(lost.marker, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
+			if foreign[lost.host] != lost.marker {
+				foreign[lost.host] = lost.marker
 				log.Warnf("nova-evac of another cluster has forced this host down (%s), and evacuates it. If there is no such cluster, run: nova-evac host %s",
-					lost.witness.DisabledReason(), lost.host)
+					lost.marker.DisabledReason(), lost.host)
 			}
 			continue
 		}
-		err = s.writeAgain(ctx, lost, view)
+		err = s.restore(ctx, lost, view)
 		switch {
-		case errors.Is(err, cib.ErrExists), errors.Is(err, cib.ErrConflict), errors.Is(err, errLetIn):
+		case errors.Is(err, cib.ErrExists), errors.Is(err, cib.ErrConflict), errors.Is(err, errReturned):
 			continue // another supervisor was quicker, or the host was let in
 		case err != nil:
 			return err
 		}
-		log.Warnf("the record of fencing no. %d was lost; it was written again", lost.witness.Gen)
+		log.Warnf("the record of fencing no. %d was lost; it was written again", lost.marker.Gen)
 	}
 	return nil
 }
 
-// ownWitness reports whether a witness is of this cluster: the host, or the controller of the owner that has claimed
+// ownMarker reports whether a witness is of this cluster: the host, or the controller of the owner that has claimed
 // it, is one of the nodes. Several clusters may share one Nova. A host that another cluster evacuates has no record
 // here, and none was lost.
-func ownWitness(w record.NovaMarker, host string, nodes []string) bool {
+func ownMarker(w record.NovaMarker, host string, nodes []string) bool {
 	owner, _, _ := strings.Cut(w.Claim, "/")
 	ownerNode, _ := record.OwnerNode(owner)
 	return slices.Contains(nodes, ownerNode) || w.Node != "" && slices.Contains(nodes, w.Node) ||
 		identity.NodeOf(nodes, host) != ""
 }
 
-// witnessOf returns the witness in a host's service. fenced is false unless Nova also has the host forced down.
-func witnessOf(service nova.Service) (w record.NovaMarker, fenced bool) {
+// markerOf returns the witness in a host's service. fenced is false unless Nova also has the host forced down.
+func markerOf(service nova.Service) (w record.NovaMarker, fenced bool) {
 	w, ours := record.ParseMarker(service.DisabledReason)
 	return w, ours && service.ForcedDown && w.Gen > 0
 }
 
 // lostRecord is a record of which Nova's witness knows more than the store.
 type lostRecord struct {
-	host    string // Nova's name
-	reason  string // the disabled_reason of its service
-	witness record.NovaMarker
-	stored  *cib.Stored // nil: the store has no record of the host
+	host   string // Nova's name
+	reason string // the disabled_reason of its service
+	marker record.NovaMarker
+	stored *cib.Stored // nil: the store has no record of the host
 	// lastSeen is the record as it was before it vanished; nil: this supervisor did not see that, or Nova knows more.
 	lastSeen *cib.Stored
 }
@@ -174,10 +174,10 @@ type lostRecord struct {
 func lostRecords(services []nova.Service, records, vanished map[string][]cib.Stored) []lostRecord {
 	var lost []lostRecord
 	for _, service := range services {
-		witness, fenced := witnessOf(service)
-		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, witness: witness}, records[service.Host]
+		witness, fenced := markerOf(service)
+		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, marker: witness}, records[service.Host]
 		if last := vanished[service.Host]; len(of) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
-			one.witness, one.lastSeen = last[0].NovaMarker(), &last[0]
+			one.marker, one.lastSeen = last[0].NovaMarker(), &last[0]
 			lost = append(lost, one)
 			continue
 		}
@@ -201,7 +201,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 // stillCurrent reports whether a record that has vanished still describes its host: Nova has the host down for that
 // very fencing and claim. If Masakari has overwritten the witness, nothing else tells of the fencing.
 func stillCurrent(r record.Record, service nova.Service) bool {
-	witness, fenced := witnessOf(service)
+	witness, fenced := markerOf(service)
 	if !fenced {
 		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
 	}
@@ -215,9 +215,9 @@ func laterInNova(w record.NovaMarker, r record.Record) bool {
 	return w.LaterThan(r.NovaMarker()) || w.OtherRecord(r.NovaMarker()) && !r.Unfinished()
 }
 
-func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view cluster.View) error {
+func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.View) error {
 	if lost.stored != nil {
-		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.CorrectedFrom(lost.witness, s.Now()))
+		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.CorrectedFrom(lost.marker, s.Now()))
 		return err
 	}
 	if err := s.stillFenced(ctx, lost); err != nil {
@@ -227,7 +227,7 @@ func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view clust
 		_, err := s.Records.Create(ctx, lost.lastSeen.Record)
 		return err
 	}
-	r := record.FromMarker(lost.host, lost.witness, s.Now())
+	r := record.FromMarker(lost.host, lost.marker, s.Now())
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
 		r.Node = identity.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}
@@ -235,10 +235,10 @@ func (s *Supervisor) writeAgain(ctx context.Context, lost lostRecord, view clust
 	return err
 }
 
-// errLetIn: the witness that was read is not in Nova any more.
-var errLetIn = errors.New("the host was let in meanwhile")
+// errReturned: the witness that was read is not in Nova any more.
+var errReturned = errors.New("the host was let in meanwhile")
 
-// stillFenced asks Nova again, and returns errLetIn if the host has returned to service. The host may have done so
+// stillFenced asks Nova again, and returns errReturned if the host has returned to service. The host may have done so
 // after Nova was asked and before the records were read. Then its record is rightly gone.
 func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	services, err := s.Nova.Services(ctx)
@@ -250,7 +250,7 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 		return m.Err()
 	}
 	if !m.Service.ForcedDown || m.Service.DisabledReason != lost.reason {
-		return errLetIn
+		return errReturned
 	}
 	return nil
 }

@@ -156,7 +156,7 @@ func (w *world) fencingEnds(f cluster.Fencing) {
 	w.devices.history = slices.Insert(w.devices.history, 0, f)
 	for _, n := range w.nodes {
 		if p := n.process; p != nil && p.supervisor != nil {
-			w.boots.Go(func() { w.push(p.id+" fencing ended", p.supervisor.FencingEnded) })
+			w.boots.Go(func() { w.push(p.id+" fencing ended", p.supervisor.OnFencingEnded) })
 		}
 	}
 }

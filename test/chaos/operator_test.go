@@ -28,7 +28,7 @@ func (w *world) shell(about string) supervisor.Operator {
 	at := w.controller(w.nth("shell " + about))
 	p := &process{w: w, node: w.nodes[at], id: "shell@" + at, began: time.Now()}
 	return supervisor.Operator{Records: w.records, Nova: novaShell{w.nova(at), w}, Now: w.clock(at), Members: p,
-		Node: w.nodeOf, APITime: apiTime}
+		Node: w.nodeOf, APITimeout: apiTime}
 }
 
 // intervene has an operator hold a host that is being evacuated, and later resume, admit or forget it.

@@ -1464,7 +1464,7 @@ func (w *world) start(n *node) {
 	}
 	s := supervisor.New(o)
 	w.mu.Lock()
-	p.told = s.Happened
+	p.told = s.OnClusterEvent
 	if w.devices.dead != nil {
 		p.supervisor = s
 	}
