@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/check"
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -224,7 +224,7 @@ const questions = 4
 const recent = 24 * time.Hour
 
 // askCloud asks Nova and placement. If the first account cannot log in, it asks nothing.
-func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, rules choice.Set) check.Cloud {
+func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credentials, set rules.Set) check.Cloud {
 	cloud := check.Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
 		return cloud
@@ -239,7 +239,7 @@ func askCloud(ctx context.Context, client *nova.Client, accounts []check.Credent
 			break
 		}
 	}
-	askRoom(ctx, client, &cloud, rules)
+	askRoom(ctx, client, &cloud, set)
 	cloud.Masakari = answered(client.MasakariHosts(ctx, time.Now().Add(-check.MasakariMemory)))
 	cloud.Skew = client.Skew()
 	return cloud
@@ -251,7 +251,7 @@ func answered[T any](answer T, err error) check.Asked[T] {
 
 // askRoom asks where instances are, where there is room for them, and what instance_rules look
 // at. cloud has the services already.
-func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules choice.Set) {
+func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, set rules.Set) {
 	var hosts []string
 	for _, s := range cloud.Services.Answer {
 		if !s.Partial {
@@ -276,12 +276,12 @@ func askRoom(ctx context.Context, client *nova.Client, cloud *check.Cloud, rules
 	}
 	delete(ids, "") // an instance on a volume has no image
 	cloud.Images = answered(askEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
-	if !rules.Instances.Images() {
+	if !set.Instances.Images() {
 		cloud.Images.Err = nil // only the traits that images require are missing
 	}
 	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	cloud.Groups = answered(client.Groups(ctx))
-	open := cloud.UnknownRootDisks(rules)
+	open := cloud.UnknownRootDisks(set)
 	cloud.RootOnVolume, _ = askEach(ctx, slices.Collect(maps.Keys(open)), func(ctx context.Context, id string) (bool, error) {
 		onVolume, err := client.RootOnVolume(ctx, open[id])
 		if errors.Is(err, nova.ErrNotFound) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -61,7 +61,7 @@ func disarmCommand() *cli.Command {
 				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", displayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, r := range recorded {
-					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || identity.Of(r.Record).Matches(name)) {
+					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || hostname.Of(r.Record).Matches(name)) {
 						fmt.Fprintf(c.App.Writer, "%s: its evacuation goes on where it has begun; 'nova-evac hold %[1]s' stops it\n",
 							r.Host)
 					}
@@ -160,7 +160,7 @@ func nameOf(c *cli.Context, members supervisor.Membership, name string) (string,
 			remote = append(remote, node)
 		}
 	}
-	if node := identity.NodeOf(remote, name); node != "" {
+	if node := hostname.NodeOf(remote, name); node != "" {
 		return node, nil
 	}
 	cfg, err := load(c)
@@ -175,20 +175,20 @@ func nameOf(c *cli.Context, members supervisor.Membership, name string) (string,
 	if err != nil {
 		return "", err
 	}
-	m := identity.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
+	m := hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
 	return m.Service.Host, m.Err()
 }
 
 func disarmedAs(all []record.Disarmed, name string) (record.Disarmed, error) {
-	var names []identity.Names
+	var names []hostname.Names
 	for _, d := range all {
 		if d.Host == name {
 			return d, nil
 		}
-		names = append(names, identity.Names{Host: d.Host})
+		names = append(names, hostname.Names{Host: d.Host})
 	}
 	cloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
-	switch meant := identity.Pick(names, name); {
+	switch meant := hostname.Pick(names, name); {
 	case len(meant) == 1:
 		return all[meant[0]], nil
 	case len(meant) > 1:

@@ -16,7 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -159,7 +159,7 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 		return err
 	}
 	names := []string{host}
-	if meant := identity.Recorded(all, host); len(meant) == 1 {
+	if meant := hostname.Recorded(all, host); len(meant) == 1 {
 		names = []string{meant[0].NodeName(), host}
 	}
 	node, err := conn.nodeOf(c.Context, names...)

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	rules     = "../../docs/monitoring/nova-evac.rules.yml"
-	dashboard = "../../docs/monitoring/nova-evac-dashboard.json"
+	alertRules = "../../docs/monitoring/nova-evac.rules.yml"
+	dashboard  = "../../docs/monitoring/nova-evac-dashboard.json"
 )
 
 func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
@@ -35,7 +35,7 @@ func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
 			Rules []struct{ Alert, Expr string }
 		}
 	}
-	alerts := read(t, rules)
+	alerts := read(t, alertRules)
 	if err := yaml.Unmarshal(alerts, &parsed); err != nil || len(parsed.Groups) != 2 || len(parsed.Groups[0].Rules) < 5 {
 		t.Fatalf("%v, %+v", err, parsed)
 	}
@@ -44,7 +44,7 @@ func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
 		t.Error("the dashboard is no JSON")
 	}
 	name := regexp.MustCompile(`\bnova_evac_\w+|\bprocess_\w+`)
-	for file, text := range map[string][]byte{rules: alerts, dashboard: board} {
+	for file, text := range map[string][]byte{alertRules: alerts, dashboard: board} {
 		for _, used := range name.FindAllString(string(text), -1) {
 			for _, part := range []string{"_bucket", "_sum", "_count"} {
 				used = strings.TrimSuffix(used, part)
@@ -68,7 +68,7 @@ func TestPrometheusTakesTheRules(t *testing.T) {
 			t.Skip("there is no promtool")
 		}
 	}
-	for _, file := range []string{rules, queries(t)} {
+	for _, file := range []string{alertRules, queries(t)} {
 		if out, err := exec.Command(tool, "check", "rules", file).CombinedOutput(); err != nil || strings.Contains(string(out), "FAILED") {
 			t.Errorf("%v: %s", err, out)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
@@ -123,7 +123,7 @@ func openBackend(path string) (backend, error) {
 
 func nodeOf(ctx context.Context, names ...string) (string, error) {
 	c, err := clusterConfiguration(ctx)
-	return identity.NodeIn(c, names...), err
+	return hostname.NodeIn(c, names...), err
 }
 
 func coverage(ctx context.Context) (cluster.Coverage, error) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/event"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/report"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
@@ -65,7 +65,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 			lacks = append(lacks, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
 		}
 		for _, f := range all {
-			if !f.Failed && !f.MayRun && (identity.Matches(f.Target, name) || identity.Matches(f.Target, h.service.Host)) {
+			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.service.Host)) {
 				fencing.History = append(fencing.History, f.Completed)
 			}
 		}
@@ -94,13 +94,13 @@ func readJournal(dir, name, host string, r *record.Record) (events []event.Event
 	if err != nil {
 		return nil, []string{fmt.Sprintf("what the journal of this machine tells: %v", err)}
 	}
-	var hosts []identity.Names // of each event
+	var hosts []hostname.Names // of each event
 	for _, e := range all {
-		hosts = append(hosts, identity.Names{Host: e.Host, Node: e.Node})
+		hosts = append(hosts, hostname.Names{Host: e.Host, Node: e.Node})
 	}
 	meant := map[int]bool{}
 	for _, by := range []string{name, host} {
-		for _, n := range identity.Pick(hosts, by) {
+		for _, n := range hostname.Pick(hosts, by) {
 			meant[n] = true
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
 // EvacuateAttribute is the node attribute by which the older agents, fence_compute and NovaEvacuate, told one another
@@ -85,7 +85,7 @@ func mirrorAction(h mirrored, me string, view cluster.View, now time.Time) attri
 
 // agentGone reports whether the older agent on a node can no longer be at work.
 func agentGone(node string, began time.Time, me string, view cluster.View, now time.Time) bool {
-	member := identity.NodeOf(slices.Collect(maps.Keys(view.Nodes)), node) // the agent wrote what uname says
+	member := hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), node) // the agent wrote what uname says
 	if member == "" {
 		return now.Sub(began) > longestWork
 	}

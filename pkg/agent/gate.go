@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -175,14 +175,14 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 			names = append(names, node)
 		}
 	}
-	node, elsewhere := identity.NodeOf(nodes, names...), true
+	node, elsewhere := hostname.NodeOf(nodes, names...), true
 	var unfinished []cib.Stored
 	for _, r := range all {
 		if r.Err == nil && !r.Unfinished() {
 			continue
 		}
-		on := identity.NodeOf(nodes, r.NodeName())
-		if slices.ContainsFunc(names, identity.Of(r.Record).Matches) || node != "" && on == node {
+		on := hostname.NodeOf(nodes, r.NodeName())
+		if slices.ContainsFunc(names, hostname.Of(r.Record).Matches) || node != "" && on == node {
 			return holds(r), nil
 		}
 		unfinished, elsewhere = append(unfinished, r), elsewhere && on != ""
@@ -201,7 +201,7 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 	}
 	return closure{}, fmt.Errorf("neither a record nor the cluster knows %s, and %s is being evacuated, "+
 		"which may be this host: give the gate its name in Nova (host)",
-		strings.Join(names, ", "), identity.Hosts(unfinished))
+		strings.Join(names, ", "), hostname.Hosts(unfinished))
 }
 
 // holds says why a record keeps nova-compute from starting.
@@ -221,10 +221,10 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 	if err != nil {
 		return closure{}, false, nil // the cluster may know
 	}
-	cloud := identity.NewDirectory(services, "", history.Clock{})
+	cloud := hostname.NewDirectory(services, "", history.Clock{})
 	for _, name := range names {
 		m := cloud.Named(name)
-		if m.State != identity.Unique {
+		if m.State != hostname.Unique {
 			continue
 		}
 		known = true
@@ -233,7 +233,7 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 			switch {
 			case slices.Contains(of.Names(), m.Service.Host):
 				return holds(r), true, nil
-			case of.State != identity.Unique:
+			case of.State != hostname.Unique:
 				known = false
 			}
 		}
@@ -251,13 +251,13 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := identity.NewDirectory(services, "", history.Clock{}).Named(g.Host)
+	m := hostname.NewDirectory(services, "", history.Clock{}).Named(g.Host)
 	service := m.Service
 	switch {
-	case m.State != identity.Unique && slices.ContainsFunc(services, fenced):
+	case m.State != hostname.Unique && slices.ContainsFunc(services, fenced):
 		return "", fmt.Errorf("%w; hosts are fenced in Nova, and this may be one of them: "+
 			"give the gate its name in Nova (host)", m.Err())
-	case m.State != identity.Unique:
+	case m.State != hostname.Unique:
 		return "", nil // a host that Nova does not know has no instances
 	case service.Partial:
 		return "", fmt.Errorf("the cell of %s is down, Nova tells nothing of it", service.Host)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -175,8 +175,8 @@ func (m *Mirror) service(ctx context.Context, r record.Record) (nova.Service, er
 	if err != nil {
 		return nova.Service{}, err
 	}
-	match := identity.NewDirectory(services, m.Hand.Domain, history.ClockOf(m.Hand.Nova.Skew())).Of(r)
-	if match.State != identity.Unique {
+	match := hostname.NewDirectory(services, m.Hand.Domain, history.ClockOf(m.Hand.Nova.Skew())).Of(r)
+	if match.State != hostname.Unique {
 		return nova.Service{}, nil
 	}
 	return match.Service, nil

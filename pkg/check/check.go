@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -214,7 +214,7 @@ type Cloud struct {
 	Placement   Asked[Placement]
 	// Images are the images of the instances, by id. Err is set only if instance_rules need images.
 	Images Asked[map[string]nova.Image]
-	// RootOnVolume is as in choice.HostFacts. An instance about which Nova did not answer counts as having a local disk.
+	// RootOnVolume is as in rules.HostFacts. An instance about which Nova did not answer counts as having a local disk.
 	RootOnVolume map[string]bool
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]
@@ -279,7 +279,7 @@ func oneLine(err error) string {
 }
 
 // some names a few, and says how many more there are.
-func some(names []string) string { return identity.Abridged(names, 4) }
+func some(names []string) string { return hostname.Abridged(names, 4) }
 
 // sole returns the name if there is only one. A list would make the column ABOUT as wide as the cluster is large.
 func sole(names []string) string {

@@ -12,12 +12,12 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -656,16 +656,16 @@ func TestFindings(t *testing.T) {
 		}, []string{"hint instances error"}},
 		{"one that is to come back stopped does", nil, func(f *Facts) {
 			f.Supervisor.Policy.Rules.Instances,
-				f.Cloud.StopsEvacuated = choice.List{{Action: choice.Stopped, What: choice.All}}, true
+				f.Cloud.StopsEvacuated = rules.List{{Action: rules.Stopped, What: rules.All}}, true
 		}, nil},
 		{"but where Nova would start it", nil, func(f *Facts) {
-			f.Supervisor.Policy.Rules.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
+			f.Supervisor.Policy.Rules.Instances = rules.List{{Action: rules.Stopped, What: rules.All}}
 		}, []string{"warning instances stopped"}},
 		{"one of Octavia's is to be left", nil, func(f *Facts) { f.Cloud.boot("compute-1", "amphora-1", 1, 1) },
 			[]string{"warning instances octavia"}},
 		{"and may be", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "amphora-1", 1, 1)
-			f.Supervisor.Policy.Rules.Instances = choice.List{{Action: choice.Leave, What: "name", Name: "amphora-*"}}
+			f.Supervisor.Policy.Rules.Instances = rules.List{{Action: rules.Leave, What: "name", Name: "amphora-*"}}
 		}, []string{"hint instances rules"}},
 		{"one that is being deleted is no loss", nil,
 			func(f *Facts) { f.Cloud.boot("compute-1", "d", 1, 1).TaskState = "deleting" }, nil},
@@ -677,19 +677,19 @@ func TestFindings(t *testing.T) {
 		}, []string{"hint disks "}},
 		{"unless its instance waits for the host", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Supervisor.Policy.Rules.LocalDisks = choice.Leave
+			f.Supervisor.Policy.Rules.LocalDisks = rules.Leave
 		}, []string{"hint disks left"}},
 		{"an aggregate says that hosts share their disks", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
-			f.Supervisor.Policy.Rules.LocalDisks = choice.Leave
+			f.Supervisor.Policy.Rules.LocalDisks = rules.Leave
 			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
-				Metadata: map[string]string{choice.SharedDisks: "true"}}}
+				Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		}, nil},
 		{"only a host that does not share its disk has room for an instance", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1"},
-				Metadata: map[string]string{choice.SharedDisks: "true"}}}
+				Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		}, []string{"warning n+1 compute-1", "hint n+1 "}},
 		{"an ephemeral disk beside a volume is at risk", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).Ephemeral = true

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // amphora begins the names that Octavia gives its instances. Octavia puts files into them when it makes
@@ -96,7 +96,7 @@ func (ck *checker) instances(f Facts) {
 }
 
 // declareShared is the command by which an operator says that hosts share their disks.
-const declareShared = "openstack aggregate set --property " + choice.SharedDisks + "=true AGGREGATE"
+const declareShared = "openstack aggregate set --property " + rules.SharedDisks + "=true AGGREGATE"
 
 // about adds a finding about instances, if there are any.
 func (ck *checker) about(s Severity, t Topic, about string, names []string, found, do string) {
@@ -106,23 +106,23 @@ func (ck *checker) about(s Severity, t Topic, about string, names []string, foun
 }
 
 // on returns the facts about a host that decide, with its instances, which of them are evacuated.
-func (c *Cloud) on(host string) choice.HostFacts {
+func (c *Cloud) on(host string) rules.HostFacts {
 	service := nova.Service{Host: host}
 	if at := slices.IndexFunc(c.Services.Answer, func(s nova.Service) bool { return s.Host == host }); at >= 0 {
 		service = c.Services.Answer[at]
 	}
-	on := choice.FactsOf(service, c.Aggregates.Answer)
+	on := rules.FactsOf(service, c.Aggregates.Answer)
 	on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
 	return on
 }
 
 // UnknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
-func (c *Cloud) UnknownRootDisks(rules choice.Set) map[string]nova.Server {
+func (c *Cloud) UnknownRootDisks(set rules.Set) map[string]nova.Server {
 	open := map[string]nova.Server{}
 	for host, instances := range c.Instances {
 		on := c.on(host)
 		for _, i := range instances.Answer {
-			if rules.Missing(i, on) == choice.RootDisk {
+			if set.Missing(i, on) == rules.RootDisk {
 				open[i.ID] = i
 			}
 		}

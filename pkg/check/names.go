@@ -7,18 +7,18 @@ import (
 	"time"
 
 	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // hosts are the compute hosts, as far as they are known.
 type hosts struct {
 	nodes []node
-	cloud *identity.Directory // nil if Nova did not list its hosts
+	cloud *hostname.Directory // nil if Nova did not list its hosts
 }
 
 // node is a compute host as the cluster has it.
@@ -27,7 +27,7 @@ type node struct {
 	remote bool
 	// hook is the id of the hook that is for it, empty for none, and plug the hook's name for the node.
 	hook, plug string
-	match      identity.Match
+	match      hostname.Match
 }
 
 // computeNodes gives the compute hosts of the cluster: nodes that Nova knows, or that a hook names. Without
@@ -36,7 +36,7 @@ func computeNodes(f Facts) hosts {
 	var h hosts
 	if f.Cloud != nil && f.Cloud.Reached && f.Cloud.Services.Err == nil {
 		services := nova.WithoutIronic(f.Cloud.Services.Answer, f.Cloud.Placement.Answer.Hypervisors)
-		cloud := identity.NewDirectory(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
+		cloud := hostname.NewDirectory(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
 		h.cloud = &cloud
 	}
 	if f.Cluster == nil {
@@ -51,7 +51,7 @@ func computeNodes(f Facts) hosts {
 		known := h.cloud == nil && remote
 		if h.cloud != nil {
 			n.match = h.cloud.Fenced(n.plug, f.Now)
-			known = n.match.State != identity.Unknown
+			known = n.match.State != hostname.Unknown
 		}
 		if known || slices.ContainsFunc(hooks, func(p cibconfig.Primitive) bool { return p.Names(name) }) {
 			h.nodes = append(h.nodes, n)
@@ -82,7 +82,7 @@ func (ck *checker) names(f Facts, h hosts) {
 	maybe := map[string]bool{}   // Nova's hosts that an unclear name may mean
 	for _, n := range h.nodes {
 		switch n.match.State {
-		case identity.Unique:
+		case hostname.Unique:
 			host := n.match.Service.Host
 			if other, taken := nodes[host]; taken {
 				ck.add(Broken, Names, n.name,
@@ -91,7 +91,7 @@ func (ck *checker) names(f Facts, h hosts) {
 						other, host), hostMap)
 			}
 			nodes[host] = n.name
-		case identity.Unknown:
+		case hostname.Unknown:
 			ck.add(Broken, Names, n.name,
 				"Nova knows no host "+n.plug+": if it dies, nothing is evacuated until you say which host it is",
 				hostMap+": "+oneLine(n.match.Err()))
@@ -139,7 +139,7 @@ func (ck *checker) services(f Facts) {
 		ck.add(Broken, Names, "", "Nova has no nova-compute at all", "check region_name and endpoint_type")
 	}
 	clock := history.ClockOf(c.Skew)
-	cloud := identity.NewDirectory(c.Services.Answer, f.Supervisor.Domain, clock)
+	cloud := hostname.NewDirectory(c.Services.Answer, f.Supervisor.Domain, clock)
 	recorded := cloud.ByHost(f.Records)
 	for _, s := range cloud.Services {
 		ck.service(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
@@ -157,7 +157,7 @@ func (ck *checker) services(f Facts) {
 			ck.add(Warning, Down, record.Host,
 				"Its record cannot be read: "+oneLine(record.Err),
 				"nova-evac forget "+record.Host+", or correct it in the CIB, in the property set nova-evac")
-		} else if cloud.Of(record.Record).State != identity.Unique {
+		} else if cloud.Of(record.Record).State != hostname.Unique {
 			ck.add(Warning, Down, record.Host,
 				"It is unclear which of Nova's hosts this record is about: nothing is evacuated",
 				"nova-evac status "+record.Host)
@@ -165,7 +165,7 @@ func (ck *checker) services(f Facts) {
 	}
 }
 
-// longSilent is the silence after which a service may be a leftover of a host that is gone, as in package identity.
+// longSilent is the silence after which a service may be a leftover of a host that is gone, as in package hostname.
 const longSilent = time.Hour
 
 // service looks at a nova-compute. silence is for how long Nova has not heard from it.
@@ -196,7 +196,7 @@ func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silenc
 			"if the host is gone: 'openstack compute service delete "+s.ID+"'; if it is there: start nova-compute")
 	case !s.Up:
 		ck.add(Warning, Silent, s.Host, silent, "check whether nova-compute runs there")
-	case !s.Enabled && !choice.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Answer):
+	case !s.Enabled && !rules.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Answer):
 		why := cmp.Or(s.DisabledReason, "without a reason")
 		ck.add(Hint, Down, s.Host, "It is disabled ("+why+"): no instances are evacuated to it", "")
 	}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // room is a host, with the resources that it has for instances.
@@ -82,7 +82,7 @@ func newStock(f Facts) (s stock, told bool) {
 	p := f.Cloud.Placement.Answer
 	s.guests = map[string][]guest{}
 	services := map[string]nova.Service{}
-	for _, service := range identity.Distinct(f.Cloud.Services.Answer) {
+	for _, service := range hostname.Distinct(f.Cloud.Services.Answer) {
 		services[service.Host] = service
 	}
 	groups := map[string]nova.Group{} // by their members
@@ -101,7 +101,7 @@ func newStock(f Facts) (s stock, told bool) {
 		r, needs := newRoom(h, p)
 		r.zone, r.metadata = service.Zone, metadataOf(h.Host, f.Cloud.Aggregates.Answer)
 		// A host in reserve is enabled when it is needed.
-		reserve := choice.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Answer)
+		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Answer)
 		r.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !r.traits[disabledTrait])
 		s.rooms = append(s.rooms, r)
 		on := f.Cloud.on(h.Host)

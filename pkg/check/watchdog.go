@@ -6,7 +6,7 @@ import (
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
 // watchdogLevel looks at a level in which a host fences itself. hookAt is the place of its hook, -1 for none.
@@ -40,7 +40,7 @@ func (ck *checker) watchdogGate(c cibconfig.Config, nodes []node, refence bool) 
 		}
 	}
 	const reboots = "The watchdog reboots a host, so nova-compute would start during the evacuation"
-	about, gates := identity.Abridged(names, 3), c.OfType(agents.Gate.Name)
+	about, gates := hostname.Abridged(names, 3), c.OfType(agents.Gate.Name)
 	switch {
 	case len(names) == 0:
 		return false

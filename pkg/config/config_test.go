@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -204,7 +204,7 @@ func TestTheFirstSourceThatHasAValueWins(t *testing.T) {
 func TestTheEnginesDefaultsAreTheTables(t *testing.T) {
 	got, _, err := Load(Sources{})
 	want := evacuate.DefaultPolicy
-	want.APITimeout, want.Rules.LocalDisks = nova.DefaultTimeout, choice.Evacuate
+	want.APITimeout, want.Rules.LocalDisks = nova.DefaultTimeout, rules.Evacuate
 	if diff := cmp.Diff(want, got.Supervisor.Policy); err != nil || diff != "" {
 		t.Error(err, diff)
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Groups of parameters. Agents and commands say which groups they take, and which single parameters besides: see
@@ -309,9 +309,9 @@ func table(c *Config) []Parameter {
 				"time for what runs in them to start.",
 		},
 		{
-			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: choice.Evacuate, Value: "what",
+			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: rules.Evacuate, Value: "what",
 			into:   &c.Supervisor.Policy.Rules.LocalDisks,
-			Values: []string{choice.Evacuate, choice.Leave},
+			Values: []string{rules.Evacuate, rules.Leave},
 			Short:  "evacuate or leave instances whose disks are on the host",
 			Long: "What becomes of an instance whose root or ephemeral disk is no volume, unless an aggregate says that " +
 				"its host shares its disks: evacuate, and its data is lost where the new host does not reach that disk; or " +

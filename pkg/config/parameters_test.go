@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 func TestParametersKnowsTheFieldsNames(t *testing.T) {
@@ -121,7 +121,7 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			}
 			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Loopback: new(string),
-				Web: new(string), Rules: new(choice.List), Tiers: new(choice.Tiers), Command: new(pacemaker.Line)}[p.Kind]
+				Web: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
 			if reflect.TypeOf(p.into) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.into, want)
 			}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Kind is how a parameter's text is read.
@@ -26,8 +26,8 @@ const (
 	Loopback      // an address of the loopback with a port, as 127.0.0.1:9817
 	Web           // an address that begins with http:// or https://
 	File          // the path of a file; ~ is the user's home directory
-	Rules         // rules about instances, see choice.Parse
-	Tiers         // rules about their order, see choice.ParseTiers
+	Rules         // rules about instances, see rules.Parse
+	Tiers         // rules about their order, see rules.ParseTiers
 	Command       // a program and its arguments, see pacemaker.ParseLine
 )
 
@@ -61,10 +61,10 @@ func (p Parameter) fill(text string) error {
 		return read(into, text, p.duration)
 	case *[]string:
 		return read(into, text, p.someOf)
-	case *choice.List:
-		return p.wrap(read(into, text, choice.Parse))
-	case *choice.Tiers:
-		return p.wrap(read(into, text, choice.ParseTiers))
+	case *rules.List:
+		return p.wrap(read(into, text, rules.Parse))
+	case *rules.Tiers:
+		return p.wrap(read(into, text, rules.ParseTiers))
 	case *pacemaker.Line:
 		return p.wrap(read(into, text, pacemaker.ParseLine))
 	}

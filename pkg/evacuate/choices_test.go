@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	novas "github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -73,13 +73,13 @@ func TestWhatTheRulesSayBeforehandIsWhatIsSent(t *testing.T) {
 // instances stayed on the host, and how many were sent in a later tier than the first.
 func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	some := func(of ...string) string { return of[r.IntN(len(of))] }
-	rules := ""
+	text := ""
 	for range r.IntN(4) {
-		rules += some("leave ", "evacuate ", "stopped ") +
+		text += some("leave ", "evacuate ", "stopped ") +
 			some("tag:a", "tag:b", "metadata:HA_Enabled=true", "flavor:evacuable=true", "name:web*", "aggregate:rack=1",
 				"zone:edge", "image:windows", "image:os_type=linux", "all") + ","
 	}
-	list, err := choice.Parse(rules)
+	list, err := rules.Parse(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,14 +87,14 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	for range r.IntN(4) {
 		order += some("1 ", "2 ", "600 ") + some("tag:a", "tag:b", "metadata:HA_Enabled=true", "flavor:evacuable=true", "name:web*") + ","
 	}
-	tiers, err := choice.ParseTiers(order)
+	tiers, err := rules.ParseTiers(order)
 	if err != nil {
 		t.Fatal(err)
 	}
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.LeaveError, policy.TierDelay = 1+2*r.IntN(2), r.IntN(2) == 0, time.Duration(r.IntN(2))*time.Minute
 	policy.ResetStates = [][]string{nil, {"paused"}}[r.IntN(2)]
-	policy.Rules = choice.Set{Instances: list, LocalDisks: some(choice.Evacuate, choice.Leave), Tiers: tiers}
+	policy.Rules = rules.Set{Instances: list, LocalDisks: some(rules.Evacuate, rules.Leave), Tiers: tiers}
 
 	cfg := novasim.Config{Hosts: []string{dead, "d1"}, RebuildTime: time.Second, Seed: seed, Now: time.Now}
 	for range 1 + r.IntN(10) {
@@ -102,12 +102,12 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 			novasim.Batch{Host: dead, Name: some("web", "db"), VMState: some("active", "active", "stopped", "error", "paused"),
 				FromImage: r.IntN(2) == 0, Image: some("w", "l", "gone"),
 				Tags: []string{some("a", "b", "c")}, Metadata: map[string]string{"HA_Enabled": some("true", "True", "false")},
-				ExtraSpecs: map[string]string{some("evacuable", "not-evacuable", choice.LocalDisks): some("true",
+				ExtraSpecs: map[string]string{some("evacuable", "not-evacuable", rules.LocalDisks): some("true",
 					"evacuate", "leave")}})
 	}
 	cloud := novasim.New(cfg)
 	cloud.SetAggregate(novas.Aggregate{Name: "rack", Hosts: []string{some(dead, "d2"), "d1"},
-		Metadata: map[string]string{some("rack", choice.SharedDisks): some("1", "true")}})
+		Metadata: map[string]string{some("rack", rules.SharedDisks): some("1", "true")}})
 	cloud.SetImage("w", novas.Image{Tags: []string{"windows"}})
 	cloud.SetImage("l", novas.Image{Properties: map[string]string{"os_type": "linux"}})
 	nova := &noted{Direct: novasim.Direct{Cloud: cloud}, able: r.IntN(4) > 0, tiers: map[string]int{}}
@@ -124,7 +124,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	on := choice.FactsOf(services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })], aggregates)
+	on := rules.FactsOf(services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })], aggregates)
 	on.Images, on.CanEvacuateStopped = map[string]novas.Image{}, nova.able
 	for _, s := range servers {
 		if on.Images[s.Image], err = nova.Image(t.Context(), s.Image); err != nil {
@@ -171,19 +171,19 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		t.Errorf("seed %d: %v", seed, err)
 	}
 	// Requests overtake one another, and an instance that has to be reset first may be sent after its turn.
-	if policy.MaxInFlight > 1 || strings.Contains(rules, choice.Stopped) {
+	if policy.MaxInFlight > 1 || strings.Contains(text, rules.Stopped) {
 		slices.Sort(said)
 		slices.Sort(nova.sent)
 	}
 	if diff := cmp.Diff(said, nova.sent); diff != "" {
-		t.Errorf("seed %d, %q, %+v: %s", seed, rules, policy.Rules, diff)
+		t.Errorf("seed %d, %q, %+v: %s", seed, text, policy.Rules, diff)
 	}
 	if len(nova.early) > 0 {
 		t.Errorf("seed %d, %q: sent before an earlier tier was back: %v", seed, order, nova.early)
 	}
 	for id, want := range states {
 		if s, err := cloud.Server(id); err != nil || s.VMState != want || s.Host != "d1" {
-			t.Errorf("seed %d, %q: %+v, %v, expected %s", seed, rules, s, err, want)
+			t.Errorf("seed %d, %q: %+v, %v, expected %s", seed, text, s, err, want)
 		}
 	}
 	return len(servers) - len(said), later

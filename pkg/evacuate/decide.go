@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Decide says what to do for a host now. It asks nobody and changes nothing: everything
@@ -103,7 +103,7 @@ func send(plan *Plan, s Situation, slots int) int {
 			plan.Send = append(plan.Send, router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts,
 				Stop:         i.Decision.Stopped && starts || of.Server.VMState == "stopped" && fromError,
-				CheckStopped: mayHaveBeenStopped(of), CheckCrashStop: of.MayBeStoppedByCrash() && i.Decision.Rule.Action != choice.Stopped,
+				CheckStopped: mayHaveBeenStopped(of), CheckCrashStop: of.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
 			}, i, of))
 		}
 	}

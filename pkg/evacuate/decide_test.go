@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 var (
@@ -1227,9 +1227,9 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 // sent before that choice was made, and have a guest elsewhere.
 func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	p := policy
-	p.Rules.LocalDisks = choice.Leave
+	p.Rules.LocalDisks = rules.Leave
 	s := at(func(s *scene) {
-		s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true}
+		s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true}
 		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b")}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 		s.Snapshot.Evacuations[0].Created, s.Snapshot.Evacuations[0].Updated = t0.Add(-time.Minute), t0.Add(-50*time.Second)
@@ -1247,7 +1247,7 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 }
 
 // sharedDisks is a host of an aggregate whose hosts share their disks.
-var sharedDisks = choice.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}}
+var sharedDisks = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}}
 
 // onDisk is an instance that was booted from an image.
 func onDisk(id string) nova.Server {
@@ -1258,8 +1258,8 @@ func onDisk(id string) nova.Server {
 
 func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 	leave := policy
-	leave.Rules.LocalDisks = choice.Leave
-	local, shared := choice.HostFacts{HasAggregates: true}, sharedDisks
+	leave.Rules.LocalDisks = rules.Leave
+	local, shared := rules.HostFacts{HasAggregates: true}, sharedDisks
 	earlier := func(dest string) []nova.Migration {
 		m := evacuation(1, "a", "completed", dest)
 		m.Created = t0.Add(-2 * time.Hour)
@@ -1267,13 +1267,13 @@ func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		on      choice.HostFacts
+		on      rules.HostFacts
 		records []nova.Migration
 		want    string
 	}{
 		{"the others go", local, nil, "a:skipped b:waiting"},
 		{"all go where hosts share their disks", shared, nil, "a:waiting b:waiting"},
-		{"it waits while Nova does not tell whether they do, and no other one with it", choice.HostFacts{}, nil, "a:failed b:waiting"},
+		{"it waits while Nova does not tell whether they do, and no other one with it", rules.HostFacts{}, nil, "a:failed b:waiting"},
 		{"a rebuild that failed has left the disk alone", local, []nova.Migration{evacuation(1, "a", "failed", "d1")}, "a:skipped b:waiting"},
 		{"one that nothing ends has not: the host's start destroys the disk", local, []nova.Migration{evacuation(1, "a", "pre-migrating", "dead")}, "a:waiting b:waiting"},
 		{"nor has one that no destination took before a start of the host", local, earlier(""), "a:waiting b:waiting"},
@@ -1299,7 +1299,7 @@ func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 // Nova starts every instance that it evacuates from error, even if the request wants it stopped.
 func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 	stop := policy
-	stop.Rules.Instances, stop.ResetStates = choice.List{{Action: choice.Stopped, What: choice.All}}, []string{"paused"}
+	stop.Rules.Instances, stop.ResetStates = rules.List{{Action: rules.Stopped, What: rules.All}}, []string{"paused"}
 	for _, c := range []struct {
 		name, vmState string
 		records       []nova.Migration
@@ -1314,7 +1314,7 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
+				s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 				one := server("a")
 				one.VMState, one.Updated = c.vmState, t0.Add(history.RebuildOverdue+time.Minute) // an operator did it
 				s.Now = t0.Add(history.RebuildOverdue + 2*time.Minute)
@@ -1330,9 +1330,9 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 
 func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	p := policy
-	p.Rules.Instances = choice.List{{Action: choice.Leave, What: "image", Name: "gold"}}
+	p.Rules.Instances = rules.List{{Action: rules.Leave, What: "image", Name: "gold"}}
 	s := at(func(s *scene) {
-		s.ForcedDownConfirmed, s.Facts = true, choice.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
+		s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
 		s.QueryErrors = map[string]error{imageKey("gold"): &nova.Error{Message: "no answer within 1m15s"}}
 		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b"), server("c")}
 		s.Snapshot.Servers[0].Image, s.Snapshot.Servers[1].Image = "gold", "silver"
@@ -1362,12 +1362,12 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := at(func(s *scene) {
-				s.ForcedDownConfirmed, s.NeverOff, s.Source, s.Facts = true, c.neverOff, c.source, choice.HostFacts{HasAggregates: true}
+				s.ForcedDownConfirmed, s.NeverOff, s.Source, s.Facts = true, c.neverOff, c.source, rules.HostFacts{HasAggregates: true}
 				s.Snapshot.Servers = []nova.Server{onDisk("a")}
 				s.Snapshot.LiveMigrations = map[string]string{"a": "compute-2"}
 			})
 			p := DefaultPolicy
-			p.Rules.LocalDisks = choice.Leave
+			p.Rules.LocalDisks = rules.Leave
 			plan := s.decide(p)
 			if len(plan.MarkError) != c.keep || plan.Finished != c.settled || plan.Instances[0].State != Skipped {
 				t.Errorf("%+v", plan)

@@ -68,7 +68,7 @@ type Progress struct {
 
 // Engine evacuates one host. Its fields are set before Run.
 type Engine struct {
-	// Host is Nova's name of the host, as package identity has found it.
+	// Host is Nova's name of the host, as package hostname has found it.
 	Host string
 	// Marker and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
 	Marker      record.NovaMarker

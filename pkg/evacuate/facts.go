@@ -7,23 +7,23 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // hostFacts returns the facts about the host by which instances are chosen. It asks only for those that decide about an
 // instance: for the aggregates once in a while, and for each image and root disk once.
-func (e *Engine) hostFacts(ctx context.Context, look history.Snapshot) (choice.HostFacts, error) {
+func (e *Engine) hostFacts(ctx context.Context, look history.Snapshot) (rules.HostFacts, error) {
 	service, _ := history.ServiceOf(look.Services, e.Host)
 	able, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {
-		return choice.HostFacts{}, err
+		return rules.HostFacts{}, err
 	}
 	if e.images == nil {
 		e.images, e.rootOnVolume = map[string]nova.Image{}, map[string]bool{}
 	}
-	on := choice.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: able}
+	on := rules.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: able}
 	for range 2 { // an image may decide whether a rule about aggregates counts
 		on.Aggregates, on.HasAggregates = e.hostAggregates(ctx, service, look.Servers, on)
 		e.fetchImages(ctx, look.Servers, on)
@@ -33,10 +33,10 @@ func (e *Engine) hostFacts(ctx context.Context, look history.Snapshot) (choice.H
 }
 
 // fetchImages asks for the images that decide about instances, for each image once.
-func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
+func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, on rules.HostFacts) {
 	var away error
 	for _, s := range servers {
-		if e.Policy.Rules.Of(s, on).Missing == choice.Image {
+		if e.Policy.Rules.Of(s, on).Missing == rules.Image {
 			e.runQuery(query{imageKey(s.Image), queryImage}, &away, func() error {
 				image, err := e.Nova.Image(ctx, s.Image)
 				if err == nil {
@@ -54,11 +54,11 @@ func imageKey(id string) string { return "image " + id }
 // hostAggregates returns the aggregates of the host, if they decide about
 // an instance. told is false if they do not, or if Nova does not answer.
 func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
-	on choice.HostFacts) (all []nova.Aggregate, told bool) {
+	on rules.HostFacts) (all []nova.Aggregate, told bool) {
 	on.Aggregates, on.HasAggregates = nil, false
 	undecided := func(s nova.Server) bool {
 		_, missing := on.SharesDiskOf(s)
-		return missing == choice.Aggregates || e.Policy.Rules.Of(s, on).Missing == choice.Aggregates
+		return missing == rules.Aggregates || e.Policy.Rules.Of(s, on).Missing == rules.Aggregates
 	}
 	if !slices.ContainsFunc(servers, undecided) {
 		return nil, false
@@ -69,7 +69,7 @@ func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, serve
 		e.runQuery(query{"", queryAggregates}, &away, func() error {
 			all, err := e.Nova.Aggregates(ctx)
 			if err == nil {
-				e.aggregates, e.aggregatesFetchedAt = choice.FactsOf(service, all).Aggregates, e.Now()
+				e.aggregates, e.aggregatesFetchedAt = rules.FactsOf(service, all).Aggregates, e.Now()
 			}
 			return err
 		})
@@ -81,9 +81,9 @@ func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, serve
 const rootDiskConcurrency = 8
 
 // fetchRootDisks asks whether root disks are volumes, where that decides about an instance.
-func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, on choice.HostFacts) {
+func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, on rules.HostFacts) {
 	open := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
-		return e.Policy.Rules.Missing(s, on) != choice.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
+		return e.Policy.Rules.Missing(s, on) != rules.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
 	})
 	onVolume, errs := make([]bool, len(open)), make([]error, len(open))
 	group, ctx := errgroup.WithContext(ctx)

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // judge returns the verdict on one instance that Nova has on the host. The first reason that applies counts. A new
@@ -44,23 +44,23 @@ func judge(of history.Instance, s Situation, p Policy) Verdict {
 	}
 	chosen, guest := p.Rules.Of(of.Server, s.Facts), s.guest(of)
 	i.Decision.Rule, i.Decision.Stopped = chosen.Rule, chosen.Stopped
-	var missing choice.Fact
+	var missing rules.Fact
 	i.SharedDisk, missing = s.Facts.SharesDiskOf(of.Server)
 	// The operator's choice leaves no instance on its host if an evacuation has left its
 	// guest elsewhere, or if its disk is lost: on its host it has nothing to wait for.
 	if (guest.State == history.NoGuest || guest.LiveMigrating) && !of.DiskLost() {
 		i.Decision = chosen
 		switch {
-		case chosen.Missing != choice.Nothing:
+		case chosen.Missing != rules.Nothing:
 			return is(RuleInputMissing)
-		case chosen.Skip != choice.NoSkip:
+		case chosen.Skip != rules.NoSkip:
 			return is(ruleSkipReasons[chosen.Skip])
-		case i.SharedDisk && missing == choice.Nothing && guest.MayRun() && !s.Facts.Peers()[guest.Host]:
+		case i.SharedDisk && missing == rules.Nothing && guest.MayRun() && !s.Facts.Peers()[guest.Host]:
 			// A rebuild there would make a blank disk, and one anywhere else a second guest.
 			return is(LocalDisk)
 		}
 	}
-	if missing != choice.Nothing && guest.State != history.GuestHostUsable {
+	if missing != rules.Nothing && guest.State != history.GuestHostUsable {
 		i.Decision.Missing = missing
 		return is(RuleInputMissing)
 	}
@@ -89,7 +89,7 @@ func resetFor(i Verdict, of history.Instance, s Situation) string {
 	switch {
 	case i.Decision.Stopped && (mayForgetError(of, s) || !of.Server.Evacuable() && s.Facts.CanEvacuateStopped):
 		return "active" // Nova starts what it evacuates from error
-	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Decision.Rule.Action != choice.Stopped:
+	case of.Server.VMState == "stopped" && of.Server.Starting() && i.Decision.Rule.Action != rules.Stopped:
 		return "active" // its user has asked the dead host to start it
 	case endTask && of.Server.VMState == "active":
 		return "active"
@@ -111,7 +111,7 @@ func mayForgetError(of history.Instance, s Situation) bool {
 
 // SkipReason returns the reason to leave an instance on its host if the host died now, or NoReason if it
 // would be evacuated. If the aggregates of the host are not known, the host counts as being in none.
-func SkipReason(server nova.Server, on choice.HostFacts, p Policy) Reason {
+func SkipReason(server nova.Server, on rules.HostFacts, p Policy) Reason {
 	on.HasAggregates = true
 	if reason := skipReason(history.Instance{Server: server}, p); reason != NoReason {
 		return reason
@@ -180,7 +180,7 @@ func waitsForPeer(of history.Instance, s Situation, p Policy) bool {
 }
 
 // ruleSkipReasons has the reason for each choice of the operator that leaves an instance on its host.
-var ruleSkipReasons = map[choice.SkipReason]Reason{choice.ByRule: SkippedByRule, choice.LocalDisk: LocalDisk, choice.CannotStop: CannotStop}
+var ruleSkipReasons = map[rules.SkipReason]Reason{rules.ByRule: SkippedByRule, rules.LocalDisk: LocalDisk, rules.CannotStop: CannotStop}
 
 // skipReason returns the reason for which an instance is not evacuated, if the instance itself shows it, and NoReason
 // otherwise. Nova evacuates some vm_states, and refuses all else with 409 (see nova.Server.Evacuable).

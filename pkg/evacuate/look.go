@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -181,7 +181,7 @@ func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 	if err != nil {
 		return s, err
 	}
-	s.Host, s.Services, s.Tier = e.Host, identity.Distinct(services), e.Policy.Rules.Tiers.Of
+	s.Host, s.Services, s.Tier = e.Host, hostname.Distinct(services), e.Policy.Rules.Tiers.Of
 	service, listed := history.ServiceOf(s.Services, e.Host)
 	if !listed {
 		return s, &nova.Error{Op: "find the nova-compute of host " + e.Host, Kind: nova.ErrNotFound,

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/golden"
 	"github.com/nova-evac/nova-evac/test/wording"
 )
@@ -47,7 +47,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		i := Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason,
-			Decision: choice.Decision{Rule: choice.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
+			Decision: rules.Decision{Rule: rules.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
 		says(string(reason), instanceMessage(i, of, s))
 		again := s
 		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: maxAttempts}}

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -29,7 +29,7 @@ func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
 func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 	batches := []novasim.Batch{{Count: 6, Host: dead, Tags: []string{"late"}}, {Count: 5, Host: dead, VMState: "soft-delete"}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
-		w.evac.Policy.Rules.Tiers = choice.Tiers{{Tier: 2000, Selector: choice.Rule{What: "tag", Name: "late"}}}
+		w.evac.Policy.Rules.Tiers = rules.Tiers{{Tier: 2000, Selector: rules.Rule{What: "tag", Name: "late"}}}
 		w.fault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
 		took := w.run(func() {
 			time.Sleep(time.Minute)

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Verdict says what is to become of one instance.
@@ -26,7 +26,7 @@ type Verdict struct {
 	// SharedDisk is true if the instance has a disk that only some hosts reach. It is sent to one of them by name.
 	SharedDisk bool
 	// Decision is what the operator has chosen for the instance.
-	Decision choice.Decision
+	Decision rules.Decision
 	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
 	Began history.Time
 }

@@ -3,7 +3,7 @@ package evacuate
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Policy is what an operator can choose about evacuations.
@@ -27,7 +27,7 @@ type Policy struct {
 	// a state to error first. It is then booted on another host, and its old state is forgotten.
 	ResetStates []string
 	// Rules says which instances are evacuated at all, and in which order.
-	Rules choice.Set
+	Rules rules.Set
 	// TierDelay is the least time from the return of a tier's last instance to the first
 	// request for the next tier. Meanwhile the services in the returned instances start.
 	TierDelay time.Duration

@@ -1,9 +1,9 @@
 package evacuate
 
 import (
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Queries are what has to be asked before Decide.
@@ -30,7 +30,7 @@ func PendingQueries(s Situation, p Policy) Queries {
 			}
 		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
 			turn = history.Submit // it is sent as soon as the host of its guest is usable
-		case i.State == Skipped && (i.Decision.Skip != choice.NoSkip || i.Reason == LocalDisk):
+		case i.State == Skipped && (i.Decision.Skip != rules.NoSkip || i.Reason == LocalDisk):
 			turn = history.Submit // it is sent after all if it has a guest elsewhere by now
 		case i.State == Rebuilding:
 			turn = history.Follow

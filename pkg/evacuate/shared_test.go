@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -22,7 +22,7 @@ func sharing(t *testing.T, batches []novasim.Batch, test func(w *world)) {
 		for _, host := range peers {
 			w.change(host, novasim.HostChange{Storage: "nfs"})
 		}
-		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: peers, Metadata: map[string]string{choice.SharedDisks: "true"}})
+		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: peers, Metadata: map[string]string{rules.SharedDisks: "true"}})
 		test(w)
 		for _, i := range w.cloud.State().Instances {
 			if i.Blank {
@@ -44,7 +44,7 @@ func (w *world) on(name string) map[string]int {
 }
 
 func TestSharedDisksStayAmongPeersAndVolumesGoAnywhere(t *testing.T) {
-	for _, localDisks := range []string{choice.Evacuate, choice.Leave} {
+	for _, localDisks := range []string{rules.Evacuate, rules.Leave} {
 		sharing(t, []novasim.Batch{
 			{Host: dead, Count: 8, Name: "disk", FromImage: true}, {Host: dead, Name: "disk", Ephemeral: true},
 			{Host: dead, Name: "disk", FromImage: true, DataVolume: true},
@@ -123,7 +123,7 @@ func TestSharedDiskWithAGuestOutsideStays(t *testing.T) {
 // The host's start would destroy the disk of an instance whose evacuation is open, so that cannot go home.
 func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 	sharing(t, []novasim.Batch{{Host: dead, Name: "disk", FromImage: true}}, func(w *world) {
-		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{choice.SharedDisks: "true"}})
+		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}})
 		w.evac.CanReturn = func() bool { return true }
 		w.run(func() {
 			time.Sleep(3 * time.Second)
@@ -133,7 +133,7 @@ func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 			if says := record.Join(w.reported().Messages...); says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit d1") {
 				w.Errorf("it says: %s", says)
 			}
-			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{choice.SharedDisks: "true"}})
+			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{rules.SharedDisks: "true"}})
 		})
 		if on := w.on("disk"); on["d2"] != 1 {
 			w.Errorf("it is on %v", on)

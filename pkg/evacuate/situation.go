@@ -3,8 +3,8 @@ package evacuate
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Situation is all that a decision rests on.
@@ -52,7 +52,7 @@ type Situation struct {
 	// UnsupportedHypervisor names the host's kind of hypervisor if Nova evacuates nothing from that kind.
 	UnsupportedHypervisor string
 	// Facts has the facts about the host by which instances are chosen.
-	Facts choice.HostFacts
+	Facts rules.HostFacts
 	// History is what a look at Nova means. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // constants counts the constants of the block in states.go that begins with the given one.
@@ -65,12 +65,12 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 	waits := map[Reason]show{
 		QueryFailed: func(s *scene, _ *Policy) { s.QueryErrors = map[string]error{"a": errors.New("no answer")} },
 		RuleInputMissing: func(s *scene, p *Policy) {
-			s.Snapshot.Servers[0].FromImage, s.Facts.HasAggregates, p.Rules.LocalDisks = true, false, choice.Leave
+			s.Snapshot.Servers[0].FromImage, s.Facts.HasAggregates, p.Rules.LocalDisks = true, false, rules.Leave
 		},
 		NotListed: func(s *scene, _ *Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
 		NoPeer: func(s *scene, _ *Policy) {
 			s.Snapshot.Servers[0].FromImage = true
-			s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{choice.SharedDisks: "true"}}}
+			s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		},
 		AnswerLost:    func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		MayBeInFlight: func(s *scene, _ *Policy) { s.InFlight = late },
@@ -85,7 +85,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		NotEvacuable:   in("paused", ""),
 		BeingDeleted:   in("active", "soft-deleting"),
 		LocalDisk: func(s *scene, p *Policy) {
-			s.Snapshot.Servers[0].FromImage, p.Rules.LocalDisks = true, choice.Leave
+			s.Snapshot.Servers[0].FromImage, p.Rules.LocalDisks = true, rules.Leave
 		},
 		NoCapacity: func(s *scene, _ *Policy) {
 			s.CanReturn = true
@@ -105,10 +105,10 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		UnsupportedHypervisor: func(s *scene, _ *Policy) { s.UnsupportedHypervisor = "ironic" },
 		HostAdmitted:          func(s *scene, _ *Policy) { s.AdmitRequested = true },
 		SkippedByRule: func(_ *scene, p *Policy) {
-			p.Rules.Instances = choice.List{{Action: choice.Leave, What: choice.All}}
+			p.Rules.Instances = rules.List{{Action: rules.Leave, What: rules.All}}
 		},
 		CannotStop: func(_ *scene, p *Policy) {
-			p.Rules.Instances = choice.List{{Action: choice.Stopped, What: choice.All}}
+			p.Rules.Instances = rules.List{{Action: rules.Stopped, What: rules.All}}
 		},
 	}
 	// These reasons say what came of the last request. Whether the instance waits depends on its pause.
@@ -133,7 +133,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		}
 		p := policy
 		s := at(func(s *scene) {
-			s.ForcedDownConfirmed, s.Facts, s.Snapshot.Servers = true, choice.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
+			s.ForcedDownConfirmed, s.Facts, s.Snapshot.Servers = true, rules.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
 			change(s, &p)
 		})
 		if got := s.decide(p); got.Instances[0].Reason != reason || len(got.Send) > 0 || got.Finished != stay {

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // byFlavor returns the tier that an instance's flavor names.
-var byFlavor = choice.Tiers{{By: choice.ByTier, Selector: choice.Rule{What: "flavor", Name: "tier"}}}
+var byFlavor = rules.Tiers{{By: rules.ByTier, Selector: rules.Rule{What: "flavor", Name: "tier"}}}
 
 // tiered are instances with tiers, as "a:1 b:2".
 func tiered(text string) []nova.Server {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -19,7 +19,7 @@ func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 		w.must(w.cloud.SetVolume(ids[0], "error"))
 		w.change(dead, novasim.HostChange{Power: "off"})
 		w.evac.Marker.Since = time.Now()
-		w.evac.Policy.Rules.Tiers, err = choice.ParseTiers("tier metadata:tier")
+		w.evac.Policy.Rules.Tiers, err = rules.ParseTiers("tier metadata:tier")
 		w.must(err)
 		waits := w.listen("5 instances of later tiers wait")
 		var others time.Duration

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Messages says what an operator has to know about an evacuation, the most important first. Nothing parses it.
@@ -392,11 +392,11 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
 	case RuleInputMissing:
-		if i.Decision.Missing == choice.RootDisk {
+		if i.Decision.Missing == rules.RootDisk {
 			return queryFailedMessage(fmt.Sprintf("Nova does not say whether the root disk of %s is a volume", name),
 				s.QueryErrors[rootDiskKey(i.ID)])
 		}
-		if i.Decision.Missing == choice.Image {
+		if i.Decision.Missing == rules.Image {
 			return queryFailedMessage(
 				fmt.Sprintf("Glance does not answer about the image of %s, by which a rule decides", name),
 				s.QueryErrors[imageKey(of.Server.Image)],
@@ -574,7 +574,7 @@ func errorText(err error) string {
 }
 
 // abridged lists up to three names, and counts the others.
-func abridged(names []string) string { return identity.Abridged(names, 3) }
+func abridged(names []string) string { return hostname.Abridged(names, 3) }
 
 // formatClock formats a time as a record shows since and updated.
 func formatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }

@@ -24,7 +24,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -255,16 +255,16 @@ func (c *call) service(ctx context.Context) (nova.Service, error) {
 	return m.Service, m.Err()
 }
 
-func (c *call) cloud(ctx context.Context) (identity.Directory, Nova, error) {
+func (c *call) cloud(ctx context.Context) (hostname.Directory, Nova, error) {
 	client, cfg, err := c.connect()
 	if err != nil {
-		return identity.Directory{}, nil, err
+		return hostname.Directory{}, nil, err
 	}
 	services, err := client.Services(ctx)
 	if err != nil {
-		return identity.Directory{}, nil, err
+		return hostname.Directory{}, nil, err
 	}
-	return identity.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())), client, nil
+	return hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())), client, nil
 }
 
 func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
@@ -274,7 +274,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 	}
 	m := cloud.Fenced(c.host, c.Now())
 	switch {
-	case m.State != identity.Unique:
+	case m.State != hostname.Unique:
 		return m.Err()
 	case m.Silent:
 		return fmt.Errorf("%s is silent since %s, and may be a name of the past",

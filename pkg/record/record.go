@@ -100,7 +100,7 @@ type Counts struct {
 // owner needs only the record and a look at Nova to go on.
 type Record struct {
 	// Host is the name under which the host was recorded: the plug that the fence
-	// hook got. It is the record's key. Package identity finds Nova's name by it.
+	// hook got. It is the record's key. Package hostname finds Nova's name by it.
 	Host string
 	// Node is the cluster's name of the host; empty: it is Host.
 	Node string

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -55,7 +55,7 @@ type evacuation struct {
 // newCloud copies the cloud of the facts. Tasks and faults are left out: they will be others when a host really dies.
 func newCloud(f *Facts, now func() time.Time) *cloud {
 	c := &cloud{facts: f, now: now, instances: map[string]*instance{}}
-	for _, service := range identity.Distinct(f.Services) {
+	for _, service := range hostname.Distinct(f.Services) {
 		if service.Partial {
 			continue // its cell does not answer, and nothing goes there
 		}

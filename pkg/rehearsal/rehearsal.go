@@ -43,7 +43,7 @@ type Facts struct {
 	Aggregates []nova.Aggregate
 	// Images are those that rules about instances look at, by id.
 	Images map[string]nova.Image
-	// RootOnVolume is as in choice.HostFacts.
+	// RootOnVolume is as in rules.HostFacts.
 	RootOnVolume map[string]bool
 	// StopsEvacuated is true if Nova can stop an instance that it evacuates.
 	StopsEvacuated bool

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/report"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -118,7 +118,7 @@ func TestRulesSeeAllThatNovaTellsOfAnInstanceAndItsHost(t *testing.T) {
 			f.Aggregates = []nova.Aggregate{{Name: "rack", Hosts: []string{"compute-1"}}}
 			f.Images = map[string]nova.Image{"w": {Tags: []string{"windows"}}}
 			var err error
-			if f.Policy.Rules.Instances, err = choice.Parse("leave " + subject); err != nil {
+			if f.Policy.Rules.Instances, err = rules.Parse("leave " + subject); err != nil {
 				t.Fatal(err)
 			}
 			if r := rehearse(t, f)[0]; r.Instances[0].State != report.Stays {

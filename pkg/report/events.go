@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/event"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -91,7 +91,7 @@ func ofInstances(instances []Instance) []Entry {
 }
 
 // some names a few of many.
-func some(names []string) string { return identity.Abridged(names, 3) }
+func some(names []string) string { return hostname.Abridged(names, 3) }
 
 // holders has the words for each holder of a host.
 var holders = map[record.Hold]string{

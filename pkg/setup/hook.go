@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
 // hookType is the fence agent that records fenced hosts.
@@ -103,7 +103,7 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 	plugs, nodes := cibconfig.HostMap(value)
 	asks := hook.HostCheck() == cibconfig.CheckAsked || hook.HostCheck() == cibconfig.CheckNone
 	for _, c := range b.computes {
-		wrong := hook.Names(c.node) && b.HostMap[c.node] != "" && !identity.Matches(hook.Plug(c.node), c.host)
+		wrong := hook.Names(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
 		lacks := !hook.Names(c.node) && only && slices.Contains(b.evacuated, c.node) && (!asks || c.node != c.host)
 		if !wrong && !lacks {
 			continue

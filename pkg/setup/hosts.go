@@ -7,7 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
 // compute is a node of the cluster that is a compute host.
@@ -21,7 +21,7 @@ type compute struct {
 // findComputes finds out which nodes are compute hosts: by what an operator says, else by the hook's host
 // map, else by their names.
 func (b *builder) findComputes() {
-	cloud := identity.NewDirectory(b.Services, b.Domain, history.Clock{})
+	cloud := hostname.NewDirectory(b.Services, b.Domain, history.Clock{})
 	var nodes []compute
 	for _, name := range b.c.Members() {
 		nodes = append(nodes, compute{node: name})
@@ -49,14 +49,14 @@ func (b *builder) findComputes() {
 		}
 		m := cloud.Named(name)
 		switch {
-		case m.State == identity.Unique:
+		case m.State == hostname.Unique:
 			c.host = m.Service.Host
 			b.computes = append(b.computes, c)
 			if c.resource == "" && !said {
 				b.note("%s is a full member of the cluster and a compute host. After a fencing it stays off until its "+
 					"instances have moved. If it never has any, as with Ironic, add --host-map %[1]s=", c.node)
 			}
-		case m.State == identity.Ambiguous:
+		case m.State == hostname.Ambiguous:
 			b.mentioned = append(b.mentioned, m.Names()...)
 			b.problem("%s may be any of these hosts of Nova's: %s. Add --host-map %[1]s=HOST with the right one",
 				c.node, strings.Join(m.Names(), ", "))
@@ -112,7 +112,7 @@ func (b *builder) explainStrangers(strangers []string) {
 		known = append(known, c.host)
 	}
 	var homeless []string
-	for _, s := range identity.Distinct(b.Services) {
+	for _, s := range hostname.Distinct(b.Services) {
 		if !slices.Contains(known, s.Host) {
 			homeless = append(homeless, s.Host)
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -69,13 +69,13 @@ func Named(hosts []Host, names ...string) []Host {
 	if len(names) == 0 {
 		return hosts
 	}
-	var all []identity.Names
+	var all []hostname.Names
 	for _, h := range hosts {
-		all = append(all, identity.Names{Host: h.Host, Node: h.Node})
+		all = append(all, hostname.Names{Host: h.Host, Node: h.Node})
 	}
 	fits := map[int]bool{}
 	for _, name := range names {
-		for _, n := range identity.Pick(all, name) {
+		for _, n := range hostname.Pick(all, name) {
 			fits[n] = true
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -111,7 +111,7 @@ func instancesOf(n int) string {
 	return fmt.Sprintf("%d instances", n)
 }
 
-func some(hosts []string) string { return identity.Abridged(hosts, 3) }
+func some(hosts []string) string { return hostname.Abridged(hosts, 3) }
 
 // roughly is a duration without a precision that nobody can know.
 func roughly(d time.Duration) string {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -201,7 +201,7 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	if m := c.s.cloud(services).Of(c.stored().Record); m.State == identity.Unique && !m.Service.Enabled && m.Service.DisabledByUs() {
+	if m := c.s.cloud(services).Of(c.stored().Record); m.State == hostname.Unique && !m.Service.Enabled && m.Service.DisabledByUs() {
 		if err := c.s.CheckQuorum(); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -117,9 +117,9 @@ func (b ByHand) begin(r record.Record, unclear *cib.Stored) record.Record {
 
 // found is what Nova and the records say of a host that an operator has named.
 type found struct {
-	cloud identity.Directory
+	cloud hostname.Directory
 	// match says which host in Nova has the name.
-	match identity.Match
+	match hostname.Match
 	// record is the host's record. If Nova does not tell which host is meant, it is the record with the
 	// name. nil: there is none.
 	record *cib.Stored
@@ -140,16 +140,16 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 	if err != nil {
 		return f, err
 	}
-	f.cloud = identity.NewDirectory(services, domain, history.ClockOf(n.Skew()))
+	f.cloud = hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
 	f.match = f.cloud.Named(name)
-	named := identity.Recorded(all, name)
-	if f.match.State == identity.Unknown && len(named) == 1 && identity.Of(named[0].Record).Is(name) {
+	named := hostname.Recorded(all, name)
+	if f.match.State == hostname.Unknown && len(named) == 1 && hostname.Of(named[0].Record).Is(name) {
 		// Only the record knows the name: it may be the node's.
-		if m := f.cloud.Of(named[0].Record); m.State == identity.Unique {
+		if m := f.cloud.Of(named[0].Record); m.State == hostname.Unique {
 			f.match = m
 		}
 	}
-	inNova := f.match.State == identity.Unique
+	inNova := f.match.State == hostname.Unique
 	if inNova {
 		if of := f.cloud.ByHost(all)[f.match.Service.Host]; len(of) > 0 {
 			first := max(slices.IndexFunc(of, func(r cib.Stored) bool { return r.Owner != "" }), 0)
@@ -165,7 +165,7 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 		return f, nil
 	}
 	named = slices.DeleteFunc(named, func(r cib.Stored) bool {
-		return f.cloud.Of(r.Record).State == identity.Unique || inNova && r.Host != name
+		return f.cloud.Of(r.Record).State == hostname.Unique || inNova && r.Host != name
 	})
 	if len(named) > 1 {
 		return f, severalMeant(name, named)
@@ -183,8 +183,8 @@ func (f found) mayBe(r cib.Stored, name string) bool {
 		return false
 	}
 	m := f.cloud.Of(r.Record)
-	fits := slices.Contains(m.Names(), f.match.Service.Host) || identity.Of(r.Record).Matches(name)
-	return m.State != identity.Unique && fits
+	fits := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
+	return m.State != hostname.Unique && fits
 }
 
 // proof returns an error if nothing proves that a host is off.
@@ -214,7 +214,7 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 		why = cmp.Or(err, errors.New("the cluster's fencing history does not say that it was fenced since"))
 		// Nova writes its heartbeats every ten seconds, by a clock of its own.
 		for _, f := range fencings {
-			target := slices.ContainsFunc(names, func(name string) bool { return identity.Matches(f.Target, name) })
+			target := slices.ContainsFunc(names, func(name string) bool { return hostname.Matches(f.Target, name) })
 			// Operators also confirm a host that runs, to rid the cluster of its state. If Nova has the
 			// host up, it is such a host.
 			off := f.CutPower() || f.Confirmed && !f.Failed && !service.Up

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -84,7 +84,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 func maintenance(disarmed []record.Disarmed, r record.Record, host string) blocker {
 	for _, d := range disarmed {
 		// A short name may fit two hosts. Then neither is evacuated.
-		if d.Host == record.AllHosts || identity.Of(r).Matches(d.Host) || identity.Matches(d.Host, host) {
+		if d.Host == record.AllHosts || hostname.Of(r).Matches(d.Host) || hostname.Matches(d.Host, host) {
 			return duringMaintenance(d)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -100,7 +100,7 @@ func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Ins
 		return nil
 	}
 	m := s.cloud(services).Of(r)
-	if m.State != identity.Unique {
+	if m.State != hostname.Unique {
 		return nil
 	}
 	instances, err := s.observe(ctx, r, m.Service)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -61,7 +61,7 @@ func (h *hostState) decide() step {
 		return h.holdOrRelease(record.HeldByGuard, h.guard.blockerFor(h.Record, h.match.Service.Host))
 	case h.Unfinished():
 		return h.planEvacuation()
-	case h.match.State != identity.Unique:
+	case h.match.State != hostname.Unique:
 		return withoutRequest(h.wait(notListed(h.Host)))
 	case h.duplicateOf != "":
 		return h.wait(sameHost(h.Host, h.duplicateOf))
@@ -355,7 +355,7 @@ type hostState struct {
 	options *Options
 	snapshot
 	// match is the host in Nova.
-	match identity.Match
+	match hostname.Match
 	// duplicateOf is the name of another record of the same host, which has to be finished before this one; empty:
 	// there is none.
 	duplicateOf string

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -123,7 +123,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"this supervisor carries it", on, func(h *hostState) { h.claimed = true }, nil, "", write, blocker{}},
 		{"somebody may still carry it", off, func(h *hostState) { h.owner = ownership{} }, nil, "", write, blocker{}},
 		{"it has another record, which goes first", off, func(h *hostState) { h.duplicateOf = "node-1" }, nil, "", write, sameHost("compute-1", "node-1")},
-		{"Nova does not list it", off, func(h *hostState) { h.match.State = identity.Unknown }, nil, "", write, notListed("compute-1")},
+		{"Nova does not list it", off, func(h *hostState) { h.match.State = hostname.Unknown }, nil, "", write, notListed("compute-1")},
 		{"the cluster cannot power it on", off, func(h *hostState) { h.view.Nodes = nil; h.computeAlive = false }, nil, "", write, notStarted("compute-1")},
 
 		// The host is on.
@@ -204,7 +204,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 				}
 				return r
 			}
-			h := hostState{Record: parse(c.record), options: &Options{Owner: "ctl1", Power: noPower{}}, now: t0, fenced: t0, owner: ownership{state: claimable}, match: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1"}}}
+			h := hostState{Record: parse(c.record), options: &Options{Owner: "ctl1", Power: noPower{}}, now: t0, fenced: t0, owner: ownership{state: claimable}, match: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1"}}}
 			h.view = cluster.View{Quorum: true, Nodes: map[string]cluster.Node{"compute-1": {Online: true, Remote: true}}}
 			h.computeAlive = h.Power != record.PowerOff && !h.Unfinished()
 			if c.known != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -144,7 +144,7 @@ func (s *Supervisor) unnoticed(ctx context.Context, now snapshot) unnoticed {
 		silent++
 		now.view.Nodes[name] = cluster.Node{Remote: true}
 		// If the host's name in Nova is not known, the host counts as up there.
-		if m := now.cloud.Named(name); m.State != identity.Unique || m.Service.Up {
+		if m := now.cloud.Named(name); m.State != hostname.Unique || m.Service.Up {
 			believed++
 		}
 	}
@@ -216,7 +216,7 @@ func (w *watch) aliveComputes(records []cib.Stored, now snapshot) map[string]boo
 	awake := map[string]bool{}
 	for _, r := range records {
 		m := now.cloud.Of(r.Record)
-		if _, waits := now.otherFirst(r.Record, m.Service.Host); waits || m.State != identity.Unique {
+		if _, waits := now.otherFirst(r.Record, m.Service.Host); waits || m.State != hostname.Unique {
 			continue
 		}
 		if w.heartbeats.Observe(m.Service, r.Since, w.s.Now()) == history.Alive {

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -52,7 +52,7 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		{"it was fenced, and its nova-compute runs", service("a", forced), fenced(record.PowerOn), cluster.View{}, true, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cloud := identity.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
+			cloud := hostname.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
 			o := snapshot{cloud: cloud, records: c.records, view: c.view}.down(map[string]bool{"a": c.awake}, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
@@ -97,7 +97,7 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 		{"a host that was moved to another cell is one", []nova.Service{silent("a", 9000*time.Hour), up("a"), up("b")}, nil, nil, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cloud := identity.NewDirectory(c.services, "", history.Clock{})
+			cloud := hostname.NewDirectory(c.services, "", history.Clock{})
 			o := snapshot{cloud: cloud, records: c.records, view: cluster.View{Nodes: c.nodes}}.down(nil, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
@@ -144,7 +144,7 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 		{"the cluster is in maintenance mode", func(_ *Supervisor, now *snapshot) { now.view.Maintenance = true }, inMaintenance()},
 		{"too many hosts are down", func(s *Supervisor, now *snapshot) {
 			s.Guard.Share = 50
-			now.cloud = identity.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
+			now.cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
 		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
 		{"too many were a moment ago", func(s *Supervisor, _ *snapshot) {
 			s.Guard.Cooldown = time.Minute

@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -254,7 +254,7 @@ func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedH
 	for _, node := range slices.Sorted(maps.Keys(w.coverage.Nodes)) {
 		// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
 		m, n := cloud.Named(w.coverage.Nodes[node].Plug), view.Nodes[node]
-		mute := m.State == identity.Unique && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
+		mute := m.State == hostname.Unique && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
 		if n.Maintenance { // probes would fill the backlog of a pacemaker_remote that is blocked
 			continue
 		}
@@ -316,7 +316,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 			l.record = &of[0]
 		}
 		nodes[l.name] = ""
-		if l.nova.State == identity.Unique {
+		if l.nova.State == hostname.Unique {
 			nodes[l.name] = l.nova.Service.Host
 		}
 	}
@@ -386,7 +386,7 @@ func (u unfencedHost) since() time.Time {
 
 // count returns the instances that Nova has on a host; zero: nobody knows.
 func (w *lossWatch) count(ctx context.Context, l unfencedHost) instanceCount {
-	if !l.novaAnswered || l.nova.State != identity.Unique {
+	if !l.novaAnswered || l.nova.State != hostname.Unique {
 		return instanceCount{}
 	}
 	host := l.nova.Service.Host
@@ -402,7 +402,7 @@ func (w *lossWatch) count(ctx context.Context, l unfencedHost) instanceCount {
 
 func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) status.Host {
 	host, instances := l.plug, -1
-	if l.novaAnswered && l.nova.State == identity.Unique {
+	if l.novaAnswered && l.nova.State == hostname.Unique {
 		host = l.nova.Service.Host
 	}
 	if known := w.count(ctx, l); !known.at.IsZero() {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -150,7 +150,7 @@ const recordReadDelay = 30 * time.Second
 
 // maybeRunning returns the hosts, by Nova's names, that were fenced and that this supervisor has not seen off since. Rebuilds
 // on these hosts may go on: the power device may have switched off another machine, or none.
-func (s *Supervisor) maybeRunning(cloud identity.Directory) map[string]bool {
+func (s *Supervisor) maybeRunning(cloud hostname.Directory) map[string]bool {
 	living := map[string]bool{}
 	if s.Power == nil {
 		return living

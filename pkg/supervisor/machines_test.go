@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -58,7 +58,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 		{"another cluster has just fenced it", down("rack-1", "rackctl1/a", lately), true},
 		{"an operator has forced it down", nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: "broken"}, false},
 	} {
-		if may := s.maybeRunning(identity.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
+		if may := s.maybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
 			t.Errorf("%s: %v", c.name, may)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/golden"
@@ -24,7 +24,7 @@ func messages() []struct {
 	says blocker
 } {
 	silent := nova.Service{Host: "compute-1.old", ID: "6f0c8a52", Updated: t0.Add(-time.Hour)}
-	several := identity.Match{Name: "compute-1", Service: silent, Candidates: []nova.Service{silent, {Host: "compute-1.new"}}}
+	several := hostname.Match{Name: "compute-1", Service: silent, Candidates: []nova.Service{silent, {Host: "compute-1.new"}}}
 	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
 	web := nova.Server{ID: "6f0c8a52", Name: "web-1", Host: "compute-1", Fault: "The key of its vTPM is not available."}
 	busy := web

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -72,7 +72,7 @@ func TestAnInstanceThatStaysOnItsHostIsNotStartedThereBesideItsMovedGuest(t *tes
 	powered(t, 5, func(w *world, h *hand) {
 		resume := true
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume}))
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		stays, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")
@@ -144,7 +144,7 @@ func TestAHostStaysOffWhileAUsersMessageWaitsForIt(t *testing.T) {
 // A message does no harm while its instance stays on the host. The instance leaves later, when its user has changed a tag.
 func TestAUsersMessageIsFoundAlsoIfItsInstanceLeavesAfterTheFirstLook(t *testing.T) {
 	powered(t, 3, func(w *world, h *hand) {
-		w.choice = choice.Set{Instances: choice.List{{Action: choice.Leave, What: "tag", Name: "stay"}}}
+		w.choice = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}
 		id := w.cloud.State().Instances[0].ID
 		w.must(w.cloud.SetTags(id, "stay"))
 		w.start("ctl1")

@@ -11,20 +11,20 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-func (s *Supervisor) cloud(services []nova.Service) identity.Directory {
-	return identity.NewDirectory(services, s.Domain, history.ClockOf(s.Nova.Skew()))
+func (s *Supervisor) cloud(services []nova.Service) hostname.Directory {
+	return hostname.NewDirectory(services, s.Domain, history.ClockOf(s.Nova.Skew()))
 }
 
 // snapshot is what Nova, the store and the cluster say at one look.
 type snapshot struct {
-	cloud   identity.Directory
+	cloud   hostname.Directory
 	records []cib.Stored
-	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see identity.Directory.ByHost)
+	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see hostname.Directory.ByHost)
 	view    cluster.View
 	// fresh: the cluster was asked for this view a moment ago. Only then is a host powered on or let in.
 	fresh bool
@@ -81,14 +81,14 @@ func (n snapshot) otherFirst(r record.Record, host string) (cib.Stored, bool) {
 func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapshot) (blocker, error) {
 	m := n.cloud.Of(r)
 	switch m.State {
-	case identity.Unknown:
-		if node := n.cloud.Named(r.NodeName()); node.State == identity.Unique {
+	case hostname.Unknown:
+		if node := n.cloud.Named(r.NodeName()); node.State == hostname.Unique {
 			return hostUnknown(r.Host, []string{node.Service.Host}), nil
 		}
 		return hostUnknown(r.Host, n.silent()), nil
-	case identity.Ambiguous:
+	case hostname.Ambiguous:
 		return ambiguous(m), nil
-	case identity.Stale:
+	case hostname.Stale:
 		return stale(m), nil
 	}
 	if other, first := n.otherFirst(r, m.Service.Host); first {
@@ -159,7 +159,7 @@ func (e *evacuator) identifyNow() (host string, err error) {
 
 // mergeDuplicates takes in that another record of the host says that the host is on, and did not say so when the work
 // began. A fence hook of an older version notes that in one record only.
-func (e *evacuator) mergeDuplicates(cloud identity.Directory, host string) {
+func (e *evacuator) mergeDuplicates(cloud hostname.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range cloud.ByHost(e.s.cache.all())[host] {
@@ -170,9 +170,9 @@ func (e *evacuator) mergeDuplicates(cloud identity.Directory, host string) {
 }
 
 // servicesOf returns the hosts in Nova from which instances may have been sent under a record.
-func servicesOf(cloud identity.Directory, r record.Record) []nova.Service {
+func servicesOf(cloud hostname.Directory, r record.Record) []nova.Service {
 	m := cloud.Of(r)
-	if m.State == identity.Unique {
+	if m.State == hostname.Unique {
 		return []nova.Service{m.Service}
 	}
 	return m.Candidates

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -39,7 +39,7 @@ func tooManyHosts(o outage, hosts int) blocker {
 func tooManyDown(o outage, limit string) blocker {
 	names := ""
 	if len(o.hosts) > 0 {
-		names = " (" + identity.Abridged(slices.Sorted(slices.Values(o.hosts)), maxNamed) + ")"
+		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), maxNamed) + ")"
 	}
 	return blocker{
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
@@ -80,7 +80,7 @@ func hostUnknown(host string, maybe []string) blocker {
 		do = fmt.Sprintf("If it is %s: nova-evac host %[1]s", maybe[0])
 	case len(maybe) > 1:
 		do = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
-			identity.Abridged(maybe, maxNamed))
+			hostname.Abridged(maybe, maxNamed))
 	}
 	return blocker{Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
 		Action: record.Steps(do,
@@ -88,7 +88,7 @@ func hostUnknown(host string, maybe []string) blocker {
 }
 
 // ambiguous: several hosts of Nova's fit.
-func ambiguous(m identity.Match) blocker {
+func ambiguous(m hostname.Match) blocker {
 	names := m.Names()
 	return blocker{
 		Problem: fmt.Sprintf("%s was fenced, and that name fits %s in Nova.", m.Name, strings.Join(names, " and ")),
@@ -99,7 +99,7 @@ func ambiguous(m identity.Match) blocker {
 }
 
 // stale: the service that fits best was silent long before the fencing, another was not.
-func stale(m identity.Match) blocker {
+func stale(m hostname.Match) blocker {
 	host, other := m.Service.Host, m.Names()[1]
 	return blocker{
 		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
@@ -112,10 +112,10 @@ func stale(m identity.Match) blocker {
 	}
 }
 
-func silentSince(m identity.Match) string { return m.Service.Updated.UTC().Format(time.RFC3339) }
+func silentSince(m hostname.Match) string { return m.Service.Updated.UTC().Format(time.RFC3339) }
 
 // hostEmpty: the only service that fits was silent long before the fencing, and has no instances.
-func hostEmpty(m identity.Match) blocker {
+func hostEmpty(m hostname.Match) blocker {
 	return blocker{
 		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
 			m.Service.Host, silentSince(m)),
@@ -233,7 +233,7 @@ func evacuationsOpen(host string, back record.PowerSeen, instances []string) blo
 	}
 	if back == record.ComputeRunning { // nova-compute may have started guests there before their instances were sent
 		m.Problem = fmt.Sprintf("DANGER: instances may run twice, on %s and elsewhere: %s.",
-			host, identity.Abridged(instances, maxNamed))
+			host, hostname.Abridged(instances, maxNamed))
 		m.Next = "A start of nova-compute ends those on this host."
 	}
 	return m

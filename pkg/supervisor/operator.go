@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -94,7 +94,7 @@ func (o Operator) change(ctx context.Context, host string, to func(record.Record
 	if err != nil {
 		return err
 	}
-	meant := identity.Recorded(all, host)
+	meant := hostname.Recorded(all, host)
 	switch {
 	case len(meant) == 0:
 		return fmt.Errorf("host %s: %w", host, ErrNoRecord)
@@ -120,7 +120,7 @@ func (o Operator) change(ctx context.Context, host string, to func(record.Record
 }
 
 func severalMeant(host string, meant []cib.Stored) error {
-	return fmt.Errorf("host %s: the name fits the records of %s: say which", host, identity.Hosts(meant))
+	return fmt.Errorf("host %s: the name fits the records of %s: say which", host, hostname.Hosts(meant))
 }
 
 // Find returns a host's record and its nova-compute. It is no error if the host has no record, or if Nova does not know
@@ -145,7 +145,7 @@ func (f found) service(name string) (nova.Service, error) {
 		return nova.Service{}, notKnownYet(name, f.unclear.Host)
 	case f.record == nil:
 		return f.match.Service, f.match.Err()
-	case f.match.State == identity.Unique && f.cloud.Of(f.record.Record).State == identity.Unique:
+	case f.match.State == hostname.Unique && f.cloud.Of(f.record.Record).State == hostname.Unique:
 		return f.match.Service, nil
 	}
 	return nova.Service{}, nil

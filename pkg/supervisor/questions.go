@@ -12,11 +12,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // inboundEvacuationTimeout is how long the return of a host waits at most until an instance that is headed for it was sent elsewhere.
@@ -83,7 +83,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (a result, 
 // hasMovableInstances reports whether a host that stays off has instances that could leave it.
 func (w *watch) hasMovableInstances(ctx context.Context, service nova.Service) (bool, error) {
 	servers, err := w.s.Nova.Servers(ctx, service.Host)
-	on := choice.HostFacts{Zone: service.Zone}
+	on := rules.HostFacts{Zone: service.Zone}
 	return slices.ContainsFunc(servers,
 		func(i nova.Server) bool { return evacuate.SkipReason(i, on, w.s.Policy) == evacuate.NoReason }), err
 }
@@ -140,7 +140,7 @@ func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]
 // queuedRebuild returns an obstacle if a host's queue may have a request to rebuild an instance of another host. The
 // instance was sent to a third host since, or will be. If it has not left its host when nova-compute finds the request,
 // both hosts rebuild it.
-func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud identity.Directory) (blocker, error) {
+func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostname.Directory) (blocker, error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
 		servers, err := s.Nova.Servers(ctx, from.host)
@@ -194,7 +194,7 @@ type source struct {
 // sources returns the hosts that are being evacuated: those whose records say so, and all that are forced down and have
 // no record here. Another cluster or an operator evacuates the latter. A host that Nova does not know is left out:
 // nothing can have been sent from it.
-func (s *Supervisor) sources(cloud identity.Directory) []source {
+func (s *Supervisor) sources(cloud hostname.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
 	for _, r := range s.cache.all() {
@@ -218,7 +218,7 @@ func (s *Supervisor) sources(cloud identity.Directory) []source {
 // sends the instance elsewhere. Once the host is let in, the evacuation looks for 20 minutes like one that goes on.
 // goesOn is true if the other host is being evacuated, so that the instance is sent elsewhere soon.
 func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
-	cloud identity.Directory) (found blocker, goesOn bool, err error) {
+	cloud hostname.Directory) (found blocker, goesOn bool, err error) {
 	for _, from := range s.sources(cloud) {
 		open, err := s.evacuationsInProgress(ctx, from.host)
 		if err != nil {

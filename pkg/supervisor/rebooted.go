@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -87,7 +87,7 @@ func (w *lossWatch) inspectGuests(ctx context.Context, node string, c *reboot) e
 	cloud := w.s.cloud(services)
 	m := cloud.Named(w.coverage.Nodes[node].Plug)
 	// A heartbeat from before the host was back may be from before its outage.
-	if m.State != identity.Unique || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.back)) {
+	if m.State != hostname.Unique || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.back)) {
 		return nil
 	}
 	servers, err := w.s.Nova.Servers(ctx, m.Service.Host)

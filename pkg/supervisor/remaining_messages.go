@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -28,7 +28,7 @@ func instancesOff(host string, down []downInstance) blocker {
 	}
 	m := down[0].why
 	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
-		host, len(down), identity.Abridged(names, maxNamed))
+		host, len(down), hostname.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > longestDo {
 		m.Action = "To see the commands: " + list

@@ -8,9 +8,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -18,7 +18,7 @@ func TestWhatIsLeftOnAHostRunsThereAgain(t *testing.T) {
 	for _, resumes := range []bool{false, true} {
 		t.Run(map[bool]string{false: "supervisors start it", true: "Nova has started it"}[resumes], func(t *testing.T) {
 			simulate(t, 5, func(w *world) {
-				w.choice = choice.Set{LocalDisks: choice.Leave}
+				w.choice = rules.Set{LocalDisks: rules.Leave}
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resumes}))
 				left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", Count: 3, FromImage: true})
 				w.must(err)
@@ -64,7 +64,7 @@ func (w *world) stoppedAndSentInVain() (id string) {
 // The evacuation finds no room, and leaves the stopped instance in error. Then its user has it stay.
 func TestWhatWasStoppedStaysSoThoughItsEvacuationHasFailed(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = choice.Set{Instances: choice.List{{Action: choice.Leave, What: "tag", Name: "stay"}}}
+		w.choice = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}
 		stopped := w.stoppedAndSentInVain()
 		w.must(w.cloud.SetTags(stopped, "stay"))
 		w.others("enabled")
@@ -103,7 +103,7 @@ func TestWhatWasStoppedStaysSoThoughAnOperatorEndsItsEvacuation(t *testing.T) {
 
 func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 	simulate(t, 3, func(w *world) {
-		w.manual, w.choice = true, choice.Set{LocalDisks: choice.Leave}
+		w.manual, w.choice = true, rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", Count: 2, FromImage: true})
 		w.must(err)
 		w.start("ctl1")
@@ -124,7 +124,7 @@ func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 // Somebody has evacuated the instance to compute-1, while an older guest of it still runs on compute-2.
 func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-3", FromImage: true})
 		w.must(err)
 		direct, frozen := novasim.Direct{Cloud: w.cloud}, func(is string) { w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: is})) }
@@ -169,7 +169,7 @@ func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 // Nobody knows why the instances are in error. Their actions tell whether their users want them to run.
 func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		ran, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		stopped, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true, VMState: "stopped"})
@@ -245,7 +245,7 @@ func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 // An operator has emptied the host's queue, as he was asked to. The message for the instance's task was in it.
 func TestWhatHangsInATaskIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")
@@ -266,7 +266,7 @@ func TestWhatHangsInATaskIsNamedWithWhatToDo(t *testing.T) {
 // Somebody has sent the instance to another host while its own was off, and the request got lost there.
 func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")
@@ -314,7 +314,7 @@ func (w *world) reboots(id string) int {
 // then died, nobody would send the instance again.
 func TestAHostIsPoweredOnWhenWhatSomebodyElseEvacuatesHasLeft(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")

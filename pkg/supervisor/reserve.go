@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 const (
@@ -60,10 +60,10 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 	if err != nil {
 		return "", err
 	}
-	next, found := choice.NextReserve(s.Reserve, dead, services, aggregates)
+	next, found := rules.NextReserve(s.Reserve, dead, services, aggregates)
 	found = found && lacking > 0
 	for _, one := range services {
-		if one.Up && slices.Contains(guests, one.Host) && choice.InReserve(s.Reserve, one, aggregates) {
+		if one.Up && slices.Contains(guests, one.Host) && rules.InReserve(s.Reserve, one, aggregates) {
 			next, found = one, true
 		}
 	}
@@ -100,7 +100,7 @@ func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, host := range choice.ReserveInUse(s.Reserve, services, aggregates) {
+	for _, host := range rules.ReserveInUse(s.Reserve, services, aggregates) {
 		instances, err := s.Nova.Servers(ctx, host.Host)
 		if err != nil {
 			return err

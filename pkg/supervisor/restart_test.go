@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -54,7 +54,7 @@ func TestRestartWheneverThePowerSyncComes(t *testing.T) {
 		for _, healthy := range []time.Duration{0, 5 * time.Minute} {
 			t.Run(delay+"/"+healthy.String(), func(t *testing.T) {
 				powered(t, 0, func(w *world, h *hand) {
-					w.choice, w.healthy = choice.Set{LocalDisks: choice.Leave}, healthy
+					w.choice, w.healthy = rules.Set{LocalDisks: rules.Leave}, healthy
 					w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{SyncDelay: delay}))
 					local := novasim.Batch{FromImage: true}
 					ran, stoppedBefore, shutDown, stoppedSince := w.add(local), w.add(local), w.add(local), w.add(local)
@@ -81,7 +81,7 @@ func TestRestartWheneverThePowerSyncComes(t *testing.T) {
 // The host boots, the power sync stops its instances, and it dies again before it is back in service.
 func TestRestartElsewhereAfterASecondDeath(t *testing.T) {
 	powered(t, 0, func(w *world, h *hand) {
-		w.choice, w.manual = choice.Set{Instances: choice.List{{Action: choice.Leave, What: "tag", Name: "stay"}}}, true
+		w.choice, w.manual = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}, true
 		id := w.add(novasim.Batch{Tags: []string{"stay"}})
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
@@ -100,7 +100,7 @@ func TestRestartElsewhereAfterASecondDeath(t *testing.T) {
 
 func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
 	powered(t, 0, func(w *world, h *hand) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		vtpm, other := w.add(novasim.Batch{FromImage: true, RebootFault: "Key manager error: Forbidden"}), w.add(novasim.Batch{FromImage: true})
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
@@ -146,7 +146,7 @@ func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
 // Cinder refuses before it moves the attachment, so only the port has to be bound again.
 func TestFailsEverywhereAndStartsAtHomeOnceItsPortIsBack(t *testing.T) {
 	powered(t, 2, func(w *world, h *hand) {
-		w.choice = choice.Set{LocalDisks: choice.Leave}
+		w.choice = rules.Set{LocalDisks: rules.Leave}
 		db, waiting := w.add(novasim.Batch{}), w.add(novasim.Batch{FromImage: true})
 		w.must(w.cloud.SetVolume(db, "error"))
 		w.start("ctl1")
@@ -222,7 +222,7 @@ func (w *world) shareDisks(hosts ...string) {
 	for _, host := range hosts {
 		w.must(w.cloud.ChangeHost(host, novasim.HostChange{Storage: "nfs"}))
 	}
-	w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts, Metadata: map[string]string{choice.SharedDisks: "true"}})
+	w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts, Metadata: map[string]string{rules.SharedDisks: "true"}})
 }
 
 // A user starts a stopped instance on the dead host. Carried out after the evacuation, that runs it twice.

@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -390,7 +390,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 }
 
 // poweredOn returns the hosts, by Nova's names, that were fenced and are on again.
-func (s *Supervisor) poweredOn(cloud identity.Directory) map[string]bool {
+func (s *Supervisor) poweredOn(cloud hostname.Directory) map[string]bool {
 	on := map[string]bool{}
 	for _, r := range s.cache.all() {
 		if r.Err != nil || r.Power == record.PowerOff {

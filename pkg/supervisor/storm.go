@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -109,7 +109,7 @@ func (n snapshot) census(awake map[string]bool) census {
 		}
 	}
 	for _, r := range n.records {
-		if m := n.cloud.Of(r.Record); m.State == identity.Unique && r.Err == nil && r.Unfinished() {
+		if m := n.cloud.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
 			c.known[m.Service.Host], c.recorded[m.Service.Host] = true, true
 		}
 	}
@@ -121,12 +121,12 @@ func (n snapshot) census(awake map[string]bool) census {
 func (n snapshot) hostsOfNodes() map[string]string {
 	hosts := map[string]string{}
 	for name := range n.view.Nodes {
-		if m := n.cloud.Named(name); m.State == identity.Unique {
+		if m := n.cloud.Named(name); m.State == hostname.Unique {
 			hosts[name] = m.Service.Host
 		}
 	}
 	for _, r := range n.records {
-		if m := n.cloud.Of(r.Record); m.State == identity.Unique && r.Node != "" {
+		if m := n.cloud.Of(r.Record); m.State == hostname.Unique && r.Node != "" {
 			hosts[r.Node] = m.Service.Host
 		}
 	}

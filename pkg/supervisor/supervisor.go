@@ -77,7 +77,7 @@ type Settings struct {
 	KeepOff bool
 	// Refence fences a host once more if it is on before its instances have left.
 	Refence bool
-	// Reserve is the aggregate of the hosts that stand by (see package choice). Optional.
+	// Reserve is the aggregate of the hosts that stand by (see package rules). Optional.
 	Reserve string
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string

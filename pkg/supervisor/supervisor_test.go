@@ -15,13 +15,13 @@ import (
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -44,7 +44,7 @@ type world struct {
 	keepOff  bool
 	slots    int // max_in_flight; 4 if 0
 	total    int // of all hosts together; 0: as by default
-	choice   choice.Set
+	choice   rules.Set
 	leaves   bool // leaves instances on their host that were in error when it died
 	refence  bool
 	deaf     bool   // the store reports no changes of the records

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -25,7 +25,7 @@ type unfencedHost struct {
 	// record is the host's record; nil: it has none.
 	record *cib.Stored
 	// nova is the host in Nova. asked is false if Nova did not answer.
-	nova         identity.Match
+	nova         hostname.Match
 	novaAnswered bool
 	clock        history.Clock
 	now          time.Time
@@ -126,7 +126,7 @@ func (u unfencedHost) judge() unfenced {
 
 // novaKnows reports whether Nova has said when it last heard from the host.
 func (u unfencedHost) novaKnows() bool {
-	return u.novaAnswered && u.nova.State == identity.Unique && !u.nova.Service.Partial
+	return u.novaAnswered && u.nova.State == hostname.Unique && !u.nova.Service.Partial
 }
 
 // quiet reports whether the host's machine is silent, and Nova has not heard from the host for a minute.

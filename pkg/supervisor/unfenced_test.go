@@ -9,7 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/wording"
@@ -58,7 +58,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, confirmedEarly},
 		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, confirmedUnprobeable},
 		{"Nova does not answer", func(l *unfencedHost) { l.novaAnswered = false }, confirmedNovaUnavailable},
-		{"Nova does not know it", func(l *unfencedHost) { l.nova = identity.Match{} }, confirmedNovaUnavailable},
+		{"Nova does not know it", func(l *unfencedHost) { l.nova = hostname.Match{} }, confirmedNovaUnavailable},
 		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedNovaUnavailable},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, confirmedEarly},
 		{"Nova has heard from it after the failure", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, confirmedHeard},
@@ -92,7 +92,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
 				answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
-				nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+				nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
 			if got != c.want {
@@ -157,7 +157,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
 			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
-			othersHeard: true, nova: identity.Match{State: identity.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+			othersHeard: true, nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)
 		}

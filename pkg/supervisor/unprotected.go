@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -61,7 +61,7 @@ func (w *lossWatch) dropNonCompute(ctx context.Context, coverage cluster.Coverag
 	cloud := w.s.cloud(services)
 	maps.DeleteFunc(coverage.Nodes, func(node string, c cluster.Cover) bool {
 		_, before := w.coverage.Nodes[node]
-		return !c.Hooked && (err != nil && !before || err == nil && cloud.Named(c.Plug).State == identity.Unknown)
+		return !c.Hooked && (err != nil && !before || err == nil && cloud.Named(c.Plug).State == hostname.Unknown)
 	})
 }
 

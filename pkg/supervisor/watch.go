@@ -9,7 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -210,7 +210,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 		h.duplicateOf = other.Host
 	}
 	free := h.owner.state == claimable || h.owner.state == onHold && r.Hold == record.HeldByGuard
-	if !waits && !h.claimed && free && h.match.State == identity.Unique {
+	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
 		sign := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
 		h.computeAlive = sign == history.Alive || sign == history.StampChanged && h.admitRequested()
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -75,7 +75,7 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		m := cloud.Named(f.Target)
 		service := m.Service
 		switch {
-		case !f.CutPower(), m.State != identity.Unique, len(of[service.Host]) > 0, len(identity.Recorded(all, f.Target)) > 0,
+		case !f.CutPower(), m.State != hostname.Unique, len(of[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
 			s.Now().Sub(f.Completed) > missedSince:
 		// the host is back, or an operator has changed its service
 		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
@@ -150,7 +150,7 @@ func ownMarker(w record.NovaMarker, host string, nodes []string) bool {
 	owner, _, _ := strings.Cut(w.Claim, "/")
 	ownerNode, _ := record.OwnerNode(owner)
 	return slices.Contains(nodes, ownerNode) || w.Node != "" && slices.Contains(nodes, w.Node) ||
-		identity.NodeOf(nodes, host) != ""
+		hostname.NodeOf(nodes, host) != ""
 }
 
 // markerOf returns the witness in a host's service. fenced is false unless Nova also has the host forced down.
@@ -229,7 +229,7 @@ func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.
 	}
 	r := record.FromMarker(lost.host, lost.marker, s.Now())
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
-		r.Node = identity.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
+		r.Node = hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}
 	_, err := s.Records.Create(ctx, r)
 	return err
@@ -246,7 +246,7 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 		return err
 	}
 	m := s.cloud(services).Named(lost.host)
-	if m.State != identity.Unique {
+	if m.State != hostname.Unique {
 		return m.Err()
 	}
 	if !m.Service.ForcedDown || m.Service.DisabledReason != lost.reason {

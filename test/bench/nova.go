@@ -15,7 +15,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -198,7 +198,7 @@ func novaService(ctx context.Context, client *nova.Client) (nova.Service, error)
 	if err != nil {
 		return nova.Service{}, err
 	}
-	m := identity.NewDirectory(services, "", history.Clock{}).Named(novaHost)
+	m := hostname.NewDirectory(services, "", history.Clock{}).Named(novaHost)
 	return m.Service, m.Err()
 }
 

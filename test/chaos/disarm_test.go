@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -46,7 +46,7 @@ func (w *world) disarm(about, host string) {
 	switch node := w.names[host].node; {
 	case w.chance("all "+about) < 0.3:
 		d.Host = record.AllHosts
-	case w.chance("node "+about) < 0.5 && identity.Matches(node, host):
+	case w.chance("node "+about) < 0.5 && hostname.Matches(node, host):
 		d.Host = node
 	}
 	w.count("a host is disarmed")

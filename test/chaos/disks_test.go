@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -13,7 +13,7 @@ import (
 
 // disks is what the operator has chosen for instances whose disks are on their hosts.
 type disks struct {
-	rules choice.Set
+	rules rules.Set
 	// changing: an operator changes, in an aggregate, whether the hosts share their disks.
 	changing bool
 	// stops: some instances are to come back stopped, which with oldAPIs not every nova-api can do.
@@ -24,10 +24,10 @@ type disks struct {
 	late map[string]bool
 }
 
-// stays is the tag of instances that rules leaves on their hosts.
+// stays is the tag of instances that leaveTagged leaves on their hosts.
 const stays = "stay"
 
-var rules = choice.List{{Action: choice.Leave, What: "tag", Name: stays}}
+var leaveTagged = rules.List{{Action: rules.Leave, What: "tag", Name: stays}}
 
 // onDisk is the name of instances that were booted from an image.
 const onDisk = "disk"
@@ -36,14 +36,14 @@ const onDisk = "disk"
 func (w *world) keepDisks(cfg *novasim.Config) {
 	w.disks.late = map[string]bool{}
 	if w.chance("tags") < 0.2 {
-		w.disks.rules.Instances = rules
+		w.disks.rules.Instances = leaveTagged
 		w.count("tagged instances are left")
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2, Host: w.hosts[0], Tags: []string{stays}})
 	}
 	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral {
 		return
 	}
-	w.disks.rules.LocalDisks, w.disks.changing = choice.Leave, w.chance("changing disks") < 0.5
+	w.disks.rules.LocalDisks, w.disks.changing = rules.Leave, w.chance("changing disks") < 0.5
 	w.count("disks are left on their hosts")
 	for n, host := range w.hosts[:2] {
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("on disk")*6)/(n+1), Host: host, Name: onDisk, FromImage: true})
@@ -71,7 +71,7 @@ func (w *world) shareDisks(cfg *novasim.Config) {
 // declareShared has an aggregate say which hosts share their disks.
 func (w *world) declareShared() {
 	if w.disks.peers != nil {
-		w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.disks.peers, Metadata: map[string]string{choice.SharedDisks: "true"}})
+		w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.disks.peers, Metadata: map[string]string{rules.SharedDisks: "true"}})
 	}
 }
 
@@ -96,7 +96,7 @@ func (w *world) changeAggregates(about string) {
 	shared := map[bool]string{true: "true", false: "false"}[w.chance("shared "+about) < 0.5]
 	w.log("an operator says of the hosts' disks: shared %s", shared)
 	w.count("an aggregate changes")
-	w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.hosts, Metadata: map[string]string{choice.SharedDisks: shared}})
+	w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.hosts, Metadata: map[string]string{rules.SharedDisks: shared}})
 }
 
 // retag has users change the tags of some instances that rules look at.
@@ -148,7 +148,7 @@ func (w *world) deleteLost() {
 
 // keeps reports whether the disk of an instance has to stay.
 func (w *world) keeps(i novasim.InstanceState) bool {
-	return strings.HasPrefix(i.Name, onDisk) && w.disks.rules.LocalDisks == choice.Leave
+	return strings.HasPrefix(i.Name, onDisk) && w.disks.rules.LocalDisks == rules.Leave
 }
 
 // sendsDisk notes a breach if an instance is sent whose disk has to stay.

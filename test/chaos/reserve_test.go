@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -35,7 +35,7 @@ func (w *world) standsBy(host string) bool {
 	services, _ := novasim.Direct{Cloud: w.cloud}.Services(w.t.Context())
 	for _, s := range services {
 		if s.Host == host {
-			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && choice.IsReserved(s)
+			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && rules.IsReserved(s)
 		}
 	}
 	return false

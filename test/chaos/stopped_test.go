@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -36,7 +36,7 @@ func (w *world) startedForGood(i novasim.InstanceState) bool {
 const cold = "cold"
 
 // stopping is that rule. Nobody changes the flavors that it looks at.
-var stopping = choice.List{{Action: choice.Stopped, What: "flavor", Name: "start", Value: "by-hand"}}
+var stopping = rules.List{{Action: rules.Stopped, What: "flavor", Name: "start", Value: "by-hand"}}
 
 // stopSome adds, in some worlds, instances on the host that dies that are to come back stopped. In half of these
 // worlds, nova-apis of two versions answer, and the older one cannot do that.

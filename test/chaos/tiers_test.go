@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -16,7 +16,7 @@ import (
 
 // tiers are the order in which the operator has instances evacuated.
 type tiers struct {
-	rules choice.Tiers
+	rules rules.Tiers
 	// changing: users change what the rules look at.
 	changing bool
 	// mixed: the operator changes the parameter, and some supervisors have the old value.
@@ -40,12 +40,12 @@ func (w *world) putInTiers(cfg *novasim.Config) {
 	}
 	w.tiers.mixed = w.chance("mixed tiers") < 0.4
 	if w.chance("changing tiers") < 0.3 {
-		w.tiers.changing, w.tiers.rules = true, choice.Tiers{{Tier: 1, Selector: choice.Rule{What: "tag", Name: before}}}
+		w.tiers.changing, w.tiers.rules = true, rules.Tiers{{Tier: 1, Selector: rules.Rule{What: "tag", Name: before}}}
 		w.count("tiers that users can change")
 		return
 	}
 	w.count("tiers by flavor")
-	w.tiers.rules = choice.Tiers{{By: choice.ByTier, Selector: choice.Rule{What: "flavor", Name: "tier"}}}
+	w.tiers.rules = rules.Tiers{{By: rules.ByTier, Selector: rules.Rule{What: "flavor", Name: "tier"}}}
 	if w.tiers.mixed { // on a small host the doubt covers all instances, in whatever order
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 25, Host: w.hosts[0]})
 	}
@@ -76,7 +76,7 @@ func (w *world) noteTiers() {
 }
 
 // tiersOf returns the rules for tiers that a process has.
-func (w *world) tiersOf(id string) choice.Tiers {
+func (w *world) tiersOf(id string) rules.Tiers {
 	if w.tiers.mixed && w.chance("tiers of "+id) < 0.5 {
 		return nil
 	}

@@ -27,7 +27,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -1402,7 +1402,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
-		if m := identity.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == identity.Unique && !m.Silent {
+		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.Silent {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
 			witness := clock.RecordedFencing(s.Record, told, w.machine(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/identity"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
@@ -414,7 +414,7 @@ func (s *suite) service(host string) nova.Service {
 	s.Helper()
 	services, err := s.client.Services(s.Context())
 	s.must(err)
-	m := identity.NewDirectory(services, "", history.Clock{}).Named(host)
+	m := hostname.NewDirectory(services, "", history.Clock{}).Named(host)
 	s.must(m.Err())
 	return m.Service
 }
@@ -1285,7 +1285,7 @@ func (s *suite) oldest() {
 	s.is("microversion", version, "2.53")
 	services, err := old.Services(s.Context())
 	s.must(err)
-	m := identity.NewDirectory(services, "", history.Clock{}).Named(source)
+	m := hostname.NewDirectory(services, "", history.Clock{}).Named(source)
 	s.must(m.Err())
 	s.must(old.ForceDown(s.Context(), m.Service, "being tested"))
 	servers, err := old.Servers(s.Context(), source)

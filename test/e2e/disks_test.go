@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -20,7 +20,7 @@ func localDisks(c *cluster) {
 	for _, host := range computes {
 		c.back(host)
 	}
-	c.parameter("local_disks", choice.Leave)
+	c.parameter("local_disks", rules.Leave)
 	c.must(c.Knob(host, "resume_guests", ""))
 	c.Cleanup(func() { c.must(c.Knob(host, "resume_guests", "yes")) })
 	var ids []string
@@ -65,7 +65,7 @@ func localDisks(c *cluster) {
 		return nil
 	}))
 
-	defer c.aggregate("ceph", fmt.Sprintf(`{%q: "true"}`, choice.SharedDisks), host, "compute-2")()
+	defer c.aggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, "compute-2")()
 	c.must(c.Kill(c.Context(), host, "power"))
 	if h := c.evacuated(host); h.Done < len(ids) || h.Skipped != 0 {
 		c.Errorf("with shared disks: %+v", h)

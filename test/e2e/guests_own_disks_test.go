@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/choice"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -27,7 +27,7 @@ func ownDisks(c *cluster) {
 // disks, and their old host would delete the real ones when it returns.
 func withinTheAggregate(c *cluster) {
 	const host, peer = "compute-1", "compute-2"
-	defer c.aggregate("shared", fmt.Sprintf(`{%q: "true"}`, choice.SharedDisks), host, peer)()
+	defer c.aggregate("shared", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, peer)()
 	defer c.aggregate("favourite", `{"ram_weight_multiplier": "1000"}`, loner)()
 	if probe := c.bootGuests(lab.AnyHost, "probe")[0]; probe.before.Store != loner {
 		c.Fatalf("the scheduler was to prefer %s and its own disks: %+v", loner, probe.before)
@@ -40,7 +40,7 @@ func withinTheAggregate(c *cluster) {
 
 // powerSyncFirst: Nova stops the guests of a returning host before nova-evac can start them.
 func powerSyncFirst(c *cluster) {
-	c.parameter("local_disks", choice.Leave)
+	c.parameter("local_disks", rules.Leave)
 	c.must(c.Knob(loner, "power_sync", "now"))
 	c.Cleanup(func() { c.must(c.Knob(loner, "power_sync", "")) })
 	guests, api := c.bootGuests(loner, "a", "b", "stopped"), c.nova()

@@ -1,10 +1,10 @@
-// Package identity says which host a name means. Nova, the cluster, the fence device, the machine
+// Package hostname says which host a name means. Nova, the cluster, the fence device, the machine
 // itself and people have different names for one host: short or full, in capitals or not, mapped
 // by a host map, or from before a renaming. Such names are compared here, and nowhere else.
 //
 // The package is pure, and does not guess. If it cannot tell,
 // it returns a State that says so, with all hosts that fit.
-package identity
+package hostname
 
 import (
 	"cmp"

@@ -1,7 +1,7 @@
-// Package choice says which instances of a dead host are evacuated, as an operator has chosen by
+// Package rules says which instances of a dead host are evacuated, as an operator has chosen by
 // parameters and by marks in Nova. It is pure. Package evacuate knows what Nova itself refuses,
-// and what has become of an evacuation. Package choice also says which hosts stand by in reserve.
-package choice
+// and what has become of an evacuation. Package rules also says which hosts stand by in reserve.
+package rules
 
 import (
 	"cmp"
