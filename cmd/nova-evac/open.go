@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -42,15 +43,15 @@ func begin(c *cli.Context) (s connections, err error) {
 }
 
 // operator carries out what an operator wishes.
-func (conn connections) operator() supervisor.Operator {
-	return supervisor.Operator{Records: conn.records, Members: conn.members, Nova: conn.nova,
+func (conn connections) operator() operator.Commands {
+	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Domain: conn.cfg.Supervisor.Domain,
 		Node:   conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
 // byHand records hosts that are to be evacuated without a fencing by the cluster.
-func (conn connections) byHand() supervisor.ByHand {
-	return supervisor.ByHand{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
+func (conn connections) byHand() operator.ManualEvacuation {
+	return operator.ManualEvacuation{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
 		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
 }

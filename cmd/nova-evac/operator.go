@@ -16,9 +16,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 func holdCommand() *cli.Command {
@@ -29,7 +29,7 @@ func holdCommand() *cli.Command {
 		Flags: append(parameterFlags("records"),
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` for those who read the record"}),
 		Action: func(c *cli.Context) error {
-			return eachHost(c, "held; 'nova-evac resume' has it evacuated", func(o supervisor.Operator, name string) error {
+			return eachHost(c, "held; 'nova-evac resume' has it evacuated", func(o operator.Commands, name string) error {
 				return o.Hold(c.Context, name, c.String("reason"))
 			})
 		},
@@ -43,7 +43,7 @@ func resumeCommand() *cli.Command {
 		ArgsUsage: "NAME…",
 		Flags:     parameterFlags("records"),
 		Action: func(c *cli.Context) error {
-			return eachHost(c, "resumed", func(o supervisor.Operator, name string) error { return o.Resume(c.Context, name) })
+			return eachHost(c, "resumed", func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })
 		},
 	}
 }
@@ -62,7 +62,7 @@ func admitCommand() *cli.Command {
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag),
 		Action: func(c *cli.Context) error {
 			return eachWish(c, "returned to service",
-				"the instances that are on it run there from now on, and Nova sends it new ones", supervisor.Operator.Admit)
+				"the instances that are on it run there from now on, and Nova sends it new ones", operator.Commands.Admit)
 		},
 	}
 }
@@ -76,13 +76,13 @@ func forgetCommand() *cli.Command {
 		Flags:       append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag),
 		Action: func(c *cli.Context) error {
 			return eachWish(c, "forgotten",
-				"nobody evacuates it or lets it in any more; in Nova it stays forced down and disabled", supervisor.Operator.Forget)
+				"nobody evacuates it or lets it in any more; in Nova it stays forced down and disabled", operator.Commands.Forget)
 		},
 	}
 }
 
 // eachHost calls do for each host that the operator names, and then prints done.
-func eachHost(c *cli.Context, done string, do func(o supervisor.Operator, name string) error) error {
+func eachHost(c *cli.Context, done string, do func(o operator.Commands, name string) error) error {
 	names, err := hostNames(c)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func eachHost(c *cli.Context, done string, do func(o supervisor.Operator, name s
 	if err != nil {
 		return err
 	}
-	o := supervisor.Operator{Records: b.records, Members: b.members, Now: time.Now}
+	o := operator.Commands{Records: b.records, Members: b.members, Now: time.Now}
 	for _, name := range names {
 		if err := do(o, name); err != nil {
 			return err
@@ -104,7 +104,7 @@ func eachHost(c *cli.Context, done string, do func(o supervisor.Operator, name s
 // eachWish carries out a wish for each host that the operator names. It prints effect before it asks
 // the operator, and done after the wish.
 func eachWish(c *cli.Context, done, effect string,
-	wish func(o supervisor.Operator, ctx context.Context, name string) error) error {
+	wish func(o operator.Commands, ctx context.Context, name string) error) error {
 	names, err := hostNames(c)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func eachWish(c *cli.Context, done, effect string,
 
 // grant has the supervisors carry out a wish. If none runs, this process runs one until the wish is done.
 func (h foundHost) grant(c *cli.Context, name string,
-	wish func(supervisor.Operator, context.Context, string) error) error {
+	wish func(operator.Commands, context.Context, string) error) error {
 	view, err := h.members.View(c.Context)
 	if err != nil {
 		return err

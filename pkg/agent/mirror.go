@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -38,7 +39,7 @@ type Mirror struct {
 	Attributes Attributes
 	Members    supervisor.Membership
 	// Hand records the hosts that an attribute asks for. It refuses a host that may be on.
-	Hand supervisor.ByHand
+	Hand operator.ManualEvacuation
 	Log  *logrus.Entry
 
 	names    map[string]string // Nova's name by the name in the record, if Nova has said it
@@ -143,7 +144,7 @@ func (m *Mirror) record(ctx context.Context, host, value string) error {
 	hand := m.Hand
 	hand.Unseen = true // an older agent may have sent instances: it writes yes again if it fails half-way
 	recorded, err := hand.Record(ctx, host)
-	var up *supervisor.HostUpError
+	var up *operator.HostUpError
 	switch {
 	case errors.As(err, &up) && value != valueWanted:
 		return m.Attributes.Set(ctx, host, valueFinished) // the host was let in, so the older agent has finished

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -156,7 +157,7 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
 				m := Mirror{Me: "ctl1", Attributes: a, Members: members{view}, Log: log,
-					Hand: supervisor.ByHand{Nova: direct, Records: records, Now: time.Now}}
+					Hand: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
 				ctx, cancel := context.WithCancel(t.Context())
 				var running sync.WaitGroup
 				running.Go(func() { _ = s.Run(ctx) })
@@ -198,7 +199,7 @@ func TestARequestWaitsWhileItIsNotClearWhichHostARecordIsOf(t *testing.T) {
 		records := &cib.Memory{}
 		m := Mirror{Me: "ctl1", Attributes: &attributes{values: map[string]string{services[0].Host: "yes"}},
 			Members: members{cluster.View{Quorum: true}},
-			Log:     logrus.NewEntry(logger), Hand: supervisor.ByHand{Nova: direct, Records: records, Now: time.Now}}
+			Log:     logrus.NewEntry(logger), Hand: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
 		stored, err := records.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}))
 		if err != nil {
 			t.Fatal(err)
@@ -231,7 +232,7 @@ func TestWhereNothingIsGoingOnItLooksSeldom(t *testing.T) {
 			view := cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl2": true},
 				Nodes: map[string]cluster.Node{"ctl2": {Online: true}}}
 			m := Mirror{Me: "ctl1", Attributes: a, Members: members{view}, Log: logrus.NewEntry(logger),
-				Hand: supervisor.ByHand{Nova: direct, Records: &cib.Memory{}, Now: time.Now}}
+				Hand: operator.ManualEvacuation{Nova: direct, Records: &cib.Memory{}, Now: time.Now}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Second)
 			defer cancel()
 			m.Run(ctx)

@@ -318,3 +318,6 @@ func AttestGate(ctx context.Context, holds bool, now time.Time) error {
 	_, _, err := run(ctx, 0, "attrd_updater", args...)
 	return err
 }
+
+// MinProbes is how many probes in a row must fail before a machine counts as off: a single packet may be lost.
+const MinProbes = 3

@@ -21,3 +21,9 @@ func (s Service) HookUpdate(w record.NovaMarker) (disable string, needed bool) {
 	}
 	return s.ForceDownUpdate(w.DisabledReason())
 }
+
+// FencingMarker returns the marker in the service's disabled_reason. fenced is false unless the host is also forced down.
+func (s Service) FencingMarker() (marker record.NovaMarker, fenced bool) {
+	marker, ours := record.ParseMarker(s.DisabledReason)
+	return marker, ours && s.ForcedDown && marker.Gen > 0
+}

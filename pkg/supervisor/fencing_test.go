@@ -7,8 +7,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -56,7 +56,7 @@ func TestAnOperatorsWordDoesNotCountAgainstTheHostsOwn(t *testing.T) {
 	powered(t, 20, func(w *world, h *hand) {
 		w.start("ctl1")
 		time.Sleep(time.Minute)
-		_, err := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
+		_, err := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
 			PoweredOff: true}.Record(w.Context(), "compute-1")
 		w.must(err)
 		w.held()

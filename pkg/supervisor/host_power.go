@@ -39,8 +39,6 @@ const (
 	// minBootTime is the shortest time from the moment a compute host is powered on until its
 	// nova-compute starts guests.
 	minBootTime = 30 * time.Second
-	// minProbes is how often a machine is asked before it counts as off: a packet may be lost.
-	minProbes = 3
 	// refenceMin and refenceMax bound the pause between two attempts to fence a host again. The pause grows: the
 	// first attempts are urgent, because the host may still be booting.
 	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
@@ -88,7 +86,7 @@ func (e *evacuator) source(sign history.Liveness) evacuate.SourceState {
 func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= minProbes && e.power.power == record.PowerOff &&
+	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= cluster.MinProbes && e.power.power == record.PowerOff &&
 		e.record.Power == record.PowerOff
 }
 
@@ -114,14 +112,14 @@ func (p sourcePower) source(r record.Record, asks bool) evacuate.SourceState {
 		return evacuate.SourceUnknown
 	case back == record.PowerOn:
 		return evacuate.SourceOn
-	case asks && p.probes < minProbes:
+	case asks && p.probes < cluster.MinProbes:
 		return evacuate.SourceUnknown
 	}
 	return evacuate.SourceOff
 }
 
-// off returns whether the last questions to the machine, minProbes or more, got no answer.
-func (p sourcePower) off() bool { return p.failedProbes >= minProbes }
+// off returns whether the last questions to the machine, cluster.MinProbes or more, got no answer.
+func (p sourcePower) off() bool { return p.failedProbes >= cluster.MinProbes }
 
 // recordPowerOff notes in the record that the host is off now. An operator has had instances sent although the host was on.
 // If the host is seen on again, it has booted, and the operator has not spoken about that.
@@ -150,10 +148,10 @@ func (e *evacuator) watchSource(ctx context.Context, looked chan<- struct{}) {
 	}
 	if r := e.stored(); r.Power == record.PowerOff && e.s.probes.isOff(r.NodeName(), e.s.Now()) {
 		e.mu.Lock()
-		e.power.probes = minProbes
+		e.power.probes = cluster.MinProbes
 		e.mu.Unlock()
 	} else {
-		e.probeSource(ctx, minProbes)
+		e.probeSource(ctx, cluster.MinProbes)
 	}
 	close(looked)
 	tick := time.NewTicker(probeInterval)
@@ -311,7 +309,7 @@ func (e *evacuator) mayRefence() bool {
 	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < minBootTime
 	progress := e.progress
 	// The guard or Nova may hold up the first look for longer than a boot. A dead owner's requests do not wait for it.
-	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*minProbes && !e.s.cluster.last().Maintenance {
+	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*cluster.MinProbes && !e.s.cluster.last().Maintenance {
 		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
 	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick)

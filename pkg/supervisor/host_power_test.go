@@ -12,7 +12,7 @@ import (
 func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 	on, runs, resumed := record.Record{Power: record.PowerOn}, record.Record{Power: record.ComputeRunning},
 		record.Record{Power: record.PowerOn, Hold: record.Resumed}
-	asked := sourcePower{probes: minProbes, gateQueried: true}
+	asked := sourcePower{probes: cluster.MinProbes, gateQueried: true}
 	for _, c := range []struct {
 		name   string
 		record record.Record
@@ -22,24 +22,24 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		want   evacuate.SourceState
 	}{
 		{"it is silent", record.Record{}, asked, history.Silent, false, evacuate.SourceOff},
-		{"it was not asked often enough", record.Record{}, sourcePower{probes: minProbes - 1}, history.Silent, false, evacuate.SourceUnknown},
+		{"it was not asked often enough", record.Record{}, sourcePower{probes: cluster.MinProbes - 1}, history.Silent, false, evacuate.SourceUnknown},
 		{"nobody can ask it", record.Record{}, sourcePower{}, history.Silent, true, evacuate.SourceOff},
 		{"its service has changed once", record.Record{}, asked, history.StampChanged, false, evacuate.SourceUnknown},
-		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{probes: minProbes, unprobeable: true},
+		{"it was heard after its fencing, and nobody can ask it", record.Record{}, sourcePower{probes: cluster.MinProbes, unprobeable: true},
 			history.RecentlyUp, false, evacuate.SourceUnknown},
-		{"its machine has answered", record.Record{}, sourcePower{probes: minProbes, gateQueried: true, power: record.PowerOn},
+		{"its machine has answered", record.Record{}, sourcePower{probes: cluster.MinProbes, gateQueried: true, power: record.PowerOn},
 			history.Silent, false, evacuate.SourceOn},
 		{"the record says that it is on", on, asked, history.Silent, false, evacuate.SourceOn},
-		{"and its gate was not asked yet", on, sourcePower{probes: minProbes}, history.Silent, false, evacuate.SourceUnknown},
+		{"and its gate was not asked yet", on, sourcePower{probes: cluster.MinProbes}, history.Silent, false, evacuate.SourceUnknown},
 		{"and its gate holds", on, sourcePower{gateQueried: true, gate: cluster.GateHolds}, history.Silent, false, evacuate.SourceGated},
 		{"and its gate was heard before", on, sourcePower{gateQueried: true, gate: cluster.GateHeard}, history.Silent, false, evacuate.SourceUnknown},
 		{"its nova-compute runs, whatever the gate says", runs, sourcePower{gateQueried: true, gate: cluster.GateHolds},
 			history.Silent, false, evacuate.SourceRuns},
 		{"an operator says that nothing runs there", resumed, asked, history.Silent, false, evacuate.SourceOff},
 		{"it has gone off after that, which is not on record yet", resumed,
-			sourcePower{probes: minProbes, gateQueried: true, failedProbes: minProbes}, history.Silent, false, evacuate.SourceUnknown},
+			sourcePower{probes: cluster.MinProbes, gateQueried: true, failedProbes: cluster.MinProbes}, history.Silent, false, evacuate.SourceUnknown},
 		{"its nova-compute was started after that", resumed,
-			sourcePower{probes: minProbes, gateQueried: true, power: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
+			sourcePower{probes: cluster.MinProbes, gateQueried: true, power: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
 	} {
 		c.seen.liveness = c.sign
 		if got := c.seen.source(c.record, !c.alone); got != c.want {

@@ -153,12 +153,6 @@ func ownMarker(w record.NovaMarker, host string, nodes []string) bool {
 		hostname.NodeOf(nodes, host) != ""
 }
 
-// markerOf returns the witness in a host's service. fenced is false unless Nova also has the host forced down.
-func markerOf(service nova.Service) (w record.NovaMarker, fenced bool) {
-	w, ours := record.ParseMarker(service.DisabledReason)
-	return w, ours && service.ForcedDown && w.Gen > 0
-}
-
 // lostRecord is a record of which Nova's witness knows more than the store.
 type lostRecord struct {
 	host   string // Nova's name
@@ -174,7 +168,7 @@ type lostRecord struct {
 func lostRecords(services []nova.Service, records, vanished map[string][]cib.Stored) []lostRecord {
 	var lost []lostRecord
 	for _, service := range services {
-		witness, fenced := markerOf(service)
+		witness, fenced := service.FencingMarker()
 		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, marker: witness}, records[service.Host]
 		if last := vanished[service.Host]; len(of) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
 			one.marker, one.lastSeen = last[0].NovaMarker(), &last[0]
@@ -201,7 +195,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 // stillCurrent reports whether a record that has vanished still describes its host: Nova has the host down for that
 // very fencing and claim. If Masakari has overwritten the witness, nothing else tells of the fencing.
 func stillCurrent(r record.Record, service nova.Service) bool {
-	witness, fenced := markerOf(service)
+	witness, fenced := service.FencingMarker()
 	if !fenced {
 		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
 	}

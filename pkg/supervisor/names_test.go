@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -63,7 +64,7 @@ func (w *world) tellNova(host string, r record.Record) {
 }
 
 func (w *world) byHand(host string) (cib.Stored, error) {
-	return supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true}.Record(w.Context(), host)
+	return operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true}.Record(w.Context(), host)
 }
 
 func (w *world) all() []cib.Stored {

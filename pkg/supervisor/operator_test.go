@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -66,7 +67,7 @@ var commands = []struct {
 	}},
 	{"resume", func(w *world) error { return w.operator().Resume(w.Context(), "compute-1") }},
 	{"host", func(w *world) error {
-		_, err := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now}.Record(w.Context(), "compute-1")
+		_, err := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now}.Record(w.Context(), "compute-1")
 		return err
 	}},
 }

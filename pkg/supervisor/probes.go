@@ -102,7 +102,7 @@ func (m *probeHistory) unreachableSince(node string, now time.Time) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	quiet := m.silences[node]
-	if quiet.probes < minProbes || now.Sub(quiet.last) >= minBootTime/2 {
+	if quiet.probes < cluster.MinProbes || now.Sub(quiet.last) >= minBootTime/2 {
 		return time.Time{}
 	}
 	return quiet.since

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -351,8 +352,8 @@ func TestAShellThatWorksItselfGoesOnToo(t *testing.T) {
 
 // ---- the operator
 
-func (w *world) operator() supervisor.Operator {
-	return supervisor.Operator{Records: w.records, Nova: novasim.Direct{Cloud: w.cloud}, Now: time.Now, Members: w.members, APITimeout: time.Minute}
+func (w *world) operator() operator.Commands {
+	return operator.Commands{Records: w.records, Nova: novasim.Direct{Cloud: w.cloud}, Now: time.Now, Members: w.members, APITimeout: time.Minute}
 }
 
 func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
@@ -466,7 +467,7 @@ func TestAHostIsAdmittedInTheMiddleOnlyWhenItIsOn(t *testing.T) {
 		if _, _, service, err := w.operator().Find(w.Context(), "compute-1"); err != nil || service.Host != "compute-1" {
 			w.Errorf("%+v, %v", service, err)
 		}
-		if err := w.operator().Hold(w.Context(), "compute-1", ""); !errors.Is(err, supervisor.ErrNoRecord) {
+		if err := w.operator().Hold(w.Context(), "compute-1", ""); !errors.Is(err, operator.ErrNoRecord) {
 			w.Error(err)
 		}
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -635,7 +636,7 @@ func TestByHand(t *testing.T) {
 		began := time.Now()
 		time.Sleep(time.Minute)
 		ask := func(host string) string {
-			hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
+			hand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
 				Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.fencings, nil }}
 			if _, err := hand.Record(w.Context(), host); err != nil {
 				return err.Error()
@@ -684,12 +685,12 @@ func TestByHand(t *testing.T) {
 
 func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
+		hand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
 			Fencings: func(context.Context) ([]cluster.Fencing, error) {
 				return []cluster.Fencing{{Target: "compute-1", Completed: time.Now(), Confirmed: true}}, nil
 			}}
 		time.Sleep(time.Minute)
-		var up *supervisor.HostUpError
+		var up *operator.HostUpError
 		if _, err := hand.Record(w.Context(), "compute-1"); !errors.As(err, &up) {
 			w.Errorf("a host that runs: %v", err)
 		}
@@ -704,7 +705,7 @@ func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
 func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		answers := []cluster.ProbeResult{cluster.Unreachable, cluster.Reachable} // one packet is lost
-		hand := supervisor.ByHand{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true,
+		hand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true,
 			Probe: func(context.Context, string) (string, cluster.ProbeResult) {
 				answers[0], answers[1] = answers[1], answers[0]
 				return "192.0.2.1", answers[1]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -30,7 +31,7 @@ func (w *world) admitFlapping(r cib.Stored) {
 	w.operated["flapping "+r.Host] = time.Now()
 	w.count("a host is fenced again and again")
 	at := w.nodeNames()[0]
-	o := supervisor.Operator{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
+	o := operator.Commands{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
 	err := o.Admit(context.Background(), r.Host)
 	w.log("%s is admitted, as its record asks: %v", r.Host, err)
 	if host := w.host(r.Host); err != nil && strings.Contains(err.Error(), "nova-evac host --fence") {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -24,10 +24,10 @@ const (
 )
 
 // shell is what an operator's command reaches from a controller.
-func (w *world) shell(about string) supervisor.Operator {
+func (w *world) shell(about string) operator.Commands {
 	at := w.controller(w.nth("shell " + about))
 	p := &process{w: w, node: w.nodes[at], id: "shell@" + at, began: time.Now()}
-	return supervisor.Operator{Records: w.records, Nova: novaShell{w.nova(at), w}, Now: w.clock(at), Members: p,
+	return operator.Commands{Records: w.records, Nova: novaShell{w.nova(at), w}, Now: w.clock(at), Members: p,
 		Node: w.nodeOf, APITimeout: apiTime}
 }
 
@@ -59,7 +59,7 @@ func (w *world) intervene(about string) {
 	if kind := w.chance("ends " + about); hasty {
 		w.count("an operator admits a host at once whose owner has died")
 	} else if kind < 0.5 && !w.powered(host) {
-		w.insist(about, host, "resumes", func(o supervisor.Operator) error {
+		w.insist(about, host, "resumes", func(o operator.Commands) error {
 			if r, found := w.recordOf(host); !found || r.Hold != record.HeldByOperator {
 				return nil // the CIB has gone back, or another record was made
 			}
@@ -67,10 +67,10 @@ func (w *world) intervene(about string) {
 		})
 		return
 	} else if kind < 0.7 {
-		w.insist(about, host, "forgets", func(o supervisor.Operator) error { return w.forget(o, host) })
+		w.insist(about, host, "forgets", func(o operator.Commands) error { return w.forget(o, host) })
 		w.pause("forgotten "+about, time.Second, time.Minute)
 	}
-	w.insist(about, host, "admits", func(o supervisor.Operator) error { return w.admit(about, host, o) })
+	w.insist(about, host, "admits", func(o operator.Commands) error { return w.admit(about, host, o) })
 }
 
 // begins reports whether no other operator is at work on a host, and keeps others off. leaves has to follow.
@@ -91,7 +91,7 @@ func (w *world) leaves(host string) {
 }
 
 // forget has an operator have a host forgotten. The operator sees to its instances from then on.
-func (w *world) forget(o supervisor.Operator, host string) error {
+func (w *world) forget(o operator.Commands, host string) error {
 	err := o.Forget(context.Background(), host)
 	if err == nil {
 		w.mu.Lock()
@@ -128,7 +128,7 @@ func (w *world) says(about string) {
 }
 
 // admit has an operator admit a host, and do what helps if that is refused.
-func (w *world) admit(about, host string, o supervisor.Operator) error {
+func (w *world) admit(about, host string, o operator.Commands) error {
 	// A wise operator looks first: the disk of an instance whose rebuild has failed may be gone. The
 	// operator has the host evacuated again, three times at most, and then takes it as it is. Admit
 	// may take its time, so the operator looks again afterwards.
@@ -176,7 +176,7 @@ func (w *world) admit(about, host string, o supervisor.Operator) error {
 }
 
 // evacuateAfterAll has an operator fence and evacuate a host that was to return.
-func (w *world) evacuateAfterAll(about, host string, o supervisor.Operator) error {
+func (w *world) evacuateAfterAll(about, host string, o operator.Commands) error {
 	w.nth("after all " + host)
 	w.log("an operator has %s evacuated after all", host)
 	if !w.powered(host) {
@@ -213,7 +213,7 @@ func (w *world) ownerDies(about, host string) {
 }
 
 // insist has an operator repeat a command until it succeeds.
-func (w *world) insist(about, host, word string, say func(supervisor.Operator) error) {
+func (w *world) insist(about, host, word string, say func(operator.Commands) error) {
 	w.count("an operator " + word + " a host")
 	for began := time.Now(); ; {
 		err := say(w.shell(about))
@@ -251,7 +251,7 @@ func (w *world) endHold(r cib.Stored, host string) {
 }
 
 // resume has an operator resume a host, even if that died while it was disarmed.
-func (w *world) resume(o supervisor.Operator, name string) error {
+func (w *world) resume(o operator.Commands, name string) error {
 	w.mu.Lock()
 	delete(w.waiting, w.host(name))
 	w.mu.Unlock()

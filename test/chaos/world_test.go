@@ -29,6 +29,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -318,7 +319,7 @@ func (w *world) byHand(host string) {
 	delete(w.waiting, host) // the operator's record may have another name than the disarmed one, and does not wait then
 	w.mu.Unlock()
 	at := w.controller(w.nth("by hand " + host))
-	byHand := supervisor.ByHand{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.machine(at),
+	byHand := operator.ManualEvacuation{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.machine(at),
 		PoweredOff: true, Node: w.nodeOf}
 	made, err := byHand.Record(context.Background(), host)
 	if err == nil {
@@ -1790,7 +1791,7 @@ func (w *world) operate() {
 		if strings.Contains(r.Status.String(), "Then: nova-evac admit "+host) && time.Since(w.operated[r.Host]) > time.Minute && w.powered(host) {
 			w.operated[r.Host] = time.Now()
 			at := w.nodeNames()[0]
-			o := supervisor.Operator{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
+			o := operator.Commands{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
 			w.cloud.RebootGuests(host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, o.Admit(context.Background(), host))
 		}

@@ -1,4 +1,4 @@
-package supervisor
+package operator
 
 import (
 	"cmp"
@@ -16,11 +16,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// HostUpError is the error with which ByHand refuses a host whose nova-compute is up.
+// HostUpError is the error with which ManualEvacuation refuses a host whose nova-compute is up.
 type HostUpError struct{ error }
 
-// ByHand records that an operator wants a host evacuated.
-type ByHand struct {
+// ManualEvacuation records that an operator wants a host evacuated.
+type ManualEvacuation struct {
 	Nova    evacuate.Nova
 	Records cib.Records
 	Domain  string
@@ -43,7 +43,7 @@ type ByHand struct {
 // Record writes the host's record. It refuses a host that Nova does not know, and a host of which nothing proves that
 // it is off. Proof is an unfinished record, forced_down in Nova, a fencing since the last heartbeat, or the
 // operator's word. If the host's evacuation is under way already, it goes on as it is.
-func (b ByHand) Record(ctx context.Context, host string) (cib.Stored, error) {
+func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, error) {
 	at, err := findHost(ctx, b.Nova, b.Records, host, b.Domain)
 	if err != nil {
 		return cib.Stored{}, err
@@ -74,7 +74,7 @@ func (b ByHand) Record(ctx context.Context, host string) (cib.Stored, error) {
 	s, _, err := cib.Modify(ctx, b.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		now := record.Stamp{At: b.Now(), By: b.Machine}
 		next := r.NextGeneration(cmp.Or(r.Node, node), now)
-		told, fenced := markerOf(service)
+		told, fenced := service.FencingMarker()
 		switch readable := found && r.Err == nil; {
 		case readable && r.Unfinished() && at.unclear == nil:
 			return r.Record, false
@@ -93,7 +93,7 @@ func (b ByHand) Record(ctx context.Context, host string) (cib.Stored, error) {
 }
 
 // node calls Node. Without a cluster it returns an empty string.
-func (b ByHand) node(ctx context.Context, names ...string) (string, error) {
+func (b ManualEvacuation) node(ctx context.Context, names ...string) (string, error) {
 	if b.Node == nil {
 		return "", nil
 	}
@@ -102,7 +102,7 @@ func (b ByHand) node(ctx context.Context, names ...string) (string, error) {
 
 // begin returns the record with which the evacuation begins. unclear is another record that this one
 // replaces; nil: there is none.
-func (b ByHand) begin(r record.Record, unclear *cib.Stored) record.Record {
+func (b ManualEvacuation) begin(r record.Record, unclear *cib.Stored) record.Record {
 	if unclear != nil {
 		r.Unconfirmed = r.Unconfirmed || unclear.Unconfirmed
 		if !b.PoweredOff {
@@ -115,80 +115,8 @@ func (b ByHand) begin(r record.Record, unclear *cib.Stored) record.Record {
 	return r
 }
 
-// found is what Nova and the records say of a host that an operator has named.
-type found struct {
-	cloud hostname.Directory
-	// match says which host in Nova has the name.
-	match hostname.Match
-	// record is the host's record. If Nova does not tell which host is meant, it is the record with the
-	// name. nil: there is none.
-	record *cib.Stored
-	// others are further records of the host: see snapshot.otherFirst.
-	others []cib.Stored
-	// unclear is another record, which is held because nobody knows which host it is about. It may be about
-	// this one. nil: there is none.
-	unclear *cib.Stored
-}
-
-// findHost finds a host by any of its names.
-func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, domain string) (f found, err error) {
-	services, err := n.Services(ctx)
-	if err != nil {
-		return f, err
-	}
-	all, err := records.Query(ctx)
-	if err != nil {
-		return f, err
-	}
-	f.cloud = hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
-	f.match = f.cloud.Named(name)
-	named := hostname.Recorded(all, name)
-	if f.match.State == hostname.Unknown && len(named) == 1 && hostname.Of(named[0].Record).Is(name) {
-		// Only the record knows the name: it may be the node's.
-		if m := f.cloud.Of(named[0].Record); m.State == hostname.Unique {
-			f.match = m
-		}
-	}
-	inNova := f.match.State == hostname.Unique
-	if inNova {
-		if of := f.cloud.ByHost(all)[f.match.Service.Host]; len(of) > 0 {
-			first := max(slices.IndexFunc(of, func(r cib.Stored) bool { return r.Owner != "" }), 0)
-			f.record, f.others = &of[first], slices.Concat(of[:first], of[first+1:])
-		}
-		for _, r := range all {
-			if r.Host != name && f.mayBe(r, name) {
-				f.unclear = &r
-			}
-		}
-	}
-	if f.record != nil {
-		return f, nil
-	}
-	named = slices.DeleteFunc(named, func(r cib.Stored) bool {
-		return f.cloud.Of(r.Record).State == hostname.Unique || inNova && r.Host != name
-	})
-	if len(named) > 1 {
-		return f, severalMeant(name, named)
-	}
-	if len(named) == 1 {
-		f.record = &named[0]
-	}
-	return f, nil
-}
-
-// mayBe returns whether a record is held because nobody knows which host it is about, and may be about the host
-// that was found under name.
-func (f found) mayBe(r cib.Stored, name string) bool {
-	if r.Err != nil || r.Hold != record.HeldByName || !r.Unfinished() || r.Owner != "" {
-		return false
-	}
-	m := f.cloud.Of(r.Record)
-	fits := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
-	return m.State != hostname.Unique && fits
-}
-
 // proof returns an error if nothing proves that a host is off.
-func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
+func (b ManualEvacuation) proof(ctx context.Context, at found, host, node string) error {
 	service, clock, heard := at.match.Service, at.cloud.Clock, history.Stamp(at.match.Service.Updated)
 	if service.ForcedDown {
 		return nil
@@ -235,11 +163,11 @@ func (b ByHand) proof(ctx context.Context, at found, host, node string) error {
 }
 
 // silent returns an error if the machine of a host answers. An operator may have mistyped the name.
-func (b ByHand) silent(ctx context.Context, host string) error {
+func (b ManualEvacuation) silent(ctx context.Context, host string) error {
 	if b.Probe == nil {
 		return nil
 	}
-	for range minProbes {
+	for range cluster.MinProbes {
 		if address, answer := b.Probe(ctx, host); answer.On() {
 			return &HostUpError{fmt.Errorf("host %s: its machine answers at %s, so its instances may run. If it is off, and something "+
 				"else answers there: openstack compute service set --down %[1]s nova-compute, then run this again", host, address)}

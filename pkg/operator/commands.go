@@ -1,4 +1,6 @@
-package supervisor
+// Package operator has the commands with which an operator steers an evacuation: host, hold, resume, admit and forget.
+// They write to the records and never change Nova; the supervisors carry them out.
+package operator
 
 import (
 	"cmp"
@@ -21,15 +23,17 @@ import (
 // ErrNoRecord: the host has no record.
 var ErrNoRecord = errors.New("there is no record of the host: it was not fenced, or returned to service")
 
-// Operator writes into the records what an operator wants. The supervisors carry it out.
-type Operator struct {
+// Commands writes into the records what an operator wants. The supervisors carry it out.
+type Commands struct {
 	Records cib.Records
 	// Nova is asked, and never changed. Hold and Resume do not need it.
 	Nova   evacuate.Nova
 	Domain string
 	Now    func() time.Time
 	// Members says who is in the cluster; nil if there is no cluster.
-	Members Membership
+	Members interface {
+		View(ctx context.Context) (cluster.View, error)
+	}
 	// Node returns the cluster's node of the host that has one of these names; empty if the host is no node. Node is
 	// nil if there is no cluster.
 	Node func(ctx context.Context, names ...string) (string, error)
@@ -44,7 +48,7 @@ type Operator struct {
 
 // Hold keeps a host's evacuation from beginning, or stops it. Nova finishes what is under way. The host's record shows
 // the reason, if there is one.
-func (o Operator) Hold(ctx context.Context, host, reason string) error {
+func (o Commands) Hold(ctx context.Context, host, reason string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		if !r.Unfinished() {
 			return r, fmt.Errorf("it is %s: there is nothing to hold", r.Phase)
@@ -59,7 +63,7 @@ func (o Operator) Hold(ctx context.Context, host, reason string) error {
 // Resume has a host evacuated whose evacuation is held, for whatever reason. If the host is on, the operator vouches
 // that the instances still on it do not run there. If the cluster does not know the owner's node any more, the operator
 // vouches that the owner is dead.
-func (o Operator) Resume(ctx context.Context, host string) error {
+func (o Commands) Resume(ctx context.Context, host string) error {
 	var view cluster.View
 	if o.Members != nil {
 		var err error
@@ -89,7 +93,7 @@ func (o Operator) Resume(ctx context.Context, host string) error {
 	})
 }
 
-func (o Operator) change(ctx context.Context, host string, to func(record.Record) (record.Record, error)) error {
+func (o Commands) change(ctx context.Context, host string, to func(record.Record) (record.Record, error)) error {
 	all, err := o.Records.Query(ctx)
 	if err != nil {
 		return err
@@ -125,7 +129,7 @@ func severalMeant(host string, meant []cib.Stored) error {
 
 // Find returns a host's record and its nova-compute. It is no error if the host has no record, or if Nova does not know
 // the host.
-func (o Operator) Find(ctx context.Context,
+func (o Commands) Find(ctx context.Context,
 	host string) (r cib.Stored, recorded bool, service nova.Service, err error) {
 	f, err := findHost(ctx, o.Nova, o.Records, host, o.Domain)
 	if err != nil {
@@ -160,7 +164,7 @@ func notKnownYet(host, recorded string) error {
 // Admit has a host return to service now, with the instances that are still on it. Nova then has the host up, and
 // enabled unless an operator disabled it. The instances are started, and the record is deleted. A host that is kept off
 // is powered on first. An error says what keeps the supervisors from it.
-func (o Operator) Admit(ctx context.Context, host string) error {
+func (o Commands) Admit(ctx context.Context, host string) error {
 	f, err := findHost(ctx, o.Nova, o.Records, host, o.Domain)
 	if err != nil {
 		return err
@@ -187,7 +191,7 @@ func (o Operator) Admit(ctx context.Context, host string) error {
 
 // movedAway returns an error if an instance was being live-migrated from a host when that host died. The instance may
 // run on the other host, and a start of the dead host would start it a second time.
-func (o Operator) movedAway(ctx context.Context, host string) error {
+func (o Commands) movedAway(ctx context.Context, host string) error {
 	moving, err := o.Nova.LiveMigrations(ctx, host, o.Now())
 	if err != nil || len(moving) == 0 {
 		return err
@@ -199,7 +203,7 @@ func (o Operator) movedAway(ctx context.Context, host string) error {
 
 // Forget has a host's record dropped. In Nova the host stays forced down and disabled, but the reason is no longer
 // nova-evac's, so that no supervisor writes the record again.
-func (o Operator) Forget(ctx context.Context, host string) error {
+func (o Commands) Forget(ctx context.Context, host string) error {
 	f, err := findHost(ctx, o.Nova, o.Records, host, o.Domain)
 	if err != nil {
 		return err
@@ -212,7 +216,7 @@ func (o Operator) Forget(ctx context.Context, host string) error {
 }
 
 // request writes a wish into all records of a host, and waits until it is carried out.
-func (o Operator) request(ctx context.Context, host string, f found, service nova.Service, request record.OperatorRequest) error {
+func (o Commands) request(ctx context.Context, host string, f found, service nova.Service, request record.OperatorRequest) error {
 	for _, other := range f.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
 			return r.WithRequest(request, o.Now()), found && r.Err == nil
@@ -255,7 +259,7 @@ func (o Operator) request(ctx context.Context, host string, f found, service nov
 
 // unrecorded returns a record for a host that has none.
 func unrecorded(service nova.Service, node string, now time.Time) record.Record {
-	if told, fenced := markerOf(service); fenced {
+	if told, fenced := service.FencingMarker(); fenced {
 		told.Node = cmp.Or(told.Node, node)
 		return record.FromMarker(service.Host, told, now)
 	}
@@ -279,9 +283,16 @@ const (
 
 // follow waits until the wish in a record is carried out, and tells Notice what the supervisors wait for. An error says
 // why the wish was not carried out.
-func (o Operator) follow(ctx context.Context, host string, r cib.Stored) error {
+func (o Commands) follow(ctx context.Context, host string, r cib.Stored) error {
 	last, changed := r, o.Now()
-	for range every(ctx, followEvery, afterInterval) {
+	tick := time.NewTicker(followEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("host %s: %w; the supervisors go on: 'nova-evac status' shows it", host, context.Cause(ctx))
+		case <-tick.C:
+		}
 		all, err := o.Records.Query(ctx)
 		now, found := cib.Find(all, r.Host)
 		switch late := o.Now().Sub(changed) > patience+o.APITimeout; {
@@ -311,5 +322,4 @@ func (o Operator) follow(ctx context.Context, host string, r cib.Stored) error {
 			last = now
 		}
 	}
-	return fmt.Errorf("host %s: %w; the supervisors go on: 'nova-evac status' shows it", host, context.Cause(ctx))
 }
