@@ -21,6 +21,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/metrics"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/screen"
@@ -362,7 +363,7 @@ func checked(findings []check.Finding, facts check.Facts) printout {
 		value: told,
 		text:  func(terminal screen.Terminal) string { return findingsText(findings, terminal) },
 		own: func(w io.Writer) error {
-			return writeCheckMetrics(w, facts.Now, findings, told.Losses, told.Bears)
+			return metrics.WriteCheck(w, facts.Now, findings, told.Losses, told.Bears)
 		},
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/metrics"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/reconnect"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -108,8 +109,8 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 		defer member.Withdraw()
 	}
 
-	numbers := newMetrics()
-	cfg.Nova.Log, cfg.Nova.Observe = log, numbers.request
+	numbers := metrics.New(version)
+	cfg.Nova.Log, cfg.Nova.Observe = log, numbers.ObserveRequest
 	client, err := connect(cfg, "supervisor "+node)
 	if err != nil {
 		return err
@@ -119,7 +120,7 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	var s *supervisor.Supervisor
 	seen := newEvents(cfg, node, stateDir, func(ctx context.Context) (bool, error) { return s.First(ctx) }, log)
 	defer seen.flush()
-	options.Records, seen.Sinks = numbers.records(b.records), append(seen.Sinks, numbers.event)
+	options.Records, seen.Sinks = numbers.CountWrites(b.records), append(seen.Sinks, numbers.ObserveEvent)
 	options.Settings, options.Disarmings, options.Observer = cfg.Supervisor, b.records, seen
 	options.Fencings, options.Coverage = b.fencings, b.coverage
 	options.LoginRefused = client.LoginRefused
@@ -168,7 +169,7 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	}()
 	if cfg.Metrics != "" {
 		go func() {
-			if err := numbers.serve(ctx, cfg.Metrics, s); err != nil { // the supervisor works without
+			if err := numbers.Serve(ctx, cfg.Metrics, node, s); err != nil { // the supervisor works without
 				log.Warnf("metrics: %v", err)
 			}
 		}()

@@ -1,4 +1,4 @@
-package main
+package metrics
 
 import (
 	"encoding/json"
@@ -22,9 +22,9 @@ const (
 )
 
 func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
-	m := newMetrics()
+	m := New("0.1.0")
 	m.watch(threeHosts)
-	m.request("POST", 200, 1)
+	m.ObserveRequest("POST", 200, 1)
 	_, text := getMetrics(t, m, threeHosts, "/metrics")
 	shown := map[string]bool{}
 	for _, f := range regexp.MustCompile(`(?m)^# TYPE (\w+)`).FindAllStringSubmatch(text+checkMetrics(t), -1) {
@@ -73,7 +73,7 @@ func TestPrometheusTakesTheRules(t *testing.T) {
 			t.Errorf("%v: %s", err, out)
 		}
 	}
-	m := newMetrics()
+	m := New("0.1.0")
 	m.watch(threeHosts)
 	_, text := getMetrics(t, m, threeHosts, "/metrics")
 	for _, shown := range []string{text, checkMetrics(t)} {
@@ -123,7 +123,7 @@ func queries(t *testing.T) string {
 func checkMetrics(t *testing.T) string {
 	t.Helper()
 	var b strings.Builder
-	if err := writeCheckMetrics(&b, time.Unix(1_800_000_000, 0),
+	if err := WriteCheck(&b, time.Unix(1_800_000_000, 0),
 		[]check.Finding{{Severity: check.Broken, Topic: check.Level}, {Severity: check.Broken, Topic: check.Level},
 			{Severity: check.Fine, Topic: check.NPlusOne}},
 		[]check.Loss{{Host: "compute-1", Instances: 20, Left: 3}}, &check.Bears{Hosts: 1}); err != nil {
@@ -147,7 +147,7 @@ func TestACheckIsShownToPrometheus(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	if err := writeCheckMetrics(&b, time.Now(), nil, nil, nil); err != nil || strings.Contains(b.String(), "bearable") || strings.Contains(b.String(), "room") {
+	if err := WriteCheck(&b, time.Now(), nil, nil, nil); err != nil || strings.Contains(b.String(), "bearable") || strings.Contains(b.String(), "room") {
 		t.Errorf("what is not known is shown: %v\n%s", err, b.String())
 	}
 }

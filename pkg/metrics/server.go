@@ -1,4 +1,4 @@
-package main
+package metrics
 
 import (
 	"bytes"
@@ -14,13 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-//go:embed metrics.html
-var metricsHTML string
+//go:embed page.html
+var pageHTML string
 
-var metricsPage = template.Must(template.New("page").Funcs(template.FuncMap{
+var statusPage = template.Must(template.New("page").Funcs(template.FuncMap{
 	"ago": func(now, then time.Time) time.Duration { return now.Sub(then).Truncate(time.Second) },
 	"share": func(n, of int) int {
 		if of == 0 {
@@ -28,10 +27,10 @@ var metricsPage = template.Must(template.New("page").Funcs(template.FuncMap{
 		}
 		return 100 * n / of
 	},
-}).Parse(metricsHTML))
+}).Parse(pageHTML))
 
 // handler answers /metrics for Prometheus, and / with a page that shows the hosts of s.
-func (m *metrics) handler(node string, s observed, now func() time.Time) http.Handler {
+func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Handler {
 	mux := http.NewServeMux()
 	// If two metrics are the same, the page still shows all others. A records file can have two lines for a host.
 	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry,
@@ -45,7 +44,7 @@ func (m *metrics) handler(node string, s observed, now func() time.Time) http.Ha
 			Health   error
 			Degraded string
 		}{node, now(), s.Status(), s.Healthy(), s.Degraded()}
-		if err := metricsPage.Execute(&text, at); err != nil {
+		if err := statusPage.Execute(&text, at); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
@@ -56,14 +55,15 @@ func (m *metrics) handler(node string, s observed, now func() time.Time) http.Ha
 	return mux
 }
 
-// serve shows a supervisor at an address until ctx ends.
-func (m *metrics) serve(ctx context.Context, address string, s *supervisor.Supervisor) error {
+// Serve listens at a TCP address until ctx ends. It serves /metrics, and a status page at / for the supervisor s,
+// which runs on node. Call it at most once.
+func (m *Metrics) Serve(ctx context.Context, address, node string, s Source) error {
 	m.watch(s)
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("show the metrics: %w", err)
 	}
-	server := &http.Server{Handler: m.handler(s.Owner, s, time.Now), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
+	server := &http.Server{Handler: m.handler(node, s, time.Now), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
 		IdleTimeout: time.Minute, MaxHeaderBytes: 1 << 14}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()

@@ -1,4 +1,4 @@
-package main
+package metrics
 
 import (
 	"errors"
@@ -23,25 +23,25 @@ import (
 
 var at = time.Date(2026, 11, 25, 3, 0, 0, 0, time.UTC)
 
-type shownSupervisor struct {
+type fakeSupervisor struct {
 	hosts []status.Host
 	sick  error
 	// refused is why the supervisor is degraded.
 	refused string
 }
 
-func (s shownSupervisor) Status() []status.Host { return s.hosts }
-func (s shownSupervisor) Healthy() error        { return s.sick }
-func (s shownSupervisor) Degraded() string      { return s.refused }
+func (s fakeSupervisor) Status() []status.Host { return s.hosts }
+func (s fakeSupervisor) Healthy() error        { return s.sick }
+func (s fakeSupervisor) Degraded() string      { return s.refused }
 
-var threeHosts = shownSupervisor{hosts: []status.Host{
+var threeHosts = fakeSupervisor{hosts: []status.Host{
 	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2}},
 	{Host: "compute-2", Phase: "held", Gen: 3, Since: at, WaitingFor: "<b>an operator</b>"},
 	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Cause: status.FencingFailed, Since: at, Counts: record.Counts{Total: 7}, WaitingFor: "See to its power."},
 	{Host: "*", Phase: status.Unprotected, Cause: status.FencingOff, Since: at, WaitingFor: "Switch fencing on."},
 }}
 
-func getMetrics(t *testing.T, m *metrics, s observed, path string) (int, string) {
+func getMetrics(t *testing.T, m *Metrics, s Source, path string) (int, string) {
 	t.Helper()
 	server := httptest.NewServer(m.handler("ctl1", s, func() time.Time { return at.Add(90 * time.Second) }))
 	defer server.Close()
@@ -58,9 +58,9 @@ func getMetrics(t *testing.T, m *metrics, s observed, path string) (int, string)
 }
 
 func TestEachNumberSaysWhatItIs(t *testing.T) {
-	m := newMetrics()
+	m := New("0.1.0")
 	m.watch(threeHosts)
-	m.request("POST", 200, time.Second)
+	m.ObserveRequest("POST", 200, time.Second)
 	problems, err := testutil.GatherAndLint(m.registry)
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestEachNumberSaysWhatItIs(t *testing.T) {
 }
 
 func TestHostsAreCountedByPhase(t *testing.T) {
-	m := newMetrics()
+	m := New("0.1.0")
 	m.watch(threeHosts)
 	code, text := getMetrics(t, m, threeHosts, "/metrics")
 	for _, line := range []string{
@@ -96,8 +96,8 @@ func TestHostsAreCountedByPhase(t *testing.T) {
 
 func TestOneOddRecordHidesNoOther(t *testing.T) {
 	of := func(name string) status.Host { return status.Host{Host: name, Phase: "fenced", Gen: 1, Since: at} }
-	s := shownSupervisor{hosts: []status.Host{of("d\xfcsseldorf-1"), of("compute-9"), of("compute-9"), of("compute-2")}}
-	m := newMetrics()
+	s := fakeSupervisor{hosts: []status.Host{of("d\xfcsseldorf-1"), of("compute-9"), of("compute-9"), of("compute-2")}}
+	m := New("0.1.0")
 	m.watch(s)
 	code, text := getMetrics(t, m, s, "/metrics")
 	for _, host := range []string{"d\ufffdsseldorf-1", "compute-9", "compute-2"} {
@@ -115,7 +115,7 @@ func TestEventsAreCounted(t *testing.T) {
 	}{
 		{"a claim after one that was not released is a takeover", event.Event{Name: event.Claimed, Before: "ctl2"},
 			[]string{`nova_evac_events_total{event="claimed"} 1`, `nova_evac_events_total{event="taken_over"} 1`}},
-		{"what was so before the shownSupervisor looked is no event", event.Event{Name: event.Fenced, Late: true},
+		{"what was so before the supervisor started is no event", event.Event{Name: event.Fenced, Late: true},
 			[]string{`nova_evac_events_total{event="fenced"} 0`}},
 		{"an instance has a time", event.Event{Name: event.Left, Took: 7 * time.Second},
 			[]string{`nova_evac_instance_seconds_sum 7`, `nova_evac_instance_seconds_count 1`}},
@@ -125,8 +125,8 @@ func TestEventsAreCounted(t *testing.T) {
 			[]string{`nova_evac_host_seconds_sum 60`, `nova_evac_host_seconds_count 1`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			m := newMetrics()
-			m.event(c.event)
+			m := New("0.1.0")
+			m.ObserveEvent(c.event)
 			_, text := getMetrics(t, m, threeHosts, "/metrics")
 			for _, line := range c.want {
 				if !strings.Contains(text, line+"\n") {
@@ -138,8 +138,8 @@ func TestEventsAreCounted(t *testing.T) {
 }
 
 func TestWritesOfRecordsAreCounted(t *testing.T) {
-	m := newMetrics()
-	store := m.records(cib.File{Path: filepath.Join(t.TempDir(), "r")})
+	m := New("0.1.0")
+	store := m.CountWrites(cib.File{Path: filepath.Join(t.TempDir(), "r")})
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: at})
 	stored, err := store.Create(t.Context(), r)
 	if err != nil {
@@ -160,15 +160,15 @@ func TestWritesOfRecordsAreCounted(t *testing.T) {
 }
 
 func TestThePageShowsTheHosts(t *testing.T) {
-	m := newMetrics()
-	code, text := getMetrics(t, m, shownSupervisor{hosts: threeHosts.hosts, sick: errors.New("the loop came round 40s ago"), refused: "wrong password"}, "/")
+	m := New("0.1.0")
+	code, text := getMetrics(t, m, fakeSupervisor{hosts: threeHosts.hosts, sick: errors.New("the loop came round 40s ago"), refused: "wrong password"}, "/")
 	for _, part := range []string{"compute-1", "4 of 10 back, 1 tried again, 2 left", "no. 1, 1m30s ago",
 		"waits for: &lt;b&gt;an operator&lt;/b&gt;", "the loop came round 40s ago", "can evacuate nothing: wrong password"} {
 		if code != http.StatusOK || !strings.Contains(text, part) {
 			t.Errorf("%d: there is no %q in\n%s", code, part, text)
 		}
 	}
-	if _, text := getMetrics(t, m, shownSupervisor{}, "/"); !strings.Contains(text, "No host is on record") {
+	if _, text := getMetrics(t, m, fakeSupervisor{}, "/"); !strings.Contains(text, "No host is on record") {
 		t.Error(text)
 	}
 	if code, _ := getMetrics(t, m, threeHosts, "/else"); code != http.StatusNotFound {
@@ -177,9 +177,9 @@ func TestThePageShowsTheHosts(t *testing.T) {
 }
 
 func TestTheReferenceHasTheMetrics(t *testing.T) {
-	m := newMetrics()
+	m := New("0.1.0")
 	m.watch(threeHosts)
-	m.request("POST", 200, 1)
+	m.ObserveRequest("POST", 200, 1)
 	_, supervisors := getMetrics(t, m, threeHosts, "/metrics")
 	help := regexp.MustCompile(`(?m)^# HELP (nova_evac_\w+) (.+)$`)
 	for name, shown := range map[string]string{"metrics": supervisors, "metrics of the check": checkMetrics(t)} {

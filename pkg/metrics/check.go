@@ -1,4 +1,4 @@
-package main
+package metrics
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/check"
 )
 
-// writeCheckMetrics writes the findings of a check as metrics, in the text format of Prometheus. losses and bears are
-// nil if placement did not answer. Then their metrics are missing, and not 0.
-func writeCheckMetrics(w io.Writer, at time.Time, findings []check.Finding, losses []check.Loss, bears *check.Bears) error {
+// WriteCheck writes the findings of a check in the Prometheus text format. losses and bears are nil if placement
+// did not respond; their metrics are then omitted rather than 0.
+func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []check.Loss, bears *check.Bears) error {
 	registry := prometheus.NewRegistry()
 	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)

@@ -1,0 +1,126 @@
+// Package metrics exports the state of a supervisor, and the findings of `nova-evac check`, to Prometheus.
+package metrics
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Metrics holds the counters and histograms of one supervisor. It is safe for concurrent use. No decision depends
+// on it.
+type Metrics struct {
+	registry *prometheus.Registry
+	events   *prometheus.CounterVec
+	rebuilds prometheus.Histogram
+	hosts    prometheus.Histogram
+	writes   *prometheus.CounterVec
+	requests *prometheus.HistogramVec
+}
+
+// New returns metrics with all counters at 0. version is the label of nova_evac_build_info.
+func New(version string) *Metrics {
+	m := &Metrics{
+		registry: prometheus.NewRegistry(),
+		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_events_total",
+			Help: "Changes of state that this supervisor has seen, of hosts and of the instances that it carries: fenced, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced, unprotected; sent, failed, doubtful, skipped, left."},
+			[]string{"event"}),
+		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
+			Help:    "From the request to evacuate an instance until Nova has it on another host, as this supervisor has seen both.",
+			Buckets: []float64{1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600}}),
+		hosts: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_host_seconds",
+			Help:    "From the record of a fencing until nothing was left to do, as this supervisor has seen both.",
+			Buckets: []float64{10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200}}),
+		writes: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_record_writes_total",
+			Help: "Writes of records by this supervisor, by what became of them: done, conflict (somebody else was first), failed."}, []string{"outcome"}),
+		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "nova_evac_api_request_seconds",
+			Help:    "Requests to OpenStack, by method and by the answer's code; 0: there was none.",
+			Buckets: []float64{.01, .03, .1, .3, 1, 3, 10, 30, 75}}, []string{"method", "code"}),
+	}
+	build := prometheus.NewGauge(prometheus.GaugeOpts{Name: "nova_evac_build_info", Help: "1, with the version.",
+		ConstLabels: prometheus.Labels{"version": version}})
+	build.Set(1)
+	for _, name := range countedEvents {
+		m.events.WithLabelValues(string(name))
+	}
+	for _, outcome := range []string{"done", "conflict", "failed"} {
+		m.writes.WithLabelValues(outcome)
+	}
+	m.registry.MustRegister(m.events, m.rebuilds, m.hosts, m.writes, m.requests, build,
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return m
+}
+
+// countedEvents have a counter each, which stands at 0 before the first event.
+var countedEvents = []event.Name{
+	event.Fenced, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
+	event.Returning, event.Gone, event.Unfenced, event.Unprotected,
+	event.Sent, event.Failed, event.Doubtful, event.Skipped, event.Left,
+}
+
+// watch registers the gauges that each scrape reads from s.
+func (m *Metrics) watch(s Source) { m.registry.MustRegister(stateCollector{s}) }
+
+// ObserveRequest records the duration of a request to OpenStack. code is 0 if there was no response.
+func (m *Metrics) ObserveRequest(method string, code int, took time.Duration) {
+	m.requests.WithLabelValues(method, strconv.Itoa(code)).Observe(took.Seconds())
+}
+
+// ObserveEvent counts an event, unless it predates the supervisor. It is a sink for an event.Observer.
+func (m *Metrics) ObserveEvent(e event.Event) {
+	if e.Late {
+		return
+	}
+	m.events.WithLabelValues(string(e.Name)).Inc()
+	switch {
+	case e.Name == event.Claimed && e.Before != "":
+		m.events.WithLabelValues(string(event.TakenOver)).Inc()
+	case e.Name == event.Left && e.Took > 0:
+		m.rebuilds.Observe(e.Took.Seconds())
+	case e.Name == event.Evacuated && e.Took > 0:
+		m.hosts.Observe(e.Took.Seconds())
+	}
+}
+
+// CountWrites wraps a record store, and counts each write by its outcome.
+func (m *Metrics) CountWrites(to cib.Records) cib.Records { return countingStore{to, m} }
+
+type countingStore struct {
+	cib.Records
+	m *Metrics
+}
+
+// count counts a write by its error, and returns the error.
+func (c countingStore) count(err error) error {
+	outcome := "done"
+	switch {
+	case errors.Is(err, cib.ErrConflict) || errors.Is(err, cib.ErrExists):
+		outcome = "conflict"
+	case err != nil:
+		outcome = "failed"
+	}
+	c.m.writes.WithLabelValues(outcome).Inc()
+	return err
+}
+
+func (c countingStore) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
+	stored, err := c.Records.Create(ctx, r)
+	return stored, c.count(err)
+}
+
+func (c countingStore) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+	stored, err := c.Records.Replace(ctx, old, r)
+	return stored, c.count(err)
+}
+
+func (c countingStore) Delete(ctx context.Context, old cib.Stored) error {
+	return c.count(c.Records.Delete(ctx, old))
+}

@@ -1,0 +1,97 @@
+package metrics
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// Source provides the state that each scrape reads. *supervisor.Supervisor implements it.
+type Source interface {
+	// Status returns the state of all hosts.
+	Status() []status.Host
+	// Healthy returns an error if the supervisor's main loop is stuck.
+	Healthy() error
+	// Degraded returns why the running supervisor cannot evacuate, or "" if it can.
+	Degraded() string
+}
+
+// phases are all phases of a host. Each has a metric, also if no host is in it.
+var phases = []record.Phase{
+	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
+	status.Unprotected,
+}
+
+var (
+	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
+		"Hosts on record, by phase. All controllers show the same.", []string{"phase"}, nil)
+	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
+		"Instances of a host on record: total, and of them done, failed (tried again) and skipped (left with a reason).",
+		[]string{"host", "outcome"}, nil)
+	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
+		"When a host on record was fenced, in seconds since 1970 by the clock that recorded it.",
+		[]string{"host", "phase"}, nil)
+	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
+		"1 while an unfinished host waits for something that nova-evac status names, else 0.", []string{"host"}, nil)
+	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
+		"1 while a person has to act for a host on record, else 0: nova-evac status says how.", []string{"host"}, nil)
+	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
+		"Instances of a host that the cluster has lost or fenced, and that has no record. Where there is no such host, there is no such metric.", []string{"host", "node", "cause"}, nil)
+	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
+		"1 for a host that would not be evacuated under the cluster's configuration; * is every host. Otherwise there is no such metric.", []string{"host", "cause"}, nil)
+	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
+		"1 for the controller that carries the evacuation of a host.", []string{"host", "owner"}, nil)
+	degradedDesc = prometheus.NewDesc("nova_evac_degraded",
+		"1 while the supervisor runs and can evacuate nothing, since Keystone refuses its login, else 0.", nil, nil)
+	healthyDesc = prometheus.NewDesc("nova_evac_healthy",
+		"1 while the supervisor's loop comes round, as its monitor sees it, else 0.", nil, nil)
+)
+
+// stateCollector is a prometheus.Collector of a supervisor's current state.
+type stateCollector struct{ Source }
+
+// Describe describes nothing, which prometheus.Collector allows.
+func (stateCollector) Describe(chan<- *prometheus.Desc) {}
+
+func (w stateCollector) Collect(to chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		for n, label := range labels { // a records file may be edited in Latin-1
+			labels[n] = strings.ToValidUTF8(label, "\ufffd")
+		}
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	is := map[bool]float64{true: 1}
+	gauge(healthyDesc, is[w.Healthy() == nil])
+	gauge(degradedDesc, is[w.Degraded() != ""])
+	count := map[record.Phase]int{}
+	for _, h := range w.Status() {
+		count[h.Phase]++
+		if h.Phase == status.Unprotected {
+			gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
+			continue
+		}
+		if h.Phase == status.Unfenced {
+			gauge(unfencedDesc, float64(h.Total), h.Host, cmp.Or(h.Node, h.Host), string(h.Cause))
+			continue // it was not fenced, and nobody evacuates it
+		}
+		for outcome, n := range map[string]int{"total": h.Total, "done": h.Done, "failed": h.Failed, "skipped": h.Skipped} {
+			gauge(instancesDesc, float64(n), h.Host, outcome)
+		}
+		if !h.Since.IsZero() {
+			gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
+		}
+		gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
+		gauge(needsDesc, is[h.NeedsOperator(time.Now())], h.Host)
+		if h.Owner != "" {
+			gauge(ownedDesc, 1, h.Host, h.Owner)
+		}
+	}
+	for _, phase := range phases {
+		gauge(hostsDesc, float64(count[phase]), string(phase))
+	}
+}
