@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -202,7 +203,7 @@ func (conn connections) superviseHere(c *cli.Context, hosts []string,
 	if err != nil {
 		return nil, nil, err
 	}
-	log, flush := newLog(lines, conn.cfg.Verbose)
+	log, flush := daemon.NewLogger(lines, conn.cfg.Verbose)
 	if !conn.cfg.Verbose {
 		log.SetLevel(logrus.WarnLevel)
 	}
@@ -242,7 +243,7 @@ func announceShell(ctx context.Context, members supervisor.Membership,
 	if err := makeStateDir(stateDir); err != nil {
 		return "", "", nil, err
 	}
-	p, err = cluster.Announce(stateDir, shellPresence)
+	p, err = cluster.Announce(stateDir, daemon.ShellPresence)
 	return record.ShellOwner(node), stateDir, p, err
 }
 

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"fmt"
@@ -6,7 +6,6 @@ import (
 	"log/syslog"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -17,13 +16,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// newLog makes a logger that writes to out and never waits for it. flush waits until all lines
-// are written, for flushTime at most.
-func newLog(out io.Writer, verbose bool) (log *logrus.Logger, flush func()) {
+// NewLogger returns a logger that never blocks on out: if out stalls, lines are dropped and counted. flush waits
+// until all lines are written, for one second at most.
+func NewLogger(out io.Writer, verbose bool) (log *logrus.Logger, flush func()) {
 	log = logrus.New()
 	log.SetFormatter(&logrus.TextFormatter{DisableColors: true, FullTimestamp: true})
 	log.SetLevel(level(verbose))
-	lines := newBacklog(func(lost int64) {
+	lines := newOutputQueue(func(lost int64) {
 		fmt.Fprintf(out, "time=%q level=warning msg=\"%d lines of the log were lost: it took no more\"\n",
 			time.Now().Format(time.RFC3339), lost)
 	})
@@ -35,6 +34,21 @@ func newLog(out io.Writer, verbose bool) (log *logrus.Logger, flush func()) {
 	return log, lines.flush
 }
 
+// OpenLog returns the log of a supervisor process, which goes to standard error and to syslog and follows logrotate.
+// Until closeLog is called, SIGHUP reopens the log file instead of ending the process.
+func OpenLog(verbose bool) (log *logrus.Entry, closeLog func()) {
+	logger, flush := NewLogger(newLogFile(), verbose)
+	system := newSyslogHook()
+	logger.AddHook(system)
+	log = logrus.NewEntry(logger)
+	stop := onSIGHUP(func() { log.Info("SIGHUP: the log continues in this file") })
+	return log, func() {
+		stop()
+		system.lines.flush()
+		flush()
+	}
+}
+
 func level(verbose bool) logrus.Level {
 	if verbose {
 		return logrus.DebugLevel
@@ -42,7 +56,7 @@ func level(verbose bool) logrus.Level {
 	return logrus.InfoLevel
 }
 
-// setVerbose changes what a logger in use writes, and logs that.
+// setVerbose changes the level of a logger in use, and logs the change.
 func setVerbose(log *logrus.Logger, verbose bool) {
 	if log.GetLevel() == level(verbose) {
 		return
@@ -55,68 +69,15 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
-// backlog does small jobs of output in order, in a goroutine of its own. A full disk, a pipe
-// that nobody reads, or a syslog that hangs stops that goroutine, and nothing else: jobs that
-// find the backlog full are dropped, and counted.
-type backlog struct {
-	jobs chan func()
-	lost atomic.Int64
+// syslogHook copies a logger's lines to syslog without blocking. If there is no syslog, it does nothing.
+type syslogHook struct {
+	lines *outputQueue
+	hook  *logsyslog.SyslogHook // used in the outputQueue only
 }
 
-const (
-	// backlogSize is how many lines wait for an output: a megabyte at most.
-	backlogSize = 1000
-	// flushTime bounds the wait for the output at the end.
-	flushTime = time.Second
-)
-
-// newBacklog makes a backlog. After it has lost jobs, it calls report with their number, before it does the next job.
-func newBacklog(report func(lost int64)) *backlog {
-	b := &backlog{jobs: make(chan func(), backlogSize)}
-	go func() {
-		for job := range b.jobs {
-			if lost := b.lost.Swap(0); lost > 0 {
-				report(lost)
-			}
-			job()
-		}
-	}()
-	return b
-}
-
-func (b *backlog) add(job func()) {
-	select {
-	case b.jobs <- job:
-	default:
-		b.lost.Add(1)
-	}
-}
-
-// flush waits until everything is done that was added before, or for flushTime.
-func (b *backlog) flush() {
-	done := make(chan struct{})
-	enough := time.After(flushTime)
-	select {
-	case b.jobs <- func() { close(done) }:
-	case <-enough:
-		return
-	}
-	select {
-	case <-done:
-	case <-enough:
-	}
-}
-
-// toSyslog sends a logger's lines to syslog, too, and never waits for it. Without syslog, the
-// log file has every line all the same.
-type toSyslog struct {
-	lines *backlog
-	hook  *logsyslog.SyslogHook // used in the backlog only
-}
-
-func newToSyslog() *toSyslog {
-	t := &toSyslog{}
-	t.lines = newBacklog(func(lost int64) {
+func newSyslogHook() *syslogHook {
+	t := &syslogHook{}
+	t.lines = newOutputQueue(func(lost int64) {
 		if t.hook != nil {
 			_ = t.hook.Writer.Warning(fmt.Sprintf("%d lines were lost: syslog took no more", lost))
 		}
@@ -129,9 +90,9 @@ func newToSyslog() *toSyslog {
 	return t
 }
 
-func (*toSyslog) Levels() []logrus.Level { return logrus.AllLevels }
+func (*syslogHook) Levels() []logrus.Level { return logrus.AllLevels }
 
-func (t *toSyslog) Fire(entry *logrus.Entry) error {
+func (t *syslogHook) Fire(entry *logrus.Entry) error {
 	line := entry.Dup() // logrus reuses the entry
 	line.Level, line.Message = entry.Level, entry.Message
 	t.lines.add(func() {

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"context"
@@ -10,27 +10,26 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/event"
 )
 
-// events makes an event of each change that a supervisor sees. The journal that `report` reads, the log, systemd's
-// journal and the webhook get it. The supervisor waits for none of them.
-type events struct {
+// eventSinks delivers a supervisor's events to the journal that `report` reads, the log, systemd's journal and the
+// webhook. None of them blocks the supervisor.
+type eventSinks struct {
 	*event.Observer
-	journal, systemd *backlog
+	journal, systemd *outputQueue
 	webhook          *event.Webhook // nil if none is configured
 }
 
-// newEvents makes the events of a node's supervisor. first reports whether that is the
-// first by name of the live supervisors.
-func newEvents(cfg config.Config, node, stateDir string, first func(context.Context) (bool, error),
-	log *logrus.Entry) *events {
+// newEventSinks connects the sinks. first reports whether this supervisor is the first, by name, of those that run.
+func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventSinks {
+	cfg, stateDir, log := d.Config, d.StateDir, d.Supervisor.Log
 	write := journalWriter(stateDir, log)
-	e := &events{
-		journal: newBacklog(func(lost int64) {
-			write(event.Event{Time: time.Now().UTC(), Machine: machine(), Name: event.Lost, Lost: lost})
+	e := &eventSinks{
+		journal: newOutputQueue(func(lost int64) {
+			write(event.Event{Time: time.Now().UTC(), Machine: d.Supervisor.Machine, Name: event.Lost, Lost: lost})
 		}),
-		systemd: newBacklog(func(int64) {}), // the log has the lost events, too
+		systemd: newOutputQueue(func(int64) {}), // the log has the lost events, too
 	}
 	if cfg.Webhook != "" {
-		to := event.Receiver{URL: cfg.Webhook, First: first, Agent: userAgent("supervisor " + node), Log: log}
+		to := event.Receiver{URL: cfg.Webhook, First: first, Agent: d.Config.Nova.UserAgent, Log: log}
 		if cfg.WebhookSecretFile != "" {
 			to.Secret = func() (string, error) {
 				secret, _, err := config.ReadSecret("webhook_secret_file", cfg.WebhookSecretFile)
@@ -40,7 +39,7 @@ func newEvents(cfg config.Config, node, stateDir string, first func(context.Cont
 		e.webhook = event.NewWebhook(to)
 	}
 	var notifications event.Notifications
-	e.Observer = &event.Observer{Machine: machine(), Now: time.Now, Sinks: []func(event.Event){
+	e.Observer = &event.Observer{Machine: d.Supervisor.Machine, Now: time.Now, Sinks: []func(event.Event){
 		func(seen event.Event) { e.journal.add(func() { write(seen) }) },
 		func(seen event.Event) { logInstance(seen, log) },
 		func(seen event.Event) {
@@ -57,8 +56,8 @@ func newEvents(cfg config.Config, node, stateDir string, first func(context.Cont
 	return e
 }
 
-// flush waits until both journals have all events, for two flushTimes at most.
-func (e *events) flush() {
+// flush waits until both journals have all events, for two flushTimeouts at most.
+func (e *eventSinks) flush() {
 	e.journal.flush()
 	e.systemd.flush()
 }

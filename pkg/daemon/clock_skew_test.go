@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"testing"
@@ -7,9 +7,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-func TestAClockIsToldWhenItHasMoved(t *testing.T) {
+func TestSkewAttributeIgnoresJitter(t *testing.T) {
 	var now nova.Skew
-	text := clockText(func() nova.Skew { return now })
+	text := skewAttribute(func() nova.Skew { return now })
 	for _, step := range []struct {
 		least, most time.Duration
 		want        string

@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"bytes"
@@ -30,10 +30,10 @@ func (s *stuck) Write(p []byte) (int, error) {
 
 func TestALogThatTakesNothingStopsNobody(t *testing.T) {
 	out := &stuck{goes: make(chan struct{}), reached: make(chan struct{})}
-	log, flush := newLog(out, false)
+	log, flush := NewLogger(out, false)
 	log.Info("the first")
 	<-out.reached
-	for range backlogSize + 7 { // a logger that waits for its output would hang here
+	for range queueSize + 7 { // a logger that waits for its output would hang here
 		log.Info("another one")
 	}
 	close(out.goes)
@@ -42,8 +42,8 @@ func TestALogThatTakesNothingStopsNobody(t *testing.T) {
 	out.mu.Lock()
 	defer out.mu.Unlock()
 	text := out.text.String()
-	if n := strings.Count(text, "another one"); n != backlogSize {
-		t.Errorf("%d lines are there, expected %d", n, backlogSize)
+	if n := strings.Count(text, "another one"); n != queueSize {
+		t.Errorf("%d lines are there, expected %d", n, queueSize)
 	}
 	if !strings.Contains(text, `msg="7 lines of the log were lost`) && !strings.Contains(text, `msg="8 lines of the log were lost`) {
 		t.Errorf("it does not say how many lines were lost: %q", text[max(0, len(text)-300):])
@@ -52,7 +52,7 @@ func TestALogThatTakesNothingStopsNobody(t *testing.T) {
 
 func TestALogThatStaysStuckDelaysTheEndByAMomentOnly(t *testing.T) {
 	out := &stuck{goes: make(chan struct{}), reached: make(chan struct{})}
-	log, flush := newLog(out, false)
+	log, flush := NewLogger(out, false)
 	log.Info("the only one")
 	flush() // it returns although the output is stuck
 	close(out.goes)
@@ -60,7 +60,7 @@ func TestALogThatStaysStuckDelaysTheEndByAMomentOnly(t *testing.T) {
 
 func TestLinesKeepTheirOrderAndText(t *testing.T) {
 	read, write := io.Pipe()
-	log, flush := newLog(write, true)
+	log, flush := NewLogger(write, true)
 	go func() {
 		for _, text := range []string{"one", "two", "three"} {
 			log.WithFields(logrus.Fields{"host": text}).Debug(text)
