@@ -55,7 +55,7 @@ func runFence(ctx context.Context, as agents.Agent, args []string) int {
 func runPatience(ctx context.Context, args []string) int {
 	agent := fence.Patience{
 		Protocol: fenceProtocol(agents.Patience),
-		CIB:      readCIB, Records: cib.Pacemaker{}.Query,
+		CIB:      cluster.ReadCIB, Records: cib.Pacemaker{}.Query,
 		Answer: cluster.NewPower(time.Now).Probe, Wanted: cluster.Pacemaker{}.Wanted,
 		Note: func(ctx context.Context, node, text string) error {
 			return cluster.Attribute(fence.AskingAttribute).Set(ctx, fence.AskingKey(node), text)

@@ -186,11 +186,11 @@ func (u credentials) login(ctx context.Context) (*nova.Client, check.Credentials
 
 func askCluster(ctx context.Context) (check.Cluster, error) {
 	var asked check.Cluster
-	text, err := readCIB(ctx)
+	text, err := cluster.ReadCIB(ctx)
 	if err != nil {
 		return asked, err
 	}
-	if asked.Config, err = clusterConfig(ctx, text); err != nil {
+	if asked.Config, err = cluster.ParseWithFenceActions(ctx, text); err != nil {
 		return asked, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
 	}
 	for n := range asked.Config.Primitives {

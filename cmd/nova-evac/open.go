@@ -12,7 +12,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -123,25 +122,13 @@ func openBackend(path string) (backend, error) {
 }
 
 func nodeOf(ctx context.Context, names ...string) (string, error) {
-	c, err := clusterConfiguration(ctx)
+	c, err := cluster.ReadConfig(ctx)
 	return hostname.NodeIn(c, names...), err
 }
 
 func coverage(ctx context.Context) (cluster.Coverage, error) {
-	c, err := clusterConfiguration(ctx)
+	c, err := cluster.ReadConfig(ctx)
 	return cluster.CoverageOf(c), err
-}
-
-func clusterConfiguration(ctx context.Context) (cibconfig.Config, error) {
-	text, err := readCIB(ctx)
-	if err != nil {
-		return cibconfig.Config{}, err
-	}
-	c, err := cibconfig.Parse(text)
-	if err != nil {
-		return c, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
-	}
-	return c, nil
 }
 
 // sources are where a command's configuration comes from.
@@ -155,7 +142,7 @@ func sources(c *cli.Context) config.Sources {
 
 // clusterResource reads the parameters of the cluster's own nova-evacuate resource.
 func clusterResource(ctx context.Context) (map[string]string, error) {
-	c, err := clusterConfiguration(ctx)
+	c, err := cluster.ReadConfig(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func olderSupervisors(ctx context.Context) []string {
 		func(node string) bool { return view.Supervisors[node] && told[node] == "" }) {
 		return nil
 	}
-	config, err := clusterConfiguration(ctx)
+	config, err := cluster.ReadConfig(ctx)
 	if err != nil {
 		return nil
 	}

@@ -1,0 +1,267 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/check"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/setup"
+)
+
+// forPatch is the value of --for that prints a patch of the CIB instead of commands.
+const forPatch = "patch"
+
+func setupCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "setup",
+		Usage: "configure this cluster for nova-evac, or print what it needs",
+		Description: "" +
+			"Reads the cluster's configuration and Nova's hosts, and prints what the cluster needs, and why: commands of\n" +
+			"crmsh or pcs, or a patch of the CIB. It changes nothing without --apply, and names what you have to decide.\n" +
+			"Exit codes: 0 done, or nothing to do; 1 you have something to do; 2 misuse; 3 with --diff, something is\n" +
+			"missing; 4 Nova does not answer; 5 the CIB does not answer, or somebody changed it meanwhile.",
+		Flags: append(parameterFlags(config.Login, "domain"),
+			&cli.StringFlag{
+				Name:  "for",
+				Usage: "write for this `TOOL`: crmsh, pcs or patch (default: the one that is installed)",
+			},
+			&cli.BoolFlag{Name: "diff", Usage: "print only what is missing", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "apply", Usage: "configure the cluster: check, show, ask, write", DisableDefaultText: true},
+			&cli.StringFlag{Name: "undo", Usage: "undo what --apply has done; it has named this `FILE`"},
+			&cli.StringFlag{
+				Name:  "save",
+				Usage: "the `FILE` in which --apply saves how to undo it (default: one in " + setup.UndoDir + ")",
+			},
+			&cli.BoolFlag{
+				Name: "patience",
+				Usage: "have hosts that fall silent together asked for 90 s before their power is cut, " +
+					"as a switch may be rebooting",
+				DisableDefaultText: true,
+			},
+			&cli.StringSliceFlag{
+				Name:  "host-map",
+				Usage: "`NODE=HOST`: Nova's name of a node; NODE= where it is no compute host",
+			},
+			yesFlag),
+		Action: func(c *cli.Context) error {
+			if err := checkSetup(c); err != nil {
+				return err
+			}
+			applier, err := setup.NewApplier()
+			if err != nil {
+				return err
+			}
+			defer applier.Close()
+			s := clusterSetup{c, c.Context, applier}
+			if applier.Writing = c.Bool("apply") || c.IsSet("undo"); applier.Writing {
+				applier.Note = func(text string) { s.note("%s", text) }
+			}
+			if c.IsSet("undo") {
+				return s.undo(c.String("undo"))
+			}
+			text, err := cluster.ReadCIB(c.Context)
+			if err != nil {
+				return err
+			}
+			in, err := s.input(text)
+			if err != nil {
+				return err
+			}
+			plan := setup.New(in)
+			made, err := applier.Prepare(c.Context, text, in, &plan)
+			for _, text := range plan.Notes {
+				s.note("%s", text)
+			}
+			for _, p := range plan.Problems {
+				fmt.Fprintf(c.App.ErrWriter, "nova-evac: you have to do this: %s\n", p.Text)
+			}
+			if err != nil {
+				return err
+			}
+			if plan.Blocked() {
+				return refused("nothing was set up: solve the problems above first")
+			}
+			switch missing := plan.Missing(); {
+			case len(missing) == 0 && (c.Bool("apply") || c.Bool("diff")):
+				if len(plan.Problems) == 0 {
+					fmt.Fprintln(c.App.Writer, "nothing to do")
+				}
+			case c.Bool("apply"):
+				err = s.apply(made, in, plan)
+			case c.Bool("diff"):
+				if err = s.print(text, missing); err == nil && len(plan.Problems) == 0 {
+					return &exit{code: exitNotYet}
+				}
+			default:
+				err = s.print(text, plan.Steps)
+			}
+			if err == nil && len(plan.Problems) > 0 {
+				err = refused("something is left for you to do, as named above; then run this again")
+			}
+			return err
+		},
+	}
+}
+
+// checkSetup refuses options that do not go together.
+func checkSetup(c *cli.Context) error {
+	tool := c.String("for")
+	switch {
+	case c.Args().Present():
+		return misuse("setup: %q: it takes options only; it is for all compute hosts of the cluster", c.Args().First())
+	case c.IsSet("for") && !slices.Contains([]string{string(setup.Crmsh), string(setup.Pcs), forPatch}, tool):
+		return misuse("setup: --for %s: it can be crmsh, pcs or patch", tool)
+	case c.Bool("apply") && (c.IsSet("for") || c.Bool("diff")):
+		return misuse("setup: --apply writes to the cluster and prints nothing for a tool: leave out --for and --diff")
+	case c.IsSet("undo") && (c.Bool("apply") || c.Bool("diff") || c.IsSet("for")):
+		return misuse("setup: --undo stands alone: leave out --apply, --diff and --for")
+	case c.IsSet("save") && !c.Bool("apply"):
+		return misuse("setup: --save is for --apply")
+	}
+	return nil
+}
+
+// clusterSetup is one run of the command setup.
+type clusterSetup struct {
+	*cli.Context
+	ctx     context.Context
+	applier *setup.Applier
+}
+
+// input gathers the facts for a plan.
+func (s clusterSetup) input(text []byte) (setup.Input, error) {
+	in := setup.Input{Patience: s.Bool("patience")}
+	var err error
+	if in.Cluster, err = cluster.ParseWithFenceActions(s.ctx, text); err != nil {
+		return in, err
+	}
+	if in.HostMap, err = hostMapFlag(s.StringSlice("host-map")); err != nil {
+		return in, err
+	}
+	cfg, err := load(s.Context)
+	if err != nil {
+		return in, err
+	}
+	client, err := connect(cfg, "shell")
+	if err != nil {
+		return in, err
+	}
+	if in.Services, err = client.Services(s.ctx); err != nil {
+		return in, fmt.Errorf("%w -> %s", err, check.Advice(err))
+	}
+	hypervisors, err := client.Hypervisors(s.ctx)
+	if err != nil {
+		s.note("Nova did not say which hosts are for Ironic, whose machines are not evacuated (%v). "+
+			"Name them with --host-map NODE=", err)
+	}
+	in.Services = nova.WithoutIronic(in.Services, hypervisors)
+	in.Domain = cfg.Supervisor.Domain
+	var named []config.Named
+	named, in.Lacking = config.ForAgents(sources(s.Context))
+	if in.Lacking == nil && cfg.Cloud != "" {
+		if _, _, err := config.Load(config.Sources{Given: map[string]string{"cloud": cfg.Cloud}}); err != nil {
+			in.Lacking = fmt.Errorf("the agents read credentials from /etc/openstack only: "+
+				"copy clouds.yaml there on every controller: %w", err)
+		}
+	}
+	for _, p := range named {
+		in.Parameters = append(in.Parameters, setup.Pair(p))
+	}
+	return in, nil
+}
+
+func hostMapFlag(values []string) (map[string]string, error) {
+	hosts := map[string]string{}
+	for _, value := range values {
+		node, host, ok := strings.Cut(value, "=")
+		if _, twice := hosts[node]; !ok || node == "" || twice {
+			return nil, misuse("setup: --host-map %s: give NODE=HOST, each node once", value)
+		}
+		hosts[node] = host
+	}
+	return hosts, nil
+}
+
+func (s clusterSetup) note(format string, args ...any) {
+	fmt.Fprintf(s.App.ErrWriter, "nova-evac: note: "+format+"\n", args...)
+}
+
+func (s clusterSetup) print(text []byte, steps []setup.Step) error {
+	tool := cmp.Or(s.String("for"), installedTool())
+	if tool != forPatch {
+		_, err := io.WriteString(s.App.Writer, setup.Script(setup.Tool(tool), steps))
+		return err
+	}
+	patch, err := setup.NewPatch(text, setup.Proposal{Steps: steps}.Missing())
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(s.App.Writer, patch.Text())
+	return err
+}
+
+// installedTool returns the value of --for that fits this machine: crmsh or pcs if it is installed, else a patch.
+func installedTool() string {
+	if _, err := exec.LookPath("crm"); err == nil {
+		return string(setup.Crmsh)
+	}
+	if _, err := exec.LookPath("pcs"); err == nil {
+		return string(setup.Pcs)
+	}
+	return forPatch
+}
+
+// apply shows the missing steps, asks for confirmation, and writes them.
+func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Proposal) error {
+	if err := made.Verify(s.ctx, in, plan); err != nil {
+		return err
+	}
+	fmt.Fprint(s.App.Writer, setup.Changes(plan.Missing()))
+	if err := confirm(s.Context); err != nil {
+		return err
+	}
+	file, err := s.applier.Apply(s.ctx, made, s.String("save"))
+	if err != nil {
+		return err
+	}
+	if os.Getenv("CIB_file") == "" { // nothing runs in a file
+		fmt.Fprintln(s.App.Writer, "written; waiting for the resources to start")
+		err = plan.WaitUntilStarted(s.ctx)
+	}
+	fmt.Fprintf(s.App.Writer, "done; 'nova-evac setup --undo %s' undoes it\n", file)
+	return err
+}
+
+// undo shows what an undo file reverts, asks for confirmation, and writes it.
+func (s clusterSetup) undo(file string) error {
+	patch, err := s.applier.PrepareUndo(s.ctx, file)
+	if bad, is := errors.AsType[*setup.UndoFileError](err); is {
+		return misuse("setup: --undo %w", bad)
+	}
+	if err != nil {
+		return err
+	}
+	for _, line := range patch.What() {
+		fmt.Fprintln(s.App.Writer, line)
+	}
+	if err := confirm(s.Context); err != nil {
+		return err
+	}
+	if err := s.applier.Write(s.ctx, patch); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.App.Writer, "undone")
+	return nil
+}

@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+)
+
+// ReadCIB returns the whole CIB. Do not print it: it may hold passwords.
+func ReadCIB(ctx context.Context) ([]byte, error) {
+	out, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--query")
+	if err != nil {
+		return nil, fmt.Errorf("%w: read its configuration: %w", ErrUnavailable, err)
+	}
+	return out, nil
+}
+
+// ParseWithFenceActions parses a CIB, and asks its fence agents which actions they offer.
+func ParseWithFenceActions(ctx context.Context, text []byte) (cibconfig.Config, error) {
+	c, err := cibconfig.Parse(text)
+	if err != nil {
+		return c, err
+	}
+	var types []string
+	for _, p := range c.Primitives {
+		if p.Fences() {
+			types = append(types, p.Type)
+		}
+	}
+	c.FenceActions = Pacemaker{}.FenceActions(ctx, types)
+	return c, nil
+}
+
+// ReadConfig reads and parses the cluster's configuration. Its errors wrap ErrUnavailable.
+func ReadConfig(ctx context.Context) (cibconfig.Config, error) {
+	text, err := ReadCIB(ctx)
+	if err != nil {
+		return cibconfig.Config{}, err
+	}
+	c, err := cibconfig.Parse(text)
+	if err != nil {
+		return c, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return c, nil
+}

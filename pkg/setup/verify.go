@@ -1,0 +1,166 @@
+package setup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+)
+
+// errInvalidResult means that crm_verify finds a fault in the patched configuration that the current one lacks.
+var errInvalidResult = errors.New("the configuration would be wrong")
+
+// Prepared is the patch that makes the missing steps, and the cluster's configuration after it.
+type Prepared struct {
+	patch   Patch
+	cluster cibconfig.Config
+}
+
+// Prepare makes the patch of the missing steps, and has Pacemaker simulate the death of hosts with it. That may add
+// problems to the plan. If Pacemaker cannot check the configuration, Prepare fails if a.Writing is
+// set and steps are missing; otherwise it adds a note.
+func (a *Applier) Prepare(ctx context.Context, text []byte, in Input, plan *Proposal) (made Prepared, err error) {
+	if plan.Blocked() {
+		return made, nil
+	}
+	made, text, err = a.patched(ctx, text, in, plan.Missing())
+	switch {
+	case err == nil:
+		err = a.simulate(ctx, text, made.cluster, plan)
+	case errors.Is(err, errInvalidResult), a.Writing && len(plan.Missing()) > 0:
+		return made, fmt.Errorf("nothing was written: %w", err)
+	}
+	if err != nil && ctx.Err() == nil {
+		plan.Notes = append(plan.Notes, fmt.Sprintf("Pacemaker has not tested what it would do with a dead host: %v", err))
+		err = nil
+	}
+	return made, err
+}
+
+// patched makes the patch of steps, and returns the CIB after it.
+func (a *Applier) patched(
+	ctx context.Context, text []byte, in Input, steps []Step,
+) (made Prepared, after []byte, err error) {
+	if made.patch, err = NewPatch(text, steps); err != nil {
+		return made, nil, err
+	}
+	if !made.patch.Empty() {
+		if text, err = a.dryRun(ctx, text, made.patch); err != nil {
+			return made, nil, err
+		}
+	}
+	made.cluster, err = cibconfig.Parse(text)
+	made.cluster.FenceActions = in.Cluster.FenceActions
+	return made, text, err
+}
+
+// simulate has Pacemaker show what it would do with a CIB when a host dies.
+func (a *Applier) simulate(ctx context.Context, text []byte, config cibconfig.Config, plan *Proposal) error {
+	var remotes []string
+	for _, r := range config.Remotes() {
+		remotes = append(remotes, r.Name)
+	}
+	text, err := ForSimulation(text, remotes)
+	if err != nil {
+		return err
+	}
+	start, err := a.tempFile("cib.xml", string(text))
+	if err != nil {
+		return err
+	}
+	up, then := filepath.Join(a.dir, "up.xml"), filepath.Join(a.dir, "then.xml")
+	return plan.Try(config, func(events ...string) (cluster.Simulation, error) {
+		if len(events) > 0 {
+			return cluster.Pacemaker{}.Simulate(ctx, up, then, events...)
+		}
+		for _, name := range config.Members() {
+			events = append(events, "--node-up="+name)
+		}
+		return cluster.Pacemaker{}.Simulate(ctx, start, up, events...)
+	})
+}
+
+// Verify returns an error if applying p would leave the cluster incomplete: an agent is not installed on this node,
+// or a step of the plan would still be missing.
+func (p Prepared) Verify(ctx context.Context, in Input, plan Proposal) error {
+	if err := findAgents(ctx, plan.Missing()); err != nil {
+		return err
+	}
+	in.Cluster = p.cluster
+	if missing := New(in).Missing(); len(missing) > 0 {
+		return fmt.Errorf("nothing was written: with its own patch the cluster would still lack %s; "+
+			"'nova-evac setup --diff' prints what to do by hand", missing[0].Change.What())
+	}
+	return nil
+}
+
+// findAgents fails if Pacemaker does not find an agent of a new resource on this controller. If the hook was missing,
+// its fencing levels would fail, and no host would be fenced any more.
+func findAgents(ctx context.Context, steps []Step) error {
+	for _, agent := range NewAgents(steps) {
+		if _, _, err := pacemaker.Run(ctx, 0, "crm_resource", "--show-metadata", agent); err != nil {
+			return fmt.Errorf("nothing was written: Pacemaker does not find the agent %s here: "+
+				"install it on every controller, as README.md has it, then run this again: %w", agent, err)
+		}
+	}
+	return nil
+}
+
+// dryRun applies a patch to a copy of the CIB, has Pacemaker check that copy, and returns it.
+func (a *Applier) dryRun(ctx context.Context, text []byte, patch Patch) ([]byte, error) {
+	before, err := a.tempFile("before.xml", string(text))
+	if err != nil {
+		return nil, err
+	}
+	diff, err := a.tempFile("patch.xml", patch.Text())
+	if err != nil {
+		return nil, err
+	}
+	patched, _, err := pacemaker.Run(ctx, 0, "crm_diff", "--original", before, "--patch", diff)
+	if err == nil && len(bytes.TrimSpace(patched)) == 0 {
+		err = errors.New("crm_diff printed nothing")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("try the patch: %w", err)
+	}
+	was, err := a.verify(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	is, err := a.verify(ctx, patched)
+	if err != nil {
+		return nil, err
+	}
+	for _, finding := range is {
+		if !slices.Contains(was, finding) {
+			return nil, fmt.Errorf("%w, as Pacemaker says: %s", errInvalidResult, finding)
+		}
+	}
+	if len(was) > 0 && a.Note != nil {
+		a.Note("Pacemaker already reports a fault in today's configuration (crm_verify -VV --live-check): " + was[0])
+	}
+	return patched, nil
+}
+
+// verify returns the faults that Pacemaker finds in a CIB's configuration.
+func (a *Applier) verify(ctx context.Context, text []byte) ([]string, error) {
+	text, err := ForVerification(text)
+	if err != nil {
+		return nil, err
+	}
+	file, err := a.tempFile("verify.xml", string(text))
+	if err != nil {
+		return nil, err
+	}
+	findings, err := pacemaker.Verify(ctx, file)
+	if err != nil {
+		return nil, fmt.Errorf("check the configuration: %w", err)
+	}
+	return findings, nil
+}
