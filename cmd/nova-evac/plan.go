@@ -54,10 +54,11 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	if err != nil {
 		return plan, err
 	}
-	if facts.Cloud.Services = answered(h.nova.Services(c.Context)); facts.Cloud.Services.Err == nil {
-		askRoom(c.Context, h.nova, facts.Cloud, settings.Policy.Rules)
+	services := &facts.Cloud.Services
+	if services.Answer, services.Err = h.nova.Services(c.Context); services.Err == nil {
+		facts.Cloud.QueryInventory(c.Context, h.nova, settings.Policy.Rules)
 	}
-	took, unknown := latestTimes(c.Context, h.nova)
+	took, unknown := check.EvacuationDurations(c.Context, h.nova)
 	plan = check.NewForecast(facts, host, foreseen, took)
 	if h.recorded {
 		plan.Notes = append(plan.Notes, already(h.record))

@@ -120,7 +120,7 @@ func cloudFacts(
 		return err
 	}
 	f.Latency = time.Since(asked)
-	askRoom(ctx, client, &cloud, settings.Policy.Rules)
+	cloud.QueryInventory(ctx, client, settings.Policy.Rules)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume
 	f.Instances = map[string][]nova.Server{}
@@ -163,7 +163,7 @@ func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, er
 	if given := spanOf(c, "rebuild-time"); given > 0 {
 		return given, given.String() + ", as --rebuild-time has it", nil
 	}
-	took, err := latestTimes(c.Context, client)
+	took, err := check.EvacuationDurations(c.Context, client)
 	if err != nil {
 		return 0, "", err
 	}

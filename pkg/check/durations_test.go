@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"context"
@@ -9,17 +9,17 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// toldEvacuations is a fake of Nova with some evacuations.
-type toldEvacuations struct {
+// fakeHistory is a fake of Nova with some evacuations.
+type fakeHistory struct {
 	records []nova.Migration
 	actions map[string]nova.EvacuateAction
 }
 
-func (n toldEvacuations) LatestEvacuations(context.Context, int) ([]nova.Migration, error) {
+func (n fakeHistory) LatestEvacuations(context.Context, int) ([]nova.Migration, error) {
 	return n.records, nil
 }
 
-func (n toldEvacuations) EvacuateActions(_ context.Context, id string, since time.Time) ([]nova.EvacuateAction, error) {
+func (n fakeHistory) EvacuateActions(_ context.Context, id string, since time.Time) ([]nova.EvacuateAction, error) {
 	a, found := n.actions[id]
 	if !found {
 		return nil, &nova.Error{Kind: nova.ErrNotFound}
@@ -30,10 +30,10 @@ func (n toldEvacuations) EvacuateActions(_ context.Context, id string, since tim
 	return []nova.EvacuateAction{a}, nil
 }
 
-func TestHowLongEvacuationsTook(t *testing.T) {
+func TestEvacuationDurations(t *testing.T) {
 	at := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	after := func(s int) time.Time { return at.Add(time.Duration(s) * time.Second) }
-	n := toldEvacuations{
+	n := fakeHistory{
 		records: []nova.Migration{
 			{Instance: "one that is done", Status: nova.StatusDone, Created: at, Updated: after(12)},
 			{Instance: "one that has failed", Status: nova.StatusFailed, Created: at, Updated: after(3)},
@@ -48,7 +48,7 @@ func TestHowLongEvacuationsTook(t *testing.T) {
 			"one that failed before its source was started": {Started: at, Finished: after(2), Failed: true},
 		},
 	}
-	took, err := latestTimes(context.Background(), n)
+	took, err := EvacuationDurations(context.Background(), n)
 	if want := []time.Duration{12 * time.Second, 21 * time.Second}; err != nil || !slices.Equal(took, want) {
 		t.Errorf("%v, %v, expected %v", took, err, want)
 	}

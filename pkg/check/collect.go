@@ -1,0 +1,181 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// Collector queries the records, the cluster and the cloud for the Facts of a check. It changes nothing.
+type Collector struct {
+	// Config is the command's configuration. ConfigErr is why it is not valid; the cloud is not queried then.
+	Config    config.Config
+	ConfigErr error
+	Records   interface {
+		cib.Records
+		cib.Disarmings
+	}
+	// InCluster is false if there is only a records file, and no Pacemaker to query.
+	InCluster bool
+	// Connect makes a client for the command's login, or for that of a resource.
+	Connect func(config.Config) (*nova.Client, error)
+	// AgentType returns the type of the agent that runs for a resource: nova-evac may be installed under the name
+	// of an older agent.
+	AgentType func(cibconfig.Primitive) string
+	// Machine is this machine's host name, and Version this program's version.
+	Machine, Version string
+}
+
+// Collect returns all facts that are available. unavailable is the first error of a source that provided none.
+func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error) {
+	facts = Facts{Now: time.Now(), Supervisor: c.Config.Supervisor, Version: c.Version}
+	var noRecords, noDisarmed, noCluster error
+	facts.Records, noRecords = c.Records.Query(ctx)
+	facts.Disarmed, noDisarmed = c.Records.Disarmed(ctx)
+	users := []login{{cfg: c.Config, err: c.ConfigErr, evacuates: true}}
+	if c.InCluster {
+		var asked Cluster
+		if asked, noCluster = c.queryCluster(ctx); noCluster == nil {
+			facts.Cluster = &asked
+			for _, p := range asked.Config.OfType("nova-evacuate") {
+				user := loginOf(p)
+				user.evacuates = true
+				users = append(users, user)
+				facts.Supervisor = user.cfg.Supervisor
+			}
+			for _, p := range asked.Config.OfType("fence_nova_evac") {
+				users = append(users, loginOf(p))
+			}
+		}
+	}
+	users = distinctLogins(users)
+	clients, accounts := make([]*nova.Client, len(users)), make([]Credentials, len(users))
+	for n, u := range users {
+		clients[n], accounts[n] = c.authenticate(ctx, u)
+	}
+	cloud := queryCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Rules)
+	// An operator may run the check as an administrator while the supervisors log in as another user.
+	listed := listedInstances(cloud)
+	for n, u := range users {
+		if account := &cloud.Accounts[n]; u.evacuates && account.Err == nil {
+			account.OtherProjects = clients[n].MayShowOtherProjects(ctx, listed)
+		}
+	}
+	facts.Cloud = &cloud
+	return facts, cmp.Or(c.ConfigErr, noRecords, noDisarmed, noCluster, accounts[0].Err)
+}
+
+// listedInstances returns the instances of all hosts, in the order of the hosts' names.
+func listedInstances(cloud Cloud) []nova.Server {
+	var all []nova.Server
+	for _, host := range slices.Sorted(maps.Keys(cloud.Instances)) {
+		all = append(all, cloud.Instances[host].Answer...)
+	}
+	return all
+}
+
+// login is a configuration with which the command, a resource or a fence device logs in.
+type login struct {
+	of  []string // the ids of the resources and devices with this login; none for the command
+	cfg config.Config
+	err error
+	// evacuates is false for the login of a fence device, which only forces hosts down.
+	evacuates bool
+}
+
+// loginOf returns the login of one of nova-evac's resources or fence devices.
+func loginOf(p cibconfig.Primitive) login {
+	given, secret := config.Revealed(p, config.SecretsDir)
+	if secret != nil {
+		given = p.Parameters // its other parameters still count
+	}
+	cfg, _, err := config.Load(config.Sources{Given: given})
+	return login{of: []string{p.ID}, cfg: cfg, err: cmp.Or(secret, errors.Join(err, cfg.Validate()))}
+}
+
+// distinctLogins returns each login once. The first one is the command's own.
+func distinctLogins(users []login) []login {
+	var all []login
+	for _, u := range users {
+		n := slices.IndexFunc(all, func(one login) bool {
+			return one.err == nil && u.err == nil && sameLogin(one.cfg.Nova, u.cfg.Nova)
+		})
+		if n >= 0 {
+			all[n].of = append(all[n].of, u.of...)
+			all[n].evacuates = all[n].evacuates || u.evacuates
+			continue
+		}
+		all = append(all, u)
+	}
+	return all
+}
+
+// sameLogin reports whether two options lead to the same cloud as the same user.
+func sameLogin(a, b nova.Options) bool {
+	for _, o := range []*nova.Options{&a, &b} {
+		o.Renew, o.Dial, o.Observe, o.Log = nil, nil, nil, nil
+	}
+	return reflect.DeepEqual(a, b)
+}
+
+// authenticate logs in, and asks Nova for its services, which every user of nova-evac has to see.
+func (c Collector) authenticate(ctx context.Context, u login) (*nova.Client, Credentials) {
+	a := Credentials{Of: strings.Join(u.of, ", "), Err: u.err}
+	if a.Err != nil {
+		return nil, a
+	}
+	var client *nova.Client
+	if client, a.Err = c.Connect(u.cfg); a.Err != nil {
+		return nil, a
+	}
+	if a.Roles, a.Err = client.Roles(ctx); a.Err == nil {
+		_, a.Err = client.Services(ctx)
+	}
+	return client, a
+}
+
+// queryCluster reads the configuration and the state of the cluster.
+func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
+	var asked Cluster
+	text, err := cluster.ReadCIB(ctx)
+	if err != nil {
+		return asked, err
+	}
+	if asked.Config, err = cluster.ParseWithFenceActions(ctx, text); err != nil {
+		return asked, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
+	}
+	for n := range asked.Config.Primitives {
+		p := &asked.Config.Primitives[n]
+		p.Type = c.AgentType(*p)
+	}
+	if asked.View, asked.Resources, err = (cluster.Pacemaker{}).Snapshot(ctx); err != nil {
+		return asked, err
+	}
+	asked.Unwritable = cib.Pacemaker{}.Try(ctx)
+	asked.Results = cluster.Results(asked.Config.Status)
+	if len(asked.Config.OfType(cibconfig.Patience)) > 0 {
+		placed, err := cluster.Pacemaker{}.Scores(ctx)
+		if err != nil {
+			return asked, err
+		}
+		asked.May = placed.May
+	}
+	if asked.Versions, err = cluster.Versions(ctx); err != nil {
+		return asked, err
+	}
+	asked.Clocks, err = cluster.Clocks(ctx)
+	delete(asked.Clocks, c.Machine) // queryCloud measures this machine's clock itself
+	return asked, err
+}
