@@ -196,7 +196,8 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 // very fencing and claim. If Masakari has overwritten the witness, nothing else tells of the fencing.
 func stillCurrent(r record.Record, service nova.Service) bool {
 	witness, fenced := service.FencingMarker()
-	if !fenced {
+	// While a host returns, forced_down may be cleared long before the host is enabled: see planForceUp.
+	if returning := witness.Gen > 0 && r.Phase == record.Returning; !fenced && !returning {
 		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
 	}
 	return witness.SameFencing(r.NovaMarker()) && (witness.Claim == "" || witness.Claim == r.Claim)
@@ -243,7 +244,7 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	if m.State != hostname.Unique {
 		return m.Err()
 	}
-	if !m.Service.ForcedDown || m.Service.DisabledReason != lost.reason {
+	if !m.Service.ForcedDown && lost.lastSeen == nil || m.Service.DisabledReason != lost.reason {
 		return errReturned
 	}
 	return nil

@@ -42,6 +42,21 @@ func TestStartWrapper(t *testing.T) {
 		}, train)
 	})
 
+	t.Run("the CIB loses the record after forced_down was cleared", func(t *testing.T) {
+		powered(t, 5, func(w *world, _ *hand) {
+			w.start("ctl1")
+			w.fence()
+			w.arrived(5)
+			w.until("forced up", func(r record.Record) bool { return !w.service().ForcedDown && r.Owner == "" })
+			time.Sleep(time.Second)
+			w.records.Restore(nil)
+			time.Sleep(5 * time.Minute)
+			if s := w.service(); !s.Up || !s.Enabled || w.record().Phase != "" {
+				w.Errorf("%+v, %+v", s, w.record())
+			}
+		}, train)
+	})
+
 	t.Run("a queued RPC message keeps the wrapper closed", func(t *testing.T) {
 		powered(t, 5, func(w *world, _ *hand) {
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
