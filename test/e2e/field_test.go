@@ -27,7 +27,11 @@ func TestConfigurationsOfTheField(t *testing.T) {
 				crmsh = path
 			}
 			c := upWith(t, lab.Options{Cloud: lab.Novasim, Remotes: 2, Config: crmsh})
-			c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "5s", "--resume-guests", "--instances", "compute-1=20"))
+			cloud := []string{"--rebuild-time", "5s", "--resume-guests", "--instances", "compute-1=20"}
+			if file == "tripleo.pcs.sh" { // Train: nova-compute waits until forced_down is cleared
+				cloud = append(cloud, "--start-wrapper", "--forces-up-unchecked")
+			}
+			c.must(c.RestartNovasim(c.Context(), cloud...))
 			if crmsh == "" {
 				c.script(path)
 			}

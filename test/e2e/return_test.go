@@ -72,7 +72,7 @@ func (c *cluster) statusWithout(text string) error {
 // letIn waits until a host has no record any more.
 func (c *cluster) letIn(host string) {
 	c.Helper()
-	c.must(lab.Wait(c.Context(), 3*time.Minute, host+" to be let in", func(context.Context) error {
+	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
 		return c.statusWithout(host + " ")
 	}))
 }
