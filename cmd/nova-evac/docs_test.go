@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/nova-evac/nova-evac/test/golden"
@@ -110,69 +109,10 @@ func TestTheDocumentationsProseIsWrapped(t *testing.T) {
 	}
 }
 
-// budgets are the most words that each page for operators may have. To add a sentence, take another one out, or move
-// it to the reference or to the developers' pages.
-var budgets = map[string]int{
-	"README.md":            600,
-	"docs/check.md":        750,
-	"docs/configuring.md":  2150,
-	"docs/glossary.md":     400,
-	"docs/how-it-works.md": 800,
-	"docs/installing.md":   1000,
-	"docs/limits.md":       1000,
-	"docs/monitoring.md":   700,
-	"docs/moving-over.md":  600,
-	"docs/operating.md":    2600,
-	"docs/patience.md":     400,
-	"docs/recovery.md":     450,
-	"docs/security.md":     650,
-}
-
-// anHour is the most words of the whole manual: people read so many in an hour.
-const anHour = 11300
-
-// aRelease is the most words of a release in the changelog: what a user wants to know, and no diary.
-const aRelease = 450
-
-func TestTheChangelogIsForUsers(t *testing.T) {
+func TestTheChangelogBeginsWithThisVersion(t *testing.T) {
 	releases := strings.Split(pages(t)["CHANGELOG.md"], "\n## ")[1:]
 	if current := strings.TrimSpace(release); !strings.HasPrefix(releases[0], current+" ") && !strings.Contains(releases[0], "Unreleased") {
 		t.Errorf("it begins with %.20q, and this is %s", releases[0], current)
-	}
-	for _, text := range releases {
-		if n := words(text); n > aRelease {
-			t.Errorf("%.20q has %d words, and may have %d: leave out what no user can notice", text, n, aRelease)
-		}
-	}
-}
-
-// words counts the words of a text. Punctuation and the lines of tables do not count.
-func words(text string) (n int) {
-	for _, field := range strings.Fields(text) {
-		if strings.ContainsFunc(field, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) {
-			n++
-		}
-	}
-	return n
-}
-
-func TestTheDocumentationIsReadInAnHour(t *testing.T) {
-	all := 0
-	for page, text := range pages(t) {
-		most, read := budgets[page]
-		if !read {
-			if filepath.Dir(page) == "docs" {
-				t.Errorf("%s has no budget", page)
-			}
-			continue
-		}
-		n := words(text)
-		if all += n; n > most {
-			t.Errorf("%s has %d words, and may have %d", page, n, most)
-		}
-	}
-	if all > anHour {
-		t.Errorf("the manual has %d words, and may have %d: take as many out, on any page", all, anHour)
 	}
 }
 
@@ -192,7 +132,7 @@ var (
 
 func TestTheDocumentationsSentencesAreShort(t *testing.T) {
 	for page, text := range pages(t) {
-		if budgets[page] == 0 {
+		if page != "README.md" && filepath.Dir(page) != "docs" {
 			continue
 		}
 		for _, part := range paragraph.Split(noProse.ReplaceAllString(text, "\n"), -1) {

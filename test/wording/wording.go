@@ -16,15 +16,12 @@ import (
 // mostWords is how many words a sentence has at most.
 const mostWords = 25
 
-// ours are words that only those who build nova-evac understand, with what to say in their place.
+// ours are phrases that only those who build nova-evac understand, with what to write instead. The field's own terms,
+// such as owner, claim, generation, slot and skipped, are fine.
 var ours = map[string]string{
-	"generation": "fencing no. 2", "doubtful": "may have started", "in doubt": "may have started", "settled": "finished",
-	"let in": "returned to service", "carries": "evacuates", "carried": "evacuated", "claimed": "taken over",
-	"claims": "takes over",
-	"owner":  "the controller's name", "the guard": "too many hosts are down", "slot": "queued", "skipped": "stays",
-	"obstacle": "what is wrong",
+	"doubtful": "may have started", "in doubt": "may have started", "settled": "finished",
+	"let in": "returned to service", "carries": "evacuates", "carried": "evacuated", "obstacle": "what is wrong",
 	"somebody": "who", "nobody has": "what is so", "all the same": "now", "to be known": "unclear",
-	"waiting for": "what happens next",
 }
 
 // quoted are commands and other people's words within a sentence.

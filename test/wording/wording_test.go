@@ -8,7 +8,7 @@ import (
 func TestItFindsWhatIsNotInThatForm(t *testing.T) {
 	for text, want := range map[string]int{
 		"compute-1 is off. Nothing to do.":                                  0,
-		"Its owner let in (generation 2).":                                  2,
+		"Its owner let in generation 2 (in doubt).":                         1,
 		"Run 'nova-evac hold " + strings.Repeat("x ", 30) + "'. Then wait.": 0,
 		strings.Repeat("word ", 26):                                         1,
 		"One; two; three.":                                                  1,
