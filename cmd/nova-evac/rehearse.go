@@ -52,7 +52,7 @@ func rehearseCommand() *cli.Command {
 			case c.IsSet("rebuild-time") && spanOf(c, "rebuild-time") <= 0:
 				return misuse("rehearse: --rebuild-time %v: it has to be above zero", spanOf(c, "rebuild-time"))
 			}
-			facts, restsOn, err := rehearsalFacts(c, names)
+			facts, basis, err := rehearsalFacts(c, names)
 			if err != nil {
 				return err
 			}
@@ -62,7 +62,7 @@ func rehearseCommand() *cli.Command {
 			}
 			text := func(terminal screen.Terminal) string {
 				text := screen.Note(fmt.Sprintf("A rehearsal: nothing has happened to %s. Each evacuation takes about %s.",
-					strings.Join(facts.Dying, " and "), restsOn), terminal)
+					strings.Join(facts.FailingHosts, " and "), basis), terminal)
 				for _, r := range reports {
 					text += "\n" + r.Text(terminal)
 				}
@@ -73,9 +73,9 @@ func rehearseCommand() *cli.Command {
 	}
 }
 
-// rehearsalFacts reads the cloud and the cluster as they are. restsOn says how long an evacuation takes,
-// and how that is known.
-func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, restsOn string, err error) {
+// rehearsalFacts reads the current state of the cloud and the cluster. basis is a phrase with the assumed duration of
+// one evacuation, and its source.
+func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, basis string, err error) {
 	var h foundHost
 	for _, name := range names {
 		if h, err = findHost(c, name); err != nil {
@@ -85,8 +85,8 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, restsOn 
 			return f, "", refused("rehearse: host %s: it was fenced: "+
 				"'nova-evac status %[1]s' and 'nova-evac report %[1]s' tell of that", name)
 		}
-		if !slices.Contains(f.Dying, h.service.Host) {
-			f.Dying = append(f.Dying, h.service.Host)
+		if !slices.Contains(f.FailingHosts, h.service.Host) {
+			f.FailingHosts = append(f.FailingHosts, h.service.Host)
 		}
 	}
 	settings := supervisorSettings(c, h.cfg)
@@ -107,19 +107,19 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, restsOn 
 		return f, "", err
 	}
 	f.Now = time.Now()
-	f.Rebuild, restsOn, err = rebuildTime(c, h.nova)
-	return f, restsOn, err
+	f.Rebuild, basis, err = rebuildTime(c, h.nova)
+	return f, basis, err
 }
 
 func cloudFacts(
 	ctx context.Context, client *nova.Client, settings supervisor.Settings, f *rehearsal.Facts,
 ) (err error) {
-	asked := time.Now()
+	start := time.Now()
 	cloud := check.Cloud{Reached: true}
 	if cloud.Services.Answer, err = client.Services(ctx); err != nil {
 		return err
 	}
-	f.Latency = time.Since(asked)
+	f.Latency = time.Since(start)
 	cloud.QueryInventory(ctx, client, settings.Policy.Rules)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume
@@ -155,26 +155,26 @@ func controllers(ctx context.Context, members supervisor.Membership) ([]string, 
 	return nodes, nil
 }
 
-// assumedRebuild is the time of one evacuation if neither the operator nor Nova tells it.
+// assumedRebuild is the duration of one evacuation if there is neither --rebuild-time nor an earlier evacuation.
 const assumedRebuild = 30 * time.Second
 
-// rebuildTime returns how long one evacuation takes, and how that is known.
+// rebuildTime returns the duration of one evacuation, and a phrase that names its source.
 func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, error) {
 	if given := spanOf(c, "rebuild-time"); given > 0 {
 		return given, given.String() + ", as --rebuild-time has it", nil
 	}
-	took, err := check.EvacuationDurations(c.Context, client)
+	durations, err := check.EvacuationDurations(c.Context, client)
 	if err != nil {
 		return 0, "", err
 	}
-	if len(took) == 0 {
+	if len(durations) == 0 {
 		return assumedRebuild, fmt.Sprintf("%v, which is assumed: Nova shows no evacuation yet that has succeeded, "+
 			"and --rebuild-time is not given", assumedRebuild), nil
 	}
 	var sum time.Duration
-	for _, d := range took {
+	for _, d := range durations {
 		sum += d
 	}
-	mean := max(sum/time.Duration(len(took)), time.Second)
-	return mean, fmt.Sprintf("%s, as the last %d of this cloud did", report.Seconds(mean), len(took)), nil
+	mean := max(sum/time.Duration(len(durations)), time.Second)
+	return mean, fmt.Sprintf("%s, as the last %d of this cloud did", report.Seconds(mean), len(durations)), nil
 }

@@ -54,15 +54,15 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if h.recorded && h.record.Err == nil {
 		r = &h.record.Record
 	}
-	events, lacks := readJournal(c.String("state-dir"), name, h.service.Host, r)
-	fencing, err := report.Choose(r, events, c.Int("gen"), machine())
+	events, gaps := readJournal(c.String("state-dir"), name, h.service.Host, r)
+	fencing, err := report.SelectFencing(r, events, c.Int("gen"), machine())
 	if err != nil {
 		return report.Report{}, refused("report: host %s: %w", name, err)
 	}
 	if h.fencings != nil && fencing.Since.IsZero() {
 		all, err := h.fencings(c.Context)
 		if err != nil {
-			lacks = append(lacks, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
+			gaps = append(gaps, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
 		}
 		for _, f := range all {
 			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.service.Host)) {
@@ -78,19 +78,19 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and nothing here tells of a fencing", name)
 	}
 	if len(fencing.Events) == 0 {
-		lacks = append(lacks, "who carried it, takeovers, holds, and requests that Nova refused: there is no journal of this fencing in "+
+		gaps = append(gaps, "who carried it, takeovers, holds, and requests that Nova refused: there is no journal of this fencing in "+
 			c.String("state-dir")+" (the supervisor of each controller keeps its own: ask on another one)")
 	}
-	facts.Lacks = append(facts.Lacks, lacks...)
+	facts.Gaps = append(facts.Gaps, gaps...)
 	return report.Build(facts), nil
 }
 
-// readJournal returns what the journal of this machine tells of a host. lacks says what the journal does not tell.
-func readJournal(dir, name, host string, r *record.Record) (events []event.Event, lacks []string) {
+// readJournal returns a host's events in this machine's journal, and gaps for what could not be read.
+func readJournal(dir, name, host string, r *record.Record) (events []event.Event, gaps []string) {
 	if err := safefile.CheckOwned(dir); err != nil {
 		return nil, []string{fmt.Sprintf("what the journal of this machine tells, which is not to be trusted: %v", err)}
 	}
-	all, broken, err := event.ReadJournal(dir)
+	all, malformed, err := event.ReadJournal(dir)
 	if err != nil {
 		return nil, []string{fmt.Sprintf("what the journal of this machine tells: %v", err)}
 	}
@@ -98,21 +98,21 @@ func readJournal(dir, name, host string, r *record.Record) (events []event.Event
 	for _, e := range all {
 		hosts = append(hosts, hostname.Names{Host: e.Host, Node: e.Node})
 	}
-	meant := map[int]bool{}
+	matching := map[int]bool{}
 	for _, by := range []string{name, host} {
 		for _, n := range hostname.Pick(hosts, by) {
-			meant[n] = true
+			matching[n] = true
 		}
 	}
-	lost := int64(broken)
+	lost := int64(malformed)
 	for n, e := range all {
 		lost += e.Lost
-		if meant[n] || r != nil && e.Host == r.Host {
+		if matching[n] || r != nil && e.Host == r.Host {
 			events = append(events, e)
 		}
 	}
 	if lost > 0 {
-		lacks = append(lacks, fmt.Sprintf("%d events of some host, which the journal of this machine has lost", lost))
+		gaps = append(gaps, fmt.Sprintf("%d events of some host, which the journal of this machine has lost", lost))
 	}
-	return events, lacks
+	return events, gaps
 }

@@ -49,7 +49,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 			}
 			e.systemd.add(func() { _ = event.ToSystemd(told) })
 			if e.webhook != nil {
-				e.webhook.Tell(told)
+				e.webhook.Enqueue(told)
 			}
 		},
 	}}
@@ -83,14 +83,14 @@ func journalWriter(stateDir string, log *logrus.Entry) func(event.Event) {
 func logInstance(e event.Event, log *logrus.Entry) {
 	log = log.WithFields(logrus.Fields{"host": e.Host, "gen": e.Gen, "instance": e.Instance})
 	switch e.Name {
-	case event.Left:
+	case event.Moved:
 		if e.Dest != "" { // unknown if the instance moved between two looks at Nova
 			log = log.WithField("dest", e.Dest)
 		}
 		log.Info("the instance has moved")
 	case event.Failed:
 		log.Warnf("the instance is still on the host; nova-evac tries again: %s", e.Why)
-	case event.Doubtful, event.Skipped:
+	case event.Unconfirmed, event.Skipped:
 		log.Infof("%s: %s", e.Name, e.Why)
 	}
 }

@@ -1,7 +1,7 @@
-// Package event tells people what happens to hosts and instances. An Observer compares what a supervisor
-// sees with what it saw before, and makes an Event of each change. Each event goes to all sinks: the journal
-// that `nova-evac report` reads, and as a Notification to systemd's journal and to a webhook. (The log and the
-// metrics are sinks, too.) No decision rests on an event, and no supervisor waits for a sink.
+// Package event reports changes of hosts and instances to operators. An Observer compares each state that a supervisor
+// reads with the previous one, and emits an Event for each change. The sinks are the journal that `nova-evac report`
+// reads, the log, the metrics and, in the form of a Notification, systemd's journal and a webhook. No decision depends
+// on an event, and no supervisor blocks on a sink.
 package event
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Name says what has happened. Names never change.
+// Name identifies a kind of event. The values are a public interface, and never change.
 type Name string
 
 // The events that operators are told of. docs/reference/metrics.md is made of these comments.
@@ -33,45 +33,46 @@ const (
 	Unfenced Name = "unfenced"
 	// Unprotected: under the cluster's configuration the host, or with * every host, would not be evacuated.
 	Unprotected Name = "unprotected"
-	// LetIn: the host is back in service, or an operator had it forgotten.
-	LetIn Name = "let_in"
+	// ReturnedToService: the host is back in service, or an operator had it forgotten.
+	ReturnedToService Name = "let_in"
 )
 
 // The events that only the journal and the metrics have. A Notification has another name for some of them.
 const (
-	// Claimed: a supervisor has claimed the host. If the owner before is dead, the notification is TakenOver.
+	// Claimed: a supervisor has claimed the host. If the previous owner died, the notification is TakenOver.
 	Claimed Name = "claimed"
-	// Released: the owner has given its claim back.
+	// Released: the owner has released its claim.
 	Released Name = "released"
-	// Returning: the evacuated host is on again.
+	// Returning: the evacuated host is powered on again.
 	Returning Name = "returning"
-	// Gone: the record of the host is gone. The notification is LetIn.
-	Gone Name = "gone"
-	// Sent: an instance was sent to another host. The notification of the first one is Begun.
+	// RecordDeleted: the host's record was deleted. The notification is ReturnedToService.
+	RecordDeleted Name = "gone"
+	// Sent: an instance's evacuation was requested. The notification for a host's first request is Begun.
 	Sent Name = "sent"
-	// Doubtful: nobody knows whether the instance was sent.
-	Doubtful Name = "doubtful"
-	// Skipped: the instance stays on the host.
+	// Unconfirmed: a request to evacuate the instance may be in flight, and Nova does not show it.
+	Unconfirmed Name = "doubtful"
+	// Skipped: the instance remains on the host.
 	Skipped Name = "skipped"
-	// Left: Nova has the instance on another host.
-	Left Name = "left"
-	// Lost: the journal lacks events, because its disk was too slow.
+	// Moved: Nova no longer lists the instance on the host.
+	Moved Name = "left"
+	// Lost: events were dropped here, because the journal's disk was too slow.
 	Lost Name = "lost"
 )
 
-// Event is one change that a supervisor has seen. Its JSON is a line of the journal.
+// Event is one change that a supervisor has observed. Its JSON is a line of the journal. Keys may be added, but never
+// renamed: a report reads the journals of earlier versions.
 type Event struct {
-	// Time is when the supervisor on Machine saw the change, by its clock.
+	// Time is when the supervisor on Machine observed the change, by that machine's clock.
 	Time    time.Time `json:"time"`
 	Machine string    `json:"machine,omitempty"`
 	Name    Name      `json:"event"`
-	// Late is true if the change happened before the supervisor's first look.
-	Late bool `json:"late,omitempty"`
-	// Took is how long the host or the instance was under way, for Evacuated and Left. It is 0 if the
-	// supervisor has not seen the beginning.
-	Took time.Duration `json:"-"`
+	// Preexisting is true if the change happened before the supervisor first read the records.
+	Preexisting bool `json:"late,omitempty"`
+	// Duration is how long the evacuation of the host (Evacuated) or of the instance (Moved) took. It is 0 if the
+	// supervisor did not observe the start.
+	Duration time.Duration `json:"-"`
 
-	// Host is the name in the record. Node is the cluster's name, if that is another one.
+	// Host is the name in the record. Node is the cluster's name, if it differs.
 	Host string `json:"host,omitempty"`
 	Node string `json:"node,omitempty"`
 	// Gen and ID are those of the record. Since is when the host was fenced, by the clock of By.
@@ -83,21 +84,21 @@ type Event struct {
 	Done  int `json:"done,omitempty"`
 	Total int `json:"total,omitempty"`
 
-	// Owner has claimed the host by Claim, or released it. Before is the previous owner, if that one
-	// has not released the host. For Held and Resumed, Claim is the last claim before the event.
-	Owner  string `json:"owner,omitempty"`
-	Claim  string `json:"claim,omitempty"`
-	Before string `json:"before,omitempty"`
-	// Hold says who holds the host.
+	// Owner has claimed or released the host, and Claim identifies that claim. PreviousOwner is set if the last owner
+	// did not release the host. For Held and Resumed, Claim is the last claim before the event.
+	Owner         string `json:"owner,omitempty"`
+	Claim         string `json:"claim,omitempty"`
+	PreviousOwner string `json:"before,omitempty"`
+	// Hold is the kind of hold, for Held.
 	Hold record.Hold `json:"hold,omitempty"`
 
-	// Instance is the id of the instance that has changed. Dest is the host that rebuilds it.
+	// Instance is the id of the instance that changed. Dest is the host that rebuilds it.
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"name,omitempty"`
 	Dest         string `json:"dest,omitempty"`
 
-	// Why says what is wrong, and what to do.
+	// Why explains the event to an operator. It is for display only.
 	Why string `json:"why,omitempty"`
-	// Lost is how many events the journal lacks here.
+	// Lost is how many events were dropped, for the event Lost.
 	Lost int64 `json:"lost,omitempty"`
 }

@@ -13,22 +13,21 @@ import (
 )
 
 const (
-	// journalName is the file in the state_dir. When it is full, it gets fullName, and replaces the file that
-	// had that name.
+	// journalName is the journal's file in the state_dir. A full file is renamed to rotatedName, which replaces the
+	// previous one.
 	journalName = "journal.jsonl"
-	fullName    = journalName + ".1"
-	// journalSize limits each of the two files, because /run is memory. It is enough for about ten thousand
-	// events.
-	journalSize = 4 << 20
-	// longestLine is more than a file has, even if a power cut has left it full of zeros.
-	longestLine = 2 * journalSize
+	rotatedName = journalName + ".1"
+	// maxJournalSize limits each of the two files, because /run is a tmpfs. It holds about ten thousand events.
+	maxJournalSize = 4 << 20
+	// maxLineSize exceeds any file, even one that a power cut has filled with zeros.
+	maxLineSize = 2 * maxJournalSize
 )
 
 // Journal is the file of events that `nova-evac report` reads. Only one process writes it at a time.
 type Journal struct {
 	// Dir is the state_dir.
 	Dir  string
-	size int64 // 0: journalSize
+	size int64 // 0 means maxJournalSize
 }
 
 // Append writes an event to the end of the journal.
@@ -39,10 +38,10 @@ func (j Journal) Append(e Event) error {
 	}
 	path, size := filepath.Join(j.Dir, journalName), j.size
 	if size == 0 {
-		size = journalSize
+		size = maxJournalSize
 	}
 	if info, err := os.Lstat(path); err == nil && info.Size()+int64(len(line)) >= size {
-		if err := os.Rename(path, filepath.Join(j.Dir, fullName)); err != nil {
+		if err := os.Rename(path, filepath.Join(j.Dir, rotatedName)); err != nil {
 			return fmt.Errorf("journal: %w", err)
 		}
 	}
@@ -57,10 +56,10 @@ func (j Journal) Append(e Event) error {
 	return nil
 }
 
-// ReadJournal reads the events in a state_dir, in the order in which they were written. malformed counts the
-// lines that are no events. A state_dir without a journal has no events.
+// ReadJournal returns the events in a state_dir, oldest first, and the number of lines that could not be parsed. A
+// missing journal is not an error.
 func ReadJournal(dir string) (events []Event, malformed int, err error) {
-	for _, name := range []string{fullName, journalName} {
+	for _, name := range []string{rotatedName, journalName} {
 		file, err := os.Open(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -70,7 +69,7 @@ func ReadJournal(dir string) (events []Event, malformed int, err error) {
 		}
 		defer file.Close()
 		lines := bufio.NewScanner(file)
-		lines.Buffer(nil, longestLine)
+		lines.Buffer(nil, maxLineSize)
 		for lines.Scan() {
 			var e Event
 			if json.Unmarshal(lines.Bytes(), &e) != nil || e.Name == "" {

@@ -42,7 +42,7 @@ func TestALineThatIsNoEventIsCounted(t *testing.T) {
 		t.Errorf("of no journal: %v, %d, %v", events, broken, err)
 	}
 	f := Journal{Dir: dir}
-	if err := f.Append(Event{Name: Gone}); err != nil {
+	if err := f.Append(Event{Name: RecordDeleted}); err != nil {
 		t.Fatal(err)
 	}
 	file, err := os.OpenFile(filepath.Join(dir, journalName), os.O_APPEND|os.O_WRONLY, 0)

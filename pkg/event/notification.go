@@ -12,14 +12,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// Notification is an event as operators are told of it. Its JSON is what the webhook sends.
+// Notification is an event in the form that operators receive. Its JSON is the body of a webhook request.
 type Notification struct {
-	// ID is the same for the same event, no matter which supervisor tells it and how often.
+	// ID is the same on every supervisor and for every delivery, so that receivers can deduplicate.
 	ID   string    `json:"id"`
 	Name Name      `json:"event"`
 	Time time.Time `json:"time"`
-	// Host is the name in the record. Node is the cluster's name, if that is another one. Generation is the
-	// number of the fencing.
+	// Host is the name in the record. Node is the cluster's name, if it differs. Generation is the number of the
+	// fencing.
 	Host       string `json:"host"`
 	Node       string `json:"node,omitempty"`
 	Generation int    `json:"generation"`
@@ -32,74 +32,76 @@ type Notification struct {
 	// Done and Total count the instances of the host.
 	Done  int `json:"done"`
 	Total int `json:"total"`
-	// By is the machine that tells it.
+	// By is the machine that sends the notification.
 	By string `json:"by,omitempty"`
-	// Text says all of it in one line, for chats.
+	// Text is a one-line summary, for chat services.
 	Text string `json:"text"`
 
-	// own is true if only this supervisor knows of the event.
-	own bool
+	// localOnly is true if no other supervisor observes the event.
+	localOnly bool
 }
 
-// Notifications makes notifications of events, each notification once. It is not safe for concurrent use.
+// Notifications converts events to notifications, and suppresses duplicates. It is not safe for concurrent use.
 type Notifications struct {
-	// told has the host of each notification, by its id, until the record of the host is gone.
-	told map[string]string
+	// seen maps the id of each notification to its host, until the host's record is deleted.
+	seen map[string]string
 }
 
-// Of is the notification of an event; false if operators are not told of it, or were told before.
+// Of returns the notification for an event. It returns false if the event has none, is preexisting, or was notified
+// before.
 func (n *Notifications) Of(e Event) (Notification, bool) {
 	notification, wanted := notificationOf(e)
-	if n.told == nil {
-		n.told = map[string]string{}
+	if n.seen == nil {
+		n.seen = map[string]string{}
 	}
-	if e.Name == Claimed && (e.Before != "" || e.Total > 0) {
-		n.told[e.notificationID(Begun, "")] = e.Host // the previous owner has told of Begun
+	if e.Name == Claimed && (e.PreviousOwner != "" || e.Total > 0) {
+		n.seen[e.notificationID(Begun, "")] = e.Host // the previous owner has sent Begun
 	}
 	if !wanted {
 		return notification, false
 	}
-	_, again := n.told[notification.ID]
-	n.told[notification.ID] = e.Host
-	if e.Name == Gone {
-		maps.DeleteFunc(n.told, func(_, host string) bool { return host == e.Host })
+	_, duplicate := n.seen[notification.ID]
+	n.seen[notification.ID] = e.Host
+	if e.Name == RecordDeleted {
+		maps.DeleteFunc(n.seen, func(_, host string) bool { return host == e.Host })
 	}
-	return notification, !again && !e.Late
+	return notification, !duplicate && !e.Preexisting
 }
 
-// clocksApart is how far apart the clocks of two controllers may be that note the same failed fencing.
-const clocksApart = 10 * time.Minute
+// maxClockSkew is how far the clocks of two controllers may differ when both record the same failed fencing.
+const maxClockSkew = 10 * time.Minute
 
+// notificationOf builds the notification for an event, or returns false if the event has none.
 func notificationOf(e Event) (n Notification, wanted bool) {
 	n = Notification{
 		Name: e.Name, Time: e.Time, Host: e.Host, Node: e.Node, Generation: e.Gen, By: e.Machine,
 		Done: e.Done, Total: e.Total, Reason: e.Why,
 	}
-	which := "" // of several events of this name in one fencing; the same on all controllers
+	discriminator := "" // separates events of one name within a fencing; equal on all controllers
 	switch e.Name {
 	case Fenced, Evacuated:
-	case Gone:
-		n.Name = LetIn
+	case RecordDeleted:
+		n.Name = ReturnedToService
 	case Held:
-		which = e.Claim + " " + string(e.Hold)
+		discriminator = e.Claim + " " + string(e.Hold)
 	case Resumed:
-		which = e.Claim
+		discriminator = e.Claim
 	case Claimed:
-		if e.Before == "" {
+		if e.PreviousOwner == "" {
 			return n, false
 		}
-		n.Name, n.Owner, n.Reason, which = TakenOver, e.Owner, e.Before+" is gone", e.Claim
-	case Sent, Left: // a quick instance has left before anybody sees that it was sent
-		n.Name, n.own = Begun, true
+		n.Name, n.Owner, n.Reason, discriminator = TakenOver, e.Owner, e.PreviousOwner+" is gone", e.Claim
+	case Sent, Moved: // a fast evacuation can end before its request is observed
+		n.Name, n.localOnly = Begun, true
 	case Failed:
-		n.Instance, n.InstanceName, n.own, which = e.Instance, e.InstanceName, true, e.Instance+" "+e.Why
+		n.Instance, n.InstanceName, n.localOnly, discriminator = e.Instance, e.InstanceName, true, e.Instance+" "+e.Why
 	case Unfenced, Unprotected: // the host has no record, and each controller has stamped the failure by its own clock
-		which = e.Since.Round(clocksApart).UTC().Format(time.RFC3339) + " " + e.Why
+		discriminator = e.Since.Round(maxClockSkew).UTC().Format(time.RFC3339) + " " + e.Why
 	default:
 		return n, false
 	}
-	n.ID = e.notificationID(n.Name, which)
-	// Chats show the texts from Nova. journalctl shows no text that has an escape character.
+	n.ID = e.notificationID(n.Name, discriminator)
+	// Sanitize text from Nova: chats display it, and journalctl hides any message that has an escape character.
 	for _, text := range []*string{&n.Host, &n.Node, &n.InstanceName, &n.Owner, &n.Reason} {
 		*text = screen.OneLine(*text)
 	}
@@ -107,14 +109,14 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 	return n, true
 }
 
-// notificationID is the id of the notification of this name about the event's fencing.
-func (e Event) notificationID(name Name, which string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d %s %s", e.Host, e.ID, e.Gen, name, which))
+// notificationID returns the id of a notification about the event's fencing.
+func (e Event) notificationID(name Name, discriminator string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d %s %s", e.Host, e.ID, e.Gen, name, discriminator))
 	return hex.EncodeToString(sum[:16])
 }
 
-// text says in whole sentences what has happened, why, and what to do. A command may stand at the end, without a
-// period, so that it can be pasted.
+// text returns what happened, why, and what to do, in whole sentences. A final command has no period after it, so that
+// it can be pasted.
 func (n Notification) text() string {
 	what := n.Host + " was fenced."
 	switch n.Name {
@@ -133,7 +135,7 @@ func (n Notification) text() string {
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
 	case Unfenced, Unprotected:
 		return n.Reason
-	case LetIn:
+	case ReturnedToService:
 		what = n.Host + " is back in service, or an operator had it forgotten."
 	}
 	return strings.TrimSpace(what + " " + n.Reason)

@@ -17,7 +17,7 @@ import (
 )
 
 // notifications makes the Observer of one supervisor. told gives its notifications since the last call.
-func notifications() (o *Observer, told func() []Notification) {
+func notifications() (o *Observer, drain func() []Notification) {
 	var all []Notification
 	var notifications Notifications
 	sink := func(e Event) {
@@ -27,9 +27,9 @@ func notifications() (o *Observer, told func() []Notification) {
 	}
 	return &Observer{Machine: "ctl1", Now: func() time.Time { return t0 }, Sinks: []func(Event){sink}},
 		func() []Notification {
-			told := all
+			drain := all
 			all = nil
-			return told
+			return drain
 		}
 }
 
@@ -72,9 +72,9 @@ func TestNoControlCharacterOfAnInstanceIsTold(t *testing.T) {
 	n, wanted := new(Notifications).Of(Event{Name: Failed, Host: "compute-1", Instance: "a",
 		InstanceName: "データ\x1b]0;x\a",
 		Why:          "qemu-img:\n\x1b[31merror\x1b[0m \u202eabc\u009b"})
-	if told := fmt.Sprintf("%+v", n); !wanted || strings.ContainsAny(told, "\x1b\a\n\u202e\u009b") ||
+	if drain := fmt.Sprintf("%+v", n); !wanted || strings.ContainsAny(drain, "\x1b\a\n\u202e\u009b") ||
 		!strings.Contains(n.Text, "データ") || !strings.Contains(n.Reason, "[31merror") {
-		t.Errorf("%q", told)
+		t.Errorf("%q", drain)
 	}
 }
 
@@ -98,8 +98,8 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		return evacuate.Progress{Instances: []evacuate.Verdict{{ID: "a", Name: "web", State: state}},
 			Why: map[string]record.Message{"a": {Problem: why}}}
 	}
-	first, told := notifications()
-	second, toldToo := notifications() // on another controller
+	first, drain := notifications()
+	second, drainSecond := notifications() // on another controller
 	fails := func(why string) func() {
 		return func() {
 			first.OnProgress(again, one(evacuate.Sent, ""))
@@ -126,7 +126,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		{"and let in", func() { sees(first); sees(second) }, "let_in"},
 	} {
 		step.do()
-		events, too := told(), toldToo()
+		events, too := drain(), drainSecond()
 		if got := namesOf(events); got != step.want {
 			t.Errorf("%s: %q, expected %q", step.name, got, step.want)
 		}
@@ -136,16 +136,16 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 			}
 		}
 	}
-	first, told = notifications()
+	first, drain = notifications()
 	sees(first, held)
-	if events := told(); len(events) > 0 {
+	if events := drain(); len(events) > 0 {
 		t.Errorf("what was so before is told as new: %+v", events)
 	}
 }
 
 func TestAHostThatCouldNotBeFencedIsToldOnceForEachReasonAndLoss(t *testing.T) {
-	first, told := notifications()
-	second, toldToo := notifications()
+	first, drain := notifications()
+	second, drainSecond := notifications()
 	lost := status.Host{Host: "compute-1", Phase: status.Unfenced, Since: t0,
 		WaitingFor: "See that its power is off", Counts: record.Counts{Total: 12}}
 	later := lost
@@ -161,7 +161,7 @@ func TestAHostThatCouldNotBeFencedIsToldOnceForEachReasonAndLoss(t *testing.T) {
 		first.Unfenced(step.host, false)
 		step.host.Since = step.host.Since.Add(time.Second) // the clock of another controller
 		second.Unfenced(step.host, false)
-		events, too := told(), toldToo()
+		events, too := drain(), drainSecond()
 		if got := namesOf(events); got != step.want || len(too) != len(events) {
 			t.Fatalf("%s: %q, expected %q", step.name, got, step.want)
 		}
@@ -170,10 +170,10 @@ func TestAHostThatCouldNotBeFencedIsToldOnceForEachReasonAndLoss(t *testing.T) {
 			t.Errorf("%s: %+v, and another one tells %+v", step.name, events[0], too[0])
 		}
 	}
-	if first, told = notifications(); true {
+	if first, drain = notifications(); true {
 		first.Unfenced(lost, true)
 	}
-	if events := told(); len(events) > 0 {
+	if events := drain(); len(events) > 0 {
 		t.Errorf("what was so before is told as new: %+v", events)
 	}
 }

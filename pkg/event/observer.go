@@ -11,94 +11,94 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// Observer makes events of what a supervisor sees. Its methods are safe for concurrent use.
+// Observer turns the states that a supervisor reads into events. Its methods are safe for concurrent use.
 type Observer struct {
-	// Machine is the name of this machine, whose clock Now is.
+	// Machine is the name of this machine, and Now is its clock.
 	Machine string
 	Now     func() time.Time
-	// Sinks take the events, one event after the other. They must not wait.
+	// Sinks receive the events, one at a time. They must not block.
 	Sinks []func(Event)
 
-	mu     sync.Mutex
-	looked bool // at the records, at least once
-	hosts  map[string]host
+	mu          sync.Mutex
+	initialized bool // OnRecords was called at least once
+	hosts       map[string]hostState
 }
 
-// host is what was seen last of a host on record.
-type host struct {
+// hostState is the last observed state of a host that has a record.
+type hostState struct {
 	record record.Record
-	// fenced is when the record appeared; zero if it was there before the first look.
+	// fenced is when the record appeared, or zero if it existed before the first call of OnRecords.
 	fenced    time.Time
-	instances map[string]instance
+	instances map[string]instanceState
 }
 
-// instance is what was seen last of an instance. An instance that waits has an event without a name.
-type instance struct {
+// instanceState is the last observed state of an instance. The event of a queued instance has no name.
+type instanceState struct {
 	Event
-	sent time.Time // zero: it was not seen to be sent
+	sent time.Time // when its request was observed; zero if it was not
 }
 
-// OnRecords takes in all records, as they are now.
+// OnRecords emits an event for each change since its last call. records must be all current records.
 func (o *Observer) OnRecords(records []cib.Stored) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	there := map[string]bool{}
+	present := map[string]bool{}
 	for _, r := range records {
-		there[r.Host] = true
-		if r.Err == nil { // a record that somebody is editing counts as it was
-			o.saw(r.Record)
+		present[r.Host] = true
+		if r.Err == nil { // a malformed record keeps its last valid state
+			o.observeRecord(r.Record)
 		}
 	}
 	for name, h := range o.hosts {
-		if !there[name] {
-			o.tell(h.record, Event{Name: Gone})
+		if !present[name] {
+			o.emit(h.record, Event{Name: RecordDeleted})
 			delete(o.hosts, name)
 		}
 	}
-	o.looked = true
+	o.initialized = true
 }
 
-// saw takes in one record.
-func (o *Observer) saw(r record.Record) {
+// observeRecord emits the changes of one record.
+func (o *Observer) observeRecord(r record.Record) {
 	now := o.hosts[r.Host]
-	changes := changesOfHost(now.record, r)
+	changes := recordChanges(now.record, r)
 	if !sameFencing(now.record, r) {
-		now = host{}
-		if o.looked {
+		now = hostState{}
+		if o.initialized {
 			now.fenced = o.Now()
 		}
 	}
 	now.record = r
 	for _, e := range changes {
-		e.Late = !o.looked
+		e.Preexisting = !o.initialized
 		if e.Name == Evacuated && !now.fenced.IsZero() {
-			e.Took, now.fenced = o.Now().Sub(now.fenced), time.Time{}
+			e.Duration, now.fenced = o.Now().Sub(now.fenced), time.Time{}
 		}
-		o.tell(r, e)
+		o.emit(r, e)
 	}
 	if o.hosts == nil {
-		o.hosts = map[string]host{}
+		o.hosts = map[string]hostState{}
 	}
 	o.hosts[r.Host] = now
 }
 
-// changesOfHost gives the events that turned one state of a host's
-// record into the next. before is the zero Record if the host had none.
-func changesOfHost(before, now record.Record) []Event {
+// recordChanges returns the events between two states of a host's record. before is the zero Record if the host had
+// none.
+func recordChanges(before, now record.Record) []Event {
 	var events []Event
 	if !sameFencing(before, now) {
 		events = append(events, Event{Name: Fenced, Since: now.Since, By: now.StampedBy})
 		before = record.Record{Phase: record.Fenced, Owner: before.Owner, Claim: before.Claim}
 	}
 	switch {
-	case held(now) && (!held(before) || now.Hold != before.Hold):
+	case isHeld(now) && (!isHeld(before) || now.Hold != before.Hold):
 		events = append(events, Event{Name: Held, Claim: now.Claim, Hold: now.Hold, Why: now.Status.String()})
-	case held(before) && !held(now) && now.Unfinished():
+	case isHeld(before) && !isHeld(now) && now.Unfinished():
 		events = append(events, Event{Name: Resumed, Claim: before.Claim})
 	}
 	switch {
 	case now.Owner != "" && (now.Owner != before.Owner || now.Claim != before.Claim):
-		events = append(events, Event{Name: Claimed, Owner: now.Owner, Claim: now.Claim, Before: before.Owner})
+		events = append(events, Event{Name: Claimed, Owner: now.Owner, Claim: now.Claim, PreviousOwner: before.Owner})
 	case now.Owner == "" && before.Owner != "" && now.Unfinished():
 		events = append(events, Event{Name: Released, Owner: before.Owner, Claim: before.Claim})
 	}
@@ -114,74 +114,75 @@ func changesOfHost(before, now record.Record) []Event {
 
 func sameFencing(a, b record.Record) bool { return a.Host == b.Host && a.ID == b.ID && a.Gen == b.Gen }
 
-func held(r record.Record) bool { return status.OfRecord(r, nil).Phase == status.Held }
+func isHeld(r record.Record) bool { return status.OfRecord(r, nil).Phase == status.Held }
 
-// OnProgress takes in what the owner of a host has seen of its instances.
+// OnProgress emits an event for each instance whose state changed. Only the host's owner calls it, so only the owner's
+// journal has events of instances.
 func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	h, known := o.hosts[r.Host]
 	if known && r.Updated.After(h.record.Updated) && (r.Claim != h.record.Claim || !sameFencing(r, h.record)) {
-		o.saw(r) // the claim comes before its work, even if the supervisor has not read the record again
+		o.observeRecord(r) // emit the claim before its progress, even if OnRecords has not seen it yet
 		h = o.hosts[r.Host]
 	}
 	if !sameFencing(r, h.record) {
 		return // the host was fenced again, and its owner does not know that yet
 	}
-	now := map[string]instance{}
+	now := map[string]instanceState{}
 	for _, i := range p.Instances {
-		was := h.instances[i.ID]
-		is := instance{Event{
-			Name: names[i.State], Instance: i.ID, InstanceName: i.Name, Dest: i.Dest, Why: p.Why[i.ID].Problem,
-		}, was.sent}
-		if is.Name == Sent {
-			is.Dest = cmp.Or(is.Dest, was.Dest)
+		previous := h.instances[i.ID]
+		current := instanceState{Event{
+			Name: eventOfState[i.State], Instance: i.ID, InstanceName: i.Name, Dest: i.Dest, Why: p.Why[i.ID].Problem,
+		}, previous.sent}
+		if current.Name == Sent {
+			current.Dest = cmp.Or(current.Dest, previous.Dest)
 		}
-		if is.Name != "" && is.Event != was.Event {
-			if is.Name == Sent {
-				is.sent = o.Now()
+		if current.Name != "" && current.Event != previous.Event {
+			if current.Name == Sent {
+				current.sent = o.Now()
 			}
-			o.tell(r, is.Event)
+			o.emit(r, current.Event)
 		}
-		now[i.ID] = is
+		now[i.ID] = current
 	}
-	for id, was := range h.instances {
-		if _, there := now[id]; !there {
-			left := Event{Name: Left, Instance: id, InstanceName: was.InstanceName, Dest: was.Dest}
-			if !was.sent.IsZero() {
-				left.Took = o.Now().Sub(was.sent)
+	for id, previous := range h.instances {
+		if _, present := now[id]; !present {
+			moved := Event{Name: Moved, Instance: id, InstanceName: previous.InstanceName, Dest: previous.Dest}
+			if !previous.sent.IsZero() {
+				moved.Duration = o.Now().Sub(previous.sent)
 			}
-			o.tell(r, left)
+			o.emit(r, moved)
 		}
 	}
 	h.instances = now
 	o.hosts[r.Host] = h
 }
 
-// names are the events of instances by their new state. An instance that waits has none.
-var names = map[evacuate.State]Name{
+// eventOfState maps an instance's new state to its event. A queued instance has none.
+var eventOfState = map[evacuate.State]Name{
 	evacuate.Sent: Sent, evacuate.Rebuilding: Sent,
-	evacuate.Failed: Failed, evacuate.Unconfirmed: Doubtful, evacuate.Skipped: Skipped,
+	evacuate.Failed: Failed, evacuate.Unconfirmed: Unconfirmed, evacuate.Skipped: Skipped,
 }
 
-// Unfenced takes in that a lost host has no record, or that something else is wrong with it now.
-// late is true if it was so before the supervisor looked for the first time.
-func (o *Observer) Unfenced(h status.Host, late bool) {
+// Unfenced emits an event for a lost host that has no record, or whose situation has changed. preexisting is true if
+// the host was lost before the supervisor started.
+func (o *Observer) Unfenced(h status.Host, preexisting bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := record.Record{Host: h.Host, Node: h.Node, Counts: h.Counts}
-	o.tell(r, Event{Name: Unfenced, Late: late, Since: h.Since, Why: h.WaitingFor})
+	o.emit(r, Event{Name: Unfenced, Preexisting: preexisting, Since: h.Since, Why: h.WaitingFor})
 }
 
-// Unprotected takes in that a host would not be evacuated under the cluster's configuration.
+// Unprotected emits an event for a host that the cluster's configuration would not evacuate.
 func (o *Observer) Unprotected(h status.Host) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.tell(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Why: h.WaitingFor})
+	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Why: h.WaitingFor})
 }
 
-// tell gives the sinks an event of a host.
-func (o *Observer) tell(r record.Record, e Event) {
+// emit adds the time and the host's fields to an event, and passes it to the sinks.
+func (o *Observer) emit(r record.Record, e Event) {
 	e.Time, e.Machine = o.Now().UTC(), o.Machine
 	e.Host, e.Node, e.Gen, e.ID, e.Done, e.Total = r.Host, r.Node, r.Gen, r.ID, r.Done, r.Total
 	for _, sink := range o.Sinks {

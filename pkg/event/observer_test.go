@@ -14,16 +14,16 @@ import (
 var t0 = time.Date(2026, 3, 1, 3, 0, 11, 0, time.UTC)
 
 // observer makes an Observer. told gives the events since the last call, in words.
-func observer() (o *Observer, told func() string) {
+func observer() (o *Observer, drain func() string) {
 	var events []string
 	sink := func(e Event) {
 		text := string(e.Name)
-		for _, part := range []string{e.Owner, e.Before, string(e.Hold), e.Instance, e.Dest, e.Why} {
+		for _, part := range []string{e.Owner, e.PreviousOwner, string(e.Hold), e.Instance, e.Dest, e.Why} {
 			if part != "" {
 				text += " " + part
 			}
 		}
-		if e.Late {
+		if e.Preexisting {
 			text += " late"
 		}
 		if e.Gen > 1 {
@@ -67,7 +67,7 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 		{"fenced again", []record.Record{{}, again, second}, "fenced; claimed ctl2; fenced gen 2; released ctl2 gen 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o, told := observer()
+			o, drain := observer()
 			for _, r := range c.seen {
 				var all []cib.Stored
 				if r.Host != "" {
@@ -75,7 +75,7 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 				}
 				o.OnRecords(all)
 			}
-			if got := told(); got != c.want {
+			if got := drain(); got != c.want {
 				t.Errorf("%s\nexpected %s", got, c.want)
 			}
 		})
@@ -83,7 +83,7 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 }
 
 // shown is a look at instances, each given by its id, its state, and why it is so or where it is rebuilt.
-func shown(instances ...[3]string) evacuate.Progress {
+func progressOf(instances ...[3]string) evacuate.Progress {
 	p := evacuate.Progress{Why: map[string]record.Message{}}
 	for _, i := range instances {
 		one := evacuate.Verdict{ID: i[0], Name: "vm-" + i[0], State: evacuate.State(i[1])}
@@ -98,46 +98,46 @@ func shown(instances ...[3]string) evacuate.Progress {
 }
 
 func TestAChangeOfAnInstanceIsAnEvent(t *testing.T) {
-	o, told := observer()
+	o, drain := observer()
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Claimed("ctl1", false, t0)
 	o.OnRecords([]cib.Stored{{Record: r}})
-	told()
+	drain()
 	for _, c := range []struct {
 		name string
 		look evacuate.Progress
 		want string
 	}{
-		{"one waits, one stays", shown([3]string{"a", "waiting"}, [3]string{"b", "skipped", "paused"}),
+		{"one waits, one stays", progressOf([3]string{"a", "waiting"}, [3]string{"b", "skipped", "paused"}),
 			"skipped b paused"},
-		{"the same again", shown([3]string{"a", "waiting"}, [3]string{"b", "skipped", "paused"}), ""},
-		{"it is sent", shown([3]string{"a", "sent"}), "sent a; left b"},
-		{"and has a destination", shown([3]string{"a", "rebuilding", "compute-2"}), "sent a compute-2"},
-		{"it fails", shown([3]string{"a", "failed", "no room"}), "failed a no room"},
-		{"and waits again", shown([3]string{"a", "waiting"}), ""},
-		{"and leaves", shown(), "left a"},
+		{"the same again", progressOf([3]string{"a", "waiting"}, [3]string{"b", "skipped", "paused"}), ""},
+		{"it is sent", progressOf([3]string{"a", "sent"}), "sent a; left b"},
+		{"and has a destination", progressOf([3]string{"a", "rebuilding", "compute-2"}), "sent a compute-2"},
+		{"it fails", progressOf([3]string{"a", "failed", "no room"}), "failed a no room"},
+		{"and waits again", progressOf([3]string{"a", "waiting"}), ""},
+		{"and leaves", progressOf(), "left a"},
 	} {
 		o.OnProgress(r, c.look)
-		if got := told(); got != c.want {
+		if got := drain(); got != c.want {
 			t.Errorf("%s: %q, expected %q", c.name, got, c.want)
 		}
 	}
 	newer := r.Claimed("ctl1", false, t0.Add(time.Second))
-	o.OnProgress(newer, shown([3]string{"a", "sent"}))
-	if got := told(); got != "claimed ctl1 ctl1; sent a" {
+	o.OnProgress(newer, progressOf([3]string{"a", "sent"}))
+	if got := drain(); got != "claimed ctl1 ctl1; sent a" {
 		t.Errorf("a claim that the supervisor has not read yet: %q", got)
 	}
 	o.OnRecords([]cib.Stored{{Record: newer.Claimed("ctl2", false, t0.Add(time.Minute))}})
-	told()
-	o.OnProgress(newer, shown([3]string{"a", "rebuilding", "compute-2"}))
-	if got := told(); got != "sent a compute-2" {
+	drain()
+	o.OnProgress(newer, progressOf([3]string{"a", "rebuilding", "compute-2"}))
+	if got := drain(); got != "sent a compute-2" {
 		t.Errorf("the last look of an owner that another one has replaced: %q", got)
 	}
 	again := r
 	again.Gen, again.Phase, again.Updated = 2, record.Fenced, t0.Add(time.Hour)
 	o.OnRecords([]cib.Stored{{Record: again}})
-	told()
-	o.OnProgress(newer, shown([3]string{"a", "failed", "no room"}))
-	if got := told(); got != "" {
+	drain()
+	o.OnProgress(newer, progressOf([3]string{"a", "failed", "no room"}))
+	if got := drain(); got != "" {
 		t.Errorf("the last look of an owner whose host was fenced again: %q", got)
 	}
 }
@@ -147,22 +147,22 @@ func TestAnEventSaysHowLongItTook(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		now, took := t0, map[Name]time.Duration{}
 		o := Observer{Now: func() time.Time { return now },
-			Sinks: []func(Event){func(e Event) { took[e.Name] = e.Took }}}
+			Sinks: []func(Event){func(e Event) { took[e.Name] = e.Duration }}}
 		after := func(seconds int, step func()) { now = t0.Add(time.Duration(seconds) * time.Second); step() }
 		if !late {
 			o.OnRecords(nil)
 		}
 		o.OnRecords([]cib.Stored{{Record: r}})
-		after(10, func() { o.OnProgress(r, shown([3]string{"a", "sent"})) })
-		after(11, func() { o.OnProgress(r, shown([3]string{"a", "failed", "no room"})) })
-		after(15, func() { o.OnProgress(r, shown([3]string{"a", "sent"}, [3]string{"b", "waiting"})) })
-		after(22, func() { o.OnProgress(r, shown([3]string{"b", "waiting"})) })
-		if took[Left] != 7*time.Second {
-			t.Errorf("from the last request until it has left: %v", took[Left])
+		after(10, func() { o.OnProgress(r, progressOf([3]string{"a", "sent"})) })
+		after(11, func() { o.OnProgress(r, progressOf([3]string{"a", "failed", "no room"})) })
+		after(15, func() { o.OnProgress(r, progressOf([3]string{"a", "sent"}, [3]string{"b", "waiting"})) })
+		after(22, func() { o.OnProgress(r, progressOf([3]string{"b", "waiting"})) })
+		if took[Moved] != 7*time.Second {
+			t.Errorf("from the last request until it has left: %v", took[Moved])
 		}
-		after(30, func() { o.OnProgress(r, shown()) })
-		if took[Left] != 0 {
-			t.Errorf("nobody has seen when it was sent: %v", took[Left])
+		after(30, func() { o.OnProgress(r, progressOf()) })
+		if took[Moved] != 0 {
+			t.Errorf("nobody has seen when it was sent: %v", took[Moved])
 		}
 		after(60, func() { o.OnRecords([]cib.Stored{{Record: r.Finished(t0)}}) })
 		if want := map[bool]time.Duration{false: time.Minute}[late]; took[Evacuated] != want {

@@ -9,20 +9,19 @@ import (
 
 // messageIDs are the MESSAGE_IDs in systemd's journal. They never change.
 var messageIDs = map[Name]string{
-	Fenced:      "af88d79855f547cc86e0ee19ae9ff8d7",
-	Begun:       "0c0de57777f94d2fba1eef7b2a7282ec",
-	Held:        "01ad3d5201d94e15b30c145c82adca22",
-	Resumed:     "bf5bfa4721a6444bbe45c3a172041bcf",
-	TakenOver:   "6d5f6642494d4e30886bbed220c50528",
-	Failed:      "6670de4d014842f4afa89d0cf20a1e8a",
-	Evacuated:   "ef36608fe55041bb96192fdf08d9e320",
-	Unfenced:    "a297608e07334da1b02106c5cecddbbc",
-	Unprotected: "ffd198b619b849d6ae2b5e5569635a76",
-	LetIn:       "ebe34fb5eb92490e85d052cae18808c5",
+	Fenced:            "af88d79855f547cc86e0ee19ae9ff8d7",
+	Begun:             "0c0de57777f94d2fba1eef7b2a7282ec",
+	Held:              "01ad3d5201d94e15b30c145c82adca22",
+	Resumed:           "bf5bfa4721a6444bbe45c3a172041bcf",
+	TakenOver:         "6d5f6642494d4e30886bbed220c50528",
+	Failed:            "6670de4d014842f4afa89d0cf20a1e8a",
+	Evacuated:         "ef36608fe55041bb96192fdf08d9e320",
+	Unfenced:          "a297608e07334da1b02106c5cecddbbc",
+	Unprotected:       "ffd198b619b849d6ae2b5e5569635a76",
+	ReturnedToService: "ebe34fb5eb92490e85d052cae18808c5",
 }
 
-// ToSystemd writes a notification to systemd's journal. It may wait for journald. A machine without journald gets
-// nothing.
+// ToSystemd writes a notification to systemd's journal, and may block on journald. Without journald it does nothing.
 func ToSystemd(n Notification) error {
 	if !journal.Enabled() {
 		return nil

@@ -23,7 +23,7 @@ func TestSystemdsJournalGetsTheEventsByTheirMessageIDs(t *testing.T) {
 	}
 	defer socket.Close()
 	seen := map[string]bool{}
-	for _, name := range []Name{Fenced, Begun, Held, Resumed, TakenOver, Failed, Evacuated, Unfenced, Unprotected, LetIn} {
+	for _, name := range []Name{Fenced, Begun, Held, Resumed, TakenOver, Failed, Evacuated, Unfenced, Unprotected, ReturnedToService} {
 		if err := ToSystemd(Notification{Name: name, Host: "compute-1", Generation: 2,
 			Text: "it has happened"}); err != nil {
 			t.Fatal(err)

@@ -18,14 +18,14 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// SignatureHeader has the HMAC-SHA256 of the body, as sha256=HEX. The key is the secret.
+// SignatureHeader carries the HMAC-SHA256 of the body, as sha256=HEX. The key is the secret.
 const SignatureHeader = "X-Nova-Evac-Signature"
 
-// Receiver is where a Webhook sends notifications, and how.
+// Receiver configures where and how a Webhook sends notifications.
 type Receiver struct {
 	URL string
-	// Secret reads the key of the signature for each notification, so that a new key counts at once. If it is nil,
-	// nothing is signed.
+	// Secret returns the signing key. It is called for each request, so that a rotated key takes effect immediately. If
+	// it is nil, requests are not signed.
 	Secret func() (string, error)
 	// First reports whether this supervisor is the first by name of all live supervisors.
 	First func(context.Context) (bool, error)
@@ -34,143 +34,143 @@ type Receiver struct {
 	Log   *logrus.Entry
 }
 
-// Webhook sends notifications to a receiver. All supervisors know most of them, and the first supervisor sends
-// those. The others keep a notification for a while, and send it if the first supervisor dies. So the receiver
-// may get a notification twice, with the same ID.
+// Webhook delivers notifications to a receiver, and retries failures. Every supervisor observes most events, but only
+// the first by name sends them. The others retain them for standbyRetention, and send them if the first one dies. A
+// receiver may therefore get the same ID twice.
 type Webhook struct {
 	Receiver
 	notifications chan Notification
-	lost          atomic.Int64
+	dropped       atomic.Int64
 	client        http.Client
-	trouble       string // of the last request; empty if it has succeeded
-	// isFirst is the last answer of First, and asked is when it came.
-	isFirst bool
-	asked   time.Time
+	lastError     string // of the last request; empty if it has succeeded
+	// isFirst caches the result of First, as of firstCheckedAt.
+	isFirst        bool
+	firstCheckedAt time.Time
 }
 
 const (
-	// waiting is how many notifications wait for the receiver. More are lost.
-	waiting = 1000
-	// requestTime limits one request. The pause before the next one grows from firstPause to longestPause.
-	requestTime              = 10 * time.Second
-	firstPause, longestPause = time.Second, time.Minute
-	// tooOld is the age at which a notification is given up, because it helps nobody any more.
-	tooOld = time.Hour
-	// keepFor is how long a notification is kept that another supervisor has
-	// to send. If that supervisor dies, Pacemaker notices it within this time.
-	keepFor = time.Minute
-	// keptEvery is the pause between two looks at the notifications that are kept.
-	keptEvery = 5 * time.Second
-	// firstFor is how long an answer of First counts. If many hosts die, the cluster is not asked for each
-	// notification.
-	firstFor = 2 * time.Second
+	// queueSize is how many notifications can be queued. Further ones are dropped.
+	queueSize = 1000
+	// requestTimeout limits one request. The delay before a retry doubles from minBackoff to maxBackoff.
+	requestTimeout         = 10 * time.Second
+	minBackoff, maxBackoff = time.Second, time.Minute
+	// maxAge is the age at which a notification is discarded as no longer useful.
+	maxAge = time.Hour
+	// standbyRetention is how long a notification is retained that another supervisor has to send. Pacemaker detects
+	// the death of that supervisor within this time.
+	standbyRetention = time.Minute
+	// standbyInterval is how often retained notifications are checked.
+	standbyInterval = 5 * time.Second
+	// firstCacheTTL is how long a result of First is cached, so that a mass failure does not cause one cluster query
+	// for each notification.
+	firstCacheTTL = 2 * time.Second
 )
 
-// NewWebhook makes a Webhook. It sends notifications while Run runs.
+// NewWebhook returns a Webhook, which sends nothing until Run is called.
 func NewWebhook(to Receiver) *Webhook {
-	return &Webhook{Receiver: to, notifications: make(chan Notification, waiting), client: http.Client{
-		Timeout: requestTime,
-		// To follow a redirection would send a GET without the notification.
+	return &Webhook{Receiver: to, notifications: make(chan Notification, queueSize), client: http.Client{
+		Timeout: requestTimeout,
+		// Following a redirect would send a GET without the notification.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// Tell has a notification sent, and does not wait for that.
-func (w *Webhook) Tell(n Notification) {
+// Enqueue queues a notification without blocking. If the queue is full, the notification is dropped.
+func (w *Webhook) Enqueue(n Notification) {
 	select {
 	case w.notifications <- n:
 	default:
-		w.lost.Add(1)
+		w.dropped.Add(1)
 	}
 }
 
 // Run sends notifications until ctx ends.
 func (w *Webhook) Run(ctx context.Context) {
-	type kept struct {
+	type retained struct {
 		Notification
 		since time.Time
 	}
-	var others []kept
-	tick := time.NewTicker(keptEvery)
+	var standby []retained
+	tick := time.NewTicker(standbyInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case n := <-w.notifications:
-			if n.own || w.first(ctx) {
+			if n.localOnly || w.first(ctx) {
 				w.send(ctx, n)
 			} else {
-				others = append(others, kept{n, time.Now()})
+				standby = append(standby, retained{n, time.Now()})
 			}
 		case <-tick.C:
-			if len(others) > 0 && w.first(ctx) {
-				for _, n := range others {
+			if len(standby) > 0 && w.first(ctx) {
+				for _, n := range standby {
 					w.send(ctx, n.Notification)
 				}
-				others = nil
+				standby = nil
 			}
-			for len(others) > 0 && time.Since(others[0].since) > keepFor {
-				others = others[1:]
+			for len(standby) > 0 && time.Since(standby[0].since) > standbyRetention {
+				standby = standby[1:]
 			}
 		}
 	}
 }
 
-// first reports whether this supervisor has to send the notifications that all supervisors
-// know. If the cluster does not answer, it gives false, and the notification is kept.
+// first reports whether this supervisor sends the notifications that every supervisor observes. It returns false if the
+// cluster does not answer, so that the notification is retained.
 func (w *Webhook) first(ctx context.Context) bool {
-	if time.Since(w.asked) > firstFor {
+	if time.Since(w.firstCheckedAt) > firstCacheTTL {
 		first, err := w.First(ctx)
-		w.isFirst, w.asked = first && err == nil, time.Now()
+		w.isFirst, w.firstCheckedAt = first && err == nil, time.Now()
 	}
 	return w.isFirst
 }
 
-// errRefused says that the receiver cannot read the notification. Any other error
-// may pass, even that of a wrong secret. So the notification is sent again.
+// errRefused means that the receiver rejects the notification itself. Every other error may be temporary, even a wrong
+// secret, and is retried.
 var errRefused = errors.New("it answers")
 
-// send sends a notification until the receiver has it or refuses it, or until the notification is too old.
+// send retries a notification until the receiver accepts or rejects it, or until it exceeds maxAge.
 func (w *Webhook) send(ctx context.Context, n Notification) {
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
+	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
 		err := w.post(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		over := errors.Is(err, errRefused) || time.Since(n.Time) > tooOld
-		w.log(err, n, over)
-		if err == nil || over {
+		giveUp := errors.Is(err, errRefused) || time.Since(n.Time) > maxAge
+		w.log(err, n, giveUp)
+		if err == nil || giveUp {
 			return
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+		case <-time.After(backoff):
 		}
 	}
 }
 
-// log logs when trouble begins and ends, and each notification that is lost.
-func (w *Webhook) log(err error, n Notification, over bool) {
-	if lost := w.lost.Swap(0); lost > 0 {
-		w.Log.Warnf("webhook: %d events were lost: the receiver takes too few", lost)
+// log logs each change of the delivery error, and each notification that is dropped.
+func (w *Webhook) log(err error, n Notification, giveUp bool) {
+	if dropped := w.dropped.Swap(0); dropped > 0 {
+		w.Log.Warnf("webhook: %d events were lost: the receiver takes too few", dropped)
 	}
-	trouble := ""
+	lastError := ""
 	if err != nil {
-		trouble = err.Error()
+		lastError = err.Error()
 	}
 	switch {
-	case over && err != nil:
-		w.Log.Warnf("webhook: event %s of %s was not delivered: %s", n.Name, n.Host, trouble)
-	case trouble != w.trouble && trouble != "":
-		w.Log.Warnf("webhook: %s; trying again", trouble)
-	case trouble != w.trouble:
+	case giveUp && err != nil:
+		w.Log.Warnf("webhook: event %s of %s was not delivered: %s", n.Name, n.Host, lastError)
+	case lastError != w.lastError && lastError != "":
+		w.Log.Warnf("webhook: %s; trying again", lastError)
+	case lastError != w.lastError:
 		w.Log.Info("webhook: the receiver takes events again")
 	}
-	w.trouble = trouble
+	w.lastError = lastError
 }
 
-// post sends a notification once. Its errors do not have the URL, which may contain a token.
+// post sends a notification once. Its errors omit the URL, which may contain a token.
 func (w *Webhook) post(ctx context.Context, n Notification) error {
 	body, err := json.Marshal(n)
 	if err != nil {
@@ -189,7 +189,7 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 		}
 		request.Header.Set(SignatureHeader, Sign(body, secret))
 	}
-	answer, err := w.client.Do(request)
+	response, err := w.client.Do(request)
 	var withURL *url.Error
 	if errors.As(err, &withURL) {
 		err = withURL.Err
@@ -197,18 +197,18 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", request.URL.Host, err)
 	}
-	defer answer.Body.Close()
-	_, _ = io.CopyN(io.Discard, answer.Body, 1<<16) // so that the connection is used again
-	switch code := answer.StatusCode; {
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, 1<<16) // so that the connection is used again
+	switch code := response.StatusCode; {
 	case code < 300:
 		return nil
 	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
-		return fmt.Errorf("%w %s", errRefused, answer.Status)
+		return fmt.Errorf("%w %s", errRefused, response.Status)
 	}
-	return fmt.Errorf("%s answers %s", request.URL.Host, answer.Status)
+	return fmt.Errorf("%s answers %s", request.URL.Host, response.Status)
 }
 
-// Sign is the signature of a body, as it stands in SignatureHeader.
+// Sign returns the value of SignatureHeader for a body.
 func Sign(body []byte, secret string) string {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write(body)

@@ -79,8 +79,8 @@ func TestANoticeReachesItsReceiver(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
 				go w.Run(ctx)
-				w.Tell(Notification{ID: "a", Name: Fenced, Host: "compute-1", Time: time.Now()})
-				w.Tell(Notification{ID: "b", Name: Held, Host: "compute-1", Time: time.Now()})
+				w.Enqueue(Notification{ID: "a", Name: Fenced, Host: "compute-1", Time: time.Now()})
+				w.Enqueue(Notification{ID: "b", Name: Held, Host: "compute-1", Time: time.Now()})
 				time.Sleep(c.after)
 				synctest.Wait()
 				if got := r.has(); got != c.want {
@@ -111,18 +111,18 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go w.Run(ctx)
-		w.Tell(Notification{ID: "old", Time: time.Now()})
-		w.Tell(Notification{ID: "mine", Time: time.Now(), own: true})
-		time.Sleep(keepFor + keptEvery + time.Second)
-		w.Tell(Notification{ID: "new", Time: time.Now()})
-		time.Sleep(keepFor / 2)
+		w.Enqueue(Notification{ID: "old", Time: time.Now()})
+		w.Enqueue(Notification{ID: "mine", Time: time.Now(), localOnly: true})
+		time.Sleep(standbyRetention + standbyInterval + time.Second)
+		w.Enqueue(Notification{ID: "new", Time: time.Now()})
+		time.Sleep(standbyRetention / 2)
 		if got := r.has(); got != "mine" {
 			t.Errorf("while another one tells: %q", got)
 		}
 		mu.Lock()
 		first = true
 		mu.Unlock()
-		time.Sleep(keptEvery)
+		time.Sleep(standbyInterval)
 		synctest.Wait()
 		if got := r.has(); got != "mine new" {
 			t.Errorf("when that one is dead: %q", got)
@@ -132,10 +132,10 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 
 func TestAReceiverThatHangsIsInNobodysWay(t *testing.T) {
 	w := NewWebhook(Receiver{}) // nobody takes anything
-	for range waiting + 7 {
-		w.Tell(Notification{})
+	for range queueSize + 7 {
+		w.Enqueue(Notification{})
 	}
-	if lost := w.lost.Load(); lost != 7 {
+	if lost := w.dropped.Load(); lost != 7 {
 		t.Errorf("%d are lost", lost)
 	}
 }

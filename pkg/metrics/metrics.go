@@ -62,8 +62,8 @@ func New(version string) *Metrics {
 // countedEvents have a counter each, which stands at 0 before the first event.
 var countedEvents = []event.Name{
 	event.Fenced, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
-	event.Returning, event.Gone, event.Unfenced, event.Unprotected,
-	event.Sent, event.Failed, event.Doubtful, event.Skipped, event.Left,
+	event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
+	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 }
 
 // watch registers the gauges that each scrape reads from s.
@@ -76,17 +76,17 @@ func (m *Metrics) ObserveRequest(method string, code int, took time.Duration) {
 
 // ObserveEvent counts an event, unless it predates the supervisor. It is a sink for an event.Observer.
 func (m *Metrics) ObserveEvent(e event.Event) {
-	if e.Late {
+	if e.Preexisting {
 		return
 	}
 	m.events.WithLabelValues(string(e.Name)).Inc()
 	switch {
-	case e.Name == event.Claimed && e.Before != "":
+	case e.Name == event.Claimed && e.PreviousOwner != "":
 		m.events.WithLabelValues(string(event.TakenOver)).Inc()
-	case e.Name == event.Left && e.Took > 0:
-		m.rebuilds.Observe(e.Took.Seconds())
-	case e.Name == event.Evacuated && e.Took > 0:
-		m.hosts.Observe(e.Took.Seconds())
+	case e.Name == event.Moved && e.Duration > 0:
+		m.rebuilds.Observe(e.Duration.Seconds())
+	case e.Name == event.Evacuated && e.Duration > 0:
+		m.hosts.Observe(e.Duration.Seconds())
 	}
 }
 

@@ -113,15 +113,15 @@ func TestEventsAreCounted(t *testing.T) {
 		event event.Event
 		want  []string
 	}{
-		{"a claim after one that was not released is a takeover", event.Event{Name: event.Claimed, Before: "ctl2"},
+		{"a claim after one that was not released is a takeover", event.Event{Name: event.Claimed, PreviousOwner: "ctl2"},
 			[]string{`nova_evac_events_total{event="claimed"} 1`, `nova_evac_events_total{event="taken_over"} 1`}},
-		{"what was so before the supervisor started is no event", event.Event{Name: event.Fenced, Late: true},
+		{"what was so before the supervisor started is no event", event.Event{Name: event.Fenced, Preexisting: true},
 			[]string{`nova_evac_events_total{event="fenced"} 0`}},
-		{"an instance has a time", event.Event{Name: event.Left, Took: 7 * time.Second},
+		{"an instance has a time", event.Event{Name: event.Moved, Duration: 7 * time.Second},
 			[]string{`nova_evac_instance_seconds_sum 7`, `nova_evac_instance_seconds_count 1`}},
-		{"or none, if nobody has seen its request", event.Event{Name: event.Left},
+		{"or none, if nobody has seen its request", event.Event{Name: event.Moved},
 			[]string{`nova_evac_instance_seconds_count 0`, `nova_evac_events_total{event="left"} 1`}},
-		{"and so has a host", event.Event{Name: event.Evacuated, Took: time.Minute},
+		{"and so has a host", event.Event{Name: event.Evacuated, Duration: time.Minute},
 			[]string{`nova_evac_host_seconds_sum 60`, `nova_evac_host_seconds_count 1`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

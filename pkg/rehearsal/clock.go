@@ -5,12 +5,10 @@ import (
 	"testing/synctest"
 )
 
-// inNoTime runs do, and all goroutines that it starts, under a clock that jumps to the next moment at
-// which something happens: hours pass at once. It returns when all of them have ended. Nothing in do may
-// wait for something outside.
+// withSimulatedClock runs do, and every goroutine that it starts, under a clock that jumps to the next timer. It
+// returns when all of them have ended. do must not block on I/O.
 //
-// Go offers its simulated clock only to tests, but does not use the test that it gets.
-// TestItWorksOutsideOfTests checks that.
-func inNoTime(do func()) {
+// Go offers this clock only to tests, but does not use the testing.T. TestItWorksOutsideOfTests checks that.
+func withSimulatedClock(do func()) {
 	synctest.Test(new(testing.T), func(*testing.T) { do() })
 }

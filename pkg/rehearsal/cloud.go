@@ -12,29 +12,31 @@ import (
 
 // Nova's defaults of report_interval and service_down_time.
 const (
-	heartbeatEvery = 10 * time.Second
-	downAfter      = time.Minute
+	reportInterval  = 10 * time.Second
+	serviceDownTime = time.Minute
 )
 
-// cloud is a copy of today's cloud. Each evacuation in it takes Facts.Rebuild, and fails only for lack of room.
+// cloud is an in-memory copy of the real cloud. Each evacuation takes Facts.Rebuild, and fails only for lack of
+// capacity.
 type cloud struct {
 	facts *Facts
 	now   func() time.Time
 
-	mu        sync.Mutex // guards all below
-	hosts     []*host    // ordered by name
-	instances map[string]*instance
-	sent      int // how many evacuations Nova has accepted
+	mu           sync.Mutex // guards all below
+	hosts        []*host    // ordered by name
+	instances    map[string]*instance
+	lastRecordID int // of the newest evacuation record
 }
 
 // host is a compute host and its service.
 type host struct {
 	nova.Service
-	// died is when its nova-compute was heard last. It may lie in the future; zero: the host lives on.
+	// died is the time of its nova-compute's last heartbeat, which may lie in the future. It is zero if the host stays
+	// up.
 	died time.Time
-	// instances are those that Nova has on the host. placed are their ids, and those of instances on their way there.
+	// instances are those that Nova lists on the host. allocated has their ids, and those of inbound evacuations.
 	instances []*instance
-	placed    []string
+	allocated []string
 	// evacuations are those from the host, the oldest first.
 	evacuations []*evacuation
 }
@@ -46,13 +48,13 @@ type instance struct {
 	evacuations []*evacuation // the oldest first
 }
 
-// evacuation is Nova's two accounts of one evacuation.
+// evacuation is the migration record and the instance action of one evacuation.
 type evacuation struct {
 	record nova.Migration
 	action nova.EvacuateAction
 }
 
-// newCloud copies the cloud of the facts. Tasks and faults are left out: they will be others when a host really dies.
+// newCloud copies the cloud in the facts. It drops tasks and faults, which will be different when a host really fails.
 func newCloud(f *Facts, now func() time.Time) *cloud {
 	c := &cloud{facts: f, now: now, instances: map[string]*instance{}}
 	for _, service := range hostname.Distinct(f.Services) {
@@ -64,7 +66,7 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 		switch {
 		case !service.Up:
 			h.died = now()
-		case slices.Contains(f.Dying, h.Host):
+		case slices.Contains(f.FailingHosts, h.Host):
 			h.died = f.Now
 		}
 		for _, server := range f.Instances[h.Host] {
@@ -74,7 +76,7 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 			server.Host, server.TaskState, server.Fault = h.Host, "", ""
 			server.Name, server.Updated = cmp.Or(server.Name, server.ID), c.stamp()
 			i := &instance{Server: server, stopped: server.VMState == "stopped"}
-			c.instances[i.ID], h.instances, h.placed = i, append(h.instances, i), append(h.placed, i.ID)
+			c.instances[i.ID], h.instances, h.allocated = i, append(h.instances, i), append(h.allocated, i.ID)
 		}
 		c.hosts = append(c.hosts, h)
 	}
@@ -82,10 +84,10 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 	return c
 }
 
-// stamp is the present in whole seconds, as Nova's database keeps it.
+// stamp returns the current time in whole seconds, as Nova's database stores it.
 func (c *cloud) stamp() time.Time { return c.now().Truncate(time.Second) }
 
-// host returns the host of a name. One that Nova does not have is empty.
+// host returns the host with a name, or an empty host if there is none.
 func (c *cloud) host(name string) *host {
 	at, found := slices.BinarySearchFunc(c.hosts, name, func(h *host, name string) int { return cmp.Compare(h.Host, name) })
 	if !found {
@@ -96,19 +98,19 @@ func (c *cloud) host(name string) *host {
 
 // service returns a host's service as Nova shows it now.
 func (c *cloud) service(h *host) nova.Service {
-	s, heard := h.Service, c.now()
-	if !h.died.IsZero() && h.died.Before(heard) {
-		heard = h.died
+	s, heartbeat := h.Service, c.now()
+	if !h.died.IsZero() && h.died.Before(heartbeat) {
+		heartbeat = h.died
 	}
-	heard = heard.Truncate(heartbeatEvery)
-	if heard.After(s.Updated) {
-		s.Updated = heard
+	heartbeat = heartbeat.Truncate(reportInterval)
+	if heartbeat.After(s.Updated) {
+		s.Updated = heartbeat
 	}
-	s.Up = !s.ForcedDown && c.now().Sub(heard) <= downAfter
+	s.Up = !s.ForcedDown && c.now().Sub(heartbeat) <= serviceDownTime
 	return s
 }
 
-// change changes a host's service.
+// change applies an update to a host's service.
 func (c *cloud) change(h *host, to nova.ServiceChange) {
 	if to.Status != nil {
 		h.Enabled, h.DisabledReason = *to.Status == "enabled", ""
@@ -122,13 +124,13 @@ func (c *cloud) change(h *host, to nova.ServiceChange) {
 	h.Updated = c.stamp()
 }
 
-// evacuate begins the evacuation of an instance: to the host target, or to any if that is empty. If stop is true, the
-// instance is stopped on its new host.
+// evacuate starts an instance's evacuation to target, or to any host if target is empty. If stop is true, the instance
+// ends up stopped.
 func (c *cloud) evacuate(i *instance, target string, stop bool) {
 	source, began := c.host(i.Host), c.stamp()
-	c.sent++
+	c.lastRecordID++
 	e := &evacuation{
-		record: nova.Migration{ID: c.sent, Instance: i.ID, Source: i.Host, Created: began, Updated: began},
+		record: nova.Migration{ID: c.lastRecordID, Instance: i.ID, Source: i.Host, Created: began, Updated: began},
 		action: nova.EvacuateAction{Request: "req-" + i.ID, Started: began},
 	}
 	source.evacuations, i.evacuations, i.Updated = append(source.evacuations, e), append(i.evacuations, e), began
@@ -143,7 +145,7 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 	if i.VMState == "stopped" || stop && i.VMState != "error" {
 		after = "stopped"
 	}
-	i.TaskState, dest.placed = "rebuild_spawning", append(dest.placed, i.ID)
+	i.TaskState, dest.allocated = "rebuild_spawning", append(dest.allocated, i.ID)
 	e.record.Status, e.record.Dest, e.action.Dest = nova.StatusPreMigrating, dest.Host, dest.Host
 	time.AfterFunc(c.facts.Rebuild, func() {
 		c.mu.Lock()
@@ -156,21 +158,21 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 	})
 }
 
-// schedule returns the enabled host with the fewest instances that lives on and has room; nil: there is none.
+// schedule returns the usable host with capacity that has the fewest instances, or nil if there is none.
 func (c *cloud) schedule(i *instance, target string) (best *host) {
 	for _, h := range c.hosts {
 		switch {
 		case !h.Enabled, h.ForcedDown, !h.died.IsZero(), h.Host == i.Host, target != "" && h.Host != target:
-		case best != nil && len(h.placed) >= len(best.placed):
-		case c.facts.Fits == nil || c.facts.Fits(i.ID, h.Host, h.placed):
+		case best != nil && len(h.allocated) >= len(best.allocated):
+		case c.facts.Fits == nil || c.facts.Fits(i.ID, h.Host, h.allocated):
 			best = h
 		}
 	}
 	return best
 }
 
-// left returns how many instances Nova has on hosts.
-func (c *cloud) left(hosts ...string) (n int) {
+// instanceCount returns how many instances Nova lists on the hosts.
+func (c *cloud) instanceCount(hosts ...string) (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range hosts {

@@ -9,29 +9,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// client answers a process from the cloud, as nova.Client would from Nova.
+// client implements the Nova interfaces of supervisors and reports on the simulated cloud.
 type client struct {
 	*cloud
 	from    *process
 	latency time.Duration // of each request
 }
 
-// ask carries out a request after its latency, unless the controller has died.
-func ask[T any](c client, request func() (T, error)) (T, error) {
+// call runs a request after the client's latency. It fails if the calling controller is dead.
+func call[T any](c client, request func() (T, error)) (T, error) {
 	time.Sleep(c.latency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return alive(c.from, request)
+	return ifAlive(c.from, request)
 }
 
-// ofHost carries out a request about a host.
-func ofHost[T any](c client, name string, request func(*host) T) (T, error) {
-	return ask(c, func() (T, error) { return request(c.host(name)), nil })
+// hostRequest runs a request about a host.
+func hostRequest[T any](c client, name string, request func(*host) T) (T, error) {
+	return call(c, func() (T, error) { return request(c.host(name)), nil })
 }
 
-// ofInstance carries out a request about an instance. The error is nova.ErrNotFound if there is none.
-func ofInstance[T any](c client, id string, request func(*instance) T) (T, error) {
-	return ask(c, func() (answer T, err error) {
+// instanceRequest runs a request about an instance. The error is nova.ErrNotFound if there is none.
+func instanceRequest[T any](c client, id string, request func(*instance) T) (T, error) {
+	return call(c, func() (answer T, err error) {
 		i, found := c.instances[id]
 		if !found {
 			return answer, fmt.Errorf("instance %s: %w", id, nova.ErrNotFound)
@@ -40,10 +40,10 @@ func ofInstance[T any](c client, id string, request func(*instance) T) (T, error
 	})
 }
 
-// pick returns what see makes of the items for which it returns true.
-func pick[A, B any](items []A, see func(A) (B, bool)) (picked []B) {
+// filterMap converts each item, and keeps the results for which convert returns true.
+func filterMap[A, B any](items []A, convert func(A) (B, bool)) (picked []B) {
 	for _, item := range items {
-		if seen, ok := see(item); ok {
+		if seen, ok := convert(item); ok {
 			picked = append(picked, seen)
 		}
 	}
@@ -51,13 +51,13 @@ func pick[A, B any](items []A, see func(A) (B, bool)) (picked []B) {
 }
 
 func (c client) Services(context.Context) ([]nova.Service, error) {
-	return ask(c, func() ([]nova.Service, error) {
-		return pick(c.hosts, func(h *host) (nova.Service, bool) { return c.service(h), true }), nil
+	return call(c, func() ([]nova.Service, error) {
+		return filterMap(c.hosts, func(h *host) (nova.Service, bool) { return c.service(h), true }), nil
 	})
 }
 
 func (c client) set(s nova.Service, to nova.ServiceChange) error {
-	_, err := ofHost(c, s.Host, func(h *host) any { c.change(h, to); return nil })
+	_, err := hostRequest(c, s.Host, func(h *host) any { c.change(h, to); return nil })
 	return err
 }
 
@@ -78,49 +78,49 @@ func (c client) HoldInReserve(_ context.Context, s nova.Service) error {
 }
 
 func (c client) Servers(_ context.Context, name string) ([]nova.Server, error) {
-	return ofHost(c, name, func(h *host) []nova.Server {
-		return pick(h.instances, func(i *instance) (nova.Server, bool) { return i.Server, true })
+	return hostRequest(c, name, func(h *host) []nova.Server {
+		return filterMap(h.instances, func(i *instance) (nova.Server, bool) { return i.Server, true })
 	})
 }
 
 func (c client) Rebuilding(_ context.Context, name string) ([]string, error) {
-	return ofHost(c, name, func(h *host) []string {
-		return pick(h.instances, func(i *instance) (string, bool) { return i.ID, i.TaskState != "" })
+	return hostRequest(c, name, func(h *host) []string {
+		return filterMap(h.instances, func(i *instance) (string, bool) { return i.ID, i.TaskState != "" })
 	})
 }
 
 func (c client) AllocationsOn(_ context.Context, name string) ([]string, error) {
-	return ofHost(c, name, func(h *host) []string { return slices.Clone(h.placed) })
+	return hostRequest(c, name, func(h *host) []string { return slices.Clone(h.allocated) })
 }
 
 func (c client) Evacuations(_ context.Context, name string, since time.Time) ([]nova.Migration, error) {
-	return ofHost(c, name, func(h *host) []nova.Migration { return records(h.evacuations, since) })
+	return hostRequest(c, name, func(h *host) []nova.Migration { return records(h.evacuations, since) })
 }
 
 func (c client) EvacuationsOf(_ context.Context, id string) ([]nova.Migration, error) {
-	return ofInstance(c, id, func(i *instance) []nova.Migration { return records(i.evacuations, time.Time{}) })
+	return instanceRequest(c, id, func(i *instance) []nova.Migration { return records(i.evacuations, time.Time{}) })
 }
 
 // records returns the records of the evacuations that began at since or later, the newest first.
 func records(all []*evacuation, since time.Time) []nova.Migration {
 	since = since.Truncate(time.Second)
-	found := pick(all, func(e *evacuation) (nova.Migration, bool) { return e.record, !e.record.Created.Before(since) })
+	found := filterMap(all, func(e *evacuation) (nova.Migration, bool) { return e.record, !e.record.Created.Before(since) })
 	slices.Reverse(found)
 	return found
 }
 
 func (c client) Server(_ context.Context, id string) (nova.Server, error) {
-	return ofInstance(c, id, func(i *instance) nova.Server { return i.Server })
+	return instanceRequest(c, id, func(i *instance) nova.Server { return i.Server })
 }
 
 func (c client) AllocatedHosts(_ context.Context, id string) ([]string, error) {
-	return ofInstance(c, id, func(*instance) []string {
-		return pick(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.placed, id) })
+	return instanceRequest(c, id, func(*instance) []string {
+		return filterMap(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.allocated, id) })
 	})
 }
 
 func (c client) Actions(_ context.Context, id string) ([]nova.Action, error) {
-	return ofInstance(c, id, func(i *instance) []nova.Action {
+	return instanceRequest(c, id, func(i *instance) []nova.Action {
 		actions := slices.Repeat([]nova.Action{{Name: "evacuate"}}, len(i.evacuations))
 		if i.stopped {
 			actions = append(actions, nova.Action{Name: "stop"})
@@ -131,13 +131,13 @@ func (c client) Actions(_ context.Context, id string) ([]nova.Action, error) {
 
 // EvacuateActions returns all evacuations of an instance: the cloud has none from before the rehearsal.
 func (c client) EvacuateActions(_ context.Context, id string, _ time.Time) ([]nova.EvacuateAction, error) {
-	return ofInstance(c, id, func(i *instance) []nova.EvacuateAction {
-		return pick(i.evacuations, func(e *evacuation) (nova.EvacuateAction, bool) { return e.action, true })
+	return instanceRequest(c, id, func(i *instance) []nova.EvacuateAction {
+		return filterMap(i.evacuations, func(e *evacuation) (nova.EvacuateAction, bool) { return e.action, true })
 	})
 }
 
 func (c client) do(id string, change func(*instance)) error {
-	_, err := ofInstance(c, id, func(i *instance) any { change(i); return nil })
+	_, err := instanceRequest(c, id, func(i *instance) any { change(i); return nil })
 	return err
 }
 
@@ -157,7 +157,7 @@ func (c client) Stop(ctx context.Context, id string) error { return c.Reset(ctx,
 
 func (c client) Reboot(ctx context.Context, id string) error { return c.Reset(ctx, id, "active") }
 
-// These answers are facts of today's cloud.
+// These methods return facts of the real cloud.
 
 func (c client) CanEvacuateStopped(context.Context) (bool, error) { return c.facts.StopsEvacuated, nil }
 
@@ -171,7 +171,7 @@ func (c client) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
 	return c.facts.RootOnVolume[s.ID], nil
 }
 
-// These questions are about troubles, of which a rehearsal has none.
+// These methods detect faults that a rehearsal does not simulate.
 
 func (client) Ready(context.Context) error                                      { return nil }
 func (client) Skew() nova.Skew                                                  { return nova.Skew{} }

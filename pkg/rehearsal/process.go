@@ -11,8 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// process is the supervisor of a controller. Once the controller is dead, the process reaches neither Nova
-// nor the records.
+// process is the supervisor of one controller. After kill, it can neither reach Nova nor write records.
 type process struct {
 	*supervisor.Supervisor
 	died atomic.Pointer[time.Time] // nil while the controller lives
@@ -26,29 +25,29 @@ func (p *process) kill() {
 
 var errDead = errors.New("this controller is dead")
 
-// alive carries out a request of a process. If the process is dead, the error is errDead.
-func alive[T any](p *process, request func() (T, error)) (answer T, err error) {
+// ifAlive runs a request of a process, or returns errDead if the process was killed.
+func ifAlive[T any](p *process, request func() (T, error)) (answer T, err error) {
 	if p.died.Load() != nil {
 		return answer, errDead
 	}
 	return request()
 }
 
-// store is the records, which a process can change only while its controller lives.
+// store wraps the records, and rejects the writes of a killed process.
 type store struct {
 	cib.Records
 	p *process
 }
 
 func (s store) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
-	return alive(s.p, func() (cib.Stored, error) { return s.Records.Create(ctx, r) })
+	return ifAlive(s.p, func() (cib.Stored, error) { return s.Records.Create(ctx, r) })
 }
 
 func (s store) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
-	return alive(s.p, func() (cib.Stored, error) { return s.Records.Replace(ctx, old, r) })
+	return ifAlive(s.p, func() (cib.Stored, error) { return s.Records.Replace(ctx, old, r) })
 }
 
 func (s store) Delete(ctx context.Context, old cib.Stored) error {
-	_, err := alive(s.p, func() (any, error) { return nil, s.Records.Delete(ctx, old) })
+	_, err := ifAlive(s.p, func() (any, error) { return nil, s.Records.Delete(ctx, old) })
 	return err
 }

@@ -1,6 +1,5 @@
-// Package rehearsal lets compute hosts die in a simulation. It makes a copy of today's cloud, cuts the
-// hosts' power there, and has the real supervisors evacuate them, under a clock that does not wait. The report is the
-// same as that of a real evacuation.
+// Package rehearsal simulates the failure of compute hosts. It copies the current cloud into memory, fails the hosts
+// there, and runs the real supervisors under a simulated clock. The result is the same report as for a real evacuation.
 package rehearsal
 
 import (
@@ -22,14 +21,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// Facts are the cloud and the cluster as they are, and what is to happen to them.
+// Facts are the current state of the cloud and the cluster, and the failure to simulate.
 type Facts struct {
-	// Now is when the hosts die.
+	// Now is when the hosts fail.
 	Now time.Time
-	// Dying are the hosts that die, by their names in Nova.
-	Dying []string
-	// OwnerDies lets the controller that evacuates the first host die as well, when a third of the
-	// instances have left the host.
+	// FailingHosts are Nova's names of the hosts that fail.
+	FailingHosts []string
+	// OwnerDies also kills the controller that evacuates the first host, once a third of its instances have moved.
 	OwnerDies bool
 
 	// Controllers are the nodes with a supervisor.
@@ -41,49 +39,47 @@ type Facts struct {
 	Instances map[string][]nova.Server
 	// Aggregates may decide which instances are evacuated.
 	Aggregates []nova.Aggregate
-	// Images are those that rules about instances look at, by id.
+	// Images are those that instance_rules refer to, by id.
 	Images map[string]nova.Image
 	// RootOnVolume is as in rules.HostFacts.
 	RootOnVolume map[string]bool
 	// StopsEvacuated is true if Nova can stop an instance that it evacuates.
 	StopsEvacuated bool
-	// Fits reports whether a host has room for an instance beside others that have come to it. If it is nil, every host
-	// has room.
+	// Fits reports whether a host has capacity for an instance in addition to others. If it is nil, every host has.
 	Fits func(instance, host string, others []string) bool
 	// Rebuild is how long one evacuation takes, and Latency a request to Nova.
 	Rebuild, Latency time.Duration
 }
 
 const (
-	// warmUp is the time before the hosts die in which Nova notices which hosts are dead already.
+	// warmUp is simulated before the failure, so that Nova marks the hosts as down that are dead already.
 	warmUp = 2 * time.Minute
-	// fencing is how long the cluster takes to notice that a controller is dead and to fence it.
-	fencing = 10 * time.Second
-	// standstill is the time after which the rehearsal ends if no instance has left its host meanwhile. Instances that
-	// wait longer wait for an operator.
-	standstill = 15 * time.Minute
-	// longest is the longest time that is rehearsed.
-	longest = 24 * time.Hour
+	// controllerFencingTime is how long the cluster takes to detect and fence a dead controller.
+	controllerFencingTime = 10 * time.Second
+	// stallTimeout ends a rehearsal in which no instance has moved for this long. The rest would need an operator.
+	stallTimeout = 15 * time.Minute
+	// maxDuration limits the simulated time.
+	maxDuration = 24 * time.Hour
 )
 
-// Run rehearses the death of the hosts, and tells what came of each.
+// Run simulates the failure, and returns a report for each of Facts.FailingHosts.
 func Run(f Facts) (reports []report.Report, err error) {
-	inNoTime(func() {
-		var s *stage
-		if s, err = newStage(f); err != nil {
+	withSimulatedClock(func() {
+		var s *simulation
+		if s, err = newSimulation(f); err != nil {
 			return
 		}
 		defer s.stop()
 		time.Sleep(warmUp)
-		if err = s.perform(); err == nil {
-			reports, err = s.tell()
+		if err = s.run(); err == nil {
+			reports, err = s.reports()
 		}
 	})
 	return reports, err
 }
 
-// stage is a cloud and a cluster in which hosts die.
-type stage struct {
+// simulation is the cloud and the cluster of one rehearsal.
+type simulation struct {
 	Facts
 	began     time.Time
 	cloud     *cloud
@@ -96,13 +92,13 @@ type stage struct {
 	events []event.Event
 }
 
-// now is the present on the stage.
-func (s *stage) now() time.Time { return s.Now.Add(time.Since(s.began) - warmUp) }
+// now returns the simulated time.
+func (s *simulation) now() time.Time { return s.Now.Add(time.Since(s.began) - warmUp) }
 
-// newStage makes the cloud and the cluster of the facts, and starts the supervisors.
-func newStage(f Facts) (*stage, error) {
+// newSimulation builds the cloud and the cluster from the facts, and starts the supervisors.
+func newSimulation(f Facts) (*simulation, error) {
 	f.Now = f.Now.Round(0).UTC() // without the monotonic reading, which is of another clock
-	s := &stage{Facts: f, began: time.Now(), processes: map[string]*process{}}
+	s := &simulation{Facts: f, began: time.Now(), processes: map[string]*process{}}
 	s.cloud = newCloud(&s.Facts, s.now)
 	for _, r := range f.Records {
 		if r.Err == nil {
@@ -128,8 +124,8 @@ func newStage(f Facts) (*stage, error) {
 	return s, nil
 }
 
-// process makes the supervisor of a controller.
-func (s *stage) process(node string) *process {
+// process creates the supervisor of a controller.
+func (s *simulation) process(node string) *process {
 	silent := logrus.New()
 	silent.SetOutput(io.Discard)
 	p := &process{}
@@ -142,12 +138,12 @@ func (s *stage) process(node string) *process {
 	return p
 }
 
-// View is the cluster as it is now. A controller that has died is unclean until it was fenced.
-func (s *stage) View(context.Context) (cluster.View, error) {
+// View returns the cluster's current state. A dead controller is unclean until it is fenced.
+func (s *simulation) View(context.Context) (cluster.View, error) {
 	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}
 	for node, p := range s.processes {
 		died := p.died.Load()
-		fenced := died != nil && time.Since(*died) >= fencing
+		fenced := died != nil && time.Since(*died) >= controllerFencingTime
 		v.Nodes[node] = cluster.Node{Online: died == nil, Unclean: died != nil && !fenced}
 		if !fenced {
 			v.Supervisors[node] = true
@@ -156,42 +152,42 @@ func (s *stage) View(context.Context) (cluster.View, error) {
 	return v, nil
 }
 
-// Quorum is always there.
-func (s *stage) Quorum(context.Context) (bool, error) { return true, nil }
+// Quorum always reports quorum.
+func (s *simulation) Quorum(context.Context) (bool, error) { return true, nil }
 
 // stop stops all supervisors, and waits until they have ended.
-func (s *stage) stop() {
+func (s *simulation) stop() {
 	for _, p := range s.processes {
 		p.stop()
 	}
 	s.running.Wait()
 }
 
-// perform records the hosts as fenced, and waits until they are evacuated or nothing changes any more.
-func (s *stage) perform() error {
+// run records the hosts as fenced, and waits until they are evacuated or the evacuation stalls.
+func (s *simulation) run() error {
 	ctx := context.Background()
-	for _, host := range s.Dying {
+	for _, host := range s.FailingHosts {
 		if _, _, err := cib.NoteFenced(ctx, &s.records, host, "",
 			record.Stamp{At: s.now(), By: s.Controllers[0]}); err != nil {
 			return err
 		}
 	}
-	all := s.cloud.left(s.Dying[0])
+	all := s.cloud.instanceCount(s.FailingHosts[0])
 	ownerDies := s.OwnerDies
 	died, changed, last := time.Now(), time.Now(), -1
-	for time.Since(died) < longest && time.Since(changed) < standstill {
+	for time.Since(died) < maxDuration && time.Since(changed) < stallTimeout {
 		time.Sleep(time.Second)
-		if left := s.cloud.left(s.Dying...); left != last {
-			changed, last = time.Now(), left
+		if remaining := s.cloud.instanceCount(s.FailingHosts...); remaining != last {
+			changed, last = time.Now(), remaining
 		}
-		records, err := s.dying(ctx)
+		records, err := s.failingRecords(ctx)
 		if err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(records, record.Record.Unfinished) {
 			return nil
 		}
-		if owner := records[0].Owner; ownerDies && owner != "" && s.cloud.left(s.Dying[0]) <= all-(all+2)/3 {
+		if owner := records[0].Owner; ownerDies && owner != "" && s.cloud.instanceCount(s.FailingHosts[0]) <= all-(all+2)/3 {
 			ownerDies = false
 			s.processes[owner].kill()
 		}
@@ -199,14 +195,14 @@ func (s *stage) perform() error {
 	return nil
 }
 
-// dying are the records of the hosts that die, in their order.
-func (s *stage) dying(ctx context.Context) ([]record.Record, error) {
+// failingRecords returns the records of FailingHosts, in that order.
+func (s *simulation) failingRecords(ctx context.Context) ([]record.Record, error) {
 	all, err := s.records.Query(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var records []record.Record
-	for _, host := range s.Dying {
+	for _, host := range s.FailingHosts {
 		r, found := cib.Find(all, host)
 		if !found || r.Err != nil {
 			return nil, fmt.Errorf("rehearse the death of host %s: its record is lost: %w", host, r.Err)
@@ -216,10 +212,10 @@ func (s *stage) dying(ctx context.Context) ([]record.Record, error) {
 	return records, nil
 }
 
-// tell reports what came of each host.
-func (s *stage) tell() ([]report.Report, error) {
+// reports builds the report of each failed host.
+func (s *simulation) reports() ([]report.Report, error) {
 	ctx := context.Background()
-	records, err := s.dying(ctx)
+	records, err := s.failingRecords(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +230,7 @@ func (s *stage) tell() ([]report.Report, error) {
 	var reports []report.Report
 	for _, r := range records {
 		of := slices.DeleteFunc(slices.Clone(events), func(e event.Event) bool { return e.Host != r.Host })
-		fenced, err := report.Choose(&r, of, 0, s.Controllers[0])
+		fenced, err := report.SelectFencing(&r, of, 0, s.Controllers[0])
 		if err != nil {
 			return nil, err
 		}

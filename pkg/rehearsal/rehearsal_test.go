@@ -18,7 +18,7 @@ import (
 
 // cloudOf is a cloud of four hosts, with n instances on the first.
 func cloudOf(n int) Facts {
-	f := Facts{Now: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC), Dying: []string{"compute-1"},
+	f := Facts{Now: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC), FailingHosts: []string{"compute-1"},
 		Controllers: []string{"ctl1", "ctl2", "ctl3"},
 		Settings:    supervisor.Settings{Policy: evacuate.DefaultPolicy, Guard: supervisor.Guard{Share: 50}}, Instances: map[string][]nova.Server{},
 		Rebuild: 20 * time.Second, Latency: 50 * time.Millisecond}
@@ -73,7 +73,7 @@ func TestTwoHostsAtOnce(t *testing.T) {
 	f := cloudOf(4)
 	f.Instances["compute-2"] = []nova.Server{nova.Server{ID: "00000000-0000-4000-a000-100000000000", Name: "db",
 		VMState: "active"}}
-	f.Dying = append(f.Dying, "compute-2")
+	f.FailingHosts = append(f.FailingHosts, "compute-2")
 	for _, r := range rehearse(t, f) {
 		if r.Counts.NotBack > 0 || r.Counts.Back == 0 {
 			t.Errorf("%s: %+v", r.Host, r.Counts)
@@ -81,7 +81,7 @@ func TestTwoHostsAtOnce(t *testing.T) {
 	}
 	f.Guard.Share = 25 // too many at once: nothing is begun
 	for _, r := range rehearse(t, f) {
-		if r.Counts.Back > 0 || !slices.ContainsFunc(r.Events, func(e report.Entry) bool { return e.Name == event.Held }) {
+		if r.Counts.Back > 0 || !slices.ContainsFunc(r.Events, func(e report.TimelineEntry) bool { return e.Name == event.Held }) {
 			t.Errorf("%s: %+v", r.Host, r.Counts)
 		}
 	}
@@ -121,7 +121,7 @@ func TestRulesSeeAllThatNovaTellsOfAnInstanceAndItsHost(t *testing.T) {
 			if f.Policy.Rules.Instances, err = rules.Parse("leave " + subject); err != nil {
 				t.Fatal(err)
 			}
-			if r := rehearse(t, f)[0]; r.Instances[0].State != report.Stays {
+			if r := rehearse(t, f)[0]; r.Instances[0].State != report.Remains {
 				t.Errorf("%+v", r.Instances[0])
 			}
 		})
@@ -139,7 +139,7 @@ func TestWhatWasStoppedStaysSoAndWhatWasInErrorRuns(t *testing.T) {
 	}
 }
 
-// Go offers its simulated clock to tests alone; see inNoTime.
+// Go offers its simulated clock to tests alone; see withSimulatedClock.
 func TestItWorksOutsideOfTests(t *testing.T) {
 	out, err := exec.Command("go", "run", "./testdata/program").CombinedOutput()
 	if err != nil || string(out) != "1\n" {

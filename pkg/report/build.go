@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Facts are all that is known of an evacuation.
+// Facts are the input of Build.
 type Facts struct {
 	Fencing Fencing
 	// Now is the present by this machine's clock. Skew is how far Nova's clock is ahead of it.
@@ -20,31 +20,30 @@ type Facts struct {
 	Service nova.Service
 	// Migrations are the evacuation records from the host since the fencing.
 	Migrations []nova.Migration
-	// OnHost are the instances that Nova has on the host. There are none if the host was let in since.
+	// OnHost are the instances that Nova lists on the host. It is empty if the record is gone.
 	OnHost []nova.Server
 	// Servers are the other instances as they are now; one that is missing was deleted.
 	Servers map[string]nova.Server
-	// Actions are Nova's accounts of the requests for each instance, NoActions why Nova did not
-	// give them.
-	Actions   map[string][]nova.EvacuateAction
-	NoActions error
+	// Actions are the evacuate actions of each instance. ActionsErr is set if Nova refused to list them.
+	Actions    map[string][]nova.EvacuateAction
+	ActionsErr error
 	// StoppedSince holds the instances that were stopped only after they had arrived.
-	StoppedSince map[string]bool
-	// Lacks says which facts are missing.
-	Lacks []string
+	StoppedAfterArrival map[string]bool
+	// Gaps lists the facts that could not be gathered.
+	Gaps []string
 }
 
-// half is added to Nova's stamps. They are whole seconds, and stand for any moment in that second.
-const half = 500 * time.Millisecond
+// halfSecond is added to Nova's timestamps, which are truncated to whole seconds.
+const halfSecond = 500 * time.Millisecond
 
-// Build makes the report of the facts.
+// Build returns the report for the facts.
 func Build(f Facts) Report {
 	b := newBuilder(f)
-	fenced, lacks := f.moment()
+	fenced, gaps := f.fencedAt()
 	r := Report{
 		Host: f.Service.Host, Gen: f.Fencing.Gen, ID: f.Fencing.ID,
-		Fenced: fenced, Unknown: f.Fencing.Since.IsZero(), Made: b.nova(f.Now),
-		Lacks: append(slices.Clone(f.Lacks), lacks...),
+		Fenced: fenced, FencedUnknown: f.Fencing.Since.IsZero(), Generated: b.toNovaClock(f.Now),
+		Gaps: append(slices.Clone(f.Gaps), gaps...),
 	}
 	if f.Fencing.Node != r.Host {
 		r.Node = f.Fencing.Node
@@ -52,23 +51,23 @@ func Build(f Facts) Report {
 	if f.Fencing.Record != nil {
 		r.Phase = string(f.Fencing.Record.Phase)
 	}
-	if f.NoActions != nil {
-		r.Lacks = append(r.Lacks, fmt.Sprintf(lacksRequests, f.NoActions))
+	if f.ActionsErr != nil {
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapActions, f.ActionsErr))
 	}
-	b.fenced, b.made = fenced, r.Made
-	for _, id := range b.ids() {
+	b.fenced, b.generated = fenced, r.Generated
+	for _, id := range b.instanceIDs() {
 		r.Instances = append(r.Instances, b.instance(id))
 	}
-	r.Events = b.events(r)
-	r.sum()
-	if n := len(b.roughly); n > 0 {
-		r.Lacks = append(r.Lacks, fmt.Sprintf(lacksSeconds, n))
+	r.Events = b.timeline(r)
+	r.summarize()
+	if n := len(b.approximate); n > 0 {
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapLaunchTimes, n))
 	}
 	if n := count(r.Instances, func(i Instance) bool { return i.State == Back && i.Since.IsZero() }); n > 0 {
-		r.Lacks = append(r.Lacks, fmt.Sprintf(lacksReturns, n))
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapReturnTimes, n))
 	}
 	if f.Fencing.Gen > 1 {
-		r.Lacks = append(r.Lacks, fmt.Sprintf(lacksEarlier, f.Fencing.Gen, f.Fencing.Gen-1))
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapEarlierFencing, f.Fencing.Gen, f.Fencing.Gen-1))
 	}
 	slices.SortStableFunc(r.Instances, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(b.Downtime, a.Downtime), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
@@ -76,8 +75,8 @@ func Build(f Facts) Report {
 	return r
 }
 
-// sum sets the counts, the downtimes and the end of the evacuation.
-func (r *Report) sum() {
+// summarize sets Counts, Downtime and Completed.
+func (r *Report) summarize() {
 	c := &r.Counts
 	c.Instances = len(r.Instances)
 	var down []Seconds
@@ -91,23 +90,23 @@ func (r *Report) sum() {
 			c.NotBack++
 		}
 		c.Retries += max(len(i.Attempts)-1, 0)
-		c.Failures += count(i.Attempts, func(a Evacuation) bool { return a.Result == InVain })
+		c.Failures += count(i.Attempts, func(a Attempt) bool { return a.Result == AttemptFailed })
 		if i.State == Back && !i.Since.IsZero() {
-			if i.Since.After(r.Over) {
-				r.Over = i.Since
+			if i.Since.After(r.Completed) {
+				r.Completed = i.Since
 			}
 			if !i.Stopped {
 				if len(down) == 0 || i.Downtime > r.Downtime.Worst {
-					r.Downtime.Worst, r.Downtime.Of = i.Downtime, cmp.Or(i.Name, i.ID)
+					r.Downtime.Worst, r.Downtime.WorstInstance = i.Downtime, cmp.Or(i.Name, i.ID)
 				}
 				down = append(down, i.Downtime)
 			}
 		}
 	}
 	if c.NotBack > 0 {
-		r.Over = time.Time{}
+		r.Completed = time.Time{}
 	}
-	c.Takeovers = count(r.Events, func(e Entry) bool { return e.Name == Takeover })
+	c.Takeovers = count(r.Events, func(e TimelineEntry) bool { return e.Name == Takeover })
 	if n := len(down); n > 0 {
 		slices.Sort(down)
 		r.Downtime.Counted, r.Downtime.Median = n, (down[(n-1)/2]+down[n/2])/2
@@ -124,22 +123,21 @@ func count[T any](all []T, is func(T) bool) int {
 	return n
 }
 
-// builder puts a report together.
+// builder indexes the facts while a report is built.
 type builder struct {
 	Facts
-	fenced, made time.Time
-	// Of each instance, records has the evacuation records, told the journal's events, and here what Nova says
-	// while it has the instance on the host.
+	fenced, generated time.Time
+	// records, journal and onHost index Migrations, the journal's events and OnHost by instance id.
 	records map[string][]nova.Migration
-	told    map[string][]event.Event
-	here    map[string]nova.Server
-	// roughly has the instances that run again since an unknown moment: only the end of their evacuation is known.
-	roughly map[string]bool
+	journal map[string][]event.Event
+	onHost  map[string]nova.Server
+	// approximate holds the instances whose launch time is unknown, and replaced by the end of their evacuation.
+	approximate map[string]bool
 }
 
 func newBuilder(f Facts) *builder {
-	b := &builder{Facts: f, records: map[string][]nova.Migration{}, told: map[string][]event.Event{},
-		here: map[string]nova.Server{}, roughly: map[string]bool{}}
+	b := &builder{Facts: f, records: map[string][]nova.Migration{}, journal: map[string][]event.Event{},
+		onHost: map[string]nova.Server{}, approximate: map[string]bool{}}
 	for _, m := range f.Migrations {
 		b.records[m.Instance] = append(b.records[m.Instance], m)
 	}
@@ -148,11 +146,11 @@ func newBuilder(f Facts) *builder {
 	}
 	for _, e := range f.Fencing.Events {
 		if e.Instance != "" {
-			b.told[e.Instance] = append(b.told[e.Instance], e)
+			b.journal[e.Instance] = append(b.journal[e.Instance], e)
 		}
 	}
 	for _, s := range f.OnHost {
-		b.here[s.ID] = s
+		b.onHost[s.ID] = s
 	}
 	return b
 }

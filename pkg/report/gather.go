@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Nova is what a report asks of Nova. *nova.Client is one.
+// Nova is the part of nova.Client that a report uses.
 type Nova interface {
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
@@ -25,45 +25,45 @@ type Nova interface {
 }
 
 const (
-	// margin is how much earlier than the fencing Nova may stamp a later event. Stamps are whole seconds, and
-	// correct clocks are a second or two apart.
-	margin = 3 * time.Second
-	// apart tells two fencings from one another if only Nova's records tell of them: a longer pause between
-	// two evacuations means another fencing.
-	apart = time.Hour
-	// longest is how far back the report of a repeated fencing looks for evacuations. Some that began before that
-	// fencing may have been under way then.
-	longest = time.Hour
-	// askers is how many questions are out at once: a report must not keep nova-api busy.
-	askers = 4
+	// clockMargin is how long before the fencing Nova may date something that happened after it. Timestamps are whole
+	// seconds, and synchronized clocks differ by a second or two.
+	clockMargin = 3 * time.Second
+	// maxEvacuationGap separates fencings that only Nova's records show: two evacuations that are further apart belong
+	// to different fencings.
+	maxEvacuationGap = time.Hour
+	// refencingLookback is how far before a repeated fencing a report looks for evacuations that were still in progress
+	// at that fencing.
+	refencingLookback = time.Hour
+	// maxConcurrentRequests keeps a report from loading nova-api.
+	maxConcurrentRequests = 4
 )
 
-// Gather asks Nova for what a report needs, about a host by its name in Nova.
+// Gather queries Nova for the facts of a fencing. service is the host's nova-compute.
 func Gather(ctx context.Context, n Nova, service nova.Service, f Fencing, now func() time.Time) (Facts, error) {
 	facts := Facts{Fencing: f, Service: service, Skew: n.Skew(), Servers: map[string]nova.Server{},
-		Actions: map[string][]nova.EvacuateAction{}, StoppedSince: map[string]bool{}}
+		Actions: map[string][]nova.EvacuateAction{}, StoppedAfterArrival: map[string]bool{}}
 	var since, until time.Time
 	if !f.Since.IsZero() {
-		at, _ := facts.moment()
-		since = at.Add(-margin)
+		at, _ := facts.fencedAt()
+		since = at.Add(-clockMargin)
 	}
 	if !f.Until.IsZero() {
-		until = facts.nova(f.Until)
+		until = facts.toNovaClock(f.Until)
 	}
 	begun := since
 	if f.Gen > 1 && !since.IsZero() {
-		begun = since.Add(-longest)
+		begun = since.Add(-refencingLookback)
 	}
 	migrations, err := n.Evacuations(ctx, service.Host, begun)
 	if err != nil {
 		return facts, err
 	}
 	for _, m := range migrations { // newest first
-		if m.Source != service.Host || !until.IsZero() && m.Created.After(until) || m.Created.Before(since) && overAt(m, since) {
+		if m.Source != service.Host || !until.IsZero() && m.Created.After(until) || m.Created.Before(since) && endedBefore(m, since) {
 			continue
 		}
-		if n := len(facts.Migrations); f.Since.IsZero() && n > 0 && facts.Migrations[n-1].Created.Sub(m.Created) > apart {
-			facts.Lacks = append(facts.Lacks, fmt.Sprintf(lacksOlder, apart))
+		if n := len(facts.Migrations); f.Since.IsZero() && n > 0 && facts.Migrations[n-1].Created.Sub(m.Created) > maxEvacuationGap {
+			facts.Gaps = append(facts.Gaps, fmt.Sprintf(gapOlderEvacuations, maxEvacuationGap))
 			break
 		}
 		facts.Migrations = append(facts.Migrations, m)
@@ -75,42 +75,42 @@ func Gather(ctx context.Context, n Nova, service nova.Service, f Fencing, now fu
 	}
 	if since.IsZero() && len(facts.Migrations) > 0 {
 		first := facts.Migrations[len(facts.Migrations)-1].Created
-		since = first.Add(-margin)
-		facts.remember(first)
+		since = first.Add(-clockMargin)
+		facts.useFencingHistory(first)
 	}
-	if err := ask(ctx, n, &facts, since, until); err != nil {
+	if err := fetchInstances(ctx, n, &facts, since, until); err != nil {
 		return facts, err
 	}
 	facts.Now = now()
 	return facts, nil
 }
 
-// overAt reports whether an evacuation had ended before a moment.
-func overAt(m nova.Migration, at time.Time) bool {
+// endedBefore reports whether an evacuation had ended before the time at.
+func endedBefore(m nova.Migration, at time.Time) bool {
 	return m.Status != nova.StatusAccepted && m.Status != nova.StatusPreMigrating && m.Updated.Before(at)
 }
 
-// remember takes the time of the fencing from the cluster's history. first is when the first evacuation began. The
-// last fencing before that counts, if it was not long before.
-func (f *Facts) remember(first time.Time) {
+// useFencingHistory sets Fencing.Since to the last fencing in the cluster's history that shortly precedes first, the
+// start of the first evacuation.
+func (f *Facts) useFencingHistory(first time.Time) {
 	for _, at := range f.Fencing.History {
-		if before := first.Add(margin).Sub(at); before >= 0 && before < apart && at.After(f.Fencing.Since) {
+		if before := first.Add(clockMargin).Sub(at); before >= 0 && before < maxEvacuationGap && at.After(f.Fencing.Since) {
 			f.Fencing.Since = at
 		}
 	}
 }
 
-// ask asks Nova about each instance. It wants what happened from since on, until the host was let in or fenced again.
-func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) error {
+// fetchInstances adds each instance's current state to the facts, and its evacuate actions between since and until.
+func fetchInstances(ctx context.Context, n Nova, facts *Facts, since, until time.Time) error {
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(askers)
+	group.SetLimit(maxConcurrentRequests)
 	b := newBuilder(*facts)
-	for _, id := range b.ids() {
+	for _, id := range b.instanceIDs() {
 		group.Go(func() error {
 			var server nova.Server
-			if _, here := b.here[id]; !here {
-				err := patiently(func() (err error) { server, err = n.Server(ctx, id); return err })
+			if _, onHost := b.onHost[id]; !onHost {
+				err := withRetries(func() (err error) { server, err = n.Server(ctx, id); return err })
 				switch {
 				case errors.Is(err, nova.ErrNotFound):
 					return nil // the instance was deleted
@@ -123,24 +123,24 @@ func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) erro
 			}
 			from := since
 			if records := b.records[id]; len(records) > 0 && records[0].Created.Before(since) {
-				from = records[0].Created.Add(-margin) // this evacuation was under way when the host was fenced again
+				from = records[0].Created.Add(-clockMargin) // this evacuation was under way when the host was fenced again
 			}
 			var actions []nova.EvacuateAction
-			err := patiently(func() (err error) { actions, err = n.EvacuateActions(ctx, id, from); return err })
+			err := withRetries(func() (err error) { actions, err = n.EvacuateActions(ctx, id, from); return err })
 			var all []nova.Action
 			if err == nil && len(actions) > 0 && server.VMState == "stopped" {
-				err = patiently(func() (err error) { all, err = n.Actions(ctx, id); return err })
+				err = withRetries(func() (err error) { all, err = n.Actions(ctx, id); return err })
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case errors.Is(err, nova.ErrNotFound):
 			case errors.Is(err, nova.ErrRefused):
-				facts.NoActions = err
+				facts.ActionsErr = err
 			case err != nil:
 				return err
 			default:
-				facts.StoppedSince[id] = stoppedSince(all, len(actions))
+				facts.StoppedAfterArrival[id] = stoppedAfterArrival(all, len(actions))
 				facts.Actions[id] = slices.DeleteFunc(actions,
 					func(a nova.EvacuateAction) bool { return !until.IsZero() && a.Started.After(until) })
 			}
@@ -150,9 +150,9 @@ func ask(ctx context.Context, n Nova, facts *Facts, since, until time.Time) erro
 	return group.Wait()
 }
 
-// stoppedSince reports whether an instance was stopped only after it had arrived. actions are the newest first.
-// evacuations says how many evacuations among them belong to the report.
-func stoppedSince(actions []nova.Action, evacuations int) bool {
+// stoppedAfterArrival reports whether an instance was stopped only after its evacuation. actions are newest first.
+// evacuations is how many of their evacuate actions belong to the report.
+func stoppedAfterArrival(actions []nova.Action, evacuations int) bool {
 	last, first := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "evacuate" }), -1
 	for n, a := range actions {
 		if a.Name == "evacuate" && evacuations > 0 {
@@ -163,15 +163,15 @@ func stoppedSince(actions []nova.Action, evacuations int) bool {
 	return last >= 0 && history.StoppedLast(actions[:last]) && !history.StoppedLast(actions[first+1:])
 }
 
-// patiently asks up to three times if Nova does not answer. Nova is busiest when a host has just been evacuated, and
-// one late answer of many must not cost the report.
-func patiently(ask func() error) error {
-	err := ask()
+// withRetries makes a request up to three times while Nova is unreachable. Nova is busiest just after an evacuation,
+// and one timeout among many requests must not fail the report.
+func withRetries(request func() error) error {
+	err := request()
 	for range 2 {
 		if !nova.IsUnreachable(err) {
 			break
 		}
-		err = ask()
+		err = request()
 	}
 	return err
 }

@@ -15,11 +15,11 @@ import (
 
 // fakeNova has evacuation records, and their instances, some of which are deleted.
 type fakeNova struct {
-	records []nova.Migration
-	deleted []string
-	rebuilt string // this instance was rebuilt long after its evacuation
-	refuses error  // the error of EvacuateActions
-	away    error  // the error of Server
+	records    []nova.Migration
+	deleted    []string
+	rebuilt    string // this instance was rebuilt long after its evacuation
+	actionsErr error  // the error of EvacuateActions
+	serverErr  error  // the error of Server
 }
 
 func (f fakeNova) Evacuations(_ context.Context, _ string, since time.Time) ([]nova.Migration, error) {
@@ -46,7 +46,7 @@ func (f fakeNova) Server(_ context.Context, id string) (nova.Server, error) {
 	if id == f.rebuilt {
 		s.Launched = after(900)
 	}
-	return s, f.away
+	return s, f.serverErr
 }
 
 func (fakeNova) Actions(context.Context, string) ([]nova.Action, error) {
@@ -60,7 +60,7 @@ func (f fakeNova) EvacuateActions(_ context.Context, id string, since time.Time)
 			all = append(all, nova.EvacuateAction{Request: "req-" + id, Started: m.Created, Dest: m.Dest, Finished: m.Updated})
 		}
 	}
-	return all, f.refuses
+	return all, f.actionsErr
 }
 
 func (fakeNova) Skew() nova.Skew { return nova.Skew{} }
@@ -79,10 +79,10 @@ func TestAReportIsOfOneFencing(t *testing.T) {
 	over := now.Finished(after(100))
 	fenced := Fencing{Gen: 1, Since: t0}
 	for _, c := range []struct {
-		name  string
-		f     Fencing
-		want  string
-		lacks string
+		name string
+		f    Fencing
+		want string
+		gaps string
 	}{
 		{"the last one", Fencing{Gen: 1, Since: t0, Record: &over}, "fenced-again, first, left, second", ""},
 		{"it was fenced again", Fencing{Gen: 1, Since: t0, Until: after(600)}, "first, second", ""},
@@ -101,8 +101,8 @@ func TestAReportIsOfOneFencing(t *testing.T) {
 				ids = append(ids, i.ID)
 			}
 			slices.Sort(ids)
-			if got := strings.Join(ids, ", "); got != c.want || !strings.Contains(strings.Join(r.Lacks, " "), c.lacks) {
-				t.Errorf("%s; it lacks %q", got, r.Lacks)
+			if got := strings.Join(ids, ", "); got != c.want || !strings.Contains(strings.Join(r.Gaps, " "), c.gaps) {
+				t.Errorf("%s; it lacks %q", got, r.Gaps)
 			}
 		})
 	}
@@ -131,8 +131,8 @@ func TestTheClustersHistoryTellsWhenNothingElseDoes(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := Build(facts)
-			if r.Unknown != (c.want < 0) || !r.Unknown && !r.Fenced.Equal(after(c.want).Add(half)) || len(r.Instances) != 2 {
-				t.Errorf("fenced %v, unknown %v: %v; it lacks %q", r.Fenced, r.Unknown, r.Instances, r.Lacks)
+			if r.FencedUnknown != (c.want < 0) || !r.FencedUnknown && !r.Fenced.Equal(after(c.want).Add(halfSecond)) || len(r.Instances) != 2 {
+				t.Errorf("fenced %v, unknown %v: %v; it lacks %q", r.Fenced, r.FencedUnknown, r.Instances, r.Gaps)
 			}
 		})
 	}
@@ -147,26 +147,26 @@ func TestWhatNovaDoesNotTellIsSaid(t *testing.T) {
 	failed := evacuated(4, "failed", "compute-1", 7)
 	failed.Status = nova.StatusFailed
 	fake := fakeNova{records: []nova.Migration{evacuated(1, "a", "compute-1", 4), evacuated(2, "gone", "compute-1", 5), completed, rebuilt, failed},
-		deleted: []string{"gone"}, rebuilt: "rebuilt", refuses: &nova.Error{Op: "list actions", Kind: nova.ErrRefused, Message: "the policy"}}
+		deleted: []string{"gone"}, rebuilt: "rebuilt", actionsErr: &nova.Error{Op: "list actions", Kind: nova.ErrRefused, Message: "the policy"}}
 	facts, err := Gather(t.Context(), fake, nova.Service{Host: "compute-1"}, Fencing{Gen: 1, Since: t0, Record: &over},
 		func() time.Time { return after(1000) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := Build(facts)
-	states := map[string]Fate{}
+	states := map[string]InstanceState{}
 	for _, i := range r.Instances {
 		states[i.ID] = i.State
 	}
-	for id, want := range map[string]Fate{"a": Back, "completed": Back, "rebuilt": Back, "failed": Stays, "left": Stays} {
+	for id, want := range map[string]InstanceState{"a": Back, "completed": Back, "rebuilt": Back, "failed": Remains, "left": Remains} {
 		if states[id] != want {
 			t.Errorf("%s is %s", id, states[id])
 		}
 	}
-	lacks := strings.Join(r.Lacks, "\n")
+	gaps := strings.Join(r.Gaps, "\n")
 	for _, want := range []string{"list actions: the policy", "when 1 of the instances were back", "in which second 1 of the instances ran again"} {
-		if !strings.Contains(lacks, want) {
-			t.Errorf("it does not say %q: %s", want, lacks)
+		if !strings.Contains(gaps, want) {
+			t.Errorf("it does not say %q: %s", want, gaps)
 		}
 	}
 	// One instance was deleted after it was back: only the end of its evacuation is known.
@@ -180,21 +180,21 @@ func TestWhatNovaDoesNotTellIsSaid(t *testing.T) {
 			t.Errorf("an evacuation without an end, whose record is completed, is %s", i.State)
 		}
 	}
-	fake.away = &nova.Error{Op: "show instance", Kind: nova.ErrUnknownOutcome}
+	fake.serverErr = &nova.Error{Op: "show instance", Kind: nova.ErrUnknownOutcome}
 	if _, err := Gather(t.Context(), fake, nova.Service{Host: "compute-1"}, Fencing{}, time.Now); !errors.Is(err, nova.ErrUnknownOutcome) {
 		t.Errorf("Nova is away: %v", err)
 	}
 }
 
 // late is a Nova that does not answer the first questions about each instance.
-type late struct {
+type slowNova struct {
 	fakeNova
 	mu    *sync.Mutex
 	asked map[string]int
 	times int
 }
 
-func (l late) Server(ctx context.Context, id string) (nova.Server, error) {
+func (l slowNova) Server(ctx context.Context, id string) (nova.Server, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.asked[id]++; l.asked[id] <= l.times {
@@ -206,7 +206,7 @@ func (l late) Server(ctx context.Context, id string) (nova.Server, error) {
 func TestAnAnswerThatIsLateDoesNotCostTheReport(t *testing.T) {
 	all := fakeNova{records: []nova.Migration{evacuated(1, "first", "compute-1", 0), evacuated(2, "second", "compute-1", 30)}}
 	for times, fails := range map[int]bool{2: false, 3: true} {
-		n := late{all, &sync.Mutex{}, map[string]int{}, times}
+		n := slowNova{all, &sync.Mutex{}, map[string]int{}, times}
 		facts, err := Gather(t.Context(), n, nova.Service{Host: "compute-1"}, Fencing{Gen: 1, Since: t0}, func() time.Time { return after(1000) })
 		if (err != nil) != fails || !fails && len(facts.Servers) != 2 {
 			t.Errorf("%d are late: %d instances, %v", times, len(facts.Servers), err)
@@ -235,13 +235,13 @@ func TestWhatWasStoppedLaterWasBack(t *testing.T) {
 		for name := range strings.FieldsSeq(c.actions) {
 			actions = append(actions, nova.Action{Name: name})
 		}
-		if got := stoppedSince(actions, c.evacuations); got != c.since {
+		if got := stoppedAfterArrival(actions, c.evacuations); got != c.since {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
 	for _, since := range []bool{false, true} {
 		i := newBuilder(Facts{Service: nova.Service{Host: "compute-1"}, Migrations: []nova.Migration{evacuated(1, "a", "compute-1", 5)},
-			Servers: map[string]nova.Server{"a": {ID: "a", Host: "compute-2", VMState: "stopped"}}, StoppedSince: map[string]bool{"a": since}}).instance("a")
+			Servers: map[string]nova.Server{"a": {ID: "a", Host: "compute-2", VMState: "stopped"}}, StoppedAfterArrival: map[string]bool{"a": since}}).instance("a")
 		if i.State != Back || i.Stopped == since {
 			t.Errorf("%+v", i)
 		}

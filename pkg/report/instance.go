@@ -9,10 +9,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// ids returns all instances that were on the host.
-func (b *builder) ids() []string {
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(b.records)), maps.Keys(b.here))
-	ids = slices.AppendSeq(ids, maps.Keys(b.told))
+// instanceIDs returns the sorted ids of the instances that were on the host.
+func (b *builder) instanceIDs() []string {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(b.records)), maps.Keys(b.onHost))
+	ids = slices.AppendSeq(ids, maps.Keys(b.journal))
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
@@ -21,17 +21,17 @@ func (b *builder) ids() []string {
 func (b *builder) instance(id string) Instance {
 	i := Instance{ID: id, Attempts: b.attempts(id)}
 	server, listed := b.Servers[id]
-	if s, here := b.here[id]; here {
+	if s, onHost := b.onHost[id]; onHost {
 		server, listed = s, true
 	}
 	i.Name = server.Name
-	if told := b.told[id]; len(told) > 0 {
-		i.Name = cmp.Or(i.Name, told[0].InstanceName)
+	if journal := b.journal[id]; len(journal) > 0 {
+		i.Name = cmp.Or(i.Name, journal[0].InstanceName)
 	}
 	n := len(i.Attempts)
-	if n > 0 && i.Attempts[n-1].Result == Done {
+	if n > 0 && i.Attempts[n-1].Result == AttemptSucceeded {
 		last := i.Attempts[n-1]
-		i.State, i.On, i.Since, i.Stopped = Back, last.Dest, last.Ended, server.VMState == "stopped" && !b.StoppedSince[id]
+		i.State, i.On, i.Since, i.Stopped = Back, last.Dest, last.Ended, server.VMState == "stopped" && !b.StoppedAfterArrival[id]
 		if i.On == "" {
 			i.On = server.Host
 		}
@@ -40,29 +40,29 @@ func (b *builder) instance(id string) Instance {
 		}
 		return i
 	}
-	i.Downtime = Seconds(max(b.made.Sub(b.fenced), 0))
+	i.Downtime = Seconds(max(b.generated.Sub(b.fenced), 0))
 	switch {
 	case !listed:
 		i.State, i.Downtime = Deleted, 0
-	case n > 0 && i.Attempts[n-1].Result == UnderWay:
+	case n > 0 && i.Attempts[n-1].Result == AttemptInProgress:
 		i.State = Rebuilding
 	case b.Fencing.Record != nil && !b.Fencing.Record.Unfinished():
-		i.State = Stays
+		i.State = Remains
 	case n > 0:
 		i.State = Failed
 	default:
 		i.State = Waiting
 	}
 	if i.State != Deleted && i.State != Rebuilding {
-		i.Why = b.why(i, server)
+		i.Why = b.explain(i, server)
 	}
 	return i
 }
 
-// why says why an instance is not back.
-func (b *builder) why(i Instance, server nova.Server) string {
-	if told := b.told[i.ID]; len(told) > 0 {
-		return told[len(told)-1].Why
+// explain returns why an instance was not evacuated, or "" if that is unknown.
+func (b *builder) explain(i Instance, server nova.Server) string {
+	if journal := b.journal[i.ID]; len(journal) > 0 {
+		return journal[len(journal)-1].Why
 	}
 	if n := len(i.Attempts); n > 0 && i.Attempts[n-1].Why != "" {
 		return i.Attempts[n-1].Why
@@ -70,31 +70,31 @@ func (b *builder) why(i Instance, server nova.Server) string {
 	if server.Fault != "" {
 		return server.Fault
 	}
-	if i.State == Stays && !server.Evacuable() && !server.Partial {
+	if i.State == Remains && !server.Evacuable() && !server.Partial {
 		return "Nova does not evacuate an instance that is " + server.VMState
 	}
 	return ""
 }
 
-// attempts returns the evacuations of an instance, until it was back.
-func (b *builder) attempts(id string) []Evacuation {
-	attempts := []Evacuation{}
+// attempts returns an instance's evacuation attempts, up to the first that succeeded.
+func (b *builder) attempts(id string) []Attempt {
+	attempts := []Attempt{}
 	records, actions := b.records[id], b.Actions[id]
 	for n, a := range actions {
-		one := Evacuation{Request: a.Request, Began: a.Started.Add(half), Dest: a.Dest, Result: UnderWay, Why: a.Err}
+		attempt := Attempt{Request: a.Request, Began: a.Started.Add(halfSecond), Dest: a.Dest, Result: AttemptInProgress, Why: a.Err}
 		switch {
 		case a.Failed:
-			one.Result = InVain
+			attempt.Result = AttemptFailed
 			if !a.Finished.IsZero() {
-				one.Ended = a.Finished.Add(half)
+				attempt.Ended = a.Finished.Add(halfSecond)
 			}
 		case !a.Finished.IsZero():
-			one.Result, one.Ended = Done, b.ran(id, a.Started, a.Finished)
+			attempt.Result, attempt.Ended = AttemptSucceeded, b.launchedAt(id, a.Started, a.Finished)
 		case n < len(actions)-1:
-			one.Result = NoEnd
+			attempt.Result = AttemptNoResult
 		}
-		attempts = append(attempts, one)
-		if one.Result == Done {
+		attempts = append(attempts, attempt)
+		if attempt.Result == AttemptSucceeded {
 			break
 		}
 	}
@@ -102,65 +102,64 @@ func (b *builder) attempts(id string) []Evacuation {
 	if n == 0 {
 		return b.fromRecords(records)
 	}
-	// If Nova's account lacks the end of the last attempt, the evacuation record may still tell it.
-	if last := &attempts[n-1]; last.Result == UnderWay && len(records) > 0 {
-		if told := b.fromRecord(records[len(records)-1], true); told.Result != UnderWay {
-			last.Result, last.Dest, last.Ended = told.Result, told.Dest, told.Ended
+	// If the action has no result, the evacuation record may have one.
+	if last := &attempts[n-1]; last.Result == AttemptInProgress && len(records) > 0 {
+		if m := b.fromRecord(records[len(records)-1], true); m.Result != AttemptInProgress {
+			last.Result, last.Dest, last.Ended = m.Result, m.Dest, m.Ended
 		}
 	}
 	return attempts
 }
 
-// ran returns when an instance ran again after a successful evacuation: when its guest was launched. If Nova has
-// forgotten that, or the clock of the guest's host is wrong, the end of the evacuation stands for it. On a busy cloud
-// that is ten seconds later (seen on Nova 26.2).
-func (b *builder) ran(id string, began, ended time.Time) time.Time {
+// launchedAt returns when the guest was launched by a successful evacuation. It falls back to the end of the evacuation
+// if Nova has overwritten launched_at, or the destination's clock is wrong. On a busy cloud that is ten seconds later
+// (seen on Nova 26.2).
+func (b *builder) launchedAt(id string, began, ended time.Time) time.Time {
 	if at := b.Servers[id].Launched; within(at, began, ended) {
-		return at.Add(half)
+		return at.Add(halfSecond)
 	}
-	b.roughly[id] = true
-	return ended.Add(half)
+	b.approximate[id] = true
+	return ended.Add(halfSecond)
 }
 
-// within reports whether a stamp lies between two others. All three are whole seconds,
-// by clocks that may be a second apart.
+// within reports whether at lies between from and to, allowing for one second of clock skew.
 func within(at, from, to time.Time) bool {
 	return !at.Add(time.Second).Before(from) && !at.After(to.Add(time.Second))
 }
 
-// fromRecords returns the attempts that the evacuation records alone tell of.
-func (b *builder) fromRecords(records []nova.Migration) []Evacuation {
-	attempts := []Evacuation{}
+// fromRecords derives the attempts from the evacuation records alone.
+func (b *builder) fromRecords(records []nova.Migration) []Attempt {
+	attempts := []Attempt{}
 	for n, m := range records {
-		one := b.fromRecord(m, n == len(records)-1)
-		attempts = append(attempts, one)
-		if one.Result == Done {
+		attempt := b.fromRecord(m, n == len(records)-1)
+		attempts = append(attempts, attempt)
+		if attempt.Result == AttemptSucceeded {
 			break
 		}
 	}
 	return attempts
 }
 
-// fromRecord returns what one evacuation record tells. last is true for the newest one of the instance.
-func (b *builder) fromRecord(m nova.Migration, last bool) Evacuation {
-	one := Evacuation{Began: m.Created.Add(half), Dest: m.Dest, Result: UnderWay}
+// fromRecord converts one evacuation record. last is true for the instance's newest record.
+func (b *builder) fromRecord(m nova.Migration, last bool) Attempt {
+	attempt := Attempt{Began: m.Created.Add(halfSecond), Dest: m.Dest, Result: AttemptInProgress}
 	switch m.Status {
 	case nova.StatusDone:
-		one.Result, one.Ended = Done, b.ran(m.Instance, m.Created, m.Updated)
+		attempt.Result, attempt.Ended = AttemptSucceeded, b.launchedAt(m.Instance, m.Created, m.Updated)
 	case nova.StatusFailed, nova.StatusError:
-		one.Result, one.Ended, one.Why = InVain, m.Updated.Add(half), "its evacuation ended as "+string(m.Status)
+		attempt.Result, attempt.Ended, attempt.Why = AttemptFailed, m.Updated.Add(halfSecond), "its evacuation ended as "+string(m.Status)
 	case nova.StatusCompleted:
 		// The source's nova-compute has started since, and has overwritten both the status and its time.
 		if s, listed := b.Servers[m.Instance]; listed && s.Host != b.Service.Host && last {
-			one.Result = Done
+			attempt.Result = AttemptSucceeded
 			if within(s.Launched, m.Created, m.Updated) {
-				one.Ended = s.Launched.Add(half)
+				attempt.Ended = s.Launched.Add(halfSecond)
 			}
 		}
 	default:
 		if !last {
-			one.Result = NoEnd
+			attempt.Result = AttemptNoResult
 		}
 	}
-	return one
+	return attempt
 }

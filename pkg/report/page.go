@@ -17,8 +17,8 @@ var pageText string
 
 var page = template.Must(template.New("page").Parse(pageText))
 
-// HTML writes the report as one page that needs nothing else: one bar for each instance, and a
-// line through all of them for each takeover, hold and fault.
+// HTML writes the report as a self-contained page: a bar for each instance, and a vertical line for each takeover and
+// hold.
 func (r Report) HTML(out io.Writer) error {
 	if err := page.Execute(out, r.view()); err != nil {
 		return fmt.Errorf("write the page: %w", err)
@@ -26,15 +26,15 @@ func (r Report) HTML(out io.Writer) error {
 	return nil
 }
 
-// pageData is what the page shows.
+// pageData is the input of page.html.
 type pageData struct {
-	Title, Summary, Troubles, Made string
+	Title, Summary, Incidents, Generated string
 
 	Bars  []bar
 	Marks []mark
 	Ticks []tick
 	Steps []timelineRow
-	Lacks []string
+	Gaps  []string
 }
 
 // bar is the history of one instance.
@@ -44,11 +44,11 @@ type bar struct {
 	Parts                          []part
 }
 
-// part is a part of a bar. At is where it begins, and Wide how wide it is, in percents.
+// part is a segment of a bar. At and Width are percentages of the time axis.
 type part struct {
-	Kind     string
-	At, Wide float64
-	What     string
+	Kind      string
+	At, Width float64
+	What      string
 }
 
 // mark is a line through all bars.
@@ -58,7 +58,7 @@ type mark struct {
 	What string
 }
 
-// tick is a place on the axis of time.
+// tick is a label on the time axis.
 type tick struct {
 	At   float64
 	Text string
@@ -67,30 +67,30 @@ type tick struct {
 // timelineRow is a line of the timeline.
 type timelineRow struct{ Time, After, Kind, What string }
 
-// marks are the events that are drawn through all bars.
-var marks = map[event.Name]string{
+// markClasses has the CSS class of each event that is drawn as a mark.
+var markClasses = map[event.Name]string{
 	event.Claimed: "claim", Takeover: "takeover", event.Held: "hold", event.Resumed: "resume", event.Fenced: "fence",
 }
 
-// results says how attempts are drawn.
-var results = map[Ending]string{Done: "rebuilding", UnderWay: "rebuilding", InVain: "failed", NoEnd: "failed"}
+// attemptClasses has the CSS class of each result.
+var attemptClasses = map[AttemptResult]string{AttemptSucceeded: "rebuilding", AttemptInProgress: "rebuilding", AttemptFailed: "failed", AttemptNoResult: "failed"}
 
-// outside makes a text from Nova or a user harmless for those who print or copy it.
-// html/template makes it harmless in the page.
-func outside(text string) string { return screen.Clean(screen.OneLine(text)) }
+// sanitize removes control characters from the text of Nova or of a user, so that it is safe to print or copy.
+// html/template escapes it for the page.
+func sanitize(text string) string { return screen.Clean(screen.OneLine(text)) }
 
 func (r Report) view() pageData {
-	v := pageData{Title: outside(r.title()), Summary: outside(r.summary()), Troubles: r.troubles(),
-		Made: r.Made.Format(time.RFC3339)}
+	v := pageData{Title: sanitize(r.title()), Summary: sanitize(r.summary()), Incidents: r.incidents(),
+		Generated: r.Generated.Format(time.RFC3339)}
 	end := r.end()
 	scale := func(t time.Time) float64 {
 		return min(max(100*float64(t.Sub(r.Fenced))/float64(end.Sub(r.Fenced)), 0), 100)
 	}
 	between := func(kind string, from, to time.Time, what string) part {
 		at := scale(from)
-		return part{kind, at, scale(to) - at, outside(what)}
+		return part{kind, at, scale(to) - at, sanitize(what)}
 	}
-	faults := map[string][]Entry{}
+	faults := map[string][]TimelineEntry{}
 	for _, e := range r.Events {
 		for _, id := range e.Instances {
 			if e.Name == event.Failed {
@@ -99,8 +99,8 @@ func (r Report) view() pageData {
 		}
 	}
 	for _, i := range r.Instances {
-		one := bar{Name: outside(i.Name), ID: outside(i.ID), Down: i.down(), State: i.State.shown(), On: outside(i.where()),
-			Why: outside(i.Why), Tries: len(i.Attempts)}
+		one := bar{Name: sanitize(i.Name), ID: sanitize(i.ID), Down: i.downtimeText(), State: i.State.label(), On: sanitize(i.location()),
+			Why: sanitize(i.Why), Tries: len(i.Attempts)}
 		at, kind := r.Fenced, "waiting"
 		for n, a := range i.Attempts {
 			one.Parts = append(one.Parts, between(kind, at, a.Began, kind))
@@ -110,7 +110,7 @@ func (r Report) view() pageData {
 			} else if to.IsZero() {
 				to = end
 			}
-			one.Parts = append(one.Parts, between(results[a.Result], a.Began, to, a.sentence()))
+			one.Parts = append(one.Parts, between(attemptClasses[a.Result], a.Began, to, a.describe()))
 			at, kind = to, "retried"
 		}
 		switch {
@@ -120,29 +120,29 @@ func (r Report) view() pageData {
 			one.Parts = append(one.Parts, between(kind, at, end, string(i.State)))
 		}
 		for _, e := range faults[i.ID] {
-			one.Parts = append(one.Parts, part{Kind: "fault", At: scale(e.Time), What: outside(e.What)})
+			one.Parts = append(one.Parts, part{Kind: "fault", At: scale(e.Time), What: sanitize(e.What)})
 		}
 		v.Bars = append(v.Bars, one)
 	}
 	for _, e := range r.Events {
-		v.Steps = append(v.Steps, timelineRow{clockTime(e.Time), r.after(e.Time), string(e.Name), outside(e.What)})
-		if kind := marks[e.Name]; kind != "" {
-			v.Marks = append(v.Marks, mark{kind, scale(e.Time), outside(fmt.Sprintf("%s: %s", r.after(e.Time), e.What))})
+		v.Steps = append(v.Steps, timelineRow{clockTime(e.Time), r.sinceFencing(e.Time), string(e.Name), sanitize(e.What)})
+		if kind := markClasses[e.Name]; kind != "" {
+			v.Marks = append(v.Marks, mark{kind, scale(e.Time), sanitize(fmt.Sprintf("%s: %s", r.sinceFencing(e.Time), e.What))})
 		}
 	}
-	// Claims are drawn first. They follow at once on most other events, and would cover their marks.
+	// Draw claims first: a claim immediately follows most other events, and would cover their marks.
 	slices.SortStableFunc(v.Marks, func(a, b mark) int { return claimsFirst(a) - claimsFirst(b) })
 	for at, step := time.Duration(0), tickStep(end.Sub(r.Fenced)); at < end.Sub(r.Fenced); at += step {
 		v.Ticks = append(v.Ticks, tick{scale(r.Fenced.Add(at)), Seconds(at).String()})
 	}
-	for _, l := range r.Lacks {
-		v.Lacks = append(v.Lacks, outside(l))
+	for _, l := range r.Gaps {
+		v.Gaps = append(v.Gaps, sanitize(l))
 	}
 	return v
 }
 
 func claimsFirst(m mark) int {
-	if m.Kind == marks[event.Claimed] {
+	if m.Kind == markClasses[event.Claimed] {
 		return 0
 	}
 	return 1
@@ -150,35 +150,35 @@ func claimsFirst(m mark) int {
 
 // tickStep returns a round time between two ticks, for an axis of the given length.
 func tickStep(all time.Duration) time.Duration {
-	const most = 6 // more have no room on a small screen
+	const maxTicks = 6 // more have no room on a small screen
 	for _, step := range []time.Duration{1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200} {
-		if all <= most*step*time.Second {
+		if all <= maxTicks*step*time.Second {
 			return step * time.Second
 		}
 	}
-	return (all / most).Truncate(24*time.Hour) + 24*time.Hour
+	return (all / maxTicks).Truncate(24*time.Hour) + 24*time.Hour
 }
 
-// end returns where the axis of time ends.
+// end returns where the time axis ends.
 func (r Report) end() time.Time {
-	end := r.Over
+	end := r.Completed
 	if end.IsZero() {
-		end = r.Made
+		end = r.Generated
 	}
 	for _, e := range r.Events {
-		if e.Name != event.Gone && e.Name != event.Returning && e.Time.After(end) && r.Over.IsZero() {
+		if e.Name != event.RecordDeleted && e.Name != event.Returning && e.Time.After(end) && r.Completed.IsZero() {
 			end = e.Time
 		}
 	}
-	least := r.Fenced.Add(time.Second)
-	if end.Before(least) {
-		return least
+	minEnd := r.Fenced.Add(time.Second)
+	if end.Before(minEnd) {
+		return minEnd
 	}
 	return end.Add(end.Sub(r.Fenced) / 50)
 }
 
-// sentence describes an attempt.
-func (a Evacuation) sentence() string {
+// describe returns an attempt's tooltip.
+func (a Attempt) describe() string {
 	what := string(a.Result)
 	if a.Dest != "" {
 		what = "on " + a.Dest + ": " + what

@@ -36,9 +36,9 @@ func eventful() Facts {
 		host(35, event.Event{Name: event.Resumed}),
 		host(41, event.Event{Name: event.Failed, Instance: "id-5", InstanceName: "mail-1",
 			Why: "HTTP 403: Policy doesn't allow os_compute_api:os-evacuate to be performed."}),
-		host(70, event.Event{Name: event.Claimed, Owner: "ctl2", Claim: "ctl2/b/20", Before: "ctl1"}),
-		host(71, event.Event{Name: event.Doubtful, Instance: "id-3", InstanceName: "web-3", Why: "the owner before may have sent it"}),
-		host(71, event.Event{Name: event.Doubtful, Instance: "id-5", InstanceName: "mail-1", Why: "the owner before may have sent it"}),
+		host(70, event.Event{Name: event.Claimed, Owner: "ctl2", Claim: "ctl2/b/20", PreviousOwner: "ctl1"}),
+		host(71, event.Event{Name: event.Unconfirmed, Instance: "id-3", InstanceName: "web-3", Why: "the owner before may have sent it"}),
+		host(71, event.Event{Name: event.Unconfirmed, Instance: "id-5", InstanceName: "mail-1", Why: "the owner before may have sent it"}),
 		host(72, event.Event{Name: event.Claimed, Owner: "ctl2", Claim: "ctl2/b/20"}), // seen again after a restart
 		host(80, event.Event{Name: event.Skipped, Instance: "id-6", InstanceName: "build<script>alert(1)</script>-6",
 			Why: "Nova does not evacuate an instance that is suspended"}),
@@ -83,7 +83,7 @@ func eventful() Facts {
 			"id-5": {}, "id-6": {}, "id-7": {action("req-7", 110, "compute-4", 0, "")}, "id-8": {action("req-8", 62, "compute-2", 70, "")},
 			"id-9": {action("req-9", 5, "compute-2", 19, "")},
 		},
-		Lacks: []string{"3 events of some host, which the journal of this machine has lost"},
+		Gaps: []string{"3 events of some host, which the journal of this machine has lost"},
 	}
 }
 
@@ -120,20 +120,20 @@ func TestDowntimesCountFromTheFencingToTheStartOfTheGuest(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		state   Fate
+		state   InstanceState
 		down    int
-		results []Ending
+		results []AttemptResult
 	}{
-		{"web-1", Back, 16, []Ending{Done}},         // Nova closed its evacuation at 18
-		{"web-3", Back, 103, []Ending{NoEnd, Done}}, // it was rebuilt once more, long after
-		{"db-4", Back, 126, []Ending{InVain, Done}},
+		{"web-1", Back, 16, []AttemptResult{AttemptSucceeded}},                   // Nova closed its evacuation at 18
+		{"web-3", Back, 103, []AttemptResult{AttemptNoResult, AttemptSucceeded}}, // it was rebuilt once more, long after
+		{"db-4", Back, 126, []AttemptResult{AttemptFailed, AttemptSucceeded}},
 		{"mail-1", Waiting, 130, nil},
-		{"データベース-7", Rebuilding, 130, []Ending{UnderWay}},
-		{"", Deleted, 0, []Ending{Done}},
+		{"データベース-7", Rebuilding, 130, []AttemptResult{AttemptInProgress}},
+		{"", Deleted, 0, []AttemptResult{AttemptSucceeded}},
 	} {
 		t.Run(c.name+" "+string(c.state), func(t *testing.T) {
 			i := instances[c.name]
-			var results []Ending
+			var results []AttemptResult
 			for _, a := range i.Attempts {
 				results = append(results, a.Result)
 			}
@@ -147,7 +147,7 @@ func TestDowntimesCountFromTheFencingToTheStartOfTheGuest(t *testing.T) {
 
 func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
 	skewed := nova.Skew{Min: 59 * time.Second, Max: 61 * time.Second}
-	told := func(gen int, at time.Time) nova.Service {
+	marked := func(gen int, at time.Time) nova.Service {
 		r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 		r.Gen, r.ID = gen, "id"
 		w := r.NovaMarker()
@@ -158,28 +158,28 @@ func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
 	there := Fencing{Gen: 1, ID: "id", Since: t0, By: "ctl1", Here: "ctl2"}
 	seen := func(at time.Time) Fencing { f := there; f.Seen = at; return f }
 	for _, c := range []struct {
-		name  string
-		f     Facts
-		want  time.Time
-		lacks string
+		name string
+		f    Facts
+		want time.Time
+		gaps string
 	}{
-		{"stamped here, and the clocks agree", Facts{Fencing: here, Skew: nova.Skew{Min: -time.Second, Max: time.Second}}, t0.Add(half), ""},
-		{"stamped here, a minute behind Nova", Facts{Fencing: here, Skew: skewed}, t0.Add(time.Minute + half), ""},
-		{"stamped elsewhere, and Nova was told by somebody who agrees", Facts{Fencing: there, Service: told(1, t0)}, t0.Add(half), ""},
+		{"stamped here, and the clocks agree", Facts{Fencing: here, Skew: nova.Skew{Min: -time.Second, Max: time.Second}}, t0.Add(halfSecond), ""},
+		{"stamped here, a minute behind Nova", Facts{Fencing: here, Skew: skewed}, t0.Add(time.Minute + halfSecond), ""},
+		{"stamped elsewhere, and Nova was told by somebody who agrees", Facts{Fencing: there, Service: marked(1, t0)}, t0.Add(halfSecond), ""},
 		{"stamped elsewhere, and Nova was told by somebody who is a minute behind",
-			Facts{Fencing: there, Service: told(1, t0.Add(time.Minute))}, t0.Add(time.Minute + time.Second), ""},
-		{"Nova was told of another fencing", Facts{Fencing: there, Service: told(2, t0.Add(time.Minute))}, t0.Add(half), "how far the clock of ctl1"},
-		{"stamped elsewhere, and seen here at once", Facts{Fencing: seen(after(1))}, t0.Add(half), ""},
+			Facts{Fencing: there, Service: marked(1, t0.Add(time.Minute))}, t0.Add(time.Minute + time.Second), ""},
+		{"Nova was told of another fencing", Facts{Fencing: there, Service: marked(2, t0.Add(time.Minute))}, t0.Add(halfSecond), "how far the clock of ctl1"},
+		{"stamped elsewhere, and seen here at once", Facts{Fencing: seen(after(1))}, t0.Add(halfSecond), ""},
 		{"stamped elsewhere, by a clock that is wrong", Facts{Fencing: seen(after(300))}, after(300), "the exact moment of the fencing"},
 		{"nobody knows, but Nova shows evacuations",
-			Facts{Migrations: []nova.Migration{{Created: after(9)}, {Created: after(5)}}}, after(5).Add(half),
+			Facts{Migrations: []nova.Migration{{Created: after(9)}, {Created: after(5)}}}, after(5).Add(halfSecond),
 			"when the host was fenced"},
 		{"nobody knows anything", Facts{Now: after(9)}, after(9), "nothing here or in Nova tells"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, lacks := c.f.moment()
-			if !got.Equal(c.want) || strings.Join(lacks, "") == "" != (c.lacks == "") || !strings.Contains(strings.Join(lacks, ""), c.lacks) {
-				t.Errorf("%v, %q", got, lacks)
+			got, gaps := c.f.fencedAt()
+			if !got.Equal(c.want) || strings.Join(gaps, "") == "" != (c.gaps == "") || !strings.Contains(strings.Join(gaps, ""), c.gaps) {
+				t.Errorf("%v, %q", got, gaps)
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestTheFencingIsChosen(t *testing.T) {
 	// The host is fenced twice, let in, and fenced again under another id.
 	events := []event.Event{
 		seen(0, "a", 1, event.Fenced), seen(10, "a", 1, event.Claimed), seen(60, "a", 2, event.Fenced), seen(70, "a", 2, event.Evacuated),
-		seen(100, "a", 2, event.Gone), seen(500, "b", 1, event.Fenced),
+		seen(100, "a", 2, event.RecordDeleted), seen(500, "b", 1, event.Fenced),
 	}
 	now := record.NewlyFenced("compute-1", "", record.Stamp{At: after(500), By: "ctl1"})
 	now.ID = "b"
@@ -221,7 +221,7 @@ func TestTheFencingIsChosen(t *testing.T) {
 		{"one, and nothing is known at all", nil, nil, 1, 0, 0, "without --gen, Nova's records are shown"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f, err := Choose(c.r, c.events, c.gen, "ctl1")
+			f, err := SelectFencing(c.r, c.events, c.gen, "ctl1")
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Fatal(err)
 			}
@@ -245,9 +245,9 @@ func TestWhatBefallsManyAtOnceIsOneEvent(t *testing.T) {
 		return Instance{ID: "id-" + name, Name: name, State: Back, On: on, Since: at.Add(after)}
 	}
 	failed := func(name, why string) Instance {
-		return Instance{ID: "id-" + name, Name: name, State: Failed, Attempts: []Evacuation{{Ended: at, Dest: "compute-3", Result: InVain, Why: why}}}
+		return Instance{ID: "id-" + name, Name: name, State: Failed, Attempts: []Attempt{{Ended: at, Dest: "compute-3", Result: AttemptFailed, Why: why}}}
 	}
-	got := ofInstances([]Instance{
+	got := attemptEntries([]Instance{
 		back("a", "compute-2", 0), back("b", "compute-3", 0), back("c", "compute-2", 0), back("d", "compute-2", 0), back("e", "compute-2", 0),
 		back("f", "compute-2", time.Second), {ID: "id-g", State: Waiting},
 		failed("h", "no space"), failed("i", "no space"), failed("j", "no network"),

@@ -9,43 +9,43 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// Text is the report for a terminal.
+// Text formats the report for a terminal.
 func (r Report) Text(terminal screen.Terminal) string {
 	var b strings.Builder
-	for _, line := range []string{r.title(), r.summary(), r.troubles()} {
+	for _, line := range []string{r.title(), r.summary(), r.incidents()} {
 		if line != "" {
 			b.WriteString(screen.Note(line, terminal))
 		}
 	}
 	rows := [][]string{{"TIME", "AFTER", "WHAT"}}
 	for _, e := range r.Events {
-		rows = append(rows, []string{clockTime(e.Time), r.after(e.Time), e.What})
+		rows = append(rows, []string{clockTime(e.Time), r.sinceFencing(e.Time), e.What})
 	}
 	b.WriteString("\n" + screen.Grid(rows, terminal))
 	if len(r.Instances) > 0 {
 		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "ID"}}
 		for _, i := range r.Instances {
-			rows = append(rows, []string{cmp.Or(i.Name, "-"), i.down(), fmt.Sprint(len(i.Attempts)), i.State.shown(),
-				cmp.Or(i.where(), "-"), i.about()})
+			rows = append(rows, []string{cmp.Or(i.Name, "-"), i.downtimeText(), fmt.Sprint(len(i.Attempts)), i.State.label(),
+				cmp.Or(i.location(), "-"), i.idAndWhy()})
 		}
 		b.WriteString("\n" + screen.Grid(rows, terminal))
 	}
-	if len(r.Lacks) > 0 {
+	if len(r.Gaps) > 0 {
 		b.WriteString("\n" + screen.Note("This report does not know:", terminal))
-		for _, lack := range r.Lacks {
-			b.WriteString(screen.Item(lack, terminal))
+		for _, gap := range r.Gaps {
+			b.WriteString(screen.Item(gap, terminal))
 		}
 	}
 	return b.String()
 }
 
-// title says which evacuation the report is about.
+// title names the host and the fencing.
 func (r Report) title() string {
 	what := r.Host
 	if r.Node != "" {
 		what += " (node " + r.Node + ")"
 	}
-	if r.Unknown {
+	if r.FencedUnknown {
 		return what + " has been evacuated since " + r.Fenced.Format(time.RFC3339)
 	}
 	what += " was fenced at " + r.Fenced.Format(time.RFC3339)
@@ -55,10 +55,10 @@ func (r Report) title() string {
 	return what
 }
 
-// summary says how many instances are back, and for how long they were down.
+// summary returns how many instances are back, and how long they were down.
 func (r Report) summary() string {
 	c, d, from := r.Counts, r.Downtime, "the fencing"
-	if r.Unknown {
+	if r.FencedUnknown {
 		from = "the first evacuation"
 	}
 	text := fmt.Sprintf("Back: %d of %d instances", c.Back, c.Instances)
@@ -66,11 +66,11 @@ func (r Report) summary() string {
 	case d.Counted == 1:
 		text += fmt.Sprintf(", %s after %s", d.Worst, from)
 	case d.Counted > 1:
-		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from, d.Of, d.Worst)
+		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from, d.WorstInstance, d.Worst)
 	}
 	text += "."
 	if c.NotBack > 0 {
-		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, Seconds(r.Made.Sub(r.Fenced)))
+		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, Seconds(r.Generated.Sub(r.Fenced)))
 	}
 	if c.Deleted > 0 {
 		text += fmt.Sprintf(" Deleted by their users: %d.", c.Deleted)
@@ -78,8 +78,8 @@ func (r Report) summary() string {
 	return text
 }
 
-// troubles counts what went wrong on the way.
-func (r Report) troubles() string {
+// incidents counts failures, retries and takeovers. It returns "" if there were none.
+func (r Report) incidents() string {
 	c := r.Counts
 	if c.Failures+c.Retries+c.Takeovers == 0 {
 		return ""
@@ -95,11 +95,11 @@ func plural(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// after returns how long after the fencing something was.
-func (r Report) after(t time.Time) string { return Seconds(t.Sub(r.Fenced)).String() }
+// sinceFencing formats the time from the fencing to t.
+func (r Report) sinceFencing(t time.Time) string { return Seconds(t.Sub(r.Fenced)).String() }
 
-// down says for how long an instance was down.
-func (i Instance) down() string {
+// downtimeText formats an instance's downtime. An ellipsis marks one that is still growing.
+func (i Instance) downtimeText() string {
 	switch {
 	case i.State == Deleted, i.State == Back && i.Since.IsZero():
 		return "-"
@@ -111,24 +111,24 @@ func (i Instance) down() string {
 	return i.Downtime.String()
 }
 
-// shown is the state as people read it. JSON keeps its older word.
-func (s Fate) shown() string {
-	if s == Stays {
+// label returns the state for display. JSON keeps the ambiguous "left" for compatibility.
+func (s InstanceState) label() string {
+	if s == Remains {
 		return "stays"
 	}
 	return string(s)
 }
 
-// where returns the host on which an instance is back, or being rebuilt.
-func (i Instance) where() string {
+// location returns the host on which an instance is back, or is being rebuilt.
+func (i Instance) location() string {
 	if n := len(i.Attempts); i.State == Rebuilding && n > 0 {
 		return i.Attempts[n-1].Dest
 	}
 	return i.On
 }
 
-// about returns an instance's id, and why the instance is not back.
-func (i Instance) about() string {
+// idAndWhy returns an instance's id, followed by Why if it has one.
+func (i Instance) idAndWhy() string {
 	if i.Why == "" {
 		return i.ID
 	}

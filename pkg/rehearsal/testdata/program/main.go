@@ -14,7 +14,7 @@ import (
 
 func main() {
 	reports, err := rehearsal.Run(rehearsal.Facts{
-		Now: time.Now(), Dying: []string{"a"}, Controllers: []string{"ctl"}, Rebuild: time.Minute,
+		Now: time.Now(), FailingHosts: []string{"a"}, Controllers: []string{"ctl"}, Rebuild: time.Minute,
 		Settings:  supervisor.Settings{Policy: evacuate.DefaultPolicy},
 		Services:  []nova.Service{{Host: "a", Up: true, Enabled: true}, {Host: "b", Up: true, Enabled: true}},
 		Instances: map[string][]nova.Server{"a": {{ID: "1", VMState: "active"}}},

@@ -10,34 +10,33 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Fencing is the fencing that a report is about, and what is known of it besides Nova.
+// Fencing identifies the fencing that a report covers, with what the record, the journal and the cluster know of it.
 type Fencing struct {
-	// Node is the cluster's name of the host. Gen and ID say which fencing it is. Gen is 0 if neither the
-	// record nor the journal tells of one.
+	// Node is the cluster's name of the host. Gen and ID identify the fencing. Gen is 0 if neither the record nor the
+	// journal has one.
 	Node string
 	Gen  int
 	ID   string
-	// Since is when the host was fenced, by the clock of the machine By. It is zero if nobody knows.
+	// Since is when the host was fenced, by the clock of the machine By, or zero if that is unknown.
 	Since time.Time
 	By    string
-	// Here is this machine. Seen is when the supervisor here saw the record appear, by the clock of Here. It is zero
-	// if the supervisor did not see that.
+	// Here is this machine. Seen is when its supervisor saw the record appear, by its clock, or zero if it did not.
 	Here string
 	Seen time.Time
-	// Until is when the host was fenced again or let in, by the clock of Here. It is zero if neither has happened.
+	// Until is when the host was fenced again or its record was deleted, by the clock of Here. It is zero if the
+	// journal has neither.
 	Until time.Time
 	// Record is the host's record. It is nil if the record is gone, or about a later fencing.
 	Record *record.Record
-	// History is when the cluster has fenced the host, by its own account and clock. It counts only
-	// if nothing else tells of the fencing.
+	// History has the times of the host's fencings in Pacemaker's fencing history. It is the fallback for Since.
 	History []time.Time
-	// Events are what the journal tells of this fencing.
+	// Events are the journal's events of this fencing.
 	Events []event.Event
 }
 
-// Choose finds the fencing of a generation, or the last fencing if gen is 0. r is the host's record, nil if there is
-// none. events are what the journal tells of the host.
-func Choose(r *record.Record, events []event.Event, gen int, here string) (Fencing, error) {
+// SelectFencing returns the fencing with the number gen, or the last one if gen is 0. r is the host's record, or nil.
+// events are the journal's events of the host, and here is the name of this machine.
+func SelectFencing(r *record.Record, events []event.Event, gen int, here string) (Fencing, error) {
 	type key struct {
 		id  string
 		gen int
@@ -58,12 +57,12 @@ func Choose(r *record.Record, events []event.Event, gen int, here string) (Fenci
 		f.Events = append(f.Events, e)
 		if e.Name == event.Fenced && f.Since.IsZero() {
 			f.Since, f.By = e.Since, e.By
-			if !e.Late {
+			if !e.Preexisting {
 				f.Seen = e.Time
 			}
 		}
-		f.Until = time.Time{} // an event after Gone: a lost record was written again
-		if e.Name == event.Gone {
+		f.Until = time.Time{} // an event after RecordDeleted: a lost record was written again
+		if e.Name == event.RecordDeleted {
 			f.Until = e.Time
 		}
 	}
