@@ -22,8 +22,8 @@ func reportCommand() *cli.Command {
 		Name:      "report",
 		Usage:     "tell how an evacuation went, and how long each instance was down",
 		ArgsUsage: "NAME",
-		Description: "It comes from what Nova has written down, and from the journal of this machine's supervisor: who evacuated the\n" +
-			"host, takeovers, holds. The report says what it does not know.",
+		Description: "Instances and their states come from Nova and the record, and are the same on every controller. The journal of\n" +
+			"this machine's supervisor adds who evacuated the host, takeovers and holds. The report says what it does not know.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"),
 			&cli.IntFlag{Name: "gen", Usage: "the `NUMBER` of the fencing, where the host was fenced several times",
 				DefaultText: "the last one"},
@@ -59,9 +59,9 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if err != nil {
 		return report.Report{}, refused("report: host %s: %w", name, err)
 	}
-	if h.fencings != nil && fencing.Since.IsZero() {
+	if h.fencings != nil && r == nil {
 		all, err := h.fencings(c.Context)
-		if err != nil {
+		if err != nil && fencing.Since.IsZero() {
 			gaps = append(gaps, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
 		}
 		for _, f := range all {
@@ -74,12 +74,8 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if err != nil {
 		return report.Report{}, err
 	}
-	if fencing.Since.IsZero() && len(facts.Migrations) == 0 {
+	if facts.Fencing.Since.IsZero() && len(facts.Migrations) == 0 {
 		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and nothing here tells of a fencing", name)
-	}
-	if len(fencing.Events) == 0 {
-		gaps = append(gaps, "who carried it, takeovers, holds, and requests that Nova refused: there is no journal of this fencing in "+
-			c.String("state-dir")+" (the supervisor of each controller keeps its own: ask on another one)")
 	}
 	facts.Gaps = append(facts.Gaps, gaps...)
 	return report.Build(facts), nil

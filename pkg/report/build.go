@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,15 +21,17 @@ type Facts struct {
 	Service nova.Service
 	// Migrations are the evacuation records from the host since the fencing.
 	Migrations []nova.Migration
-	// OnHost are the instances that Nova lists on the host. It is empty if the record is gone.
+	// OnHost are the instances that were on the host when it was fenced, and that this fencing has not moved.
 	OnHost []nova.Server
 	// Servers are the other instances as they are now; one that is missing was deleted.
 	Servers map[string]nova.Server
 	// Actions are the evacuate actions of each instance. ActionsErr is set if Nova refused to list them.
 	Actions    map[string][]nova.EvacuateAction
 	ActionsErr error
-	// StoppedSince holds the instances that were stopped only after they had arrived.
-	StoppedAfterArrival map[string]bool
+	// ActionLogs has all actions, newest first, of the instances that are stopped or have waited for their host.
+	ActionLogs map[string][]nova.Action
+	// GuestOff is true for an instance on the returned host whose guest does not run, although Nova shows it as running.
+	GuestOff map[string]bool
 	// Gaps lists the facts that could not be gathered.
 	Gaps []string
 }
@@ -51,10 +54,11 @@ func Build(f Facts) Report {
 	if f.Fencing.Record != nil {
 		r.Phase = string(f.Fencing.Record.Phase)
 	}
+	_, r.Superseded = f.window()
 	if f.ActionsErr != nil {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapActions, f.ActionsErr))
 	}
-	b.fenced, b.generated = fenced, r.Generated
+	b.fenced, b.end = fenced, r.periodEnd()
 	for _, id := range b.instanceIDs() {
 		r.Instances = append(r.Instances, b.instance(id))
 	}
@@ -66,6 +70,15 @@ func Build(f Facts) Report {
 	if n := count(r.Instances, func(i Instance) bool { return i.State == Back && i.Since.IsZero() }); n > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapReturnTimes, n))
 	}
+	if n := count(r.Instances, func(i Instance) bool { return i.State == Returned && i.Since.IsZero() && !i.Stopped }); n > 0 {
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapRestartTimes, n))
+	}
+	if n := count(slices.Collect(maps.Keys(b.journal)), func(id string) bool { return !b.known(id) }); n > 0 {
+		r.Gaps = append(r.Gaps, fmt.Sprintf(gapVanished, n))
+	}
+	if len(f.Fencing.Events) == 0 {
+		r.Gaps = append(r.Gaps, gapJournal)
+	}
 	if f.Fencing.Gen > 1 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapEarlierFencing, f.Fencing.Gen, f.Fencing.Gen-1))
 	}
@@ -74,6 +87,9 @@ func Build(f Facts) Report {
 	})
 	return r
 }
+
+// periodEnd returns the end of the period that the report covers.
+func (r Report) periodEnd() time.Time { return cmp.Or(r.Superseded, r.Generated) }
 
 // summarize sets Counts, Downtime and Completed.
 func (r *Report) summarize() {
@@ -84,6 +100,8 @@ func (r *Report) summarize() {
 		switch i.State {
 		case Back:
 			c.Back++
+		case Returned:
+			c.Returned++
 		case Deleted:
 			c.Deleted++
 		default:
@@ -91,16 +109,14 @@ func (r *Report) summarize() {
 		}
 		c.Retries += max(len(i.Attempts)-1, 0)
 		c.Failures += count(i.Attempts, func(a Attempt) bool { return a.Result == AttemptFailed })
-		if i.State == Back && !i.Since.IsZero() {
-			if i.Since.After(r.Completed) {
-				r.Completed = i.Since
+		if i.Since.After(r.Completed) {
+			r.Completed = i.Since
+		}
+		if i.State == Back && !i.Since.IsZero() && !i.Stopped {
+			if len(down) == 0 || i.Downtime > r.Downtime.Worst {
+				r.Downtime.Worst, r.Downtime.WorstInstance = i.Downtime, cmp.Or(i.Name, i.ID)
 			}
-			if !i.Stopped {
-				if len(down) == 0 || i.Downtime > r.Downtime.Worst {
-					r.Downtime.Worst, r.Downtime.WorstInstance = i.Downtime, cmp.Or(i.Name, i.ID)
-				}
-				down = append(down, i.Downtime)
-			}
+			down = append(down, i.Downtime)
 		}
 	}
 	if c.NotBack > 0 {
@@ -126,7 +142,8 @@ func count[T any](all []T, is func(T) bool) int {
 // builder indexes the facts while a report is built.
 type builder struct {
 	Facts
-	fenced, generated time.Time
+	// fenced and end limit the period that the report covers.
+	fenced, end time.Time
 	// records, journal and onHost index Migrations, the journal's events and OnHost by instance id.
 	records map[string][]nova.Migration
 	journal map[string][]event.Event

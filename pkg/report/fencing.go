@@ -26,6 +26,11 @@ type Fencing struct {
 	// Until is when the host was fenced again or its record was deleted, by the clock of Here. It is zero if the
 	// journal has neither.
 	Until time.Time
+	// Superseded is true if the host was fenced again later. Only then does Until limit the evacuations of the report,
+	// so that the last fencing has the same ones with and without a journal.
+	Superseded bool
+	// ByNumber is true if the fencing was selected by its number.
+	ByNumber bool
 	// Record is the host's record. It is nil if the record is gone, or about a later fencing.
 	Record *record.Record
 	// History has the times of the host's fencings in Pacemaker's fencing history. It is the fallback for Since.
@@ -79,7 +84,12 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 	}
 	for _, k := range slices.Backward(order) {
 		if gen == 0 || k.gen == gen {
-			return *of[k], nil
+			f := *of[k]
+			f.Superseded, f.ByNumber = k != order[len(order)-1], gen != 0
+			if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
+				f.Until = r.Since
+			}
+			return f, nil
 		}
 	}
 	if gen == 0 {

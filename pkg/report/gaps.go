@@ -8,6 +8,11 @@ const (
 		"deleted. The end of the evacuation stands for it, which may be seconds later"
 	gapReturnTimes = "when %d of the instances were back: Nova overwrote its record when the host was started, and " +
 		"the time of the guest when that was made anew"
+	gapRestartTimes = "when %d of the instances that waited for their host ran again: Nova has no time for that"
+	gapVanished     = "what became of %d more instances that the journal names: they were deleted, or were moved by " +
+		"other means. They are not counted"
+	gapJournal = "which controllers evacuated the host, takeovers, holds, and requests that Nova refused: this machine " +
+		"has no journal of this fencing in its state_dir (each controller keeps its own: try another one)"
 	gapEarlierFencing = "what was before fencing %d: instances that were down then count from this fencing on " +
 		"(--gen %d tells of the one before)"
 	gapOlderEvacuations = "the evacuations that began more than %v before these: they seem to be of another fencing"

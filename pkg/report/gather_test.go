@@ -63,6 +63,8 @@ func (f fakeNova) EvacuateActions(_ context.Context, id string, since time.Time)
 	return all, f.actionsErr
 }
 
+func (fakeNova) IsGuestRunning(context.Context, string) (bool, error) { return true, nil }
+
 func (fakeNova) Skew() nova.Skew { return nova.Skew{} }
 
 func evacuated(id int, instance, source string, began int) nova.Migration {
@@ -85,10 +87,10 @@ func TestAReportIsOfOneFencing(t *testing.T) {
 		gaps string
 	}{
 		{"the last one", Fencing{Gen: 1, Since: t0, Record: &over}, "fenced-again, first, left, second", ""},
-		{"it was fenced again", Fencing{Gen: 1, Since: t0, Until: after(600)}, "first, second", ""},
-		{"it was fenced again while one was under way", Fencing{Gen: 2, Since: after(35), Until: after(600)}, "second", ""},
-		{"it was let in", fenced, "fenced-again, first, second", ""},
-		{"nobody knows when it was", Fencing{}, "before, fenced-again, first, second", "more than 1h0m0s before these"},
+		{"it was fenced again", Fencing{Gen: 1, Since: t0, Until: after(600), Superseded: true}, "fenced-again, first, left, second", ""},
+		{"it was fenced again while one was under way", Fencing{Gen: 2, Since: after(35), Until: after(600), Superseded: true}, "fenced-again, left, second", ""},
+		{"it was let in", fenced, "fenced-again, first, left, second", ""},
+		{"nobody knows when it was", Fencing{}, "before, fenced-again, first, left, second", "more than 1h0m0s before these"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			facts, err := Gather(t.Context(), fakeNova{records: all}, nova.Service{Host: "compute-1"}, c.f, func() time.Time { return after(1000) })
@@ -131,7 +133,7 @@ func TestTheClustersHistoryTellsWhenNothingElseDoes(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := Build(facts)
-			if r.FencedUnknown != (c.want < 0) || !r.FencedUnknown && !r.Fenced.Equal(after(c.want).Add(halfSecond)) || len(r.Instances) != 2 {
+			if r.FencedUnknown != (c.want < 0) || !r.FencedUnknown && !r.Fenced.Equal(after(c.want).Add(halfSecond)) || r.Counts.Back != 2 {
 				t.Errorf("fenced %v, unknown %v: %v; it lacks %q", r.Fenced, r.FencedUnknown, r.Instances, r.Gaps)
 			}
 		})
@@ -239,9 +241,10 @@ func TestWhatWasStoppedLaterWasBack(t *testing.T) {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
-	for _, since := range []bool{false, true} {
+	for since, log := range map[bool][]nova.Action{false: {{Name: "evacuate"}}, true: {{Name: "stop"}, {Name: "evacuate"}}} {
 		i := newBuilder(Facts{Service: nova.Service{Host: "compute-1"}, Migrations: []nova.Migration{evacuated(1, "a", "compute-1", 5)},
-			Servers: map[string]nova.Server{"a": {ID: "a", Host: "compute-2", VMState: "stopped"}}, StoppedAfterArrival: map[string]bool{"a": since}}).instance("a")
+			Servers: map[string]nova.Server{"a": {ID: "a", Host: "compute-2", VMState: "stopped"}}, ActionLogs: map[string][]nova.Action{"a": log},
+			Actions: map[string][]nova.EvacuateAction{"a": {{Started: after(5), Finished: after(15)}}}}).instance("a")
 		if i.State != Back || i.Stopped == since {
 			t.Errorf("%+v", i)
 		}

@@ -4,17 +4,24 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// instanceIDs returns the sorted ids of the instances that were on the host.
+// instanceIDs returns the sorted ids of the instances that were on the host. The journal adds none, because only the
+// owner's journal names instances.
 func (b *builder) instanceIDs() []string {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(b.records)), maps.Keys(b.onHost))
-	ids = slices.AppendSeq(ids, maps.Keys(b.journal))
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// known reports whether id is among instanceIDs.
+func (b *builder) known(id string) bool {
+	_, onHost := b.onHost[id]
+	return onHost || b.records[id] != nil
 }
 
 // instance returns the history of one instance.
@@ -28,50 +35,52 @@ func (b *builder) instance(id string) Instance {
 	if journal := b.journal[id]; len(journal) > 0 {
 		i.Name = cmp.Or(i.Name, journal[0].InstanceName)
 	}
-	n := len(i.Attempts)
-	if n > 0 && i.Attempts[n-1].Result == AttemptSucceeded {
-		last := i.Attempts[n-1]
-		i.State, i.On, i.Since, i.Stopped = Back, last.Dest, last.Ended, server.VMState == "stopped" && !b.StoppedAfterArrival[id]
-		if i.On == "" {
-			i.On = server.Host
-		}
-		if !i.Since.IsZero() {
-			i.Downtime = Seconds(max(i.Since.Sub(b.fenced), 0))
-		}
-		return i
+	var last Attempt
+	if n := len(i.Attempts); n > 0 {
+		last = i.Attempts[n-1]
 	}
-	i.Downtime = Seconds(max(b.generated.Sub(b.fenced), 0))
 	switch {
+	case last.Result == AttemptSucceeded:
+		i.State, i.On, i.Since = Back, cmp.Or(last.Dest, server.Host), last.Ended
+		i.Stopped = server.VMState == "stopped" && !stoppedAfterArrival(b.ActionLogs[id], len(b.Actions[id]))
 	case !listed:
-		i.State, i.Downtime = Deleted, 0
-	case n > 0 && i.Attempts[n-1].Result == AttemptInProgress:
+		i.State = Deleted
+	case last.Result == AttemptInProgress && (!b.hostReturned() || strings.HasPrefix(server.TaskState, "rebuild")):
 		i.State = Rebuilding
-	case b.Fencing.Record != nil && !b.Fencing.Record.Unfinished():
+	case b.evacuationEnded():
 		i.State = Remains
-	case n > 0:
+		if r := b.recoveryOf(server); b.hostReturned() && !r.down {
+			i.State, i.On, i.Since, i.Stopped = Returned, b.Service.Host, r.restarted, r.wasStopped
+		}
+	case len(i.Attempts) > 0:
 		i.State = Failed
 	default:
 		i.State = Waiting
 	}
-	if i.State != Deleted && i.State != Rebuilding {
-		i.Why = b.explain(i, server)
+	switch {
+	case i.State.down():
+		i.Downtime = Seconds(max(b.end.Sub(b.fenced), 0))
+	case !i.Since.IsZero():
+		i.Downtime = Seconds(max(i.Since.Sub(b.fenced), 0))
+	}
+	if i.State != Back && i.State != Deleted && i.State != Rebuilding {
+		i.Why = b.explain(i, last, server)
 	}
 	return i
 }
 
-// explain returns why an instance was not evacuated, or "" if that is unknown.
-func (b *builder) explain(i Instance, server nova.Server) string {
-	if journal := b.journal[i.ID]; len(journal) > 0 {
-		return journal[len(journal)-1].Why
-	}
-	if n := len(i.Attempts); n > 0 && i.Attempts[n-1].Why != "" {
-		return i.Attempts[n-1].Why
-	}
-	if server.Fault != "" {
+// explain returns why an instance was not evacuated, or "" if that is unknown. Nova's explanation takes precedence over
+// the journal's, so that it is the same on every controller.
+func (b *builder) explain(i Instance, last Attempt, server nova.Server) string {
+	switch journal := b.journal[i.ID]; {
+	case last.Why != "":
+		return last.Why
+	case server.Fault != "":
 		return server.Fault
-	}
-	if i.State == Remains && !server.Evacuable() && !server.Partial {
+	case !server.Evacuable() && !server.Partial && !b.hostReturned():
 		return "Nova does not evacuate an instance that is " + server.VMState
+	case len(journal) > 0:
+		return journal[len(journal)-1].Why
 	}
 	return ""
 }

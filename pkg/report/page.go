@@ -73,7 +73,9 @@ var markClasses = map[event.Name]string{
 }
 
 // attemptClasses has the CSS class of each result.
-var attemptClasses = map[AttemptResult]string{AttemptSucceeded: "rebuilding", AttemptInProgress: "rebuilding", AttemptFailed: "failed", AttemptNoResult: "failed"}
+var attemptClasses = map[AttemptResult]string{
+	AttemptSucceeded: "rebuilding", AttemptInProgress: "rebuilding", AttemptFailed: "failed", AttemptNoResult: "failed",
+}
 
 // sanitize removes control characters from the text of Nova or of a user, so that it is safe to print or copy.
 // html/template escapes it for the page.
@@ -114,9 +116,11 @@ func (r Report) view() pageData {
 			at, kind = to, "retried"
 		}
 		switch {
-		case i.State == Back && !i.Since.IsZero():
+		case i.State == Returned && !i.Since.IsZero():
+			one.Parts = append(one.Parts, between(kind, at, i.Since, kind), between("back", i.Since, end, "back on "+i.On))
+		case !i.Since.IsZero():
 			one.Parts = append(one.Parts, between("back", i.Since, end, "back on "+i.On))
-		case i.State != Back && i.State != Deleted && i.State != Rebuilding:
+		case i.State.down() && i.State != Rebuilding:
 			one.Parts = append(one.Parts, between(kind, at, end, string(i.State)))
 		}
 		for _, e := range faults[i.ID] {
@@ -163,7 +167,7 @@ func tickStep(all time.Duration) time.Duration {
 func (r Report) end() time.Time {
 	end := r.Completed
 	if end.IsZero() {
-		end = r.Generated
+		end = r.periodEnd()
 	}
 	for _, e := range r.Events {
 		if e.Name != event.RecordDeleted && e.Name != event.Returning && e.Time.After(end) && r.Completed.IsZero() {

@@ -1,6 +1,9 @@
-// Package report describes one evacuation, from the fencing of its host to the return of each instance. Most facts come
-// from Nova, and so survive the loss of owners and files. A supervisor's journal adds what Nova does not record. A
-// report lists its own gaps. Gather queries Nova; Build is pure.
+// Package report describes one evacuation, from the fencing of its host to the return of each instance. Gather queries
+// Nova; Build is pure.
+//
+// The instances, their states and their attempts come from Nova and the record, so every controller reports the same. A
+// supervisor's journal only adds what neither of them keeps: owners, holds, refused requests, why an instance was
+// skipped, and the bounds of a fencing whose record is gone. A report lists its own gaps.
 package report
 
 import (
@@ -24,6 +27,9 @@ type Report struct {
 	Fenced        time.Time `json:"fenced"`
 	FencedUnknown bool      `json:"fenced_unknown,omitempty"`
 	Generated     time.Time `json:"made"`
+	// Superseded is when the report of an earlier fencing ends: the record was deleted, or the host was fenced again.
+	// It is zero for the last fencing.
+	Superseded time.Time `json:"superseded,omitzero"`
 	// Phase is the phase of the record, empty if the record is gone.
 	Phase string `json:"phase,omitempty"`
 	// Completed is when the last instance was back, or zero while any is still down.
@@ -43,6 +49,7 @@ type Report struct {
 type Counts struct {
 	Instances int `json:"instances"`
 	Back      int `json:"back"`
+	Returned  int `json:"returned"`
 	NotBack   int `json:"not_back"`
 	Deleted   int `json:"deleted"`
 	// Retries counts the attempts after each instance's first one, and Failures the attempts that failed.
@@ -92,11 +99,16 @@ const (
 	Waiting InstanceState = "waiting"
 	// Failed: the last attempt has failed.
 	Failed InstanceState = "failed"
-	// Remains: the evacuation has ended, and the instance is still on the fenced host.
+	// Remains: the evacuation has ended, and the instance is still down on the fenced host.
 	Remains InstanceState = "left"
+	// Returned: it remained on its host, which has returned to service, and it is no longer down.
+	Returned InstanceState = "returned"
 	// Deleted: its user has deleted it.
 	Deleted InstanceState = "deleted"
 )
+
+// down reports whether an instance in this state is still down.
+func (s InstanceState) down() bool { return s != Back && s != Returned && s != Deleted }
 
 // Instance is the history of one instance.
 type Instance struct {
@@ -153,6 +165,6 @@ type TimelineEntry struct {
 const (
 	// Takeover: another controller has claimed the host after its owner had died.
 	Takeover event.Name = "takeover"
-	// InstanceBack: an instance is on another host.
+	// InstanceBack: an instance is on another host, or was started again on its own.
 	InstanceBack event.Name = "back"
 )

@@ -69,8 +69,15 @@ func (r Report) summary() string {
 		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from, d.WorstInstance, d.Worst)
 	}
 	text += "."
-	if c.NotBack > 0 {
-		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, Seconds(r.Generated.Sub(r.Fenced)))
+	if c.Returned > 0 {
+		text += fmt.Sprintf(" Returned with their host: %d.", c.Returned)
+	}
+	switch {
+	case c.NotBack == 0:
+	case r.Superseded.IsZero():
+		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, r.sinceFencing(r.Generated))
+	default:
+		text += fmt.Sprintf(" Not back after %s, where this report ends: %d.", r.sinceFencing(r.Superseded), c.NotBack)
 	}
 	if c.Deleted > 0 {
 		text += fmt.Sprintf(" Deleted by their users: %d.", c.Deleted)
@@ -101,12 +108,12 @@ func (r Report) sinceFencing(t time.Time) string { return Seconds(t.Sub(r.Fenced
 // downtimeText formats an instance's downtime. An ellipsis marks one that is still growing.
 func (i Instance) downtimeText() string {
 	switch {
-	case i.State == Deleted, i.State == Back && i.Since.IsZero():
-		return "-"
-	case i.State != Back:
+	case i.State.down():
 		return i.Downtime.String() + "…"
 	case i.Stopped:
 		return "stopped"
+	case i.Since.IsZero():
+		return "-"
 	}
 	return i.Downtime.String()
 }

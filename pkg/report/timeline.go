@@ -58,6 +58,9 @@ func (i Instance) occurrences() []occurrence {
 	if i.State == Back && !i.Since.IsZero() {
 		all = append(all, occurrence{i.Since, InstanceBack, "is", "are", "back on " + cmp.Or(i.On, "another host")})
 	}
+	if i.State == Returned && !i.Since.IsZero() {
+		all = append(all, occurrence{i.Since, InstanceBack, "is", "are", "started again on " + i.On})
+	}
 	return all
 }
 
@@ -158,9 +161,9 @@ var journalLabels = map[event.Name]string{event.Failed: "failed", event.Unconfir
 // journalEntries returns the events of instances that only the journal has: refused requests, unconfirmed requests, and
 // skipped instances.
 func (b *builder) journalEntries(r Report) []TimelineEntry {
-	at := map[string]int{}
-	for n, i := range r.Instances {
-		at[i.ID] = n
+	attempts := map[string][]Attempt{}
+	for _, i := range r.Instances {
+		attempts[i.ID] = i.Attempts
 	}
 	type group struct {
 		TimelineEntry
@@ -169,12 +172,11 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 	}
 	var groups []group
 	for _, e := range b.Fencing.Events {
-		n, known := at[e.Instance]
-		if !known || journalLabels[e.Name] == "" {
+		if journalLabels[e.Name] == "" {
 			continue
 		}
 		when := b.toNovaClock(e.Time)
-		if e.Name == event.Failed && slices.ContainsFunc(r.Instances[n].Attempts,
+		if e.Name == event.Failed && slices.ContainsFunc(attempts[e.Instance],
 			func(a Attempt) bool { return a.matchesFailure(when) }) {
 			continue
 		}
