@@ -5,15 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
@@ -113,6 +110,9 @@ func eachWish(c *cli.Context, done, effect string,
 	if err != nil {
 		return err
 	}
+	if err := s.requireCurrentSupervisors(c.Context); err != nil {
+		return err
+	}
 	for _, name := range names {
 		h, err := s.find(c.Context, name)
 		if err != nil {
@@ -141,9 +141,6 @@ func (h foundHost) grant(c *cli.Context, name string,
 	if err != nil {
 		return err
 	}
-	if err := h.knowWishes(c.Context, view); err != nil {
-		return err
-	}
 	o := h.operator()
 	o.Notice = func(text string) { fmt.Fprintln(c.App.Writer, text) }
 	end := func() error { return nil }
@@ -158,25 +155,6 @@ func (h foundHost) grant(c *cli.Context, name string,
 	}
 	err = wish(o, c.Context, name)
 	return errors.Join(err, end())
-}
-
-// knowWishes fails if a supervisor runs whose version ignores wishes, as in the middle of an upgrade.
-// Such a supervisor announces no version.
-func (b backend) knowWishes(ctx context.Context, view cluster.View) error {
-	if b.power == nil { // without a cluster no supervisor can announce its version
-		return nil
-	}
-	versions, err := cluster.VersionAttribute.Values(ctx)
-	if err != nil {
-		return err
-	}
-	for _, node := range slices.Sorted(maps.Keys(view.Supervisors)) {
-		if view.Supervisors[node] && versions[node] == "" {
-			return refused("the supervisor of %s is of an older version, which cannot do this. "+
-				"Install this version there, then run: crm_resource --restart -r nova-evacuate-clone", node)
-		}
-	}
-	return nil
 }
 
 // foundHost is a host that a command is about.

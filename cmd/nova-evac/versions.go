@@ -41,3 +41,32 @@ func olderSupervisors(ctx context.Context) []string {
 	}
 	return check.Cluster{Config: config, View: view, Resources: resources, Versions: told}.Older(version)
 }
+
+// requireCurrentSupervisors returns an error if a running supervisor predates release 0.1.0, as during an upgrade.
+// Such a supervisor ignores the requests that admit and forget write into a record.
+func (b backend) requireCurrentSupervisors(ctx context.Context) error {
+	view, err := b.members.View(ctx)
+	if err != nil {
+		return err
+	}
+	local, isLocal := b.members.(cluster.Local)
+	var versions map[string]string
+	if !isLocal {
+		if versions, err = cluster.VersionAttribute.Values(ctx); err != nil {
+			return err
+		}
+	}
+	const tooOld = "the supervisor of %s is of an older version, which cannot do this; nothing was changed. "
+	for _, node := range slices.Sorted(maps.Keys(view.Supervisors)) {
+		switch {
+		case !view.Supervisors[node]:
+		case isLocal:
+			if pid, older := local.PredatesRelease(ctx, node); older {
+				return refused(tooOld+"Restart it (process %d) with this version, then run this again", node, pid)
+			}
+		case versions[node] == "":
+			return refused(tooOld+"Install this version there, then run: crm_resource --restart -r nova-evacuate-clone", node)
+		}
+	}
+	return nil
+}

@@ -205,3 +205,36 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		})
 	}
 }
+
+// TestAdmitAndForgetBesideOlderSupervisors: supervisors from before 0.1.0 ignore these requests, so the commands
+// must refuse instead of waiting for them.
+func TestAdmitAndForgetBesideOlderSupervisors(t *testing.T) {
+	t.Parallel()
+	program(t, today)
+	for old, supported := range map[string]bool{"be46dcd": false, "2cb2d71": false, "71f15b9": true} {
+		program(t, old)
+		t.Run(old, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t)
+			s.power("off", today)
+			s.ask(today, "hold", dead)
+			s.supervise(old, "ctl1")
+			if supported {
+				s.ask(today, "forget", "--yes", dead)
+				if r, found := s.record(); found {
+					t.Errorf("the record remains: %s", r.Encode())
+				}
+				return
+			}
+			for _, command := range []string{"admit", "forget"} {
+				out, err := s.command(today, command, "--records", s.records, dead).CombinedOutput() // it must not even prompt
+				if err == nil || !strings.Contains(string(out), "ctl1 is of an older version") {
+					t.Errorf("%s: %v: %s", command, err, out)
+				}
+			}
+			if r, _ := s.record(); r.Request != "" {
+				t.Errorf("the record has a request: %s", r.Encode())
+			}
+		})
+	}
+}
