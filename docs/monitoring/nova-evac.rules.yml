@@ -34,6 +34,39 @@ groups:
         annotations:
           summary: "{{ $labels.host }} is down, and somebody has to act"
           description: "On a controller, this says what to do: `nova-evac status {{ $labels.host }}`"
+      # The next four name single causes. Where one needs an operator, NovaEvacNeedsOperator pages
+      # for it. So they are warnings, and nobody is paged twice.
+      - alert: NovaEvacHostHeld
+        expr: max(nova_evac_hosts{phase="held"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} fenced hosts are held: their instances are down until the hold ends"
+          description: "`nova-evac status` gives the reason for each."
+      - alert: NovaEvacWaiting
+        expr: max by (host) (nova_evac_host_waiting) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the evacuation of {{ $labels.host }} has waited for ten minutes"
+          description: "`nova-evac status {{ $labels.host }}` gives the reason."
+      - alert: NovaEvacInstancesFail
+        expr: max by (host) (nova_evac_host_instances{outcome="failed"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} instances of {{ $labels.host }} could not be evacuated, and are retried"
+          description: "`nova-evac status {{ $labels.host }} --instances` gives Nova's reason for each."
+      - alert: NovaEvacRecordUnreadable
+        expr: max(nova_evac_hosts{phase="malformed"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "a record cannot be read, and its host is not evacuated"
+          description: "`nova-evac status` shows which, and what is wrong with it."
       - alert: NovaEvacSlow
         expr: time() - max by (host) (nova_evac_host_fenced_timestamp_seconds{phase=~"fenced|evacuating"}) > 3600
         labels:

@@ -14,6 +14,8 @@ import (
 	"gopkg.in/yaml.v2"
 
 	"github.com/nova-evac/nova-evac/pkg/check"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 const (
@@ -59,15 +61,7 @@ func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
 // TestPrometheusTakesTheRules has Prometheus's own tool read the rules, the dashboard's queries and the metrics, if
 // the tool is installed (Debian's package prometheus).
 func TestPrometheusTakesTheRules(t *testing.T) {
-	tool := "/var/cache/nova-evac-lab/promtool"
-	if _, err := os.Stat(tool); err != nil {
-		if tool, err = exec.LookPath("promtool"); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatal("there is no promtool, and with CI=true no test may be left out")
-			}
-			t.Skip("there is no promtool")
-		}
-	}
+	tool := promtool(t)
 	for _, file := range []string{alertRules, queries(t)} {
 		if out, err := exec.Command(tool, "check", "rules", file).CombinedOutput(); err != nil || strings.Contains(string(out), "FAILED") {
 			t.Errorf("%v: %s", err, out)
@@ -159,4 +153,64 @@ func read(t *testing.T, file string) []byte {
 		t.Fatal(err)
 	}
 	return data
+}
+
+// promtool returns the path of Prometheus's tool, or skips the test.
+func promtool(t *testing.T) string {
+	t.Helper()
+	tool := "/var/cache/nova-evac-lab/promtool"
+	if _, err := os.Stat(tool); err != nil {
+		if tool, err = exec.LookPath("promtool"); err != nil {
+			if os.Getenv("CI") == "true" {
+				t.Fatal("there is no promtool, and with CI=true no test may be left out")
+			}
+			t.Skip("there is no promtool")
+		}
+	}
+	return tool
+}
+
+// TestAlertsPageOncePerCause has promtool evaluate the rules on the metrics of a host that has needed an operator for
+// 20 minutes. The alert of its cause must fire, since routes and silences match on that name, and only one alert
+// may be critical.
+func TestAlertsPageOncePerCause(t *testing.T) {
+	tool := promtool(t)
+	rules, err := filepath.Abs(alertRules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	type object = map[string]any
+	var tests []object
+	for alert, host := range map[string]status.Host{
+		"NovaEvacHostHeld":         {Phase: status.Held},
+		"NovaEvacWaiting":          {Phase: record.Evacuating},
+		"NovaEvacInstancesFail":    {Phase: record.Evacuating, Counts: record.Counts{Total: 2, Failed: 1}},
+		"NovaEvacRecordUnreadable": {Phase: status.Malformed},
+	} {
+		host.Host, host.WaitingFor = "compute-1", "an operator"
+		s, m := fakeSupervisor{hosts: []status.Host{host}}, New("0.1.0")
+		m.watch(s)
+		_, text := getMetrics(t, m, s, "/metrics")
+		var series []object
+		for _, sample := range regexp.MustCompile(`(?m)^(nova_evac_host\S+) (\d+)$`).FindAllStringSubmatch(text, -1) {
+			series = append(series, object{"series": sample[1], "values": sample[2] + "+0x20"})
+		}
+		once := func(selector string) object {
+			return object{"expr": `count(ALERTS{alertstate="firing",` + selector + `})`, "eval_time": "20m",
+				"exp_samples": []object{{"labels": "{}", "value": 1}}}
+		}
+		tests = append(tests, object{"interval": "1m", "input_series": series,
+			"promql_expr_test": []object{once(`alertname="` + alert + `"`), once(`severity="critical"`)}})
+	}
+	text, err := yaml.Marshal(object{"rule_files": []string{rules}, "tests": tests})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "tests.yml")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command(tool, "test", "rules", path).CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
 }
