@@ -152,7 +152,7 @@ func recorded(t *testing.T) cib.File {
 	t.Helper()
 	store := cib.File{Path: filepath.Join(t.TempDir(), "r")}
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}).
-		Held(record.HeldByOperator, record.WaitFor(strings.Repeat("an operator who looks at the disks ", 6)), time.Now())
+		Held(record.HeldByOperator, record.LegacyStatus(strings.Repeat("an operator who looks at the disks ", 6)), time.Now())
 	if _, err := store.Create(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}

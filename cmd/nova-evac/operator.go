@@ -119,7 +119,7 @@ func eachWish(c *cli.Context, done, effect string,
 			return err
 		}
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", name, h.state())
-		for _, line := range h.record.Status.Lines() { // the operator may have to do something first
+		for _, line := range record.Lines(h.record.Status.String()) { // the operator may have to do something first
 			fmt.Fprintf(c.App.Writer, "%s: %s\n", name, line)
 		}
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", name, effect)

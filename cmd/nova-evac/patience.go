@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/fence"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -30,13 +31,12 @@ func asked(values map[string]string, now time.Time) (hosts []status.Host) {
 		if !still {
 			continue
 		}
-		hosts = append(hosts, status.Host{
-			Host: node, Phase: status.Asked, Since: a.Since, Updated: a.Since,
-			WaitingFor: fmt.Sprintf("It fell silent together with %d other hosts: the network may have failed. Its "+
-				"power stays on until %s, or for good if it answers. "+
-				"Meanwhile the cluster recovers nothing else. To power it off now: nova-evac host --fence %s",
-				a.Hosts-1, a.Until.UTC().Format(time.RFC3339), node),
-		})
+		says := record.NoActionNeeded(record.ReasonGracePeriod,
+			fmt.Sprintf("It became unreachable together with %d other hosts: the network may have failed.", a.Hosts-1),
+			fmt.Sprintf("Its power stays on until %s, or for good if it answers. Meanwhile the cluster recovers nothing else.",
+				a.Until.UTC().Format(time.RFC3339)),
+		).WithCommand("power it off now, with all its guests", "nova-evac host --fence "+node)
+		hosts = append(hosts, status.Host{Host: node, Phase: status.Asked, Since: a.Since, Updated: a.Since}.WithStatus(record.Join(says)))
 	}
 	return hosts
 }

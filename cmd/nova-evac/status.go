@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -98,9 +99,15 @@ func showStatus(c *cli.Context) error {
 	hosts = status.Named(hosts, names...)
 	view, err := b.members.View(c.Context)
 	noQuorum := err == nil && !view.Quorum
-	return printout{value: hosts, text: func(terminal screen.Terminal) string {
+	now := time.Now()
+	current := slices.Clone(hosts)
+	for n, h := range hosts {
+		current[n].Urgency = h.UrgencyAt(now)
+	}
+	return printout{value: current, text: func(terminal screen.Terminal) string {
 		return status.Table(hosts, status.Viewer{
-			Terminal: terminal, Now: time.Now(), Instances: c.Bool("instances"), NoQuorum: noQuorum,
+			Terminal: terminal, Now: now, Instances: c.Bool("instances"), NoQuorum: noQuorum,
+			NoSupervisor: onCluster && !supervisor.OK,
 		})
 	}}.print(c, format)
 }

@@ -77,7 +77,7 @@ func TestRecordsAreCreatedOnceAndChangedByCompareAndSwap(t *testing.T) {
 		}
 		// Nova's messages have every kind of quote in them.
 		next := a.Claimed("ctl1", false, t0.Add(time.Second))
-		next.Status = record.WaitFor(`Cannot 'evacuate' instance "x" <b> & it's 100% "'mixed'"`)
+		next.Status = record.LegacyStatus(`Cannot 'evacuate' instance "x" <b> & it's 100% "'mixed'"`)
 		b, err := store.Replace(ctx, a, next)
 		if err != nil {
 			t.Fatal(err)
@@ -266,7 +266,7 @@ func TestARecordsFileIsReadAsItWasSavedWithinItsBound(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := record.NewlyFenced("compute-2", "", record.Stamp{At: time.Now()})
-	r.Status = record.WaitFor(strings.Repeat("鍵", 600))
+	r.Status = record.LegacyStatus(strings.Repeat("鍵", 600))
 	if _, err := f.Create(t.Context(), r); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "could not be read again") {
 		t.Errorf("more than can be read was written: %v", err)
 	}

@@ -37,11 +37,12 @@ func Messages(plan Plan, s Situation) []record.Message {
 func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
-		return record.NoActionNeeded(fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
+		return record.NoActionNeeded(record.ReasonNotForcedDown, fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
 	case !plan.Service.ForcedDown:
 		// Somebody has cleared forced_down, and so believes that the host is alive.
 		// Its instances may run there: nothing is sent until forced_down is set again.
 		return record.Message{
+			Reason:  record.ReasonNotForcedDown,
 			Problem: fmt.Sprintf("forced_down of %s was cleared in Nova while instances are still on it.", host),
 			Next:    "nova-evac has stopped.",
 			Action:  "If the host is off: " + forceDown(host),
@@ -68,7 +69,7 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		s.Source == SourceUnknown && plan.Held == 0:
 		return record.Message{}
 	case s.Source == SourceUnknown:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s may be on again.", host),
 			fmt.Sprintf("%s on hold until that is clear, within a minute.",
 				plural(plan.Held, "instance is", "instances are")),
@@ -76,13 +77,14 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 	case s.Source == SourceRuns:
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute runs.",
 		).Unless(BootTimeout, "nova-evac host --fence "+host)
 	}
 	if plan.Held == 0 {
 		return record.Message{
+			Reason: record.ReasonHostPoweredOn,
 			Problem: fmt.Sprintf("DANGER: %s %s, and destroys the disks of instances that are on their way.",
 				host, signs),
 			Next:   "nova-evac cannot stop it.",
@@ -90,6 +92,7 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		}
 	}
 	return record.Message{
+		Reason:  record.ReasonHostPoweredOn,
 		Problem: fmt.Sprintf("DANGER: %s %s, and %d of its instances may run there.", host, signs, plan.Held),
 		Next:    "nova-evac moves none of them, so that none runs twice.",
 		Action: record.Steps(
@@ -104,6 +107,7 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 		return record.Message{}
 	}
 	return record.Message{
+		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", formatClock(w.NoneSince)),
 		Next:    "Evacuations continue when it does.",
 		Action:  "Look for a backup that locks it, a full disk, or no running nova-compute.",
@@ -135,12 +139,14 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	problem := fmt.Sprintf(says, abridged(names), dest, long)
 	if service, known := s.History.ServiceOf(oldest.Dest); known && !service.Up && !service.ForcedDown {
 		return record.Message{
+			Reason:  record.ReasonRebuildOverdue,
 			Problem: problem,
 			Next:    "nova-compute does not run there.",
 			Action:  fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest),
 		}
 	}
 	return record.Message{
+		Reason:  record.ReasonRebuildOverdue,
 		Problem: problem,
 		Next:    "Wait while its disk is still being copied.",
 		Action: fmt.Sprintf("If nova-compute on %s or Nova's database was restarted meanwhile, %s is stuck. "+
@@ -173,7 +179,7 @@ func progressMessage(plan Plan) record.Message {
 	if len(parts) == 0 {
 		return record.Message{}
 	}
-	return record.NoActionNeeded("Instances: "+strings.Join(parts, ", ")+".", "")
+	return record.NoActionNeeded(record.ReasonInProgress, "Instances: "+strings.Join(parts, ", ")+".", "")
 }
 
 // tierMessage says what the instances of later tiers wait for.
@@ -183,7 +189,7 @@ func tierMessage(plan Plan) record.Message {
 		return record.Message{}
 	}
 	if !plan.TierBegins.IsZero() {
-		return record.NoActionNeeded(
+		return record.AsConfigured(record.ReasonDelay,
 			fmt.Sprintf("Tier %d starts at %s (tier_delay); %s for it.",
 				plan.Tier, formatClock(plan.TierBegins), plural(n, "instance waits", "instances wait")),
 			"",
@@ -195,7 +201,7 @@ func tierMessage(plan Plan) record.Message {
 			first = append(first, displayName(i))
 		}
 	}
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s for tier %d to be back: %s.",
 			plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
 		"",
@@ -211,16 +217,23 @@ func plural(n int, one, more string) string {
 }
 
 // displayName returns an instance's name, or its id if it has none.
-func displayName(i Verdict) string { return cmp.Or(i.Name, i.ID) }
+func displayName(i Verdict) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
-// stateSummary says how many instances are in a state, and why the first one is.
+// stateSummary says how many instances are in a state, and why the most urgent one is.
 func stateSummary(plan Plan, s Situation, state State) record.Message {
 	n := plan.Count(state)
 	if n == 0 {
 		return record.Message{}
 	}
-	at := slices.IndexFunc(plan.Instances, func(i Verdict) bool { return i.State == state })
-	m := instanceMessage(plan.Instances[at], s.History.Instances[at], s)
+	var m record.Message
+	for at, i := range plan.Instances {
+		if i.State != state || m.NeedsOperator() {
+			continue
+		}
+		if one := instanceMessage(i, s.History.Instances[at], s); m.IsZero() || one.NeedsOperator() {
+			m = one
+		}
+	}
 	if n == 1 {
 		return m
 	}
@@ -249,28 +262,28 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 	name, host := displayName(i), s.History.Host
 	// An instance that stays runs again when its host does.
 	stays := func(problem string, args ...any) record.Message {
-		m := record.NoActionNeeded(fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
+		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
 		if !s.CanReturn {
-			m.Action = fmt.Sprintf("To start it, power %s on when all others have left.", host)
+			return m.Requiring(fmt.Sprintf("To start it, power %s on when all others have left.", host))
 		}
 		return m
 	}
 	switch i.Reason {
 	case ArrivedAfterFencing:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s came to %s after that was fenced.", name, host),
 			"The host is on again, and runs it.",
 		)
 	case SkippedInError:
-		return record.NoActionNeeded(fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
+		return record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
 				name, host, of.Server.VMState),
 			"When the host is back, nova-evac names the command that starts it there.",
 		)
 	case BeingDeleted:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s is being deleted by its user.", name),
 			"An evacuation would bring it back, so it stays.",
 		)
@@ -278,14 +291,14 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 		return stays("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
 	case FailsEverywhere:
 		return stays("%s cannot be rebuilt on other hosts (%s).", name,
-			trimPeriod(cmp.Or(of.Server.Fault, of.Last.Events.Failure, "Nova does not say why")))
+			record.Foreign(cmp.Or(of.Server.FaultCause(), of.Last.Events.Failure, "Nova does not say why")))
 	case NoCapacity:
 		if i.SharedDisk {
 			return stays("%s", noPeer(name, s))
 		}
-		return stays("No other host takes %s (%s).", name, cmp.Or(trimPeriod(of.Server.Fault), "No valid host was found"))
+		return stays("No other host takes %s (%s).", name, cmp.Or(record.Foreign(of.Server.Fault), "No valid host was found"))
 	case AlwaysRefused:
-		return stays("Nova refuses to evacuate %s (%s).", name, trimPeriod(s.Attempts[i.ID].Err))
+		return stays("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case UnsupportedHypervisor:
 		return stays("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.UnsupportedHypervisor)
 	case HostAdmitted:
@@ -296,13 +309,13 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 		return stays("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
 			name, i.Decision.Rule)
 	case AnswerLost:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonUnconfirmed,
 			fmt.Sprintf("Nova's answer about %s was lost.", name),
 			fmt.Sprintf("nova-evac starts it again %s, unless Nova shows that it is starting.",
 				windowEnd(s.Attempts[i.ID].Lost, s.Now)),
 		)
 	case MayBeInFlight:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonUnconfirmed,
 			fmt.Sprintf("%s may be starting elsewhere already: the controller that was evacuating it died.", name),
 			fmt.Sprintf("That is known %s.", windowEnd(s.InFlight, s.Now)),
 		)
@@ -351,21 +364,21 @@ func skipExplanation(i Verdict, of history.Instance, s Situation) string {
 // failureMessage says why the last attempt to evacuate an instance came to nothing.
 func failureMessage(i Verdict, of history.Instance, s Situation) record.Message {
 	name := displayName(i)
-	m := record.NoActionNeeded(fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
-	if s.Attempts[i.ID].Failures >= maxAttempts {
-		m.Action = "Find out what is wrong: nova-evac check"
+	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
+	if max(s.Attempts[i.ID].Failures, of.Failures()) >= maxAttempts {
+		m = m.Requiring("Find out what is wrong: nova-evac check")
 	}
 	switch i.Reason {
 	case RequestFailed:
-		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, trimPeriod(s.Attempts[i.ID].Err))
+		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
 		at := ""
 		if of.Last.Dest != "" {
 			at = " on " + of.Last.Dest
 		}
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
-			name, at, cmp.Or(trimPeriod(of.Server.Fault), "the evacuation ended as "+string(of.Last.Status)))
-		if strings.HasPrefix(of.Server.Fault, "No valid host") && !m.Calm() {
+			name, at, cmp.Or(record.Foreign(of.Server.FaultCause()), "the evacuation ended as "+string(of.Last.Status)))
+		if strings.HasPrefix(of.Server.Fault, "No valid host") && m.NeedsOperator() {
 			m.Action = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
 			if of.Guest.Host != "" {
 				m.Action = fmt.Sprintf("Make room on %s: it may have a guest of %s, so no other host can start that.",
@@ -374,20 +387,21 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 		}
 		if of.Guest.Exists && of.Last.Dest != "" {
 			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-			m.Action = fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
-				of.Last.Dest, i.ID)
+			m = m.Requiring(fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
+				of.Last.Dest, i.ID))
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)
 		if !s.CanReturn || !intact(of, s) {
-			m.Action = providePeer(s)
+			m = m.Requiring(providePeer(s))
 		}
 	case QueryFailed:
 		return queryFailedMessage(fmt.Sprintf("Nova does not say what became of %s", name), s.QueryErrors[i.ID])
 	case NotListed:
 		return record.Message{
+			Reason: record.ReasonInstancesFailed,
 			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
-				name, s.History.Host, cmp.Or(trimPeriod(of.Server.Fault), "its cell does not answer")),
+				name, s.History.Host, cmp.Or(record.Foreign(of.Server.Fault), "its cell does not answer")),
 			Next:   "The host stays off until Nova does.",
 			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
@@ -407,7 +421,7 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 			s.QueryErrors[""],
 		)
 	case Abandoned:
-		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, trimPeriod(of.Last.Events.Err))
+		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, record.Foreign(of.Last.Events.Err))
 	case MessageLost:
 		m.Problem = fmt.Sprintf("%s lost the request to start %s.", of.Last.Target, name)
 	case NoResult:
@@ -418,9 +432,9 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 			"It may run on %s, which cannot be used now: nova-evac waits until that can be, or is fenced.",
 			i.GuestAt,
 		)
-		m.Action = fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt)
+		m = m.Requiring(fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt))
 	}
-	if !m.Calm() && intact(of, s) {
+	if m.NeedsOperator() && intact(of, s) {
 		m.Action = record.Steps(m.Action, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
 	}
 	return m
@@ -448,9 +462,10 @@ func providePeer(s Situation) string {
 // queryFailedMessage says that a question about an instance needs an answer first.
 func queryFailedMessage(problem string, err error) record.Message {
 	if err != nil {
-		problem += " (" + trimPeriod(errorText(err)) + ")"
+		problem += " (" + record.Foreign(errorText(err)) + ")"
 	}
 	return record.Message{
+		Reason:  record.ReasonNovaUnavailable,
 		Problem: problem + ".",
 		Next:    "nova-evac asks again by itself.",
 		Action:  "If that goes on: nova-evac check",
@@ -462,6 +477,7 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	service := plan.Service
 	if !service.Up {
 		return record.Message{
+			Reason: record.ReasonNotForcedDown,
 			Problem: fmt.Sprintf("Nova heard from %s at %s, after it was fenced.",
 				service.Host, formatClock(service.Updated)),
 			Next:   "Its instances may run there, so nova-evac does nothing.",
@@ -471,18 +487,19 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	var names []string
 	for _, i := range s.History.Instances {
 		if i.NeedsInspection {
-			names = append(names, i.Server.Name)
+			names = append(names, record.QuoteName(i.Server.Name))
 		}
 	}
 	if len(names) > 0 {
 		return record.Message{
+			Reason:  record.ReasonAwaitingAdmit,
 			Problem: fmt.Sprintf("%s is back, and Nova was never told that it had died.", service.Host),
 			Next: fmt.Sprintf("Nova has %s there, and does not know which of them run.",
 				plural(len(s.History.Instances), "instance", "instances")),
 			Action: fmt.Sprintf("See that they run: %s. Then: nova-evac admit %s", abridged(names), service.Host),
 		}
 	}
-	return record.NoActionNeeded(fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
+	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
 }
 
 // ErrorMessage says why an evacuation cannot go on: Nova, Keystone or the cluster did not answer as it should.
@@ -491,48 +508,51 @@ func ErrorMessage(err error) record.Message {
 	switch {
 	case !errors.As(err, &e):
 		return record.Message{
-			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", trimPeriod(err.Error())),
+			Reason:  record.ReasonClusterUnavailable,
+			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", record.Foreign(err.Error())),
 			Next:    "nova-evac keeps trying.",
 			Action:  "If that goes on: crm_mon -1",
 		}
 	case e.Proxy != "":
 		return record.Message{
-			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, trimPeriod(e.Message)),
+			Reason:  record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, record.Foreign(e.Message)),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
 		}
 	case e.Code == http.StatusUnauthorized:
 		return record.Message{
-			Problem: fmt.Sprintf("Keystone refuses the login (%s).", trimPeriod(e.Message)),
+			Reason:  record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Keystone refuses the login (%s).", record.Foreign(e.Message)),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Check username, password and project. Then: nova-evac check",
 		}
 	case errors.Is(err, nova.ErrRefused), errors.Is(err, nova.ErrNotFound):
 		return record.Message{
-			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", trimPeriod(e.Error())),
+			Reason:  record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", record.Foreign(e.Error())),
 			Next:    "nova-evac keeps trying.",
 			Action:  "Find out what is missing: nova-evac check",
 		}
 	case e.Code != 0:
 		return record.Message{
-			Problem: fmt.Sprintf("Nova fails (%s).", trimPeriod(e.Error())),
+			Reason:  record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Nova fails (%s).", record.Foreign(e.Error())),
 			Next:    "nova-evac keeps trying, every 10 seconds at most.",
 			Action:  "Check nova-api and its database.",
 		}
 	}
 	return record.Message{
-		Problem: fmt.Sprintf("Nova does not answer (%s).", trimPeriod(e.Message)),
+		Reason:  record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("Nova does not answer (%s).", record.Foreign(e.Message)),
 		Next:    "nova-evac keeps trying, every 10 seconds at most.",
 		Action:  "Check nova-api and Keystone.",
 	}
 }
 
-// trimPeriod strips the full stop of a foreign text, so that it can stand inside a sentence.
-func trimPeriod(text string) string { return strings.TrimRight(text, ". ") }
-
 // deleted says that a user has deleted an instance during its rebuild.
 func deleted(i Verdict) record.Message {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s was deleted while it was being started.", displayName(i)),
 		fmt.Sprintf("Its guest may stay on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),
 	)
@@ -540,7 +560,7 @@ func deleted(i Verdict) record.Message {
 
 // finalizingMessage says that Nova has not marked some evacuations done yet.
 func finalizingMessage(count int) record.Message {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s arrived; Nova is still writing that down.", plural(count, "instance has", "instances have")),
 		"",
 	)
@@ -548,7 +568,7 @@ func finalizingMessage(count int) record.Message {
 
 // stoppingMessage says that instances which were stopped when the host died are being stopped again.
 func stoppingMessage(count int) record.Message {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s being stopped again, as before the host died.", plural(count, "instance is", "instances are")),
 		"",
 	)

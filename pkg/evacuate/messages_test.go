@@ -75,4 +75,4 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	golden.Compare(t, "testdata/reasons.golden", all.String())
 }
 
-func TestEachMessageHasAllParts(t *testing.T) { wording.CheckLiterals(t, "words.go") }
+func TestEachMessageHasAllParts(t *testing.T) { wording.CheckLiterals(t, "messages.go") }

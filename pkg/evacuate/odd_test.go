@@ -34,7 +34,7 @@ func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 		took := w.run(func() {
 			time.Sleep(time.Minute)
 			last := w.reported()
-			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Join(last.Messages...).Calm(0) {
+			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Join(last.Messages...).Urgency != record.ActionRequired {
 				w.Errorf("%d have arrived, and %d failed: %s", n, last.Failed, said(last))
 			}
 		})
@@ -65,7 +65,7 @@ func TestNotFoundForAListedInstanceIsAFailure(t *testing.T) {
 			w.Error("the evacuation is over")
 		}
 		says := record.Join(w.last.Messages...)
-		if n := refusing.requests.Load(); n > 5 || w.last.Failed != 1 || says.Calm(0) || !strings.Contains(says.String(), "could not be found") {
+		if n := refusing.requests.Load(); n > 5 || w.last.Failed != 1 || says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "could not be found") {
 			w.Errorf("%d requests, %d failed: %s", n, w.last.Failed, says)
 		}
 	})

@@ -55,24 +55,6 @@ func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time
 	return predictions(plan, s), nil
 }
 
-// Observe returns the verdicts on the instances that are still on a dead host, and why an instance
-// is not under way. It is for a process that does not evacuate the host, and changes nothing.
-func Observe(ctx context.Context, n Nova, host string, fencing record.NovaMarker, p Policy,
-	now func() time.Time) ([]Verdict, map[string]record.Message, error) {
-	e := observer(n, host, fencing, p, now)
-	look, err := e.poll(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	s, err := e.observed(ctx, look)
-	if err != nil {
-		return nil, nil, err
-	}
-	s.CanReturn = true
-	plan := Decide(s, p)
-	return plan.Instances, instanceMessages(plan, s), nil
-}
-
 // observer returns an evacuation that only looks.
 func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func() time.Time) *Engine {
 	silent := logrus.New()

@@ -93,7 +93,7 @@ func TestSharedDiskWaitsForCapacityAmongPeers(t *testing.T) {
 		w.run(func() {
 			time.Sleep(time.Hour)
 			says := record.Join(w.reported().Messages...)
-			if n := w.cloud.Report().MostAccepted; n > 20 || says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit "+dead) {
+			if n := w.cloud.Report().MostAccepted; n > 20 || says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "nova-evac admit "+dead) {
 				w.Errorf("after %d requests: %s", n, says)
 			}
 			w.change("d2", novasim.HostChange{Capacity: &free})
@@ -130,7 +130,7 @@ func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 			w.change("d1", novasim.HostChange{Power: "off"})
 			w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
 			time.Sleep(time.Hour)
-			if says := record.Join(w.reported().Messages...); says.Calm(0) || !strings.Contains(says.String(), "nova-evac admit d1") {
+			if says := record.Join(w.reported().Messages...); says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "nova-evac admit d1") {
 				w.Errorf("it says: %s", says)
 			}
 			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{rules.SharedDisks: "true"}})

@@ -81,7 +81,7 @@ func TestNoControlCharacterOfAnInstanceIsTold(t *testing.T) {
 func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 	fenced := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 	claimed := fenced.Claimed("ctl1", false, t0)
-	held := claimed.Held(record.HeldByGuard, record.WaitFor("half of the cloud"), t0)
+	held := claimed.Held(record.HeldByGuard, record.LegacyStatus("half of the cloud"), t0)
 	held.Owner = ""
 	free := held.Held("", record.AwaitingOwner, t0)
 	again := free.Claimed("ctl1", false, t0.Add(time.Second))

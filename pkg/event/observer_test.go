@@ -42,9 +42,9 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 	fenced := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"})
 	claimed := fenced.Claimed("ctl1", false, t0)
 	more := claimed
-	more.Done, more.Status = 7, record.WaitFor("3 rebuilding")
+	more.Done, more.Status = 7, record.LegacyStatus("3 rebuilding")
 	again := more.Claimed("ctl2", false, t0.Add(time.Second))
-	held := again.Held(record.HeldByGuard, record.WaitFor("half of the cloud"), t0)
+	held := again.Held(record.HeldByGuard, record.LegacyStatus("half of the cloud"), t0)
 	evacuated := again.Finished(t0)
 	back, _ := evacuated.WithPowerSeen(record.PowerOn, t0)
 	second := again

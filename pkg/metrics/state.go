@@ -38,6 +38,9 @@ var (
 		[]string{"host", "phase"}, nil)
 	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
 		"1 while an unfinished host waits for something that nova-evac status names, else 0.", []string{"host"}, nil)
+	reasonDesc = prometheus.NewDesc("nova_evac_host_reason",
+		"1 for what a host on record waits for, with the urgency: action_required, deferred or none.",
+		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
 		"1 while a person has to act for a host on record, else 0: nova-evac status says how.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
@@ -86,7 +89,11 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
 		}
 		gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
-		gauge(needsDesc, is[h.NeedsOperator(time.Now())], h.Host)
+		urgency := h.UrgencyAt(time.Now())
+		gauge(needsDesc, is[urgency == record.ActionRequired], h.Host)
+		if h.Reason != "" {
+			gauge(reasonDesc, 1, h.Host, string(h.Reason), urgency.String())
+		}
 		if h.Owner != "" {
 			gauge(ownedDesc, 1, h.Host, h.Owner)
 		}

@@ -22,6 +22,8 @@ type Server struct {
 	TaskState string
 	// Fault is the message of the instance's last fault. It is empty if there was none.
 	Fault string
+	// FaultDetail is what the exception said, if Fault is only the name of its class. See FaultCause.
+	FaultDetail string
 	// Updated is when Nova last changed anything about it.
 	Updated time.Time
 	// Launched is when its guest was last made: when the instance was created, evacuated or otherwise rebuilt,
@@ -75,7 +77,7 @@ type server struct {
 	Project   string    `json:"tenant_id"`
 	Metadata  map[string]string
 	Tags      []string // since 2.26
-	Fault     struct{ Message string }
+	Fault     fault
 	// Image is an object, or an empty text if the root disk is a volume.
 	Image  json.RawMessage `json:"image"`
 	Flavor struct {
@@ -114,7 +116,8 @@ func (s server) server() Server {
 	}
 	return Server{
 		ID: s.ID, Name: s.Name, Host: s.Host.text, VMState: s.VMState, TaskState: s.TaskState, Fault: s.Fault.Message,
-		Updated: s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
+		FaultDetail: s.Fault.detail(),
+		Updated:     s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
 		FromImage: image.ID != "", Image: image.ID, Flavor: s.Flavor.Name, ExtraSpecs: s.Flavor.Specs,
 		Ephemeral: s.Flavor.Ephemeral > 0, Volumes: volumes, RootDevice: s.RootDevice,
 	}

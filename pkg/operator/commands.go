@@ -313,7 +313,7 @@ func (o Commands) follow(ctx context.Context, host string, r cib.Stored) error {
 		case late && now.Phase == last.Phase && now.Done == last.Done && now.Power == last.Power:
 			return fmt.Errorf("host %s: %s The supervisors go on: 'nova-evac status' shows it", host, now.Status)
 		default:
-			if o.Notice != nil && now.Status != last.Status && now.Status != record.AwaitingOwner && now.Status != (record.Status{}) {
+			if o.Notice != nil && now.Status != last.Status && now.Status.Reason != record.ReasonAwaitingOwner && !now.Status.IsZero() {
 				o.Notice(now.Status.String())
 			}
 			if now.Phase != last.Phase || now.Done != last.Done || now.Power != last.Power {

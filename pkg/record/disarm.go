@@ -35,7 +35,7 @@ func (d Disarmed) Encode() string {
 	if d.By != "" {
 		value += " by=" + d.By
 	}
-	return value + " reason=" + WaitFor(d.Reason).Encode()
+	return value + " reason=" + escape(normalize(d.Reason))
 }
 
 // ParseDisarmed reads a value that Encode wrote. It leaves out what it cannot read, and the host still counts as
@@ -43,7 +43,7 @@ func (d Disarmed) Encode() string {
 func ParseDisarmed(host, value string) Disarmed {
 	d := Disarmed{Host: host, read: true, raw: value}
 	fields, reason, _ := strings.Cut(" "+value, " reason=")
-	d.Reason = WaitFor(reason).String()
+	d.Reason = normalize(reason)
 	for field := range strings.FieldsSeq(fields) {
 		switch key, text, _ := strings.Cut(field, "="); key {
 		case "until":
@@ -89,6 +89,6 @@ func (d Disarmed) Message() Message {
 	if !d.Until.IsZero() {
 		until = FormatTime(d.Until)
 	}
-	return NoActionNeeded(fmt.Sprintf("Maintenance (%s).", d.Reason),
+	return AsConfigured(ReasonMaintenance, fmt.Sprintf("Maintenance (%s).", Foreign(d.Reason)),
 		fmt.Sprintf("If %s dies, its instances stay down until %s.", host, until)).WithCommand("end it early", command)
 }

@@ -1,65 +1,69 @@
 package record
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
 
-// Message is what an operator has to know of a host or an instance, in whole
-// sentences. The zero Message says nothing. Two equal Messages say the same.
+// Message is what an operator has to know about a host or an instance. Code decides on Reason, Urgency and Timeout; the
+// sentences are for people. The zero Message says nothing, and Messages are comparable.
 type Message struct {
+	Reason  Reason
+	Urgency Urgency
+	// Timeout is the time after which a matter that needs no action does need Action; zero: there is no such time.
+	Timeout time.Duration
+
 	// Problem is what is wrong, or what is going on.
 	Problem string
 	// Next is what nova-evac does about it, and until when.
 	Next string
-	// Action is what the operator can do, with the command at its end. It begins with
-	// NothingToDo if the matter ends by itself. Acts makes one Do of several acts.
+	// Action is what the operator has to do, or may do, with the command at its end. Unless Urgency is ActionRequired,
+	// it is optional and begins in lower case.
 	Action string
 }
 
-// FormatTime formats a time for a Message.
-func FormatTime(t time.Time) string { return t.UTC().Format("15:04 UTC on 2006-01-02") }
-
-// Steps joins things that an operator can do, or has to do one after the other.
-// Each gets its own line on a screen, so that its command can be copied.
-func Steps(acts ...string) string { return strings.Join(acts, separator) }
-
-// NothingToDo begins the Do of a Message if nobody has to act.
-const NothingToDo = "Nothing to do"
-
-// NoActionNeeded returns the message about something that goes on by itself.
-func NoActionNeeded(problem, next string) Message {
-	return Message{Problem: problem, Next: next, Action: NothingToDo + "."}
+// NoActionNeeded returns a message about something that ends automatically.
+func NoActionNeeded(reason Reason, problem, next string) Message {
+	return Message{Reason: reason, Urgency: NoAction, Problem: problem, Next: next}
 }
 
-// Unless adds what to do if something that goes on by itself takes too long.
-func (m Message) Unless(takes time.Duration, do string) Message {
-	m.Action = fmt.Sprintf("%s, unless that takes more than %d minutes: %s", NothingToDo, int(takes.Minutes()), do)
+// AsConfigured returns a message about a wait that an operator or a user has chosen.
+func AsConfigured(reason Reason, problem, next string) Message {
+	return Message{Reason: reason, Urgency: Deferred, Problem: problem, Next: next}
+}
+
+// Unless adds the action that is required if the matter takes longer than timeout, in whole minutes.
+func (m Message) Unless(timeout time.Duration, action string) Message {
+	m.Timeout, m.Action = timeout, action
 	return m
 }
 
-// WithCommand adds a command and its purpose, which begins with a verb. If
-// the message already has something to do, To changes nothing.
+// Requiring returns the message with an action that an operator has to take.
+func (m Message) Requiring(action string) Message {
+	m.Urgency, m.Timeout, m.Action = ActionRequired, 0, action
+	return m
+}
+
+// WithCommand adds a command and its purpose, which begins with a verb, unless the message has an action already.
 func (m Message) WithCommand(purpose, command string) Message {
 	switch {
-	case m.Action == "":
+	case m.Action != "":
+	case m.NeedsOperator():
 		m.Action = "To " + purpose + ": " + command
-	case m.Action == NothingToDo+".":
-		m.Action = NothingToDo + "; to " + purpose + ": " + command
+	default:
+		m.Action = "to " + purpose + ": " + command
 	}
 	return m
 }
 
-// OperatorHoldMessage returns the message that an operator holds a host's evacuation, for a reason or none.
+// OperatorHoldMessage says that an operator holds a host's evacuation. reason is the operator's, and may be empty.
 func OperatorHoldMessage(host, reason string) Message {
-	m := Message{Problem: "An operator holds the evacuation.", Next: "It waits until an operator continues it."}
+	m := Message{Reason: ReasonOperatorHold, Problem: "An operator holds the evacuation.", Next: "It waits until an operator continues it."}
 	if reason != "" {
-		m.Problem = fmt.Sprintf("An operator holds the evacuation (%s).", reason)
+		m.Problem = fmt.Sprintf("An operator holds the evacuation (%s).", Foreign(reason))
 	}
 	return m.WithCommand("continue", "nova-evac resume "+host)
 }
@@ -67,99 +71,65 @@ func OperatorHoldMessage(host, reason string) Message {
 // IsZero reports whether there is nothing to say.
 func (m Message) IsZero() bool { return m == Message{} }
 
-// Calm reports whether nobody has to act.
-func (m Message) Calm() bool { return strings.HasPrefix(m.Action, NothingToDo) }
+// NeedsOperator reports whether an operator has to act now.
+func (m Message) NeedsOperator() bool { return !m.IsZero() && m.Urgency == ActionRequired }
 
-// Description returns the message without what an operator can do.
+// Description returns the message without its action.
 func (m Message) Description() string { return sentences(m.Problem, m.Next) }
 
 // String returns the whole message.
-func (m Message) String() string { return sentences(m.Problem, m.Next, m.Action) }
+func (m Message) String() string { return sentences(m.Problem, m.Next, m.advice()) }
+
+// nothingToDo begins the advice of a message that requires no action. Versions that write format 3 or 4 take the
+// urgency from this wording and from that of unlessClause, so neither may change while they are supported.
+const nothingToDo = "Nothing to do"
+
+func unlessClause(timeout time.Duration) string {
+	return fmt.Sprintf("%s, unless that takes more than %d minutes", nothingToDo, int(timeout.Minutes()))
+}
+
+// advice puts urgency, timeout and action into words.
+func (m Message) advice() string {
+	switch {
+	case m.Urgency == ActionRequired:
+		return m.Action
+	case m.Timeout > 0:
+		return unlessClause(m.Timeout) + ": " + m.Action
+	case m.Action != "":
+		return nothingToDo + "; " + m.Action
+	}
+	return nothingToDo + "."
+}
 
 func sentences(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), " ")
 }
 
-// separator separates two messages in the one line of a record, so that it shows where a command ends.
-const separator = " | "
+// Steps joins alternative or consecutive actions. Each gets its own line on a screen, so that its command can be copied.
+func Steps(actions ...string) string { return strings.Join(actions, separator) }
 
-// Join joins messages into the one line of a record, the most important first.
-// If somebody has to act, what goes on by itself comes last. Messages for which
-// there is no room are left out, but the first one always keeps its command.
-func Join(messages ...Message) Status {
-	var lines []string
-	var calm Message
-	for _, m := range messages {
-		switch {
-		case m.IsZero():
-		case m.Calm():
-			calm = Message{Problem: sentences(calm.Problem, m.Description()), Action: cmp.Or(calm.Action, m.Action)}
-		default:
-			lines = append(lines, line(m))
-		}
+// FormatTime formats a time for a Message.
+func FormatTime(t time.Time) string { return t.UTC().Format("15:04 UTC on 2006-01-02") }
+
+// plainName matches a name that cannot be mistaken for a part of the sentence around it.
+var plainName = regexp.MustCompile(`^[\pL\pN\pM_.@+-]*[\pL\pN\pM_]$`)
+
+// maxNameLength keeps one long name from pushing the rest of a message out of a record.
+const maxNameLength = 64
+
+// QuoteName prepares a name that a user has chosen for use in a sentence. A name with spaces or punctuation is quoted,
+// and loses the characters with which it could end a quote or a parenthesis, begin a line or introduce a command.
+func QuoteName(name string) string {
+	if name = abridge(name, maxNameLength); name == "" || plainName.MatchString(name) {
+		return name
 	}
-	if !calm.IsZero() {
-		if len(lines) > 0 {
-			calm.Action = ""
-		}
-		lines = append(lines, line(calm))
-	}
-	text := ""
-	for n, one := range lines {
-		if n > 0 && len([]rune(text+separator+one)) > maxStatusLength {
-			break
-		}
-		if n > 0 {
-			text += separator
-		}
-		text += one
-	}
-	return WaitFor(text)
+	return "'" + nameEscapes.Replace(name) + "'"
 }
 
-// line returns a message as one line that fits into a record. If it
-// is too long, line cuts what the message tells, not what to do.
-func line(m Message) string {
-	told, do := []rune(WaitFor(strings.ReplaceAll(m.Description(), separator, " / ")).text), WaitFor(m.Action).text
-	if room := maxStatusLength - len([]rune(do)) - len("... "); len(told) > room && room > 0 {
-		told = []rune(strings.TrimRight(string(told[:room]), " ") + "...")
-	}
-	return sentences(string(told), do)
-}
+// Foreign prepares another program's or a person's text for use inside parentheses, which the text cannot close.
+func Foreign(text string) string { return foreignEscapes.Replace(strings.TrimRight(text, ". ")) }
 
-// After returns the text for a reader who sees it after it has stood for some time. The text may say that there
-// is nothing to do unless something takes longer than a limit. Once it has, After replaces that by what to do.
-func (w Status) After(stood time.Duration) Status {
-	return Status{unless.ReplaceAllStringFunc(w.text, func(text string) string {
-		minutes, err := strconv.Atoi(unless.FindStringSubmatch(text)[1])
-		if err != nil || stood <= time.Duration(minutes)*time.Minute {
-			return text
-		}
-		return fmt.Sprintf("This has taken more than %d minutes: ", minutes)
-	})}
-}
-
-// Lines returns the messages of a text, and each act of an operator by itself.
-func (w Status) Lines() []string {
-	if w.text == "" {
-		return nil
-	}
-	return strings.Split(w.text, separator)
-}
-
-// unless matches for how long there is nothing to do.
-var unless = regexp.MustCompile(NothingToDo + `, unless that takes more than (\d+) minutes: `)
-
-// ease matches the end of a text which says that nobody has to act, and for how long that holds.
-var ease = regexp.MustCompile(NothingToDo + `(?:, unless that takes more than (\d+) minutes)?[^|]*$`)
-
-// Calm reports whether the end of a text says that nobody has to act, after the text
-// has stood for some time. The texts of versions without Messages never say so.
-func (w Status) Calm(stood time.Duration) bool {
-	found := ease.FindStringSubmatch(w.text)
-	if found == nil || strings.Contains(strings.TrimSuffix(found[0], "."), ". ") {
-		return false
-	}
-	minutes, err := strconv.Atoi(found[1])
-	return err != nil || stood <= time.Duration(minutes)*time.Minute
-}
+var (
+	nameEscapes    = strings.NewReplacer("'", "_", `"`, "_", "|", "_", ":", "_", "(", "[", ")", "]")
+	foreignEscapes = strings.NewReplacer("(", "[", ")", "]", "|", "/")
+)

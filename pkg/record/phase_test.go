@@ -10,7 +10,7 @@ import (
 )
 
 // An evacuated host that is on is returning. Code that sets a phase without Record.WithPhase forgets that.
-func TestAPhaseIsChangedByToAlone(t *testing.T) {
+func TestPhaseIsChangedOnlyByWithPhase(t *testing.T) {
 	files, err := filepath.Glob("../*/*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(err, len(files))
@@ -25,13 +25,13 @@ func TestAPhaseIsChangedByToAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
-			if do, is := n.(*ast.FuncDecl); is && (do.Name.Name == "To" || do.Name.Name == "set") && f.Name.Name == "record" {
+			if do, is := n.(*ast.FuncDecl); is && (do.Name.Name == "WithPhase" || do.Name.Name == "set") && f.Name.Name == "record" {
 				return false // set reads a record
 			}
 			if assign, is := n.(*ast.AssignStmt); is {
 				for _, to := range assign.Lhs {
 					if field, is := to.(*ast.SelectorExpr); is && field.Sel.Name == "Phase" {
-						t.Errorf("%v changes a phase: Record.To does that", set.Position(assign.Pos()))
+						t.Errorf("%v changes a phase: Record.WithPhase does that", set.Position(assign.Pos()))
 					}
 				}
 			}

@@ -196,6 +196,7 @@ func (r Record) Encode() string {
 	if r.QueuePurged() {
 		put("purged", r.PurgedUnder)
 	}
+	r.Status.encode(put)
 	if r.Extra != "" {
 		fields = append(fields, r.Extra)
 	}
@@ -207,7 +208,7 @@ func (r Record) Encode() string {
 		fields = append(fields, "owner="+cmp.Or(r.Owner, lastOwner)) // even if it is empty
 		put("hold", string(HeldByGuard))
 	}
-	put("waiting_for", r.Status.Encode())
+	put("waiting_for", escape(r.Status.text))
 	return strings.Join(fields, " ")
 }
 
@@ -243,6 +244,7 @@ var ErrMalformed = errors.New("malformed record")
 func Parse(host, value string) (Record, error) {
 	r := Record{Host: host}
 	var bad error
+	var status storedStatus
 	for rest := strings.TrimSpace(value); rest != ""; {
 		var field string
 		if field, rest = rest, ""; !strings.HasPrefix(field, "waiting_for=") {
@@ -256,12 +258,14 @@ func Parse(host, value string) (Record, error) {
 		var err error
 		if !found {
 			err = fmt.Errorf("%q is not key=value", field)
+		} else if status.set(key, val) {
+			continue
 		} else if err = r.set(key, val); err != nil {
 			err = fmt.Errorf("%s=%s: %w", key, val, err)
 		}
 		bad = cmp.Or(bad, err)
 	}
-	r.Since, r.Updated = r.Since.UTC(), r.Updated.UTC()
+	r.Since, r.Updated, r.Status = r.Since.UTC(), r.Updated.UTC(), status.of(r)
 	wish, gen, _ := strings.Cut(string(r.Request), "/")
 	if r.Request = OperatorRequest(wish); gen != strconv.Itoa(r.Gen) { // an older version has kept the wish of an earlier generation
 		r.Request = ""
@@ -314,8 +318,6 @@ func (r *Record) set(key, val string) (err error) {
 		r.PurgedUnder = val
 	case forOlder:
 		r.Selective = true
-	case "waiting_for":
-		r.Status = WaitFor(val)
 	default:
 		for _, n := range r.counts() {
 			if n.key == key {

@@ -18,7 +18,7 @@ var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 func TestARecordIsOneReadableLine(t *testing.T) {
 	r := Record{Host: "compute-1.example.org", Node: "compute-1", Phase: Evacuating, Gen: 2, Owner: "ctl1", Unconfirmed: true,
 		Since: t0, Counts: Counts{Total: 60, Done: 20, Failed: 1}, Updated: t0.Add(90 * time.Second),
-		Status: WaitFor("3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host")}
+		Status: LegacyStatus("3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host")}
 	want := "phase=evacuating gen=2 node=compute-1 owner=ctl1 doubt=1048576 since=2026-03-01T03:00:00Z total=60 done=20 failed=1 skipped=0 " +
 		"updated=2026-03-01T03:01:30Z waiting_for=3 rebuilding (compute-2 3); 1 failed, vm-7: No valid host"
 	if diff := cmp.Diff(want, r.Encode()); diff != "" {
@@ -48,7 +48,7 @@ func TestAnEncodedRecordIsParsedBack(t *testing.T) {
 			Hold:      rapid.SampledFrom([]Hold{"", HeldByGuard, HeldByOperator, Resumed}).Draw(t, "hold"),
 			Selective: rapid.Bool().Draw(t, "selective"), NameConfirmed: rapid.Bool().Draw(t, "named"),
 			Power:    rapid.SampledFrom([]PowerSeen{PowerOff, PowerOn, ComputeRunning}).Draw(t, "back"),
-			Refenced: rapid.IntRange(0, 9).Draw(t, "refenced"), Status: WaitFor(rapid.String().Draw(t, "wait")),
+			Refenced: rapid.IntRange(0, 9).Draw(t, "refenced"), Status: LegacyStatus(rapid.String().Draw(t, "wait")),
 		}
 		value := r.Encode()
 		if strings.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
@@ -71,7 +71,7 @@ func TestTextsOfAllScriptsStandInARecordWhole(t *testing.T) {
 		"خادم قاعدة":              "%D8%AE%D8%A7%D8%AF%D9%85 %D9%82%D8%A7%D8%B9%D8%AF%D8%A9",
 		"👩‍💻 100% of %20 %C3 %zz": "%F0%9F%91%A9%E2%80%8D%F0%9F%92%BB 100% of %20 %C3 %zz",
 	} {
-		r := Record{Host: "h", Phase: Fenced, Gen: 1, Since: t0, Updated: t0, Status: WaitFor(text)}
+		r := Record{Host: "h", Phase: Fenced, Gen: 1, Since: t0, Updated: t0, Status: LegacyStatus(text)}
 		value := r.Encode()
 		if !strings.HasSuffix(value, " waiting_for="+want) {
 			t.Errorf("%s is written as %s", text, value)
@@ -86,7 +86,7 @@ func TestTextsOfAllScriptsStandInARecordWhole(t *testing.T) {
 		strings.Repeat("鍵", 700):   strings.Repeat("鍵", 597) + "...",
 		"%C2%85%E3%80%80":          "%C2%85%E3%80%80", // a control character and a space stay as they are
 	} {
-		if got := WaitFor(text).String(); got != want {
+		if got := LegacyStatus(text).String(); got != want {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
@@ -138,7 +138,7 @@ func TestARecordThatCannotBeReadIsNotForgottenByTheNextFencing(t *testing.T) {
 			"phase=fenced gen=4 owner=ctl2 claim=ctl2/1/20 doubt=1048576 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z"},
 		{"an operator's hand, nothing claimed", "phase=fenced gen=3 since=2026-03-01T03:00:00Z done=many hold=operator",
 			"phase=fenced gen=4 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z hold=operator " +
-				"waiting_for=An operator holds the evacuation. It waits until an operator continues it. To continue: nova-evac resume h"},
+				"reason=operator_hold urgency=action_required text_crc=a593b8b4 waiting_for=An operator holds the evacuation. It waits until an operator continues it. To continue: nova-evac resume h"},
 		{"nothing of it can be read", "nonsense", "phase=fenced gen=1 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -374,7 +374,7 @@ func TestAnOperatorsHoldEndsWhenTheHostReturnsAndStaysWhenItIsFencedAgain(t *tes
 	if got := held.NextGeneration("", Stamp{At: t0}); got.Hold != HeldByOperator || got.Status != held.Status {
 		t.Errorf("fenced again: %s", got.Encode())
 	}
-	held.Request, held.Status = RequestForget, WaitFor("Nova does not answer")
+	held.Request, held.Status = RequestForget, LegacyStatus("Nova does not answer")
 	if got := held.NextGeneration("", Stamp{At: t0}); got.Status != Join(OperatorHoldMessage("h", "")) {
 		t.Errorf("fenced again while an operator wanted something else: %s", got.Encode())
 	}
@@ -413,12 +413,12 @@ func TestALaterWitnessCorrectsARecord(t *testing.T) {
 func TestAHoldOutlivesAFencingOnlyIfAnOperatorMadeIt(t *testing.T) {
 	r := NewlyFenced("h", "", Stamp{At: t0})
 	for by, want := range map[Hold]Hold{HeldByGuard: "", Resumed: "", HeldByOperator: HeldByOperator} {
-		if next := r.Held(by, WaitFor("why"), t0).NextGeneration("", Stamp{At: t0.Add(time.Hour)}); next.Hold != want {
+		if next := r.Held(by, LegacyStatus("why"), t0).NextGeneration("", Stamp{At: t0.Add(time.Hour)}); next.Hold != want {
 			t.Errorf("held by %q: %s", by, next.Encode())
 		}
 	}
-	held := r.Claimed("ctl1", false, t0).Held(HeldByOperator, WaitFor("disks are looked at"), t0).Released(true, t0)
-	if !held.OnHold() || held.Owner != "" || held.Status != WaitFor("disks are looked at") {
+	held := r.Claimed("ctl1", false, t0).Held(HeldByOperator, LegacyStatus("disks are looked at"), t0).Released(true, t0)
+	if !held.OnHold() || held.Owner != "" || held.Status != LegacyStatus("disks are looked at") {
 		t.Errorf("%s", held.Encode())
 	}
 }

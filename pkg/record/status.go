@@ -1,87 +1,184 @@
 package record
 
 import (
-	"encoding/hex"
+	"cmp"
 	"fmt"
-	"regexp"
+	"hash/crc32"
+	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 )
 
-// Status is a text that says what an evacuation waits for, or why instances stay. The zero Wait says
-// nothing. Two equal Waits are written alike, which shows whether a record has to be written anew.
-type Status struct{ text string }
+// Status says what a host is waiting for, and whether an operator has to act. The zero Status says nothing. Equal
+// values are encoded alike, so a comparison shows whether a record has to be written.
+type Status struct {
+	// Reason, Urgency and Timeout are as in Message. Timeout counts from the last write of the record.
+	Reason  Reason
+	Urgency Urgency
+	Timeout time.Duration
 
-// WaitFor makes a Wait of any text, also of one that stands in a record. A Wait is one line of
-// at most maxStatusLength characters. It has no double quotes, because crmsh cannot read them back.
-func WaitFor(text string) Status {
-	text = strings.Map(func(c rune) rune {
-		switch {
-		case c == '"':
-			return '\''
-		case c == '\\':
-			return '/'
-		case unicode.IsControl(c):
-			return ' '
-		}
-		return c
-	}, escaped.ReplaceAllStringFunc(text, unescape))
-	text = strings.Join(strings.Fields(text), " ")
-	if all := []rune(text); len(all) > maxStatusLength {
-		text = strings.TrimRight(string(all[:maxStatusLength-len("...")]), " ") + "..."
-	}
-	return Status{text}
+	text string
+	// refused has the short ids of the instances whose last request Nova has refused, separated by commas.
+	refused string
+	// legacy is true if the fields above were inferred from the text of an earlier version. They are not stored then.
+	legacy bool
 }
 
-// Encode returns the text as it stands in a record, in printable ASCII. Pacemaker 2.1 prints
-// any other character as octal escapes (crm_xml_escape): the value read would differ from the
-// value written, and no compare-and-swap could match it. Other characters are percent-encoded
-// by their bytes, as in an address. An older version keeps the encoding, and shows it.
-func (w Status) Encode() string { return escape(w.text) }
-
-// escape percent-encodes the characters that the CIB or crmsh would change.
-func escape(text string) string {
-	var b strings.Builder
-	for _, c := range []byte(text) {
-		if c < ' ' || c > '~' || c == '"' || c == '\\' {
-			fmt.Fprintf(&b, "%%%02X", c)
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return b.String()
-}
-
-// escaped matches what may be percent-encoded characters beyond ASCII.
-var escaped = regexp.MustCompile(`(?:%[89A-F][0-9A-F])+`)
-
-// unescape decodes the characters that a Wait may have, and leaves the others encoded.
-func unescape(text string) string {
-	bytes, err := hex.DecodeString(strings.ReplaceAll(text, "%", ""))
-	if err != nil {
-		return text // cannot happen: the pattern has only hexadecimal digits
-	}
-	var b strings.Builder
-	for len(bytes) > 0 {
-		c, size := utf8.DecodeRune(bytes)
-		if c == utf8.RuneError && size == 1 || unicode.IsControl(c) || unicode.IsSpace(c) {
-			b.WriteString(text[:3*size])
-		} else {
-			b.WriteRune(c)
-		}
-		text, bytes = text[3*size:], bytes[size:]
-	}
-	return b.String()
-}
-
-// String returns the text.
-func (w Status) String() string { return w.text }
-
-// maxStatusLength is the longest Wait, in characters. It keeps a record to one readable line; the CIB would take far more.
-const maxStatusLength = 600
-
-// AwaitingOwner is the Wait of a record without an owner.
-var AwaitingOwner = Join(NoActionNeeded("No controller evacuates the host yet.", "One begins within seconds.").
+// AwaitingOwner is the Status of a record without an owner.
+var AwaitingOwner = Join(NoActionNeeded(ReasonAwaitingOwner, "No controller evacuates the host yet.", "One begins within seconds.").
 	Unless(2*time.Minute, "see whether nova-evacuate runs: crm_mon -1"))
+
+// separator ends a line of a text, so that it shows where a command ends.
+const separator = " | "
+
+// Join makes one Status of messages, which are ordered by importance. The first of the most urgent ones gives it its
+// reason. Messages that need no action share the last line. Those that do not fit are left out of the text, but the
+// first line always keeps its command.
+func Join(messages ...Message) Status {
+	messages = slices.DeleteFunc(slices.Clone(messages), Message.IsZero)
+	if len(messages) == 0 {
+		return Status{}
+	}
+	first := slices.MinFunc(messages, func(a, b Message) int { return cmp.Compare(a.Urgency, b.Urgency) })
+	s := Status{Reason: first.Reason, Urgency: first.Urgency}
+	var lines []string
+	rest := Message{Urgency: NoAction}
+	for _, m := range messages {
+		if m.NeedsOperator() {
+			lines = append(lines, line(m))
+			continue
+		}
+		rest.Problem = sentences(rest.Problem, m.Description())
+		if rest.Action == "" || m.Timeout > 0 && (rest.Timeout == 0 || m.Timeout < rest.Timeout) {
+			rest.Timeout, rest.Action = m.Timeout, m.Action
+		}
+	}
+	switch {
+	case len(lines) == 0:
+		s.Timeout, lines = rest.Timeout, []string{line(rest)}
+	case rest.Problem != "":
+		lines = append(lines, line(Message{Problem: rest.Problem}))
+	}
+	s.text = lines[0]
+	for _, next := range lines[1:] {
+		if utf8.RuneCountInString(s.text+separator+next) > maxTextLength {
+			break
+		}
+		s.text += separator + next
+	}
+	s.text = abridge(s.text, maxTextLength)
+	return s
+}
+
+// line returns a message as a line that fits into a record. It shortens the description, and never the advice.
+func line(m Message) string {
+	description, advice := normalize(strings.ReplaceAll(m.Description(), separator, " / ")), normalize(m.advice())
+	if room := maxTextLength - utf8.RuneCountInString(advice) - len(" "); room > len("...") {
+		description = abridge(description, room)
+	}
+	return sentences(description, advice)
+}
+
+// IsZero reports whether there is nothing to say.
+func (s Status) IsZero() bool { return s.text == "" }
+
+// String returns the text, which is for people alone.
+func (s Status) String() string { return s.text }
+
+// Lines splits a Status's text into its messages and steps.
+func Lines(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, separator)
+}
+
+// OverdueText rewords the text of a Status that needed no action, for a reader who sees it after limit has passed.
+// timeout is the Status's own.
+func OverdueText(text string, timeout, limit time.Duration) string {
+	advice := nothingToDo
+	if timeout > 0 {
+		advice = unlessClause(timeout)
+	}
+	overdue := fmt.Sprintf("This has taken more than %d minutes", int(limit.Minutes()))
+	if at := strings.LastIndex(text, advice); at >= 0 {
+		return text[:at] + overdue + text[at+len(advice):]
+	}
+	return sentences(text, overdue+".")
+}
+
+// A record names at most maxRefused instances, each by the first shortID characters of its id.
+const maxRefused, shortID = 64, 8
+
+// WithRefused notes the instances whose last request Nova has refused. Nova keeps no trace of such a request, so other
+// controllers can learn of it only from the record.
+func (s Status) WithRefused(ids []string) Status {
+	var short []string
+	for _, id := range ids[:min(len(ids), maxRefused)] {
+		short = append(short, shorten(id))
+	}
+	if !s.IsZero() {
+		s.refused = strings.Join(short, ",")
+	}
+	return s
+}
+
+// Refused reports whether WithRefused has noted an instance.
+func (s Status) Refused(id string) bool {
+	return slices.Contains(strings.Split(s.refused, ","), shorten(id))
+}
+
+func shorten(id string) string { return escape(id[:min(len(id), shortID)]) }
+
+// encode writes the typed fields. An earlier version keeps them although it replaces the text, so they come with a
+// checksum of the text that they belong to.
+func (s Status) encode(put func(key, value string)) {
+	if s.IsZero() || s.legacy {
+		return
+	}
+	put("reason", string(s.Reason))
+	put("urgency", s.Urgency.String())
+	if s.Timeout > 0 {
+		put("timeout", s.Timeout.String())
+	}
+	put("refused", s.refused)
+	put("text_crc", checksum(s.text))
+}
+
+func checksum(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text))) }
+
+// storedStatus collects the keys of a Status while a record is parsed.
+type storedStatus struct {
+	Status
+	checksum string
+}
+
+// set takes the value of a key. It returns false if the key is not a Status's. No value makes a record malformed.
+func (s *storedStatus) set(key, value string) bool {
+	switch key {
+	case "reason":
+		s.Reason = Reason(escape(value))
+	case "urgency":
+		_ = s.Urgency.UnmarshalText([]byte(value))
+	case "timeout":
+		s.Timeout, _ = time.ParseDuration(value)
+	case "refused":
+		s.refused = escape(value)
+	case "text_crc":
+		s.checksum = value
+	case "waiting_for":
+		s.text = normalize(value)
+	default:
+		return false
+	}
+	return true
+}
+
+// of returns the Status of a record: the stored fields if they belong to the text, and otherwise what can be inferred.
+func (s storedStatus) of(r Record) Status {
+	if !s.IsZero() && s.checksum == checksum(s.text) {
+		return s.Status
+	}
+	return legacyStatusOf(r, s.text)
+}

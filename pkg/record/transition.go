@@ -78,7 +78,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	switch {
 	case hold != HeldByOperator:
 		hold, wait = "", Status{} // the hold was about the last fencing
-	case !r.OnHold() || wait == Status{}: // the text was about an operator's wish
+	case !r.OnHold() || wait.IsZero(): // the text was about an operator's wish
 		wait = Join(OperatorHoldMessage(r.Host, ""))
 	}
 	since := now.At

@@ -19,22 +19,10 @@ func advice(h Host, view Viewer) string {
 	return b.String()
 }
 
-// silence is what an operator has to know while Nova has not said which instances a host has.
-var silence = record.Join(record.NoActionNeeded("Nova has not answered yet.", "nova-evac keeps asking.").
-	Unless(silentFor, "check nova-api and its database."))
-
 // advice has each command at the end of a line, and on a line of its own if it has no room beside its purpose.
 func (h Host) advice(view Viewer) []string {
-	says := record.WaitFor(h.WaitingFor)
-	switch {
-	case h.WaitingFor != "":
-	case h.Phase == record.Fenced && h.Owner == "":
-		says = record.AwaitingOwner
-	case h.Phase == record.Evacuating && h.Total == 0:
-		says = silence
-	}
 	var lines []string
-	for _, message := range says.After(view.Now.Sub(h.Updated)).Lines() {
+	for _, message := range record.Lines(h.textAt(view.Now)) {
 		text := screen.OneLine(message)
 		if last := strings.LastIndex(text, ". "); last > 0 && strings.Contains(text[last:], ": ") {
 			lines = append(lines, text[:last+1])
@@ -103,14 +91,11 @@ func instances(h Host, view Viewer) string {
 	first := map[string]string{} // the first instance with a reason
 	for _, r := range rows {
 		if r.Name != "" && r.Why != "" {
-			reason := strings.ReplaceAll(r.Why, r.Name, "")
-			switch {
-			case first[reason] != "":
+			name := record.QuoteName(r.Name)
+			if reason := strings.ReplaceAll(r.Why, name, ""); first[reason] != "" {
 				r.Why = "as " + first[reason]
-			case strings.Contains(h.WaitingFor, r.Why):
-				first[reason], r.Why = r.Name, "see above"
-			default:
-				first[reason] = r.Name
+			} else {
+				first[reason] = name
 			}
 		}
 		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, room}))
@@ -120,10 +105,7 @@ func instances(h Host, view Viewer) string {
 
 // text says all that is known of an instance but its state.
 func (i Instance) text() string {
-	text := i.Name + " " + i.ID
-	if i.Name != "" && strings.HasPrefix(i.Why, i.Name+" ") {
-		text = i.ID // the reason has the name
-	}
+	text := record.QuoteName(i.Name) + " " + i.ID
 	if i.Dest != "" {
 		text += ", on " + i.Dest
 	}

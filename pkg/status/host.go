@@ -23,9 +23,13 @@ type Host struct {
 	// Power is off, on, or running: nova-compute was seen to run there.
 	Power string `json:"power"`
 	record.Counts
-	Since      time.Time `json:"since"`
-	Updated    time.Time `json:"updated"`
-	WaitingFor string    `json:"waiting_for"`
+	Since   time.Time `json:"since"`
+	Updated time.Time `json:"updated"`
+	// WaitingFor is the text of the host's record.Status. Reason, Urgency and TimeoutSeconds are its typed fields.
+	WaitingFor     string         `json:"waiting_for"`
+	Reason         record.Reason  `json:"reason,omitempty"`
+	Urgency        record.Urgency `json:"urgency"`
+	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
 	// Instances are those that are still on the host, if somebody asked for them.
 	Instances []Instance `json:"instances,omitempty"`
 }
@@ -81,7 +85,7 @@ type Instance struct {
 // OfRecord gives a host as its record describes it. malformed is the reason if nobody can read the record.
 func OfRecord(r record.Record, malformed error) Host {
 	if malformed != nil {
-		return Host{Host: r.Host, Phase: Malformed, WaitingFor: malformed.Error()}
+		return Host{Host: r.Host, Phase: Malformed, Reason: record.ReasonMalformed, WaitingFor: malformed.Error()}
 	}
 	phase := r.Phase
 	if (r.OnHold() || r.Hold == record.HeldBySource) && r.Unfinished() {
@@ -90,22 +94,17 @@ func OfRecord(r record.Record, malformed error) Host {
 	power := map[record.PowerSeen]string{record.PowerOff: "off", record.PowerOn: "on", record.ComputeRunning: "running"}
 	return Host{
 		Host: r.Host, Node: r.Node, Phase: phase, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
-		Counts: r.Counts, Since: r.Since, Updated: r.Updated, WaitingFor: r.Status.String(),
-	}
+		Counts: r.Counts, Since: r.Since, Updated: r.Updated,
+	}.WithStatus(r.Status)
 }
 
-// silentFor is how long a host under evacuation may say nothing until a person has to look.
-const silentFor = 2 * time.Minute
-
-// NeedsOperator is true if a person has to do something about the host.
-func (h Host) NeedsOperator(now time.Time) bool {
-	switch {
-	case h.Phase == Disarmed:
-		return false
-	case h.WaitingFor == "":
-		return h.underWay() && now.Sub(h.Updated) > silentFor
+// WithStatus returns the host with the text and the typed fields of a status.
+func (h Host) WithStatus(s record.Status) Host {
+	h.WaitingFor, h.Reason, h.Urgency, h.TimeoutSeconds = s.String(), s.Reason, s.Urgency, int(s.Timeout.Seconds())
+	if s.IsZero() {
+		h.Urgency = record.NoAction
 	}
-	return !record.WaitFor(h.WaitingFor).Calm(now.Sub(h.Updated))
+	return h
 }
 
 // underWay is true while the host is to be evacuated, and nothing holds that up.
@@ -119,14 +118,15 @@ func (h Host) down() (n int, counted bool) {
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these do not run
 		return h.Failed, true
 	case h.Phase == record.Evacuated, h.Phase == record.Returning:
-		return h.Skipped, true
+		return max(h.Skipped, len(h.Instances)), true
 	case h.Total == 0 && len(h.Instances) > 0:
 		return len(h.Instances), true
 	}
-	return h.Total - h.Done, h.Total > 0
+	return max(h.Total-h.Done, len(h.Instances)), h.Total > 0
 }
 
 // mayRun is true if nobody knows whether the instances run: the host could not be powered off, or is on again.
 func (h Host) mayRun() bool {
-	return h.Phase == Unfenced && h.Cause != Rebooted || h.Phase == Held && (h.Power == "on" || h.Power == "running")
+	return h.Phase == Asked || h.Phase == Unfenced && h.Cause != Rebooted ||
+		h.Phase == Held && (h.Power == "on" || h.Power == "running")
 }

@@ -16,12 +16,21 @@ func Newest(records []cib.Stored, known []Host) []Host {
 		h := OfRecord(r.Record, r.Err)
 		for _, k := range known {
 			if k.Host == h.Host && k.Gen == h.Gen && k.Phase == h.Phase && k.Owner == h.Owner {
+				if k.Reason == "" { // it is of an earlier version, or has nothing to say
+					k = k.WithStatus(r.Status)
+				}
 				h = k
 			}
 		}
 		hosts = append(hosts, h)
 	}
-	return WithUnfenced(hosts, slices.DeleteFunc(slices.Clone(known), func(h Host) bool { return h.Phase != Unfenced }))
+	unfenced := slices.DeleteFunc(slices.Clone(known), func(h Host) bool { return h.Phase != Unfenced })
+	for n, h := range unfenced {
+		if h.Reason == "" {
+			unfenced[n] = h.WithStatus(record.LegacyStatus(h.WaitingFor))
+		}
+	}
+	return WithUnfenced(hosts, unfenced)
 }
 
 // WithUnfenced adds hosts without a record to those on record. If a host is in both lists, the record counts
@@ -55,9 +64,7 @@ func WithUnprotected(hosts, known []Host) []Host {
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	for _, d := range disarmed {
 		if len(Named(hosts, d.Host)) == 0 {
-			hosts = append(hosts, Host{
-				Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At, WaitingFor: record.Join(d.Message()).String(),
-			})
+			hosts = append(hosts, Host{Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At}.WithStatus(record.Join(d.Message())))
 		}
 	}
 	return hosts

@@ -18,7 +18,7 @@ var now = time.Date(2026, 3, 1, 3, 2, 24, 0, time.UTC)
 func hosts() []Host {
 	since := func(s int) time.Time { return now.Add(-time.Duration(s) * time.Second) }
 	return []Host{
-		{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl2", Power: "off",
+		{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl2", Power: "off", Urgency: record.NoAction,
 			Counts: record.Counts{Total: 60, Done: 22, Failed: 1},
 			Since:  since(133), Updated: since(3),
 			WaitingFor: "db-4 could not be started on compute-3 (No valid host was found). nova-evac tries again by " +
@@ -40,7 +40,7 @@ func hosts() []Host {
 				"off and move them, if its power device works: nova-evac host --fence compute-2 | 7 instances have arrived; Nova " +
 				"is still writing that down."},
 		{Host: "計算機-三", Phase: "evacuated", Gen: 2, Power: "off", Counts: record.Counts{Total: 3, Done: 2, Skipped: 1},
-			Since: since(900), Updated: since(800), WaitingFor: "音声認識サーバー本番環境二号機 stays on 計算機-三: Nova does not " +
+			Urgency: record.NoAction, Since: since(900), Updated: since(800), WaitingFor: "音声認識サーバー本番環境二号機 stays on 計算機-三: Nova does not " +
 				"evacuate an instance that is suspended. Its user can start it there when the host is back. Nothing " +
 				"to do."},
 		{Host: "compute-4", Phase: "fenced", Gen: 1, Power: "off", Since: since(1), Updated: since(1)},

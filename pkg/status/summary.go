@@ -10,14 +10,18 @@ import (
 )
 
 const (
-	nobody   = "Nothing to do. No compute host is down, or being evacuated."
-	noQuorum = "YOU HAVE TO ACT: this part of the cluster has no quorum, and evacuates nothing. " +
+	nobody    = "Nothing to do. No compute host is down, or being evacuated."
+	noRecords = "No host has a record. Without a supervisor on this machine, it is not known whether a host is lost."
+	noQuorum  = "YOU HAVE TO ACT: this part of the cluster has no quorum, and evacuates nothing. " +
 		"First look at the status on another controller. If none has quorum, start the controllers that are down."
 )
 
 // sum adds up what the summary says of hosts.
 type sum struct {
 	toAct     []string // hosts that need an operator
+	deferred  bool     // instances are down, and wait because an operator or a user has chosen so
+	unknown   bool     // a host is returning whose instances were never counted
+	spared    []string // hosts in their grace period before fencing
 	down      int      // instances
 	mayRun    int      // instances of which nobody knows whether they run
 	mayRunOn  []string // their hosts
@@ -41,7 +45,11 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 			s.toAct = append(s.toAct, name)
 		}
 		down, counted := h.down()
+		s.deferred = s.deferred || h.UrgencyAt(now) == record.Deferred && (down > 0 || !counted)
+		s.unknown = s.unknown || h.Phase == record.Returning && h.Total == 0
 		switch {
+		case h.Phase == Asked:
+			s.spared = append(s.spared, name)
 		case counted && h.mayRun():
 			s.mayRun += down
 			s.mayRunOn = append(s.mayRunOn, name)
@@ -67,19 +75,27 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 	switch {
 	case view.NoQuorum:
 		return noQuorum
+	case len(hosts) == 0 && view.NoSupervisor:
+		return noRecords
 	case len(hosts) == 0:
 		return nobody
 	}
 	s := sumOf(hosts, pace, view.Now)
 	says := "Nothing to do."
-	if len(s.toAct) > 0 {
+	switch {
+	case len(s.toAct) > 0:
 		says = fmt.Sprintf("YOU HAVE TO ACT for %s.", some(s.toAct))
+	case s.deferred:
+		says = "Waiting, as configured."
+	}
+	if len(s.spared) > 0 {
+		says += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))
 	}
 	if s.mayRun > 0 {
 		says += fmt.Sprintf(" Nobody knows whether %s of %s run.", instancesOf(s.mayRun), some(s.mayRunOn))
 	}
 	switch {
-	case len(s.downOn)+len(s.uncounted) == 0 && s.mayRun > 0:
+	case len(s.downOn)+len(s.uncounted) == 0 && (s.mayRun+len(s.spared) > 0 || s.unknown):
 		return says
 	case len(s.downOn)+len(s.uncounted) == 0:
 		return says + " No instances are down."

@@ -19,6 +19,8 @@ type Viewer struct {
 	Instances bool
 	// NoQuorum is true if the part of the cluster that was asked has no quorum.
 	NoQuorum bool
+	// NoSupervisor is true if no supervisor has answered. Only a supervisor knows of lost hosts without a record.
+	NoSupervisor bool
 }
 
 // column is one of the table's columns.
@@ -117,8 +119,11 @@ func Table(hosts []Host, view Viewer) string {
 		for _, c := range shown {
 			cells = append(cells, c.cell(h, view.Now))
 		}
-		if oneLine {
-			cells = append(cells, screen.Cell{Text: cmp.Or(screen.OneLine(h.WaitingFor), "-"), Style: adviceStyle(h)})
+		if text := h.WaitingFor; oneLine {
+			if h.overdue(view.Now) > 0 {
+				text = h.textAt(view.Now)
+			}
+			cells = append(cells, screen.Cell{Text: cmp.Or(screen.OneLine(text), "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
 		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))

@@ -8,8 +8,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -61,21 +61,20 @@ func (s *Supervisor) Status() []status.Host { return s.status(context.Background
 func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 	hosts := []status.Host{}
 	for _, r := range s.cache.all() {
-		rec := r.Record
-		var on []status.Instance
-		if c := s.claims.of(r.Host); c != nil {
-			if current := c.current(); current.NovaMarker().SameFencing(r.NovaMarker()) {
-				rec = current
-				if instances {
-					on = c.listed()
-				}
+		current, c := r.Record, s.claims.of(r.Host)
+		if c != nil && c.current().NovaMarker().SameFencing(r.NovaMarker()) {
+			current = c.current()
+		}
+		h := status.OfRecord(current, r.Err)
+		if instances && r.Err == nil {
+			var err error
+			if h.Instances, err = s.instancesOn(ctx, current); err != nil {
+				s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
+			}
+			if err != nil && c != nil { // the owner's last poll is better than nothing
+				h.Instances = c.listed()
 			}
 		}
-		if instances && on == nil && r.Err == nil {
-			on = s.observed(ctx, rec)
-		}
-		h := status.OfRecord(rec, r.Err)
-		h.Instances = on
 		hosts = append(hosts, h)
 	}
 	unfenced := slices.Clone(*s.unfenced.Load())
@@ -87,36 +86,31 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 	return status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
 }
 
-// observed returns the instances that are still on a host that this supervisor does not evacuate, as Nova shows them.
-// If Nova does not answer, it returns none.
-func (s *Supervisor) observed(ctx context.Context, r record.Record) []status.Instance {
-	if r.Phase == record.Returning && r.Failed == 0 || r.Phase == record.Evacuated && r.Skipped == 0 {
-		return nil
+// instancesOn asks Nova for the instances of a host: those that are down if it is in service, and otherwise all that
+// have not moved. The owner asks as every other supervisor does, so that all give the same answer.
+func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status.Instance, error) {
+	if !r.Unfinished() && r.Total > 0 && r.Failed+r.Skipped == 0 {
+		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	m := s.cloud(services).Of(r)
 	if m.State != hostname.Unique {
-		return nil
+		return nil, nil
 	}
-	instances, err := s.observe(ctx, r, m.Service)
-	if err != nil {
-		s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
-	}
-	return instances
-}
-
-// observe asks Nova for the instances of a host: those that are down if it has returned, and all otherwise.
-func (s *Supervisor) observe(ctx context.Context, r record.Record, service nova.Service) ([]status.Instance, error) {
-	if r.Phase != record.Returning {
-		instances, why, err := evacuate.Observe(ctx, s.Nova, service.Host, r.NovaMarker(), s.Policy, s.Now)
+	if r.Unfinished() || !m.Service.Up {
+		fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
+			return s.fencingTime(r, c, marker)
+		}
+		o := evacuate.Observation{Host: m.Service.Host, Record: r, Fenced: fenced, CanReturn: s.canReturn(r.NodeName())}
+		instances, why, err := o.Run(ctx, s.Nova, s.Policy, s.Now)
 		return listed(instances, why), err
 	}
-	down, err := s.stillDown(ctx, r, service)
+	down, err := s.stillDown(ctx, r, m.Service)
 	var instances []status.Instance
 	for _, i := range down {
 		state := evacuate.Skipped

@@ -171,7 +171,9 @@ func (h *hostState) mayHaveMessages() bool {
 
 // asksToPurge returns whether the record asks an operator to empty the host's queue. The record goes on to say that
 // while the host is off, whatever else the host waits for.
-func (h *hostState) asksToPurge() bool { return h.Power == record.PowerOff && asksToPurge(h.Status) }
+func (h *hostState) asksToPurge() bool {
+	return h.Power == record.PowerOff && h.Status.Reason == record.ReasonQueuedRPC
+}
 
 // planReturn returns the host to service if it is on, and if nothing speaks against it. A host that was on again before
 // Nova was told of its death has never left service. Its evacuation deletes the record, so planReturn does not see it.
@@ -221,7 +223,7 @@ func (h *hostState) mayAwaitForceUp() bool {
 // would harm, as planPowerOn does. It also waits for the evacuations to the host, which count as over only while the host
 // is forced down.
 func (h *hostState) planForceUp() step {
-	purged := h.QueuePurged() || h.admitRequested() && asksToPurge(h.Status)
+	purged := h.QueuePurged() || h.admitRequested() && h.Status.Reason == record.ReasonQueuedRPC
 	switch {
 	case !h.resultOf(queryOutboundEvacuations).blocker.IsZero():
 		return h.wait(h.resultOf(queryOutboundEvacuations).blocker)
@@ -336,7 +338,7 @@ func (h *hostState) wait(because blocker) step {
 	switch {
 	case h.computeAlive:
 		next = next.Returned("", h.now)
-	case h.asksToPurge() && !asksToPurge(wait) && h.Owner == "" && h.Request == "":
+	case h.asksToPurge() && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
 		return step{}
 	}
 	next.Status, next.Owner, next.Updated = wait, "", h.now

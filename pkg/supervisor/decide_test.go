@@ -55,8 +55,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		facts[queryComputeOverdue] = result{ok: true}
 		return facts
 	}
-	free := record.AwaitingOwner.Encode()
-	purge := record.Join(queuedUserRequest("compute-1", "compute-1", "web-1", "stop")).Encode()
+	free := stored(record.AwaitingOwner)
+	purge := stored(record.Join(queuedUserRequest("compute-1", "compute-1", "web-1", "stop")))
 	const (
 		off = "phase=evacuated"
 		on  = "phase=returning back=yes"
@@ -184,9 +184,9 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			map[query]result{queryInboundEvacuations: {blocker: cellDown("compute-1"), ok: true}}, "", write, cellDown("compute-1")},
 		{"and instances are on their way from it", on + wish, nil, map[query]result{queryOutboundEvacuations: {blocker: leaving(2, "compute-1")}}, "", write, leaving(2, "compute-1")},
 		{"an operator who wants it back has to restart its nova-compute", on + wish, nil, from("compute-1", nova.StatusDone),
-			on + " waiting_for=" + record.Join(evacuationsOpen("compute-1", record.PowerOn, []string{"a"})).Encode(), write, evacuationsOpen("compute-1", record.PowerOn, []string{"a"})},
+			on + " waiting_for=" + stored(record.Join(evacuationsOpen("compute-1", record.PowerOn, []string{"a"}))), write, evacuationsOpen("compute-1", record.PowerOn, []string{"a"})},
 		{"an operator who wants it back has to switch it on", "phase=returning" + wish, func(h *hostState) { h.view.Nodes, h.computeAlive = nil, false }, yes(queryComputeSilent),
-			"phase=returning waiting_for=" + record.Join(notStarted("compute-1")).Encode(), write, notStarted("compute-1")},
+			"phase=returning waiting_for=" + stored(record.Join(notStarted("compute-1"))), write, notStarted("compute-1")},
 		{"it may have been switched on a moment ago", "phase=returning" + wish, func(h *hostState) { h.view.Nodes, h.computeAlive = nil, false }, nil, "", write, notStarted("compute-1")},
 		{"an operator has it forgotten", on + " wish=forget/1", nil, nil, on + " owner=ctl1 wish=forget/1", forget, blocker{}},
 		{"nobody knows which host it is, and it is forgotten", "phase=fenced hold=name wish=forget/1", nil, nil, "phase=fenced hold=name owner=ctl1 wish=forget/1", forget, blocker{}},
@@ -194,11 +194,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			parse := func(text string) record.Record {
-				head, wait, waits := strings.Cut(text, "waiting_for=")
-				if text = head + " gen=1 since=2026-03-01T03:00:00Z updated=2026-03-01T03:00:00Z "; waits {
-					text += "waiting_for=" + wait
-				}
-				r, err := record.Parse("compute-1", text)
+				head, wait, _ := strings.Cut(text, "waiting_for=")
+				r, err := record.Parse("compute-1", head+" gen=1 since=2026-03-01T03:00:00Z updated=2026-03-01T03:00:00Z "+wait)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -272,3 +269,9 @@ func TestEachReasonToWaitHasARow(t *testing.T) {
 }
 
 type noPower struct{ Power }
+
+// stored returns the keys with which a record ends that has a status.
+func stored(s record.Status) string {
+	_, keys, _ := strings.Cut(record.Record{Status: s}.Encode(), " reason=")
+	return "reason=" + keys
+}

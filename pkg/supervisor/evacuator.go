@@ -134,7 +134,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			living[host] = e.neverOff()
 			return back, living
 		},
-		Ledger: ledger, Log: e.log, CanReturn: e.canReturn, MachineOff: e.machineOff,
+		Ledger: ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
@@ -150,17 +150,21 @@ func (e *evacuator) neverOff() bool {
 	return e.s.Power != nil && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
 }
 
-// canReturn returns whether the host is powered on and returns to service after its evacuation.
-func (e *evacuator) canReturn() bool {
-	view := e.s.cluster.last()
-	_, member := view.Nodes[e.node()]
-	return member && e.s.Power != nil && !e.s.KeepOff && !view.Maintenance
+// canReturn reports whether a node is powered on and returns to service after its evacuation.
+func (s *Supervisor) canReturn(node string) bool {
+	view := s.cluster.last()
+	_, member := view.Nodes[node]
+	return member && s.Power != nil && !s.KeepOff && !view.Maintenance
 }
 
-// fenced returns when the host was fenced, by Nova's clock.
-func (c *claim) fenced(clock history.Clock, told record.NovaMarker) history.FencingTime {
-	r := c.stored().Record
-	return clock.RecordedFencing(r, told, c.s.Machine, c.s.cache.firstSeen(r))
+// fenced returns when the claimed host was fenced, by Nova's clock.
+func (c *claim) fenced(clock history.Clock, marker record.NovaMarker) history.FencingTime {
+	return c.s.fencingTime(c.stored().Record, clock, marker)
+}
+
+// fencingTime returns when the host of a record was fenced, by Nova's clock.
+func (s *Supervisor) fencingTime(r record.Record, clock history.Clock, marker record.NovaMarker) history.FencingTime {
+	return clock.RecordedFencing(r, marker, s.Machine, s.cache.firstSeen(r))
 }
 
 // end writes into the record how the work has ended. err is the engine's, and cause is why the claim ended, if it did.
@@ -220,7 +224,7 @@ func (e *evacuator) setStatus(m record.Message) {
 func (e *evacuator) withProgress(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
-		r.Counts, r.Status = p.Counts, record.Join(p.Messages...)
+		r.Counts, r.Status = p.Counts, record.Join(p.Messages...).WithRefused(p.Refused())
 		r = r.WithSourceHold(p.Held > 0 && p.Source.On())
 	}
 	if !e.command.IsZero() {

@@ -189,30 +189,36 @@ func (u unfenced) message(node, host string, instances int) blocker {
 	switch u {
 	case unconfirmed:
 		return blocker{
+			Reason:  record.ReasonFencingFailed,
 			Problem: failed + ". " + there + ".",
 			Next:    "nova-evac evacuates it once it is off for sure.",
 			Action:  off,
 		}
 	case unconfirmedAnswers:
-		return blocker{Problem: failed + ", and its machine answers.", Next: stay, Action: off}
+		return blocker{Reason: record.ReasonFencingFailed,
+			Problem: failed + ", and its machine answers.", Next: stay, Action: off}
 	case confirmedAnswers:
-		return blocker{Problem: said + ", but it answers.", Next: stay, Action: off}
+		return blocker{Reason: record.ReasonFencingFailed,
+			Problem: said + ", but it answers.", Next: stay, Action: off}
 	case confirmedHeard:
 		return blocker{
+			Reason:  record.ReasonFencingFailed,
 			Problem: said + ", but Nova has heard from it since its fencing failed.",
 			Next:    stay,
 			Action:  byHand,
 		}
 	case confirmedUnprobeable:
-		return blocker{Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Action: byHand}
+		return blocker{Reason: record.ReasonFencingFailed,
+			Problem: said + ", but nobody knows how to ask its machine.", Next: stay, Action: byHand}
 	case confirmedNovaUnavailable:
 		return blocker{
+			Reason:  record.ReasonFencingFailed,
 			Problem: said + ", but Nova does not say when it has heard from it.",
 			Next:    "nova-evac waits for that.",
 			Action:  byHand,
 		}
 	case confirmedEarly, confirmedOff:
-		return record.NoActionNeeded(said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
+		return record.NoActionNeeded(record.ReasonFencingFailed, said+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
 	}
 	return u.unrecordedMessage(node, host, there)
 }

@@ -408,8 +408,8 @@ func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) 
 	if known := w.count(ctx, l); !known.at.IsZero() {
 		instances = known.n
 	}
-	h := status.Host{Host: host, Phase: status.Unfenced, Cause: state.cause(), Since: l.since(), Updated: l.since(),
-		WaitingFor: record.Join(state.message(l.name, host, instances)).String()}
+	h := status.Host{Host: host, Phase: status.Unfenced, Cause: state.cause(), Since: l.since(), Updated: l.since()}.
+		WithStatus(record.Join(state.message(l.name, host, instances)))
 	if len(l.fencings) > 0 {
 		h.Updated = l.fencings[0].Completed
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // blocker tells an operator what keeps something from being done for a host. The zero obstacle is none, and equal
-// obstacles compare as equal. No decision depends on the words, except for asksToPurge.
+// obstacles compare as equal. No decision depends on the words.
 type blocker = record.Message
 
 // resumable adds to the obstacle of a held host the command that starts its evacuation all the same.
@@ -24,7 +24,8 @@ func resumable(o blocker, host string) blocker {
 // What may stand in the way of a new evacuation. A held record shows these obstacles with the command of resumable.
 
 func inMaintenance() blocker {
-	return blocker{Problem: "The cluster is in maintenance mode.", Next: "Evacuation starts when that ends."}
+	return blocker{Reason: record.ReasonMaintenance,
+		Problem: "The cluster is in maintenance mode.", Next: "Evacuation starts when that ends."}
 }
 
 func tooLargeShare(o outage, share int) blocker {
@@ -42,32 +43,35 @@ func tooManyDown(o outage, limit string) blocker {
 		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), maxNamed) + ")"
 	}
 	return blocker{
+		Reason:  record.ReasonStorm,
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
 		Next:    "Check the network. Evacuation starts by itself when fewer are down.",
 	}
 }
 
 func stormedLately(calm time.Duration) blocker {
-	return record.NoActionNeeded("Too many compute hosts were down a moment ago.",
+	return record.NoActionNeeded(record.ReasonStorm, "Too many compute hosts were down a moment ago.",
 		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", formatDuration(calm)))
 }
 
 // duringMaintenance: an operator does not want a host to be evacuated now.
 func duringMaintenance(d record.Disarmed) blocker {
-	died := fmt.Sprintf("The host died during maintenance (%s).", d.Reason)
+	died := fmt.Sprintf("The host died during maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Until.IsZero() {
-		return record.NoActionNeeded(
+		return record.AsConfigured(record.ReasonMaintenance,
 			died,
 			fmt.Sprintf("Evacuation starts at %s.", record.FormatTime(d.Until)),
 		)
 	}
-	return blocker{Problem: died, Next: "Evacuation starts when an operator ends that."}
+	return blocker{Reason: record.ReasonMaintenance,
+		Problem: died, Next: "Evacuation starts when an operator ends that."}
 }
 
 // serviceMissing: Nova lacks live services without which no evacuation succeeds.
 func serviceMissing(names []string) blocker {
-	return blocker{Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
-		Next: "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
+	return blocker{Reason: record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
+		Next:    "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
 }
 
 // What may keep a host from being evacuated under its record.
@@ -82,7 +86,8 @@ func hostUnknown(host string, maybe []string) blocker {
 		do = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
 			hostname.Abridged(maybe, maxNamed))
 	}
-	return blocker{Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
+	return blocker{Reason: record.ReasonHostUnknown,
+		Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
 		Action: record.Steps(do,
 			"Correct pcmk_host_map of the fence device. Then drop this record: nova-evac forget "+host)}
 }
@@ -91,6 +96,7 @@ func hostUnknown(host string, maybe []string) blocker {
 func ambiguous(m hostname.Match) blocker {
 	names := m.Names()
 	return blocker{
+		Reason:  record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s was fenced, and that name fits %s in Nova.", m.Name, strings.Join(names, " and ")),
 		Next:    "Nothing is evacuated yet.",
 		Action: "Correct pcmk_host_map of the fence device. Then run this with the right name: " +
@@ -102,6 +108,7 @@ func ambiguous(m hostname.Match) blocker {
 func stale(m hostname.Match) blocker {
 	host, other := m.Service.Host, m.Names()[1]
 	return blocker{
+		Reason: record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
 			m.Name, host, silentSince(m), other),
 		Next: "Nothing is evacuated yet.",
@@ -117,6 +124,7 @@ func silentSince(m hostname.Match) string { return m.Service.Updated.UTC().Forma
 // hostEmpty: the only service that fits was silent long before the fencing, and has no instances.
 func hostEmpty(m hostname.Match) blocker {
 	return blocker{
+		Reason: record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
 			m.Service.Host, silentSince(m)),
 		Next: "It may have another name there now.",
@@ -129,7 +137,7 @@ func hostEmpty(m hostname.Match) blocker {
 
 // sameHost: the host has another record, which goes first.
 func sameHost(recorded, other string) blocker {
-	return record.NoActionNeeded(fmt.Sprintf("%s and %s are the same host.", recorded, other),
+	return record.NoActionNeeded(record.ReasonDuplicateRecord, fmt.Sprintf("%s and %s are the same host.", recorded, other),
 		fmt.Sprintf("This record waits until %s is finished.", other))
 }
 
@@ -137,6 +145,7 @@ func sameHost(recorded, other string) blocker {
 
 func powerOnByHand(node string) blocker {
 	return blocker{
+		Reason:  record.ReasonPowerOn,
 		Problem: node + " is evacuated, and off.",
 		Next:    "nova-evac powers no host on (power_on=never).",
 		Action:  "When the host may return, power it on.",
@@ -144,7 +153,7 @@ func powerOnByHand(node string) blocker {
 }
 
 func powerInMaintenance() blocker {
-	return record.NoActionNeeded(
+	return record.AsConfigured(record.ReasonMaintenance,
 		"The host is evacuated, and off.",
 		"It is powered on when the cluster leaves its maintenance mode.",
 	)
@@ -152,7 +161,7 @@ func powerInMaintenance() blocker {
 
 // queuedHere: a request to rebuild an instance of another host may wait in this host's queue.
 func queuedHere(instance, source, host string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
 		"An older request to rebuild that instance here may still be queued.",
 	).WithCommand("power it on at once", "nova-evac admit "+host)
@@ -160,33 +169,28 @@ func queuedHere(instance, source, host string) blocker {
 
 // comingHere: an instance was being moved to the host when the host died.
 func comingHere(instance, from, host string) blocker {
-	return record.NoActionNeeded(fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
+	return record.NoActionNeeded(record.ReasonInboundInstance, fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
 		"The host stays out of service until Nova has ended that move.")
 }
 
 // queuedUserRequest: a user's request for an instance waits in the host's queue.
 func queuedUserRequest(recorded, host, instance, action string) blocker {
 	return blocker{
+		Reason:  record.ReasonQueuedRPC,
 		Problem: fmt.Sprintf("A user's '%s' of instance %s waits in the queue of %s.", action, instance, host),
 		Next:    "The host stays off: it would carry that out, although the instance runs elsewhere now.",
 		Action: record.Steps(
-			"Purge it, with -p VHOST if Nova has its own: "+purgeQueue+" compute."+host,
+			"Purge it, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
 			"When 'rabbitmqctl list_queues' shows it empty or gone: nova-evac admit "+recorded,
 		)}
 }
-
-// purgeQueue is the command by which RabbitMQ empties a queue.
-const purgeQueue = "rabbitmqctl purge_queue"
-
-// asksToPurge returns whether a record's text has the command of queuedUserRequest. No field of the record could tell that.
-// An operator does only what he has read, and a supervisor of any version may have replaced the text.
-func asksToPurge(wait record.Status) bool { return strings.Contains(wait.String(), purgeQueue) }
 
 // What may stand in the way of the return of a host.
 
 // notListed: Nova lists no host that fits the record, or several.
 func notListed(host string) blocker {
 	return blocker{
+		Reason:  record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("Nova does not list %s any more.", host),
 		Next:    "The host returns to service when it does.",
 		Action:  "If the host is gone for good: nova-evac forget " + host,
@@ -195,6 +199,7 @@ func notListed(host string) blocker {
 
 func cellDown(host string) blocker {
 	return blocker{
+		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("The database of the cell of %s does not answer Nova.", host),
 		Next:    "The host returns to service when it does.",
 		Action:  "Check the cell's database.",
@@ -203,7 +208,7 @@ func cellDown(host string) blocker {
 
 // notMember: the host's node is no live member of the cluster.
 func notMember(node string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
 		"It returns to service by itself when it is.",
 	).Unless(evacuate.BootTimeout, "check its power, and pacemaker_remote there.")
@@ -211,7 +216,7 @@ func notMember(node string) blocker {
 
 // notStarted: the host's nova-compute does not run.
 func notStarted(host string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
 		"The host returns to service by itself when it does.",
 	).Unless(evacuate.BootTimeout, "run there: systemctl start nova-compute")
@@ -223,6 +228,7 @@ const maxNamed = 3
 // evacuationsOpen: evacuations of these instances are not completed in Nova.
 func evacuationsOpen(host string, back record.PowerSeen, instances []string) blocker {
 	m := blocker{
+		Reason: record.ReasonEvacuationsOpen,
 		Problem: fmt.Sprintf(
 			"%d evacuations from %s ended after its nova-compute had started; Nova closes them at its next start.",
 			len(instances),
@@ -241,7 +247,7 @@ func evacuationsOpen(host string, back record.PowerSeen, instances []string) blo
 
 // sentHere: an evacuation of another host has sent an instance here, and is still open.
 func sentHere(instance, source string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		"The host returns to service when that instance was sent elsewhere.",
 	)
@@ -251,6 +257,7 @@ func sentHere(instance, source string) blocker {
 // forgotten.
 func sentFromWaiting(instance, source, host string) blocker {
 	return blocker{
+		Reason:  record.ReasonInboundInstance,
 		Problem: fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		Next:    fmt.Sprintf("Nobody evacuates %s now, so this host stays out of service.", source),
 		Action:  "To let it return now: nova-evac admit " + host,
@@ -259,14 +266,15 @@ func sentFromWaiting(instance, source, host string) blocker {
 
 // queryFailed: Nova or placement did not answer a question that has to be answered first.
 func queryFailed(question, answer string) blocker {
-	return blocker{Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, answer),
-		Next: "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
+	return blocker{Reason: record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, record.Foreign(answer)),
+		Next:    "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
 }
 
 // leaving: instances are on their way from a host that an operator wants back. The start of its nova-compute would
 // destroy their disks there.
 func leaving(count int, host string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
@@ -274,6 +282,7 @@ func leaving(count int, host string) blocker {
 
 func admitByHand(host string) blocker {
 	return blocker{
+		Reason:  record.ReasonAwaitingAdmit,
 		Problem: host + " is ready.",
 		Next:    "It returns to service when an operator says so (manual_return).",
 	}.WithCommand(
@@ -285,6 +294,7 @@ func admitByHand(host string) blocker {
 // flaps: the host was fenced so often that an operator has to look at it.
 func flaps(host string, times int, within time.Duration) blocker {
 	return blocker{
+		Reason:  record.ReasonAwaitingAdmit,
 		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, formatDuration(within)),
 		Next:    "It runs, and gets no new instances.",
 		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
@@ -293,7 +303,7 @@ func flaps(host string, times int, within time.Duration) blocker {
 
 // healthyDelayPending: the host has to be well for a while.
 func healthyDelayPending(host string, delay time.Duration) blocker {
-	return record.NoActionNeeded(
+	return record.AsConfigured(record.ReasonDelay,
 		host+" is ready.",
 		fmt.Sprintf("It returns to service when it has been well for %s (healthy_delay).", formatDuration(delay)),
 	)
@@ -315,7 +325,7 @@ func formatDuration(d time.Duration) string {
 
 // delayed: the evacuation begins so long after the fencing.
 func delayed(delay time.Duration) blocker {
-	return record.NoActionNeeded(fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", formatDuration(delay)), "")
+	return record.AsConfigured(record.ReasonDelay, fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", formatDuration(delay)), "")
 }
 
 // otherHostsUnreachable: hosts may have died of which the cluster or Nova does not know yet.
@@ -323,15 +333,15 @@ func otherHostsUnreachable(others unnoticed, until time.Time) blocker {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
 	case others.silent == 0:
-		return record.NoActionNeeded(fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
+		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
 	case others.storm:
-		return record.NoActionNeeded(
+		return record.NoActionNeeded(record.ReasonStorm,
 			fmt.Sprintf("%d more hosts do not respond; with them, too many are down to start (storm_share, storm_hosts).",
 				others.silent),
 			fmt.Sprintf("nova-evac decides by %s.", by),
 		)
 	}
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonStorm,
 		fmt.Sprintf("Other hosts do not respond (%d), and Nova would still start instances there.", others.silent),
 		fmt.Sprintf("Evacuation starts when they respond or are fenced, by %s at the latest.", by),
 	)
@@ -339,7 +349,7 @@ func otherHostsUnreachable(others unnoticed, until time.Time) blocker {
 
 // commandRuns and commandFails: an operator's command has to succeed first.
 func commandRuns(parameter string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonCommand,
 		fmt.Sprintf("The command of %s is running.", parameter),
 		"nova-evac goes on when it has succeeded.",
 	)
@@ -347,7 +357,8 @@ func commandRuns(parameter string) blocker {
 
 func commandFails(parameter string, err error) blocker {
 	return blocker{
-		Problem: fmt.Sprintf("The command of %s fails (%v).", parameter, err),
+		Reason:  record.ReasonCommand,
+		Problem: fmt.Sprintf("The command of %s fails (%s).", parameter, record.Foreign(err.Error())),
 		Next:    "nova-evac repeats it until it succeeds.",
 		Action:  "Correct what it complains about.",
 	}
@@ -360,6 +371,7 @@ const fencingTime = 2 * time.Minute
 func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 	node, _ := record.OwnerNode(owner)
 	o := blocker{
+		Reason:  record.ReasonOwnerUnreachable,
 		Problem: fmt.Sprintf("%s was evacuating %s.", node, host),
 		Next:    "Another controller continues as soon as the cluster says that it is off.",
 	}
@@ -369,13 +381,14 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 		o.Action = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
 	case cluster.OwnerNodeUnfenced:
 		o.Problem += " It is offline, and not fenced yet."
+		o.Urgency = record.NoAction
 		o = o.Unless(
 			fencingTime,
 			fmt.Sprintf("power %s off, make sure that it is, then run: stonith_admin --confirm=%[1]s", node),
 		)
 	default:
 		o.Problem += " It is joining the cluster, or about to be fenced."
-		o.Action = record.NothingToDo + "."
+		o.Urgency = record.NoAction
 	}
 	return o
 }
@@ -383,7 +396,8 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 // notRefenced: a host that is on too early could not be powered off again.
 func notRefenced(node string, err error) blocker {
 	return blocker{
-		Problem: fmt.Sprintf("%s could not be fenced again (%v).", node, err),
+		Reason:  record.ReasonHostPoweredOn,
+		Problem: fmt.Sprintf("%s could not be fenced again (%s).", node, record.Foreign(err.Error())),
 		Next:    "nova-evac goes on trying to power it off.",
 		Action:  "Check its power device.",
 	}
@@ -392,6 +406,7 @@ func notRefenced(node string, err error) blocker {
 // neverOff: the fence device has not switched the host off.
 func neverOff(node string) blocker {
 	return blocker{
+		Reason: record.ReasonHostPoweredOn,
 		Problem: fmt.Sprintf(
 			"%s answers since it was fenced: its power device has switched off another machine, or none.",
 			node,
@@ -404,7 +419,7 @@ func neverOff(node string) blocker {
 // What may become of an evacuated host.
 
 func wasPoweredOn(node string) blocker {
-	return record.NoActionNeeded(
+	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
 	).Unless(evacuate.BootTimeout, "look at its console.")
@@ -412,7 +427,8 @@ func wasPoweredOn(node string) blocker {
 
 func staysOff(node string, err error) blocker {
 	return blocker{
-		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%v).", node, err),
+		Reason:  record.ReasonPowerOn,
+		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%s).", node, record.Foreign(err.Error())),
 		Next:    fmt.Sprintf("nova-evac tries again every %s.", formatDuration(powerOnRetryInterval)),
 		Action:  "Check its power device, or power it on by hand.",
 	}
@@ -421,6 +437,7 @@ func staysOff(node string, err error) blocker {
 // notAdmitted: the host could not return to service.
 func notAdmitted(host string, err error) blocker {
 	return blocker{
+		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaMessage(err)),
 		Next:    "nova-evac tries again by itself.",
 		Action:  "If that goes on, check nova-compute there, and nova-api.",

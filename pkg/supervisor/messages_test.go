@@ -18,7 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/wording"
 )
 
-// messages returns all that obstacle.go and remaining_messages.go can say, with the names of its functions.
+// messages returns all that messages.go and remaining_messages.go can say, with the names of its functions.
 func messages() []struct {
 	name string
 	says blocker
@@ -41,8 +41,8 @@ func messages() []struct {
 		{"stormedLately", resumable(stormedLately(5*time.Minute), "compute-1")},
 		{"duringMaintenance", resumable(duringMaintenance(window), "compute-1")},
 		{"duringMaintenance", resumable(duringMaintenance(record.Disarmed{Reason: "new PSU"}), "compute-1")},
-		{"HeldByHand", record.OperatorHoldMessage("compute-1", "")},
-		{"HeldByHand", record.OperatorHoldMessage("compute-1", "the disks are looked at")},
+		{"OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "")},
+		{"OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "the disks are looked at")},
 		{"serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"}), "compute-1")},
 		{"hostUnknown", hostUnknown("blade-17", nil)},
 		{"hostUnknown", hostUnknown("blade-17", []string{"compute-1"})},
@@ -55,7 +55,7 @@ func messages() []struct {
 		{"powerInMaintenance", powerInMaintenance()},
 		{"queuedHere", queuedHere("web-1", "compute-2", "compute-1")},
 		{"comingHere", comingHere("web-1", "compute-2", "compute-1")},
-		{"unreadMessage", queuedUserRequest("compute-1", "compute-1", "web-1", "stop")},
+		{"queuedUserRequest", queuedUserRequest("compute-1", "compute-1", "web-1", "stop")},
 		{"notListed", notListed("compute-1")},
 		{"cellDown", cellDown("compute-1")},
 		{"notMember", notMember("compute-1")},
@@ -64,7 +64,7 @@ func messages() []struct {
 		{"evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"})},
 		{"sentHere", sentHere("web-1", "compute-2")},
 		{"sentFromWaiting", sentFromWaiting("web-1", "compute-2", "compute-1")},
-		{"notTold", queryFailed("list evacuations", "HTTP 503")},
+		{"queryFailed", queryFailed("list evacuations", "HTTP 503")},
 		{"leaving", leaving(2, "compute-1")},
 		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}})},
 		{"instancesOff", instancesOff("compute-1", []downInstance{{web, byOperator, offAgain(web)}, {Server: nova.Server{Name: "web-2"}}})},
@@ -88,11 +88,11 @@ func messages() []struct {
 		{"misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false)},
 		{"admitByHand", admitByHand("compute-1")},
 		{"flaps", flaps("compute-1", 3, 24*time.Hour)},
-		{"notWellYet", healthyDelayPending("compute-1", 5*time.Minute)},
+		{"healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute)},
 		{"delayed", delayed(90 * time.Second)},
-		{"maybeMore", otherHostsUnreachable(unnoticed{}, t0)},
-		{"maybeMore", otherHostsUnreachable(unnoticed{silent: 4, storm: true}, t0.Add(time.Minute))},
-		{"maybeMore", otherHostsUnreachable(unnoticed{silent: 2}, t0.Add(time.Minute))},
+		{"otherHostsUnreachable", otherHostsUnreachable(unnoticed{}, t0)},
+		{"otherHostsUnreachable", otherHostsUnreachable(unnoticed{silent: 4, storm: true}, t0.Add(time.Minute))},
+		{"otherHostsUnreachable", otherHostsUnreachable(unnoticed{silent: 2}, t0.Add(time.Minute))},
 		{"commandRuns", commandRuns("before_evacuation")},
 		{"commandFails", commandFails("before_evacuation", errors.New("exit status 1"))},
 		{"ownerUnsure", ownerUnsure("compute-1", "ctl1", cluster.OwnerNodeUnfenced)},
@@ -118,7 +118,7 @@ func TestEachMessageSaysWhatToDo(t *testing.T) {
 	golden.Compare(t, "testdata/messages.golden", all.String())
 
 	var declarations []ast.Decl
-	for _, name := range []string{"obstacle.go", "remaining_messages.go"} {
+	for _, name := range []string{"messages.go", "remaining_messages.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -130,7 +130,7 @@ func TestEachMessageSaysWhatToDo(t *testing.T) {
 		if !is || f.Type.Results == nil {
 			continue
 		}
-		if of, is := f.Type.Results.List[0].Type.(*ast.Ident); is && of.Name == "obstacle" && !said[f.Name.Name] {
+		if of, is := f.Type.Results.List[0].Type.(*ast.Ident); is && of.Name == "blocker" && !said[f.Name.Name] {
 			t.Errorf("%s is not among the messages that this test looks at", f.Name.Name)
 		}
 	}

@@ -116,7 +116,7 @@ func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker
 		case err != nil:
 			return blocker{}, err
 		case i.Host != host && (i.TaskState == "migrating" || strings.HasPrefix(i.TaskState, "resize_")):
-			return comingHere(cmp.Or(i.Name, id), i.Host, host), nil
+			return comingHere(nameOf(i), i.Host, host), nil
 		}
 	}
 	return blocker{}, nil
@@ -167,7 +167,7 @@ func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostn
 				return blocker{}, err
 			}
 			if chosen {
-				return queuedHere(cmp.Or(server.Name, server.ID), from.name, host), nil
+				return queuedHere(nameOf(server), from.name, host), nil
 			}
 		}
 	}

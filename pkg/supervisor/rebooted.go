@@ -134,7 +134,7 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 
 func (c *reboot) status(node string) status.Host {
 	h := status.Host{Host: c.host, Phase: status.Unfenced, Cause: status.Rebooted, Power: "running", Since: c.back,
-		Updated: c.looked, Instances: c.off, WaitingFor: record.Join(guestsAreOff(c.host, len(c.off))).String()}
+		Updated: c.looked, Instances: c.off}.WithStatus(record.Join(guestsAreOff(c.host, len(c.off))))
 	if h.Total = len(c.off); node != c.host {
 		h.Node = node
 	}
@@ -144,6 +144,7 @@ func (c *reboot) status(node string) status.Host {
 // guestsAreOff says that a host has rebooted without a record.
 func guestsAreOff(host string, instances int) blocker {
 	return blocker{
+		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("%s has rebooted without a record. Instances that are off, and that no user has stopped: %d.", host, instances),
 		Next:    "nova-evac does not start them.",
 		Action: record.Steps("List them: nova-evac status --instances "+host,

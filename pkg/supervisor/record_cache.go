@@ -37,6 +37,11 @@ type recordCache struct {
 	onVanish wakeup
 }
 
+func newRecordCache() *recordCache {
+	return &recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{},
+		vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)}
+}
+
 // outageID is the time from a host's first fencing until it is let in. All of it has one record.
 type outageID struct{ host, id string }
 

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	k := recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{}}
+	k := newRecordCache()
 	counts := func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)

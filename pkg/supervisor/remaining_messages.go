@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -31,20 +30,19 @@ func instancesOff(host string, down []downInstance) blocker {
 		host, len(down), hostname.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > longestDo {
-		m.Action = "To see the commands: " + list
-		return m
+		return m.Requiring("To see the commands: " + list)
 	}
 	more := "To leave it down: nova-evac forget " + host
 	if len(down) > 1 {
 		more = "To see all: " + list
 	}
-	if all := record.Steps(m.Action, more); !m.Calm() && len(all) <= longestDo {
+	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= longestDo {
 		m.Action = all
 	}
 	return m
 }
 
-func nameOf(i nova.Server) string { return cmp.Or(i.Name, i.ID) }
+func nameOf(i nova.Server) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
 // notStartedByUs is the Next of an instance that needs an operator.
 const notStartedByUs = "nova-evac does not start it."
@@ -78,20 +76,20 @@ func novaMessage(err error) string {
 	if e := (*nova.Error)(nil); errors.As(err, &e) {
 		text = e.Message
 	}
-	return strings.TrimRight(text, ". ")
+	return record.Foreign(text)
 }
 
 func beingStarted(i nova.Server) blocker {
-	return record.NoActionNeeded(nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
+	return record.NoActionNeeded(record.ReasonInstancesDown, nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func inTask(i nova.Server) blocker {
-	return record.NoActionNeeded(fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
+	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
 		Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func suspended(i nova.Server) blocker {
-	return record.NoActionNeeded(nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
+	return record.AsConfigured(record.ReasonInstancesDown, nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted: the instance was in a state from which only its user knows the right way on.
@@ -103,25 +101,29 @@ func interrupted(i nova.Server, state string) blocker {
 	case "resized":
 		do = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
-	return blocker{Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
-		Next: notStartedByUs, Action: do}
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
+		Next:    notStartedByUs, Action: do}
 }
 
 func inError(i nova.Server, wasStopped bool) blocker {
 	return blocker{
-		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(strings.TrimRight(i.Fault, ". "), "Nova does not say why")),
+		Reason:  record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(record.Foreign(i.FaultCause()), "Nova does not say why")),
 		Next:    notStartedByUs,
 		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
 }
 
 func neverArrived(i nova.Server, wasStopped bool) blocker {
-	return blocker{Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
 func mayRunOn(i nova.Server, host string) blocker {
 	return blocker{
+		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
 		Next:    notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
@@ -130,22 +132,26 @@ func mayRunOn(i nova.Server, host string) blocker {
 }
 
 func offAgain(i nova.Server) blocker {
-	return blocker{Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
 		Action: record.Steps("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
 func startRefused(i nova.Server, err error) blocker {
-	return blocker{Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaMessage(err)), Next: notStartedByUs,
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaMessage(err)), Next: notStartedByUs,
 		Action: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
 }
 
 func notInspected(i nova.Server, err error) blocker {
-	return blocker{Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaMessage(err)),
-		Next: "nova-evac asks again.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaMessage(err)),
+		Next:    "nova-evac asks again.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
 func bindingsUnknown(i nova.Server, err error) blocker {
 	return blocker{
+		Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			nameOf(i), novaMessage(err)),
 		Next: notStartedByUs,
@@ -178,6 +184,7 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 			do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
 		}
 	}
-	return blocker{Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
+	return blocker{Reason: record.ReasonInstancesDown,
+		Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
 		Action: record.Steps(do...)}
 }

@@ -80,7 +80,7 @@ func (c *claim) apply(i downInstance) error {
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing.
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
 	told, _ := record.ParseMarker(service.DisabledReason)
-	fencing := history.ClockOf(s.Nova.Skew()).RecordedFencing(r, told, s.Machine, s.cache.firstSeen(r))
+	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), told)
 	return inspection{nova: s.Nova, host: service.Host, fencing: fencing}.down(ctx, map[string]bool{})
 }
 

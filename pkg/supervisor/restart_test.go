@@ -109,7 +109,7 @@ func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
 		// Its user shuts the other guest down while the record is still there.
 		w.must(w.cloud.ShutDown(other))
 		time.Sleep(time.Hour)
-		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Status.Calm(0) || w.reboots(vtpm)+w.reboots(other) != 2 ||
+		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Status.Urgency != record.ActionRequired || w.reboots(vtpm)+w.reboots(other) != 2 ||
 			!strings.Contains(r.Status.String(), "Key manager error") {
 			w.Errorf("%d and %d reboots: %s", w.reboots(vtpm), w.reboots(other), r.Encode())
 		}

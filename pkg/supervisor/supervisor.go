@@ -15,7 +15,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -156,7 +155,7 @@ type Supervisor struct {
 	lease    quorumLease
 	cluster  viewCache
 	probes   probeHistory
-	cache    recordCache
+	cache    *recordCache
 	claims   claims
 	ledgers  ledgers
 	takeover takeover
@@ -192,10 +191,9 @@ func New(o Options) *Supervisor {
 		clusterChanged: make(wakeup, 1),
 		lease:          quorumLease{refusal: errNotSeenYet},
 		probes:         probeHistory{silences: map[string]silence{}, off: map[fencing]time.Time{}},
-		cache: recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{},
-			vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)},
-		claims:  claims{byHost: map[string]*claim{}},
-		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
+		cache:          newRecordCache(),
+		claims:         claims{byHost: map[string]*claim{}},
+		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
 	}
 	s.running, s.quit = context.WithCancel(context.Background())
 	s.queryCtx, s.cancelQueries = context.WithCancel(context.Background())

@@ -56,6 +56,7 @@ type world struct {
 	coverage func(context.Context) (cluster.Coverage, error)
 	log      *logtest.Hook // of the supervisor that was started last
 
+	refusedID   string // the instance whose evacuation Nova refuses
 	onForceDown func() // runs when a supervisor tells Nova that a host is down; nil: nothing does
 }
 
@@ -111,6 +112,7 @@ type process struct {
 	ended chan struct{}
 
 	onForceDown func()
+	refusedID   string
 
 	mu   sync.Mutex
 	dead bool
@@ -190,6 +192,9 @@ func (n mortalNova) Evacuate(ctx context.Context, id, dest string) error {
 	time.Sleep(20*time.Millisecond + slow)
 	if err := n.p.alive(); err != nil {
 		return err
+	}
+	if id == n.p.refusedID {
+		return &nova.Error{Op: "evacuate", Kind: nova.ErrRefused, Code: 403, Message: "Policy does not allow it."}
 	}
 	return n.Direct.Evacuate(ctx, id, dest)
 }
@@ -305,7 +310,7 @@ func (w *world) must(err error) {
 func (w *world) start(node string) *process {
 	var logger *logrus.Logger
 	logger, w.log = logtest.NewNullLogger()
-	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown}
+	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown, refusedID: w.refusedID}
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
 	policy.Total = cmp.Or(w.total, policy.Total)

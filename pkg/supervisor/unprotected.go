@@ -29,8 +29,8 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 		if w.isDisarmed(ctx, host, node) {
 			return
 		}
-		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.covered, Updated: w.covered,
-			WaitingFor: record.Join(says).String()}
+		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.covered, Updated: w.covered}.
+			WithStatus(record.Join(says))
 		if node != host {
 			h.Node = node
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -105,20 +106,25 @@ func (u unfenced) unrecordedMessage(node, host, there string) blocker {
 	assumed := "The cluster assumes that the watchdog has reset " + node
 	switch u {
 	case lostWithoutFencing:
-		return blocker{Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
-			Next: nothing, Action: byHand}
+		return blocker{Reason: record.ReasonNotRecorded,
+			Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
+			Next:    nothing, Action: byHand}
 	case lostWithoutQuorum:
-		return blocker{Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
-			Next: "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
+		return blocker{Reason: record.ReasonNotRecorded,
+			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
+			Next:    "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
 	case notRecorded:
-		return blocker{Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
-			Next: nothing, Action: byHand}
+		return blocker{Reason: record.ReasonNotRecorded,
+			Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
+			Next:    nothing, Action: byHand}
 	case resetAlive:
-		return blocker{Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
-			Next: "It has booted already, or was never reset. " + nothing, Action: byHand}
+		return blocker{Reason: record.ReasonNotRecorded,
+			Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
+			Next:    "It has booted already, or was never reset. " + nothing, Action: byHand}
 	case resetUnproven, resetOff:
-		return blocker{Problem: assumed + ". " + there + ".",
-			Next: "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: byHand}
+		return blocker{Reason: record.ReasonNotRecorded,
+			Problem: assumed + ". " + there + ".",
+			Next:    "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: byHand}
 	}
 	return blocker{}
 }
@@ -126,6 +132,7 @@ func (u unfenced) unrecordedMessage(node, host, there string) blocker {
 // fencingIsOff says that no host is evacuated. option is the name of stonith-enabled.
 func fencingIsOff(option string) blocker {
 	return blocker{
+		Reason:  record.ReasonUnprotected,
 		Problem: "Fencing is switched off (" + option + "=false).",
 		Next:    "No host that dies is evacuated.",
 		Action:  "If every node has a power device, switch it on; to see what is missing: nova-evac setup",
@@ -138,5 +145,6 @@ func levelHasNoHook(node string, cover cluster.Cover) blocker {
 	if cover.Level == 0 {
 		problem = node + " has no fencing level with the hook."
 	}
-	return blocker{Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
+	return blocker{Reason: record.ReasonUnprotected,
+		Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
 }

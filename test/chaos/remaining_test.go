@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -62,7 +63,7 @@ func (w *world) heed(r cib.Stored) {
 	if w.operated[about].IsZero() {
 		w.operated[about] = time.Now()
 	}
-	if read := time.Since(w.operated[about]); read < time.Minute || r.Status.Calm(read) || !w.up(w.host(r.Host)) {
+	if read := time.Since(w.operated[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.up(w.host(r.Host)) {
 		return
 	}
 	delete(w.operated, about)

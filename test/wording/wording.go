@@ -60,11 +60,13 @@ func CheckMessage(t *testing.T, m record.Message) {
 	t.Helper()
 	Check(t, m.String())
 	switch {
-	case m.Problem == "" || m.Action == "":
+	case m.Reason == "":
+		t.Errorf("it has no reason: %+v", m)
+	case m.Problem == "" || m.NeedsOperator() && m.Action == "":
 		t.Errorf("it does not say what is wrong, or what to do: %+v", m)
 	case !strings.HasSuffix(m.Problem, ".") || m.Next != "" && !strings.HasSuffix(m.Next, "."):
 		t.Errorf("a sentence has no end: %+v", m)
-	case m.Next == "" && !m.Calm():
+	case m.Next == "" && m.NeedsOperator():
 		t.Errorf("it does not say what nova-evac does about it: %+v", m)
 	}
 	if n := len([]rune(m.String())); n > 450 {
@@ -95,7 +97,7 @@ func CheckLiterals(t *testing.T, path string) {
 				said[fmt.Sprint(pair.Key)] = true
 			}
 		}
-		for _, part := range []string{"Problem", "Next", "Do"} {
+		for _, part := range []string{"Reason", "Problem", "Next", "Action"} {
 			if !said[part] {
 				t.Errorf("%s: this message has no %s", files.Position(literal.Pos()), part)
 			}

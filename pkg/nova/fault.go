@@ -1,0 +1,33 @@
+package nova
+
+import "strings"
+
+// fault is an instance's last fault in Nova's JSON. For an exception that is not Nova's own, such as libvirtError,
+// Message is only the name of its class. Details is the traceback, which administrators get
+// (nova/compute/utils.py, exception_to_dict).
+type fault struct{ Message, Details string }
+
+// Of a long exception, detail keeps so many characters at its beginning and at its end. QEMU names the cause last, after
+// its command line.
+const detailHead, detailTail = 60, 140
+
+// detail returns the text of the exception that ends the traceback, on one line; empty: Message has all there is.
+func (f fault) detail() string {
+	at := strings.LastIndex(f.Details, f.Message+": ")
+	if f.Message == "" || strings.Contains(f.Message, " ") || at < 0 {
+		return ""
+	}
+	text := []rune(strings.Join(strings.Fields(f.Details[at+len(f.Message+": "):]), " "))
+	if len(text) > detailHead+detailTail {
+		return string(text[:detailHead]) + " ... " + string(text[len(text)-detailTail:])
+	}
+	return string(text)
+}
+
+// FaultCause returns the instance's last fault for an operator: its message, with the detail if there is one.
+func (s Server) FaultCause() string {
+	if s.FaultDetail == "" {
+		return s.Fault
+	}
+	return s.Fault + ": " + s.FaultDetail
+}

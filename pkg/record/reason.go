@@ -1,0 +1,102 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Urgency says whether an operator has to act. The zero value is the most urgent one, so that a message which says
+// nothing about it pages somebody.
+type Urgency int
+
+const (
+	// ActionRequired means that the matter does not end without an operator.
+	ActionRequired Urgency = iota
+	// Deferred means that nova-evac waits because an operator or a user has chosen so. That may take any time.
+	Deferred
+	// NoAction means that the matter is in progress, and ends automatically.
+	NoAction
+)
+
+var urgencyNames = []string{"action_required", "deferred", "none"}
+
+// String returns the name that records, JSON and metrics use.
+func (u Urgency) String() string { return urgencyNames[u] }
+
+// MarshalText returns String.
+func (u Urgency) MarshalText() ([]byte, error) { return fmt.Append(nil, u), nil }
+
+// UnmarshalText never fails: an urgency of a later version counts as ActionRequired.
+func (u *Urgency) UnmarshalText(text []byte) error {
+	*u = Urgency(max(slices.Index(urgencyNames, string(text)), 0))
+	return nil
+}
+
+// Reason says what a host is waiting for. Records, JSON and metrics have its value, which never changes.
+type Reason string
+
+// The reasons, in the order of a host's outage. docs/reference/reasons.md is generated from their comments.
+const (
+	// ReasonUnprotected: under the cluster's configuration, the host would not be evacuated if it died.
+	ReasonUnprotected Reason = "unprotected"
+	// ReasonGracePeriod: fence_nova_patience is probing the host before it is fenced.
+	ReasonGracePeriod Reason = "grace_period"
+	// ReasonFencingFailed: no fence device could power the host off.
+	ReasonFencingFailed Reason = "fencing_failed"
+	// ReasonNotRecorded: the cluster has lost or fenced the host, and it has no record.
+	ReasonNotRecorded Reason = "not_recorded"
+	// ReasonMalformed: the record cannot be parsed.
+	ReasonMalformed Reason = "malformed"
+	// ReasonAwaitingOwner: no supervisor has claimed the record yet.
+	ReasonAwaitingOwner Reason = "awaiting_owner"
+	// ReasonOwnerUnreachable: the owner's controller is unreachable, and not fenced yet.
+	ReasonOwnerUnreachable Reason = "owner_unreachable"
+	// ReasonHostUnknown: the record matches no host in Nova, or several.
+	ReasonHostUnknown Reason = "host_unknown"
+	// ReasonDuplicateRecord: another record of the same host goes first.
+	ReasonDuplicateRecord Reason = "duplicate_record"
+	// ReasonOperatorHold: an operator has run `nova-evac hold`.
+	ReasonOperatorHold Reason = "operator_hold"
+	// ReasonMaintenance: the host is disarmed, or the cluster is in maintenance mode.
+	ReasonMaintenance Reason = "maintenance"
+	// ReasonStorm: too many hosts are down or unreachable, or were a moment ago.
+	ReasonStorm Reason = "storm"
+	// ReasonDelay: `evacuate_delay`, `tier_delay` or `healthy_delay` is not over.
+	ReasonDelay Reason = "delay"
+	// ReasonCommand: the command of `before_evacuation` or `after_evacuation` is running, or fails.
+	ReasonCommand Reason = "command"
+	// ReasonClusterUnavailable: the owner's partition has no quorum, or Pacemaker does not answer.
+	ReasonClusterUnavailable Reason = "cluster_unavailable"
+	// ReasonNovaUnavailable: Keystone, Nova or its database is unreachable, fails, or refuses nova-evac.
+	ReasonNovaUnavailable Reason = "nova_unavailable"
+	// ReasonNotForcedDown: Nova does not have the host as forced down.
+	ReasonNotForcedDown Reason = "not_forced_down"
+	// ReasonHostPoweredOn: the host is on, or may be, and instances have not moved yet.
+	ReasonHostPoweredOn Reason = "host_powered_on"
+	// ReasonInProgress: instances are being evacuated.
+	ReasonInProgress Reason = "in_progress"
+	// ReasonUnconfirmed: requests may be in flight that Nova does not show yet.
+	ReasonUnconfirmed Reason = "unconfirmed"
+	// ReasonRebuildOverdue: a rebuild has not ended in the expected time.
+	ReasonRebuildOverdue Reason = "rebuild_overdue"
+	// ReasonInstancesFailed: evacuations have failed, and are retried.
+	ReasonInstancesFailed Reason = "instances_failed"
+	// ReasonInstancesSkipped: instances remain on the host, and wait for its return.
+	ReasonInstancesSkipped Reason = "instances_skipped"
+	// ReasonQueuedRPC: a user's RPC message is queued for the host, and an operator has to purge the queue.
+	ReasonQueuedRPC Reason = "queued_rpc"
+	// ReasonInboundInstance: an evacuation or a migration to the host has to end first.
+	ReasonInboundInstance Reason = "inbound_instance"
+	// ReasonPowerOn: an operator has to power the host on, because of `power_on=never` or a failing fence device.
+	ReasonPowerOn Reason = "power_on"
+	// ReasonBooting: the host has not joined the cluster yet, or its nova-compute does not run.
+	ReasonBooting Reason = "booting"
+	// ReasonEvacuationsOpen: nova-compute has to be restarted, so that Nova completes the host's evacuations.
+	ReasonEvacuationsOpen Reason = "evacuations_open"
+	// ReasonAwaitingAdmit: the host returns to service only by `nova-evac admit`.
+	ReasonAwaitingAdmit Reason = "awaiting_admit"
+	// ReasonInstancesDown: the host is in service, and instances on it do not run.
+	ReasonInstancesDown Reason = "instances_down"
+	// ReasonUnknown: an earlier version has written the text, and no reason.
+	ReasonUnknown Reason = "unknown"
+)

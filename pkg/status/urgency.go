@@ -1,0 +1,72 @@
+package status
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// silenceTimeout is how long a host under evacuation may have no status until an operator has to look.
+const silenceTimeout = 2 * time.Minute
+
+// noAnswerYet stands in for the status of a host whose owner has not counted its instances.
+var noAnswerYet = record.Join(record.NoActionNeeded(record.ReasonNovaUnavailable, "Nova has not answered yet.", "nova-evac keeps asking.").
+	Unless(silenceTimeout, "check nova-api and its database."))
+
+// withDefaultStatus fills in the status of a host under evacuation whose record has none.
+func (h Host) withDefaultStatus() Host {
+	switch {
+	case h.WaitingFor != "":
+		return h
+	case h.Phase == record.Fenced && h.Owner == "":
+		return h.WithStatus(record.AwaitingOwner)
+	case h.Phase == record.Evacuating && h.Total == 0:
+		return h.WithStatus(noAnswerYet)
+	}
+	return h.WithStatus(record.Status{})
+}
+
+func (h Host) timeout() time.Duration { return time.Duration(h.TimeoutSeconds) * time.Second }
+
+// overdue returns the time limit that the host has exceeded since its last change, or zero. While instances are down,
+// there always is a limit: "nothing to do" claims that they are on their way back, whatever a status has promised.
+func (h Host) overdue(now time.Time) time.Duration {
+	h = h.withDefaultStatus()
+	limit := h.timeout()
+	switch down, counted := h.down(); {
+	case limit > 0, h.Urgency != record.NoAction:
+	case h.WaitingFor == "" && h.underWay():
+		limit = silenceTimeout
+	case down > 0, !counted:
+		limit = history.RebuildOverdue
+	}
+	if now.Sub(h.Updated) <= limit {
+		return 0
+	}
+	return limit
+}
+
+// UrgencyAt returns the host's urgency at a moment. A host that is overdue requires action.
+func (h Host) UrgencyAt(now time.Time) record.Urgency {
+	if h.overdue(now) > 0 {
+		return record.ActionRequired
+	}
+	return h.withDefaultStatus().Urgency
+}
+
+// NeedsOperator reports whether an operator has to act for the host.
+func (h Host) NeedsOperator(now time.Time) bool { return h.UrgencyAt(now) == record.ActionRequired }
+
+// textAt returns the text of the host's status as it holds at a moment.
+func (h Host) textAt(now time.Time) string {
+	limit := h.overdue(now)
+	if h = h.withDefaultStatus(); limit == 0 {
+		return h.WaitingFor
+	}
+	text := record.OverdueText(h.WaitingFor, h.timeout(), limit)
+	if h.timeout() > 0 { // the text says what to do
+		return text
+	}
+	return record.Steps(text, "Look at the host's console, and at its instances: nova-evac status "+h.Host+" --instances")
+}

@@ -1,0 +1,57 @@
+package status
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+func TestHeadline(t *testing.T) {
+	moving := record.Join(record.NoActionNeeded(record.ReasonInProgress, "It goes on.", ""))
+	window := record.Join(record.AsConfigured(record.ReasonMaintenance, "It is disarmed.", ""))
+	host := func(phase record.Phase, counts record.Counts, age time.Duration, s record.Status) Host {
+		return Host{Host: "h", Phase: phase, Counts: counts, Updated: now.Add(-age)}.WithStatus(s)
+	}
+	skipped, moved := record.Counts{Total: 3, Done: 2, Skipped: 1}, record.Counts{Total: 3, Done: 3}
+	withRow := host(record.Returning, moved, 0, moving)
+	withRow.Instances = []Instance{{ID: "a"}}
+	for name, c := range map[string]struct {
+		host Host
+		want string
+	}{
+		"an instance waits for its host": {host(record.Evacuated, skipped, 20*time.Minute, moving), "Nothing to do. Down: 1 instance of h; see below until when."},
+		"it is overdue":                  {host(record.Evacuated, skipped, 21*time.Minute, moving), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
+		"it is overdue without a text":   {host(record.Returning, skipped, time.Hour, record.Status{}), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
+		"nothing is down":                {host(record.Evacuated, moved, time.Hour, moving), "Nothing to do. No instances are down."},
+		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below until when."},
+		"a window, and nothing has died": {host(Disarmed, record.Counts{}, time.Hour, window), "Nothing to do. No instances are down."},
+		"nobody has counted":             {host(record.Returning, record.Counts{}, 0, moving), "Nothing to do."},
+		"a row has more than the counts": {withRow, "Nothing to do. Down: 1 instance of h; see below until when."},
+		"it is probed before fencing":    {host(Asked, record.Counts{}, 0, moving), "Nothing to do. Unreachable, and probed before fencing: h; instances there may still run."},
+	} {
+		if got := Summary([]Host{c.host}, Pace{}, Viewer{Now: now}); got != c.want {
+			t.Errorf("%s: %s", name, got)
+		}
+		if shown := Table([]Host{c.host}, Viewer{Now: now}); c.host.NeedsOperator(now) && (strings.Contains(shown, "Nothing to do") || !strings.Contains(shown, "--instances")) {
+			t.Errorf("%s:\n%s", name, shown)
+		}
+	}
+	if got := Summary(nil, Pace{}, Viewer{NoSupervisor: true}); strings.Contains(got, "Nothing to do") {
+		t.Error(got)
+	}
+}
+
+func TestUrgencyFromAnEarlierSupervisor(t *testing.T) {
+	r, err := record.Parse("h", "phase=evacuating gen=1 owner=ctl1 claim=ctl1/my49qxqr/3 since=2026-03-01T03:00:00Z "+
+		"total=8 updated=2026-03-01T03:02:20Z waiting_for=2 sent; 6 waiting for a slot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer := []Host{{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 1}, Updated: r.Updated, WaitingFor: "2 sent"}}
+	if h := Newest([]cib.Stored{{Record: r}}, answer)[0]; h.NeedsOperator(now) || h.Done != 1 || !h.NeedsOperator(now.Add(time.Hour)) {
+		t.Errorf("%+v", h)
+	}
+}
