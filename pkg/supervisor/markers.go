@@ -35,6 +35,7 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 		switch {
 		case err == nil:
 			s.cache.dropVanished(vanished)
+			s.probes.forget(vanished)
 		case len(vanished) > 0:
 			s.cache.onVanish.signal()
 		}

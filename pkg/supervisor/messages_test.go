@@ -78,7 +78,7 @@ func messages() []struct {
 		{"inError", inError(web, false)},
 		{"inError", inError(busy, true)},
 		{"neverArrived", neverArrived(web, false)},
-		{"mayRunOn", mayRunOn(web, "compute-2")},
+		{"mayRunOn", mayRunOn(web, "compute-2", false)},
 		{"offAgain", offAgain(web)},
 		{"startRefused", startRefused(web, refused)},
 		{"notInspected", notInspected(web, refused)},

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -120,6 +121,16 @@ func (m *probeHistory) observeFenced(r record.Record, on, silent, early bool, no
 		m.off[f] = now
 	case on && early && m.off[f].IsZero():
 		m.off[f] = time.Time{}
+	}
+}
+
+// forget drops what is known of the fencings of records that are gone. If the CIB shows such a record again, its host
+// may have returned long ago, and the rebuilds on it go on.
+func (m *probeHistory) forget(gone []cib.Stored) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range gone {
+		maps.DeleteFunc(m.off, func(f fencing, _ time.Time) bool { return f.outageID == outageOf(r.Record) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -41,7 +42,7 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	s := &Supervisor{Options: Options{Power: struct{ Power }{}, Now: func() time.Time { return now }}}
+	s := &Supervisor{cache: newRecordCache(), Options: Options{Power: struct{ Power }{}, Now: func() time.Time { return now }}}
 	s.cluster.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {
 		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.NovaMarker{Gen: 1, FencedAt: at, Claim: claim}.DisabledReason()}
@@ -65,11 +66,21 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 }
 
 func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
-	e := &evacuator{claim: &claim{s: &Supervisor{Options: Options{Power: struct{ Power }{}}}}}
+	e := &evacuator{claim: &claim{s: &Supervisor{cache: newRecordCache(), Options: Options{Power: struct{ Power }{}}}}}
 	if !e.neverOff() {
 		t.Error("nobody has seen it off")
 	}
 	if e.power.gate = cluster.GateHolds; e.neverOff() {
 		t.Error("the gate says that it has booted")
+	}
+}
+
+func TestProbesOfAReturnedHostAreForgotten(t *testing.T) {
+	m := probeHistory{off: map[fencing]time.Time{}}
+	gone, other := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}), record.NewlyFenced("compute-2", "", record.Stamp{At: t0})
+	m.observeFenced(gone, false, true, false, t0)
+	m.observeFenced(other, false, true, false, t0)
+	if m.forget([]cib.Stored{{Record: gone}}); m.wasOff(gone) || !m.wasOff(other) {
+		t.Errorf("%v", m.off)
 	}
 }

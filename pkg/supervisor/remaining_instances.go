@@ -113,7 +113,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
 		return 0, blocker{}, nil
 	case movedTo != "" && in.first: // Nova may have started a second guest here
-		return byOperator, mayRunOn(i, movedTo), nil
+		return byOperator, mayRunOn(i, movedTo, false), nil
 	case i.VMState == "stopped" && movedTo == "" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		return 0, blocker{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
@@ -123,7 +123,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 		}
 	}
 	if movedTo != "" { // its user may have stopped it, and its guest on the other host runs on
-		return byOperator, mayRunOn(i, movedTo), nil
+		return byOperator, mayRunOn(i, movedTo, false), nil
 	}
 	actions, err := in.nova.Actions(ctx, i.ID)
 	if err != nil {
@@ -205,7 +205,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 	case !idle:
 		return byWaiting, inTask(i.Server)
 	case i.guestOn != "":
-		return byOperator, mayRunOn(i.Server, i.guestOn)
+		return byOperator, mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
 	case i.misplacedErr != nil:
 		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
 	case !i.misplaced.IsZero():

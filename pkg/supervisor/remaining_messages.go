@@ -121,13 +121,13 @@ func neverArrived(i nova.Server, wasStopped bool) blocker {
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
-func mayRunOn(i nova.Server, host string) blocker {
+func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
 		Next:    notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
-			"Then: "+serverCommand(i, hardReboot)),
+			"Then "+restoreCommand(i, wasStopped)),
 	}
 }
 

@@ -611,3 +611,15 @@ func TestAHostReturnsAlthoughTheEvacuationOfAnotherOneStillPointsToIt(t *testing
 		w.until("let in", func(r record.Record) bool { return r.Host == "" })
 	})
 }
+
+// A supervisor has claimed a record of an unknown host to forget it, and has died.
+func TestForgetOfAnUnknownHostSurvivesItsOwner(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		now := time.Now()
+		r := record.NewlyFenced("blade-17", "", record.Stamp{At: now}).Held(record.HeldByName, record.Status{}, now)
+		_, err := w.records.Create(w.Context(), r.WithRequest(record.RequestForget, now).WithOwner("ctl1", now))
+		w.must(err)
+		w.start("ctl1")
+		w.letIn()
+	})
+}

@@ -117,8 +117,9 @@ func (w *watch) concerns(r cib.Stored) bool {
 	case r.Err != nil:
 		return false
 	case r.Unfinished():
+		// With a request the record is not on hold, so the loop does not take a dead owner off it.
 		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
-		return (w.s.Only == nil || w.s.Only(r.Host)) && held && r.Owner == ""
+		return (w.s.Only == nil || w.s.Only(r.Host)) && held && (r.Owner == "" || r.Request != "")
 	}
 	// A nova-evac in a shell lets in only the hosts that it was asked to.
 	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Host)
