@@ -111,6 +111,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			strike(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.strike(about) })
 		}
 		w.around.begin(strike)
+		w.boots.Go(w.watchHeadline)
 		for time.Since(w.began) < chaosTime {
 			time.Sleep(time.Second + 17*time.Nanosecond)
 			w.mu.Lock()
@@ -122,7 +123,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
 		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
-			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noEarlyForceUp
+			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noOverdue || g.noEarlyForceUp
 		calm, missing := time.Now(), ""
 		for missing = w.around.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.around.settled() {
 			w.around.operate()
@@ -327,6 +328,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 31},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
+		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 1},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 6},
 	} {

@@ -15,6 +15,7 @@ func (w *world) masakariDisables(about string) {
 	}
 	for time.Since(w.began) < chaosTime*2/3 {
 		w.pause(w.nth("polls "+about), time.Second, time.Minute)
+		w.cloud.AwaitWrites() // its request hangs as all others do
 		for _, h := range w.cloud.State().Hosts {
 			if w.machines[h.Name] != nil && h.Power == "off" && h.ForcedDown && (nova.Service{DisabledReason: h.DisabledReason}).DisabledByUs() {
 				w.count("Masakari disables a fenced host")

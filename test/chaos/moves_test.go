@@ -113,12 +113,12 @@ func (w *world) decide(revert bool) {
 	}
 }
 
-// awaitMoves waits until no instance of a working host is being moved. A restart of nova-compute
+// awaitMoves waits until no instance of a working host is being moved or rebooted. A restart of nova-compute
 // would end the moves. It could lose an instance that is just starting on its new host, without
 // any evacuation. A move whose other host has died never ends.
 func (w *world) awaitMoves(host string) {
 	moves := func(i novasim.InstanceState) bool {
-		return i.Host == host && slices.Contains([]string{"migrating", "resize_migrating", "resize_migrated", "resize_finish"}, i.TaskState)
+		return i.Host == host && slices.Contains([]string{"migrating", "resize_migrating", "resize_migrated", "resize_finish", "rebooting_hard"}, i.TaskState)
 	}
 	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end) && w.powered(host) &&
 		slices.ContainsFunc(w.cloud.State().Instances, moves); {

@@ -18,7 +18,8 @@ import (
 
 const (
 	// insists is for how long an operator repeats a command that fails: longer than anything that goes wrong lasts.
-	insists = 40 * time.Minute
+	// Rebuilds that hang are named only after 20 minutes, and those of several hosts may wait for each other.
+	insists = 90 * time.Minute
 	// again is the pause between two tries.
 	again = 15 * time.Second
 )

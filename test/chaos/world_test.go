@@ -96,6 +96,7 @@ type guards struct {
 	noBindings     bool // a supervisor does not ask where ports and volumes are bound
 	noMasakari     bool // a supervisor takes the reason with which Masakari disables a host for an operator's
 	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
+	noOverdue      bool // status does not ask how old a record is
 	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
@@ -187,7 +188,7 @@ type process struct {
 	next    bool             // the supervisor is of the next version
 	total   int              // its slots for all hosts together; 0: no limit
 	told    func(alert bool) // tells the supervisor that something has happened
-	// supervisor is nil until it runs, and in worlds in which no fence device dies.
+	// supervisor is nil until it runs.
 	supervisor *supervisor.Supervisor
 	// tiered: the supervisor has to evacuate in tiers.
 	tiered bool
@@ -1465,10 +1466,7 @@ func (w *world) start(n *node) {
 	}
 	s := supervisor.New(o)
 	w.mu.Lock()
-	p.told = s.OnClusterEvent
-	if w.devices.dead != nil {
-		p.supervisor = s
-	}
+	p.told, p.supervisor = s.OnClusterEvent, s
 	w.mu.Unlock()
 	w.log("%s starts", p.id)
 	go func() { defer close(p.ended); _ = s.Run(ctx) }()
@@ -1863,7 +1861,7 @@ func (w *world) goBack(about string, back int, restored bool) {
 	}
 	for _, r := range all {
 		if was[r.Host] != "" {
-			if old, err := record.Parse(r.Host, was[r.Host]); err == nil && old.Gen == r.Gen && old.Node == r.Node {
+			if old, err := record.Parse(r.Host, was[r.Host]); err == nil && old.ID == r.ID && old.Gen == r.Gen && old.Node == r.Node {
 				continue
 			}
 		}

@@ -1,0 +1,91 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- the first line of 'nova-evac status', compared with the truth
+
+// unnamedLimit is how long an instance may be down while status has nothing about it. Pacemaker's retries, a restart
+// of all supervisors or an outage of Nova fit in.
+const unnamedLimit = 7 * time.Minute
+
+// watchHeadline reads the status twice a minute until the run is over, and notes a breach if it claims too much.
+func (w *world) watchHeadline() {
+	// seen has the state of each host, and since when it is so. unnamed has since when status has missed an instance.
+	type stateSince struct {
+		state string
+		since time.Time
+	}
+	seen, unnamed := map[string]stateSince{}, map[string]time.Time{}
+	for !w.over.Load() {
+		time.Sleep(30*time.Second + 53*time.Nanosecond)
+		hosts, headline := w.status()
+		instances := w.cloud.State().Instances
+		for _, host := range w.hosts {
+			r, _ := w.recordOf(host)
+			down := slices.DeleteFunc(slices.Clone(instances), func(i novasim.InstanceState) bool { return i.Host != host || !w.missedByUser(i) })
+			if state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, w.powered(host)); state != seen[host].state {
+				seen[host] = stateSince{state, time.Now()}
+			}
+			named := slices.ContainsFunc(hosts, func(h status.Host) bool { return w.host(h.Host) == host })
+			if len(down) == 0 || named && !strings.Contains(headline, "No instances are down") || unnamed[host].IsZero() {
+				unnamed[host] = time.Now()
+			}
+			switch {
+			case len(down) == 0:
+			case time.Since(unnamed[host]) > unnamedLimit:
+				w.refuse("%s of %s is down, and status does not say so", down[0].ID[:8], host)
+			case strings.HasPrefix(headline, "Nothing to do") && time.Since(seen[host].since) > w.overdueLimit():
+				w.refuse("%s of %s is overdue, and status says that there is nothing to do", down[0].ID[:8], host)
+			}
+		}
+	}
+}
+
+// overdueLimit is how long a host with instances that are down may make no progress before status has to say so. The
+// time counts from the last retry, and by the clocks of two controllers.
+func (w *world) overdueLimit() time.Duration {
+	limit := history.RebuildOverdue + chaosTime
+	if w.clocksApart() {
+		limit += 2 * apart
+	}
+	return limit
+}
+
+// status returns the hosts and the first line that 'nova-evac status' shows on the first controller with a supervisor.
+func (w *world) status() (hosts []status.Host, headline string) {
+	var known []status.Host
+	view := status.Viewer{Now: time.Now(), NoSupervisor: true}
+	if all := w.supervisors(); len(all) > 0 {
+		known, view = all[0].Status(), status.Viewer{Now: all[0].Now()}
+	}
+	stored, _ := w.records.Query(context.Background())
+	hosts = status.Newest(stored, known)
+	for n := range hosts {
+		if w.guards.noOverdue {
+			hosts[n].Updated = view.Now
+		}
+	}
+	return hosts, status.Summary(hosts, status.Pace{}, view)
+}
+
+// missedByUser reports whether an instance is down that its user expects to run, and that is nova-evac's business.
+func (w *world) missedByUser(i novasim.InstanceState) bool {
+	ran := i.VMState == "active" || i.VMState == "error" && !strings.HasPrefix(i.Name, shut) || i.CrashStopped && !w.stoppedForGood(i)
+	if !ran || i.Deleted || i.Condition == "running" || i.Condition == "astray" || w.cold(i) {
+		return false
+	}
+	w.mu.Lock()
+	ours := !w.fenced[i.Host].IsZero() && !w.forgotten[i.Host]
+	w.mu.Unlock()
+	return ours && !w.around.asked(i.ID) && !w.stranded(i) && !w.lostByLimit(i.ID)
+}
