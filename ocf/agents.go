@@ -87,7 +87,7 @@ var (
 
 // PatienceTime is the one parameter that only Patience has.
 var PatienceTime = config.Parameter{
-	Name: "patience", Kind: config.Seconds, Default: "90", Value: "seconds",
+	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Value: "seconds",
 	Short: "how long hosts are asked that fell silent together",
 	Long: "How many seconds hosts are asked that fell silent together, before their power is cut. A switch has to " +
 		"reboot in that time. Meanwhile the cluster recovers nothing else. pcmk_off_timeout has to be 30 s longer, " +

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,7 +23,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
@@ -214,7 +214,7 @@ func (a *ResourceAgent) sources() config.Sources {
 func (a *ResourceAgent) validate() (config.Config, error) {
 	from := a.sources()
 	cfg, warnings, err := config.Load(from)
-	for _, w := range append(warnings, agents.Unknown(from.Given)...) {
+	for _, w := range slices.Concat(warnings, cfg.FileWarnings(), agents.Unknown(from.Given)) {
 		fmt.Fprintf(a.Stderr, "WARNING: %s\n", w)
 	}
 	if err = errors.Join(err, cfg.Validate()); err != nil {
@@ -228,12 +228,11 @@ func (a *ResourceAgent) validate() (config.Config, error) {
 	if err := a.foreign(); err != nil {
 		return cfg, failed(ErrPerm, "state_dir: %w", err)
 	}
-	for name, command := range map[string]pacemaker.Line{
-		"before_evacuation": cfg.BeforeEvacuation, "after_evacuation": cfg.AfterEvacuation,
-	} {
-		if err := command.Check(); err != nil {
-			return cfg, notValid(safefile.Errorf("%s: %w", name, err))
-		}
+	if info, err := os.Stat(a.logFile()); err == nil && info.IsDir() {
+		return cfg, failed(ErrPerm, "log_file: %s is a directory: name a file", a.logFile())
+	}
+	if err := cfg.CheckCommands(); err != nil {
+		return cfg, notValid(err)
 	}
 	return cfg, nil
 }

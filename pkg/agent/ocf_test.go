@@ -580,3 +580,16 @@ func TestTheTimeoutOfAnActionComesFromPacemaker(t *testing.T) {
 		}
 	}
 }
+
+func TestStartWarnsButRuns(t *testing.T) {
+	i := newInstance(t, "good")
+	i.env["OCF_RESKEY_max_in_flight"] = "999999999"
+	i.env["OCF_RESKEY_webhook"] = "http://127.0.0.1/hook"
+	i.env["OCF_RESKEY_webhook_secret_file"] = filepath.Join(t.TempDir(), "missing")
+	for _, action := range []string{"validate-all", "start"} {
+		i.does(action, Success)
+		i.says("WARNING: max_in_flight is 999999999, above its limit: 4096 is used")
+		i.says("WARNING: webhook_secret_file: open ")
+	}
+	i.does("stop", Success)
+}

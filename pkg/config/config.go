@@ -167,6 +167,9 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 		}
 		bad := p.fill(text)
 		if bad == nil {
+			if warning := p.LimitWarning(text); warning != "" {
+				warnings = append(warnings, warning)
+			}
 			continue
 		}
 		_ = p.fill(p.Default)    // a test reads every default

@@ -32,6 +32,9 @@ func markdown() [][]string {
 			or = p.Otherwise
 		}
 		about := whose(p) + p.Long
+		if limit := p.Limit(); limit != "" {
+			about += " At most `" + limit + "`."
+		}
 		if p.Reloadable {
 			about += " A supervisor takes it while it runs."
 		}

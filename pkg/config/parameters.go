@@ -54,8 +54,12 @@ type Parameter struct {
 	// Kind is how its text is read. Values are the words that OneOf and SomeOf take.
 	Kind   Kind
 	Values []string
-	// Most is the highest that a Number may be, 0 for no bound.
-	Most int
+	// Max is the upper limit of a Number, and MaxDuration that of Seconds. A higher value is lowered to the limit
+	// with a warning: operators write 999999999 for "unlimited", and earlier versions accepted that.
+	Max         int
+	MaxDuration time.Duration
+	// StrictMax makes a Number above Max an error instead.
+	StrictMax bool
 	// Default is the text that counts if none is given. If Default is empty, Otherwise tells people what happens then.
 	Default, Otherwise string
 	// Required and Unique are attributes of the agents' metadata.
@@ -73,6 +77,19 @@ type Parameter struct {
 	// types. If into is nil, the agents and commands that offer the parameter read it themselves.
 	into any
 }
+
+// Upper limits of parameters. They are far above any useful value. They keep allocations small, and sums and
+// products from overflowing.
+const (
+	// maxPerHost is more instances than a host runs. Each evacuation allocates a buffer of max_in_flight replies.
+	maxPerHost = 4096
+	// maxCount limits other counts, of instances, hosts or fencings.
+	maxCount = 1_000_000
+	// MaxTimeout limits the time for one request, command or fencing action.
+	MaxTimeout = 24 * time.Hour
+	// maxDelay limits delays and periods, for which a year is as good as "never".
+	maxDelay = 365 * 24 * time.Hour
+)
 
 // parameters is the table for all code that only reads about parameters, and fills no Config.
 var parameters = table(new(Config))
@@ -233,7 +250,7 @@ func table(c *Config) []Parameter {
 			Long:  "The DNS domain of the compute hosts' names in Nova, where the cluster uses short ones.",
 		},
 		{
-			Name: "api_timeout", Group: Login, Kind: Seconds,
+			Name: "api_timeout", Group: Login, Kind: Seconds, MaxDuration: MaxTimeout,
 			Default: strconv.Itoa(int(nova.DefaultTimeout / time.Second)), Value: "seconds", into: &c.Nova.Timeout,
 			Short: "seconds for one request to Nova",
 			Long: "How many seconds one request to Nova may take, and how long one without an answer may still take " +
@@ -252,19 +269,19 @@ func table(c *Config) []Parameter {
 			Long:  "Whether to log debug lines, for developers.",
 		},
 		{
-			Name: "max_in_flight", Group: Planning, Kind: Number, Default: "16", Value: "number",
+			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Value: "number",
 			into:  &c.Supervisor.Policy.MaxInFlight,
 			Short: "instances under way at once, of one host",
 			Long:  "How many instances of one host are evacuated at once.",
 		},
 		{
-			Name: "max_in_flight_total", Group: Planning, Kind: Number, Default: "256", Value: "number",
+			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256", Value: "number",
 			into:  &c.Supervisor.Policy.Total,
 			Short: "instances under way at once, of all dead hosts together",
 			Long:  "How many instances of all dead hosts together are evacuated at once.",
 		},
 		{
-			Name: "max_per_destination", Group: Planning, Kind: Number, Default: "10", Value: "number",
+			Name: "max_per_destination", Group: Planning, Kind: Number, Max: maxPerHost, Default: "10", Value: "number",
 			into:  &c.Supervisor.Policy.PerDestination,
 			Short: "instances under way at once, for each host that receives them",
 			Long: "How many instances are evacuated at once for each host that takes instances, on average: Nova's " +
@@ -302,7 +319,7 @@ func table(c *Config) []Parameter {
 				"next one when its instances are back.",
 		},
 		{
-			Name: "tier_delay", Group: Planning, Kind: Seconds, Default: "0", Value: "seconds",
+			Name: "tier_delay", Group: Planning, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.Policy.TierDelay,
 			Short: "seconds between two tiers",
 			Long: "How many seconds after the last instance of a tier is back the next tier begins, at the earliest: " +
@@ -318,27 +335,27 @@ func table(c *Config) []Parameter {
 				"leave, and it runs again, with its disk, when its host is back.",
 		},
 		{
-			Name: "storm_share", Group: Supervision, Kind: Number, Most: 100, Default: "50", Value: "percent",
+			Name: "storm_share", Group: Supervision, Kind: Number, Max: 100, StrictMax: true, Default: "50", Value: "percent",
 			into:  &c.Supervisor.Guard.Share,
 			Short: "percent of hosts that may be down",
 			Long: "When more of the compute hosts than this many percent are down, no new evacuation begins until " +
 				"fewer are: most likely it is not the hosts that are broken. 100 is no bound.",
 		},
 		{
-			Name: "storm_hosts", Group: Supervision, Kind: Number, Otherwise: "no bound", Value: "number",
+			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no bound", Value: "number",
 			into:  &c.Supervisor.Guard.Hosts,
 			Short: "number of hosts that may be down",
 			Long:  "As storm_share, as a number of hosts. Empty is no bound.",
 		},
 		{
-			Name: "storm_delay", Group: Supervision, Kind: Seconds, Default: "0", Value: "seconds",
+			Name: "storm_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.Guard.Cooldown,
 			Short: "seconds between a storm and the next evacuation",
 			Long: "For how many seconds after too many hosts were down no evacuation begins: time for hosts that " +
 				"have their power back to boot.",
 		},
 		{
-			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, Default: "0", Value: "seconds",
+			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.EvacuateDelay,
 			Short: "seconds between a fencing and its evacuation",
 			Long: "How many seconds after its fencing a host's evacuation begins, at the earliest: time for a " +
@@ -359,7 +376,7 @@ func table(c *Config) []Parameter {
 				"If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as empty.",
 		},
 		{
-			Name: "command_timeout", Group: Evacuation, Kind: Seconds, Default: "60", Value: "seconds",
+			Name: "command_timeout", Group: Evacuation, Kind: Seconds, MaxDuration: MaxTimeout, Default: "60", Value: "seconds",
 			into:  &c.CommandTimeout,
 			Short: "seconds that such a command may take",
 			Long: "How many seconds before_evacuation and after_evacuation may take. Then they are killed, and tried " +
@@ -372,20 +389,20 @@ func table(c *Config) []Parameter {
 				"being enabled in Nova by itself.",
 		},
 		{
-			Name: "flapping", Group: Supervision, Kind: Number, Otherwise: "no bound", Value: "number",
+			Name: "flapping", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no bound", Value: "number",
 			into:  &c.Supervisor.Flapping.Fencings,
 			Short: "fencings after which a host is put back into service by hand only",
 			Long: "A host that was fenced so many times within flapping_time is evacuated, and then waits for " +
 				"'nova-evac admit'. Empty is no bound.",
 		},
 		{
-			Name: "flapping_time", Group: Supervision, Kind: Seconds, Default: "24h", Value: "seconds",
+			Name: "flapping_time", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "24h", Value: "seconds",
 			into:  &c.Supervisor.Flapping.Within,
 			Short: "the time for flapping",
 			Long:  "The time within which flapping counts the fencings of a host.",
 		},
 		{
-			Name: "healthy_delay", Group: Supervision, Kind: Seconds, Default: "0", Value: "seconds",
+			Name: "healthy_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.HealthyDelay,
 			Short: "seconds for which a host has to be well before it is back in service",
 			Long: "How many seconds a host that is back has to be ready without a break, in the cluster and in Nova, " +
@@ -448,13 +465,13 @@ func table(c *Config) []Parameter {
 			Long:  "The file that the supervisor logs to, besides syslog.",
 		},
 		{
-			Name: "nova_timeout", Group: Hook, Kind: Seconds, Default: "5", Value: "seconds",
+			Name: "nova_timeout", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "5", Value: "seconds",
 			Short: "seconds that off may take in Nova",
 			Long: "How many seconds off may take to tell Nova. The record is written first, and is enough: Nova " +
 				"being away never makes off fail.",
 		},
 		{
-			Name: "on_wait", Group: Hook, Kind: Seconds, Default: "0", Value: "seconds",
+			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Value: "seconds",
 			Short: "seconds that on waits for the instances to leave",
 			Long: "How many seconds on waits until nothing is left to evacuate. It holds up the whole cluster's next " +
 				"transition for that long.",

@@ -88,7 +88,7 @@ func TestEveryFieldOfAConfigIsFilledByOneParameter(t *testing.T) {
 	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping, policy, &policy.Rules} {
 		for field, at := range reflect.ValueOf(of).Elem().Fields() {
 			// These are the program's own, or follow from others.
-			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Policy", "Choice", "KeepOff", "APITime", "RetryMin", "RetryMax",
+			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Policy", "Rules", "KeepOff", "APITimeout", "RetryMin", "RetryMax",
 				"UserAgent", "Dial", "Observe", "Log", "Renew"}
 			if filled[at.Addr().Interface()] == "" && !slices.Contains(own, field.Name) {
 				t.Errorf("no parameter fills %s", field.Name)

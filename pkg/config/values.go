@@ -32,7 +32,8 @@ const (
 )
 
 // Duration reads the text of a parameter that is a time: a number of seconds ("60", "0.5") or a number with a unit
-// ("60s", "2m"); empty is the default. The error names the parameter. It panics if there is no such parameter.
+// ("60s", "2m"); empty is the default. The result is at most the parameter's MaxDuration. The error names the
+// parameter. It panics if there is no such parameter.
 func Duration(name, text string) (time.Duration, error) { return lookup(name).Duration(text) }
 
 // Duration reads such a text for any parameter, even for one that is not in the table.
@@ -116,10 +117,10 @@ func (p Parameter) number(text string) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	switch {
-	case err == nil && n >= 1 && (p.Most == 0 || n <= p.Most):
-		return n, nil
-	case p.Most > 0:
-		return 0, fmt.Errorf("%s is %q: give a whole number from 1 to %d", p.Name, text, p.Most)
+	case err == nil && n >= 1 && (n <= p.Max || !p.StrictMax):
+		return min(n, p.Max), nil
+	case p.StrictMax:
+		return 0, fmt.Errorf("%s is %q: give a whole number from 1 to %d", p.Name, text, p.Max)
 	}
 	return 0, fmt.Errorf("%s is %q: give a whole number from 1 up", p.Name, text)
 }
@@ -129,15 +130,41 @@ func (p Parameter) duration(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		d, err = time.ParseDuration(text + "s")
-	}
+	d, err := parseDuration(text)
 	if err != nil || d <= 0 && text != p.Default {
 		return 0, fmt.Errorf("%s is %q: give a time above zero in seconds, like 60, or with a unit, like 60s or 2m",
 			p.Name, text)
 	}
-	return d, nil
+	return min(d, p.MaxDuration), nil
+}
+
+func parseDuration(text string) (time.Duration, error) {
+	if d, err := time.ParseDuration(text); err == nil {
+		return d, nil
+	}
+	return time.ParseDuration(text + "s")
+}
+
+// Limit returns the upper limit of a Number or of Seconds, as an operator would write it. For other kinds it is empty.
+func (p Parameter) Limit() string {
+	switch p.Kind {
+	case Number:
+		return strconv.Itoa(p.Max)
+	case Seconds:
+		return fmt.Sprintf("%.0fh", p.MaxDuration.Hours())
+	}
+	return ""
+}
+
+// LimitWarning returns a warning if the value in text is lowered to the parameter's limit, and "" otherwise.
+func (p Parameter) LimitWarning(text string) string {
+	text = strings.TrimSpace(text)
+	n, notNumber := strconv.Atoi(text)
+	d, _ := parseDuration(text)
+	if p.Kind == Number && !p.StrictMax && notNumber == nil && n > p.Max || p.Kind == Seconds && d > p.MaxDuration {
+		return fmt.Sprintf("%s is %s, above its limit: %s is used", p.Name, text, p.Limit())
+	}
+	return ""
 }
 
 func (p Parameter) oneOf(text string) (string, error) {

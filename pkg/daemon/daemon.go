@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -88,6 +89,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	if inCluster {
 		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }) })
 	}
+	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
 	if events.webhook != nil {
 		go events.webhook.Run(ctx)
 	}
@@ -112,6 +114,23 @@ func (d Daemon) Run(ctx context.Context) error {
 	}
 	group.Go(func() error { return d.serveControl(ctx, s) })
 	return group.Wait()
+}
+
+// preflight logs the problems of the configuration that would otherwise show only when a host dies.
+func (d Daemon) preflight(ctx context.Context) {
+	log := d.Supervisor.Log
+	for _, warning := range d.Config.FileWarnings() {
+		log.Warn(warning)
+	}
+	if err := d.Config.CheckCommands(); err != nil {
+		log.Warnf("%v; evacuations will wait until the command can be run", err)
+	}
+	if reserve := d.Config.Supervisor.Reserve; reserve != "" {
+		aggregates, err := d.Nova.Aggregates(ctx) // warmUp logs a cloud that is unreachable
+		if err == nil && !slices.ContainsFunc(aggregates, func(a nova.Aggregate) bool { return a.Name == reserve }) {
+			log.Warnf("reserve: Nova has no host aggregate %s, so there are no reserved hosts", reserve)
+		}
+	}
 }
 
 // forwardNotices passes the notices of Pacemaker's alerts and of the fence hook to the supervisor until ctx ends.

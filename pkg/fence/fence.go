@@ -158,6 +158,9 @@ func (c *call) read() (err error) {
 		if text == "0" {
 			text = "" // the default
 		}
+		if warning := config.Offered(name)[0].LimitWarning(text); warning != "" {
+			c.warn("%s", warning)
+		}
 		if *into, err = config.Duration(name, text); err != nil {
 			if c.action != "off" && c.action != "reboot" {
 				return err

@@ -54,6 +54,9 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 		return code
 	}
 	limit, wrong := agents.PatienceTime.Duration(r.raw[agents.PatienceTime.Name])
+	if warning := agents.PatienceTime.LimitWarning(r.raw[agents.PatienceTime.Name]); warning != "" {
+		p.warn("%s", warning)
+	}
 	switch action := r.action; {
 	case action == "off", action == "reboot":
 		node := cmp.Or(r.raw["nodename"], r.given["plug"])

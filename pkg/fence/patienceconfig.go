@@ -20,7 +20,7 @@ const (
 // PatienceOf gives how long a fence_nova_patience device asks hosts.
 func PatienceOf(device cibconfig.Primitive) time.Duration {
 	if d, known := cibconfig.Duration(device.Parameters[agents.PatienceTime.Name]); known && d > 0 {
-		return d
+		return min(d, agents.PatienceTime.MaxDuration)
 	}
 	return DefaultPatience
 }

@@ -1,0 +1,47 @@
+package config
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/safefile"
+)
+
+// CheckCommands returns an error if this machine cannot run before_evacuation or after_evacuation. No host is
+// evacuated, or powered on, until its command succeeds. The error is a safefile.Error.
+func (c Config) CheckCommands() error {
+	var problems []error
+	if err := c.BeforeEvacuation.Check(); err != nil {
+		problems = append(problems, safefile.Errorf("before_evacuation: %w", err))
+	}
+	if err := c.AfterEvacuation.Check(); err != nil {
+		problems = append(problems, safefile.Errorf("after_evacuation: %w", err))
+	}
+	return errors.Join(problems...)
+}
+
+// FileWarnings checks the files that a supervisor opens only when it needs them, and returns a line for each problem.
+// None of them is a reason to refuse the start: the file may be installed later, and a lost notification must not
+// cost an evacuation. Load and Validate check the files that a login needs.
+func (c Config) FileWarnings() (warnings []string) {
+	switch {
+	case c.WebhookSecretFile == "":
+	case c.Webhook == "":
+		warnings = append(warnings, "webhook_secret_file has no effect without webhook")
+	default:
+		if _, warning, err := ReadSecret("webhook_secret_file", c.WebhookSecretFile); err != nil {
+			warnings = append(warnings,
+				err.Error()+"; hosts are evacuated, but no event is sent to the webhook until the file can be read")
+		} else if warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	if filepath.IsAbs(c.Records) { // a relative path depends on the supervisor's working directory
+		if _, err := (cib.File{Path: c.Records}).Query(context.Background()); err != nil {
+			warnings = append(warnings, "records: "+err.Error())
+		}
+	}
+	return warnings
+}
