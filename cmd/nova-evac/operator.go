@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -187,12 +188,15 @@ func findHost(c *cli.Context, name string) (foundHost, error) {
 	return h, err
 }
 
+// maxAnswer limits the line that confirm reads, in bytes.
+const maxAnswer = 4096
+
 func confirm(c *cli.Context) error {
 	if c.Bool("yes") {
 		return nil
 	}
 	fmt.Fprint(c.App.Writer, "Go on? [y/N] ")
-	answer, err := bufio.NewReader(stdin(c.Context)).ReadString('\n')
+	answer, err := bufio.NewReader(io.LimitReader(stdin(c.Context), maxAnswer)).ReadString('\n')
 	if errors.Is(err, errInterrupted) {
 		fmt.Fprintln(c.App.Writer)
 		return &exit{exitNotYet, fmt.Errorf("%w; left as it was", err)}

@@ -342,7 +342,7 @@ func (s Sources) Encode(w io.Writer) error {
 
 // DecodeSources reads Sources that Encode wrote.
 func DecodeSources(r io.Reader) (s Sources, err error) {
-	if err := json.NewDecoder(r).Decode(&s); err != nil {
+	if err := json.NewDecoder(io.LimitReader(r, safefile.Most)).Decode(&s); err != nil {
 		return s, fmt.Errorf("take over the configuration: %w", err)
 	}
 	return s, nil

@@ -27,6 +27,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
 // Nova is the part of Nova's API that the hook uses. *nova.Client implements it.
@@ -451,9 +452,25 @@ func printedBy(command string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.WaitDelay = time.Second // a child of the command may hold the pipe open
-	out, err := cmd.Output()
-	if err != nil {
-		return "", err
+	var out limitedBuffer
+	cmd.Stdout = &out
+	if err := cmd.Run(); err != nil || out.err != nil {
+		return "", cmp.Or(out.err, err)
 	}
-	return strings.TrimRight(string(out), "\r\n"), nil
+	return strings.TrimRight(string(out.text), "\r\n"), nil
+}
+
+// limitedBuffer collects up to safefile.Most bytes. A write beyond that fails, and sets err.
+type limitedBuffer struct {
+	text []byte
+	err  error
+}
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if len(b.text)+len(p) > safefile.Most {
+		b.err = fmt.Errorf("its output is longer than %d MiB", safefile.Most>>20)
+		return 0, b.err
+	}
+	b.text = append(b.text, p...)
+	return len(p), nil
 }

@@ -11,6 +11,7 @@ import (
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
 // Exit codes of the fence-agents API (fence-agents, doc/FenceAgentAPI.md).
@@ -160,7 +161,8 @@ func (p Protocol) options() []option {
 // Pacemaker adds names of its own.
 func fromStdin(r io.Reader) (map[string]string, error) {
 	given := map[string]string{}
-	lines := bufio.NewScanner(r)
+	limited := &io.LimitedReader{R: r, N: safefile.Most + 1}
+	lines := bufio.NewScanner(limited)
 	for lines.Scan() {
 		line := strings.TrimSpace(lines.Text())
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -175,6 +177,9 @@ func fromStdin(r io.Reader) (map[string]string, error) {
 	}
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("read the parameters from standard input: %w", err)
+	}
+	if limited.N == 0 {
+		return nil, fmt.Errorf("standard input is longer than %d MiB", safefile.Most>>20)
 	}
 	return given, nil
 }

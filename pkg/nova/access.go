@@ -87,20 +87,22 @@ func newAccess(o Options, identity string) (*access, error) {
 		MaxIdleConnsPerHost: 64,
 		// Apache and others close an idle connection after 5 s by default. A request that is sent at that moment gets
 		// no answer, so this client closes the connection earlier.
-		IdleConnTimeout: 3 * time.Second,
-		Protocols:       protocols,
+		IdleConnTimeout:        3 * time.Second,
+		Protocols:              protocols,
+		MaxResponseHeaderBytes: maxResponseHeader,
 	}
 	single := kept.Clone()
 	single.DisableKeepAlives = true
-	a.http = &http.Client{CheckRedirect: sameHost, Transport: bounded{kept, o.Observe}}
-	a.logins = &http.Client{CheckRedirect: sameHost, Transport: bounded{single, o.Observe}}
+	a.http = &http.Client{CheckRedirect: sameHost, Transport: bounded{kept, mostOfAnswer, o.Observe}}
+	a.logins = &http.Client{CheckRedirect: sameHost, Transport: bounded{single, maxLoginResponse, o.Observe}}
 	return a, nil
 }
 
-// bounded is a transport that reads no more than mostOfAnswer of an answer, after decompression. It calls observe after
-// each request, unless observe is nil.
+// bounded is a transport that reads at most limit bytes of a response, after decompression, and maxErrorResponse of an
+// error. It calls observe after each request, unless observe is nil.
 type bounded struct {
 	*http.Transport
+	limit   int
 	observe func(method string, code int, took time.Duration)
 }
 
@@ -110,7 +112,11 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := b.Transport.RoundTrip(r)
 	if err == nil {
 		code = resp.StatusCode
-		resp.Body = http.MaxBytesReader(nil, resp.Body, int64(mostOfAnswer))
+		limit := b.limit
+		if code >= http.StatusMultipleChoices {
+			limit = maxErrorResponse
+		}
+		resp.Body = http.MaxBytesReader(nil, resp.Body, int64(limit))
 	}
 	if b.observe != nil {
 		b.observe(r.Method, code, time.Since(began))

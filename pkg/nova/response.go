@@ -19,6 +19,17 @@ import (
 var mostOfAnswer = 32 << 20
 
 const (
+	// maxLoginResponse limits Keystone's response to a login, in bytes. Its catalogue takes about 250 bytes for each
+	// endpoint.
+	maxLoginResponse = 4 << 20
+	// maxErrorResponse limits the body of an error, of which only a message is used. Hundreds of requests may fail
+	// at the same time.
+	maxErrorResponse = 256 << 10
+	// maxResponseHeader limits the header of a response. Keystone's has the token, of a few kilobytes at most.
+	maxResponseHeader = 256 << 10
+)
+
+const (
 	// pageSize is how many rows of a list one request asks for. It is Nova's default max_limit. Nova sends fewer if an
 	// operator has lowered max_limit.
 	pageSize = "1000"

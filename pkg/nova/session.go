@@ -45,6 +45,9 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 		message, _ := verdict(refused.Actual, refused.ResponseHeader, refused.Body)
 		message = c.noteQuiet(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
 		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
+	case isTooLong(token.Err):
+		message := fmt.Sprintf("Keystone's answer has more than %d MB", maxLoginResponse>>20)
+		return nil, &Error{Op: op, Kind: ErrNotSent, Message: message}
 	case token.Err != nil:
 		message := c.transportMessage(context.Background(), token.Err)
 		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}).via(c.identity, nil)

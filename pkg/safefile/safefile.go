@@ -155,6 +155,10 @@ func ReadOurs(path string) ([]byte, error) {
 	return ReadOwned(path)
 }
 
+// maxOwned is the largest file that ReadOwned accepts. It is above Most because the file that undoes a setup grows
+// with the cluster, by some kilobytes for each host.
+const maxOwned = 32 << 20
+
 // ReadOwned reads a regular file that belongs to root or to this process's user, and that nobody else
 // may write to. A user who can change its directory can still put an older such file in its place.
 func ReadOwned(path string) ([]byte, error) {
@@ -170,5 +174,8 @@ func ReadOwned(path string) ([]byte, error) {
 	if at.Mode&unix.S_IFMT != unix.S_IFREG || !owned(at) || at.Mode&0o022 != 0 {
 		return nil, fmt.Errorf("%s: %w; use one that is yours, and that others may not write to", path, ErrNotOurs)
 	}
-	return io.ReadAll(file)
+	if at.Size > maxOwned {
+		return nil, fmt.Errorf("%s is longer than %d MiB", path, maxOwned>>20)
+	}
+	return io.ReadAll(io.LimitReader(file, maxOwned)) // it may grow meanwhile
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -188,5 +189,15 @@ func TestManyMayMakeADirectoryAtOnce(t *testing.T) {
 			})
 		}
 		makers.Wait()
+	}
+}
+
+func TestReadOwnedRefusesAHugeFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "huge")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxOwned+1)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadOwned(path); err == nil || !strings.Contains(err.Error(), "longer than 32 MiB") {
+		t.Error(err)
 	}
 }

@@ -1,0 +1,20 @@
+package fence
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/safefile"
+)
+
+func TestLimitOfStandardInput(t *testing.T) {
+	if _, err := fromStdin(strings.NewReader(strings.Repeat("name=value\n", safefile.Most/10))); err == nil {
+		t.Error("it was accepted")
+	}
+}
+
+func TestLimitOfAPasswordScript(t *testing.T) {
+	if _, err := printedBy("yes"); err == nil || !strings.Contains(err.Error(), "longer than 4 MiB") {
+		t.Error(err)
+	}
+}
