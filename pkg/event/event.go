@@ -7,6 +7,7 @@ package event
 import (
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -97,6 +98,10 @@ type Event struct {
 	InstanceName string `json:"name,omitempty"`
 	Dest         string `json:"dest,omitempty"`
 
+	// Reason classifies the event: what the host or the instance is waiting for. Earlier versions wrote none.
+	Reason record.Reason `json:"reason,omitempty"`
+	// Cause refines Reason for an instance. Its values are not stable: they only show which instances share a cause.
+	Cause evacuate.Reason `json:"cause,omitempty"`
 	// Why explains the event to an operator. It is for display only.
 	Why string `json:"why,omitempty"`
 	// Lost is how many events were dropped, for the event Lost.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -27,8 +28,10 @@ type Notification struct {
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"instance_name,omitempty"`
 	// Owner is the controller that evacuates the host now.
-	Owner  string `json:"owner,omitempty"`
-	Reason string `json:"reason,omitempty"`
+	Owner string `json:"owner,omitempty"`
+	// Reason is for people, and ReasonCode for programs.
+	Reason     string        `json:"reason,omitempty"`
+	ReasonCode record.Reason `json:"reason_code,omitempty"`
 	// Done and Total count the instances of the host.
 	Done  int `json:"done"`
 	Total int `json:"total"`
@@ -75,7 +78,7 @@ const maxClockSkew = 10 * time.Minute
 func notificationOf(e Event) (n Notification, wanted bool) {
 	n = Notification{
 		Name: e.Name, Time: e.Time, Host: e.Host, Node: e.Node, Generation: e.Gen, By: e.Machine,
-		Done: e.Done, Total: e.Total, Reason: e.Why,
+		Done: e.Done, Total: e.Total, Reason: e.Why, ReasonCode: e.Reason,
 	}
 	discriminator := "" // separates events of one name within a fencing; equal on all controllers
 	switch e.Name {
@@ -130,7 +133,7 @@ func (n Notification) text() string {
 		return n.Owner + " evacuates " + n.Host + " now, because " + n.Reason + "."
 	case Failed:
 		what = fmt.Sprintf("Instance %s of %s could not be evacuated. nova-evac tries again.",
-			cmp.Or(n.InstanceName, n.Instance), n.Host)
+			record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
 	case Evacuated:
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
 	case Unfenced, Unprotected:

@@ -91,8 +91,9 @@ func recordChanges(before, now record.Record) []Event {
 		before = record.Record{Phase: record.Fenced, Owner: before.Owner, Claim: before.Claim}
 	}
 	switch {
-	case isHeld(now) && (!isHeld(before) || now.Hold != before.Hold):
-		events = append(events, Event{Name: Held, Claim: now.Claim, Hold: now.Hold, Why: now.Status.String()})
+	case isHeld(now) && (!isHeld(before) || holdChanged(before, now)):
+		hold, _ := HoldOf(now)
+		events = append(events, hold)
 	case isHeld(before) && !isHeld(now) && now.Unfinished():
 		events = append(events, Event{Name: Resumed, Claim: before.Claim})
 	}
@@ -105,11 +106,29 @@ func recordChanges(before, now record.Record) []Event {
 	switch {
 	case now.Phase == before.Phase:
 	case now.Phase == record.Evacuated:
-		events = append(events, Event{Name: Evacuated, Why: now.Status.String()})
+		events = append(events, Event{Name: Evacuated, Reason: now.Status.Reason, Why: now.Status.String()})
 	case now.Phase == record.Returning:
 		events = append(events, Event{Name: Returning})
 	}
 	return events
+}
+
+// holdChanged reports whether a held host is now held for another reason. The guard holds hosts for several, such as a
+// storm and maintenance. A text that an earlier version has written in between is no change.
+func holdChanged(before, now record.Record) bool {
+	from, to := before.Status.Reason, now.Status.Reason
+	return now.Hold != before.Hold ||
+		now.Hold == record.HeldByGuard && from != to && from != record.ReasonUnknown && to != record.ReasonUnknown
+}
+
+// HoldOf returns the event Held for a record, without its time and host. It returns false if the host is not held.
+func HoldOf(r record.Record) (Event, bool) {
+	e := Event{Name: Held, Claim: r.Claim, Hold: r.Hold, Reason: r.Status.Reason, Why: r.Status.String()}
+	if r.Hold == record.HeldBySource && e.Reason != record.ReasonHostPoweredOn && e.Reason != record.ReasonUnknown {
+		// Such a host keeps an owner, so its status may be about anything else.
+		e.Reason, e.Why = record.ReasonHostPoweredOn, "The host is powered on, and its instances may run there."
+	}
+	return e, isHeld(r)
 }
 
 func sameFencing(a, b record.Record) bool { return a.Host == b.Host && a.ID == b.ID && a.Gen == b.Gen }
@@ -133,10 +152,13 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	for _, i := range p.Instances {
 		previous := h.instances[i.ID]
 		current := instanceState{Event{
-			Name: eventOfState[i.State], Instance: i.ID, InstanceName: i.Name, Dest: i.Dest, Why: p.Why[i.ID].Problem,
+			Name: eventOfState[i.State], Instance: i.ID, InstanceName: i.Name, Dest: i.Dest,
+			Reason: p.Why[i.ID].Reason, Why: p.Why[i.ID].Problem,
 		}, previous.sent}
 		if current.Name == Sent {
 			current.Dest = cmp.Or(current.Dest, previous.Dest)
+		} else {
+			current.Cause = i.Reason
 		}
 		if current.Name != "" && current.Event != previous.Event {
 			if current.Name == Sent {
@@ -171,14 +193,14 @@ func (o *Observer) Unfenced(h status.Host, preexisting bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := record.Record{Host: h.Host, Node: h.Node, Counts: h.Counts}
-	o.emit(r, Event{Name: Unfenced, Preexisting: preexisting, Since: h.Since, Why: h.WaitingFor})
+	o.emit(r, Event{Name: Unfenced, Preexisting: preexisting, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
 }
 
 // Unprotected emits an event for a host that the cluster's configuration would not evacuate.
 func (o *Observer) Unprotected(h status.Host) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Why: h.WaitingFor})
+	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
 }
 
 // emit adds the time and the host's fields to an event, and passes it to the sinks.

@@ -170,3 +170,28 @@ func TestAnEventSaysHowLongItTook(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldCarriesItsReason(t *testing.T) {
+	var got []record.Reason
+	o := Observer{Now: time.Now, Sinks: []func(Event){func(e Event) {
+		if n, _ := notificationOf(e); e.Name == Held && n.ReasonCode == e.Reason {
+			got = append(got, e.Reason)
+		}
+	}}}
+	because := func(reason record.Reason, text string) record.Status {
+		return record.Join(record.NoActionNeeded(reason, text, ""))
+	}
+	r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0})
+	for _, held := range []record.Record{
+		r.Held(record.HeldByGuard, because(record.ReasonStorm, "3 hosts are down."), t0),
+		r.Held(record.HeldByGuard, because(record.ReasonStorm, "4 hosts are down."), t0),
+		r.Held(record.HeldByGuard, because(record.ReasonMaintenance, "New PSU."), t0),
+		r.Held(record.HeldByGuard, record.LegacyStatus("New PSU."), t0),
+		r.Held(record.HeldBySource, record.AwaitingOwner, t0),
+	} {
+		o.OnRecords([]cib.Stored{{Record: held}})
+	}
+	if fmt.Sprint(got) != "[storm maintenance host_powered_on]" {
+		t.Error(got)
+	}
+}

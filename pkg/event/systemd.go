@@ -37,7 +37,7 @@ func ToSystemd(n Notification) error {
 	}
 	for name, value := range map[string]string{
 		"NOVA_EVAC_NODE": n.Node, "NOVA_EVAC_INSTANCE": n.Instance,
-		"NOVA_EVAC_OWNER": n.Owner, "NOVA_EVAC_REASON": n.Reason,
+		"NOVA_EVAC_OWNER": n.Owner, "NOVA_EVAC_REASON": n.Reason, "NOVA_EVAC_REASON_CODE": string(n.ReasonCode),
 	} {
 		if value != "" {
 			fields[name] = value

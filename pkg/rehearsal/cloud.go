@@ -73,7 +73,7 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 			if server.Partial {
 				continue
 			}
-			server.Host, server.TaskState, server.Fault = h.Host, "", ""
+			server.Host, server.TaskState, server.Fault, server.FaultDetail = h.Host, "", "", ""
 			server.Name, server.Updated = cmp.Or(server.Name, server.ID), c.stamp()
 			i := &instance{Server: server, stopped: server.VMState == "stopped"}
 			c.instances[i.ID], h.instances, h.allocated = i, append(h.instances, i), append(h.allocated, i.ID)

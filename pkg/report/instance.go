@@ -37,6 +37,10 @@ func (b *builder) instance(id string) Instance {
 	}
 	var last Attempt
 	if n := len(i.Attempts); n > 0 {
+		// An action has only the class of a foreign exception. The fault has the cause, while the instance is in error.
+		if a := &i.Attempts[n-1]; a.Result == AttemptFailed && a.Why == server.Fault {
+			a.Why = server.FaultCause()
+		}
 		last = i.Attempts[n-1]
 	}
 	switch {
@@ -52,7 +56,7 @@ func (b *builder) instance(id string) Instance {
 		if r := b.recoveryOf(server); b.hostReturned() && !r.down {
 			i.State, i.On, i.Since, i.Stopped = Returned, b.Service.Host, r.restarted, r.wasStopped
 		}
-	case len(i.Attempts) > 0:
+	case len(i.Attempts) > 0, b.refused(id):
 		i.State = Failed
 	default:
 		i.State = Waiting
@@ -64,25 +68,33 @@ func (b *builder) instance(id string) Instance {
 		i.Downtime = Seconds(max(i.Since.Sub(b.fenced), 0))
 	}
 	if i.State != Back && i.State != Deleted && i.State != Rebuilding {
-		i.Why = b.explain(i, last, server)
+		i.Why, i.cause = b.explain(i, last, server)
 	}
 	return i
 }
 
-// explain returns why an instance was not evacuated, or "" if that is unknown. Nova's explanation takes precedence over
-// the journal's, so that it is the same on every controller.
-func (b *builder) explain(i Instance, last Attempt, server nova.Server) string {
+// refused reports whether the record notes that Nova refused the instance's last request.
+func (b *builder) refused(id string) bool {
+	return b.Fencing.Record != nil && b.Fencing.Record.Status.Refused(id)
+}
+
+// explain returns why an instance was not evacuated, or "" if that is unknown, and the value for Instance.cause. Nova's
+// explanation takes precedence over the journal's, so that it is the same on every controller.
+func (b *builder) explain(i Instance, last Attempt, server nova.Server) (why, cause string) {
 	switch journal := b.journal[i.ID]; {
 	case last.Why != "":
-		return last.Why
+		why = last.Why
 	case server.Fault != "":
-		return server.Fault
+		why = server.FaultCause()
 	case !server.Evacuable() && !server.Partial && !b.hostReturned():
-		return "Nova does not evacuate an instance that is " + server.VMState
-	case len(journal) > 0:
-		return journal[len(journal)-1].Why
+		why = "Nova does not evacuate an instance that is " + server.VMState
+	case len(journal) > 0 && journal[len(journal)-1].Why != "":
+		e := journal[len(journal)-1]
+		return e.Why, causeOf(e)
+	case b.refused(i.ID):
+		why = "Nova refused the last request to evacuate it"
 	}
-	return ""
+	return why, why
 }
 
 // attempts returns an instance's evacuation attempts, up to the first that succeeded.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -100,9 +101,10 @@ func (r Report) view() pageData {
 			}
 		}
 	}
-	for _, i := range r.Instances {
+	for n, why := range r.explanations() {
+		i := r.Instances[n]
 		one := bar{Name: sanitize(i.Name), ID: sanitize(i.ID), Down: i.downtimeText(), State: i.State.label(), On: sanitize(i.location()),
-			Why: sanitize(i.Why), Tries: len(i.Attempts)}
+			Why: sanitize(why), Tries: len(i.Attempts)}
 		at, kind := r.Fenced, "waiting"
 		for n, a := range i.Attempts {
 			one.Parts = append(one.Parts, between(kind, at, a.Began, kind))
@@ -188,7 +190,7 @@ func (a Attempt) describe() string {
 		what = "on " + a.Dest + ": " + what
 	}
 	if a.Why != "" {
-		what += ", " + a.Why
+		what += ", " + record.Foreign(a.Why)
 	}
 	if a.Request != "" {
 		what += " (" + a.Request + ")"

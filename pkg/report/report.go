@@ -97,7 +97,7 @@ const (
 	Rebuilding InstanceState = "rebuilding"
 	// Waiting: it is on the fenced host, and Nova shows no attempt yet.
 	Waiting InstanceState = "waiting"
-	// Failed: the last attempt has failed.
+	// Failed: the last attempt has failed, or Nova has refused the last request.
 	Failed InstanceState = "failed"
 	// Remains: the evacuation has ended, and the instance is still down on the fenced host.
 	Remains InstanceState = "left"
@@ -125,6 +125,9 @@ type Instance struct {
 	// Why explains why the instance was not evacuated.
 	Why      string    `json:"why,omitempty"`
 	Attempts []Attempt `json:"attempts"`
+
+	// cause is equal for instances whose Why differs only in detail. It is empty if Why is.
+	cause string
 }
 
 // AttemptResult is the result of one Attempt.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -24,9 +25,13 @@ func (r Report) Text(terminal screen.Terminal) string {
 	b.WriteString("\n" + screen.Grid(rows, terminal))
 	if len(r.Instances) > 0 {
 		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "ID"}}
-		for _, i := range r.Instances {
+		for n, why := range r.explanations() {
+			i, about := r.Instances[n], r.Instances[n].ID
+			if why != "" {
+				about += ": " + why
+			}
 			rows = append(rows, []string{cmp.Or(i.Name, "-"), i.downtimeText(), fmt.Sprint(len(i.Attempts)), i.State.label(),
-				cmp.Or(i.location(), "-"), i.idAndWhy()})
+				cmp.Or(i.location(), "-"), about})
 		}
 		b.WriteString("\n" + screen.Grid(rows, terminal))
 	}
@@ -66,7 +71,8 @@ func (r Report) summary() string {
 	case d.Counted == 1:
 		text += fmt.Sprintf(", %s after %s", d.Worst, from)
 	case d.Counted > 1:
-		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from, d.WorstInstance, d.Worst)
+		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from,
+			record.QuoteName(d.WorstInstance), d.Worst)
 	}
 	text += "."
 	if c.Returned > 0 {
@@ -134,10 +140,19 @@ func (i Instance) location() string {
 	return i.On
 }
 
-// idAndWhy returns an instance's id, followed by Why if it has one.
-func (i Instance) idAndWhy() string {
-	if i.Why == "" {
-		return i.ID
+// displayName returns an instance's name, or its id, in the form that may stand in a sentence.
+func (i Instance) displayName() string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
+
+// explanations returns Why for each of Instances. An instance with the same cause as an earlier one refers to that one.
+func (r Report) explanations() []string {
+	all := make([]string, len(r.Instances))
+	first := map[string]string{} // by cause
+	for n, i := range r.Instances {
+		if name, seen := first[i.cause]; seen && i.cause != "" {
+			all[n] = "like " + name
+			continue
+		}
+		all[n], first[i.cause] = i.Why, i.displayName()
 	}
-	return i.ID + ": " + i.Why
+	return all
 }

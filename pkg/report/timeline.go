@@ -49,7 +49,7 @@ func (i Instance) occurrences() []occurrence {
 		switch a.Result {
 		case AttemptFailed:
 			all = append(all, occurrence{cmp.Or(a.Ended, a.Began), event.Failed, "failed", "failed",
-				fmt.Sprintf("on %s: %s", dest, cmp.Or(a.Why, "Nova does not say why"))})
+				fmt.Sprintf("on %s: %s", dest, cmp.Or(record.Foreign(a.Why), "Nova does not say why"))})
 		case AttemptNoResult:
 			all = append(all, occurrence{a.Began, event.Failed, "was", "were",
 				fmt.Sprintf("sent to %s, and Nova shows no result", dest)})
@@ -82,7 +82,7 @@ func attemptEntries(instances []Instance) []TimelineEntry {
 		e, verb := TimelineEntry{Time: m.at, Name: m.kind}, m.one
 		var names []string
 		for _, i := range affected[m] {
-			e.Instances, names = append(e.Instances, i.ID), append(names, cmp.Or(i.Name, i.ID))
+			e.Instances, names = append(e.Instances, i.ID), append(names, i.displayName())
 		}
 		if len(names) > 1 {
 			verb = m.many
@@ -96,17 +96,36 @@ func attemptEntries(instances []Instance) []TimelineEntry {
 // abridged lists the first three names, and counts the rest.
 func abridged(names []string) string { return hostname.Abridged(names, 3) }
 
-// holdLabels describes each kind of hold.
-var holdLabels = map[record.Hold]string{
-	record.HeldByGuard: "held, since too many hosts were down", record.HeldByOperator: "held by an operator",
-	record.HeldBySource: "held, since the host is on", record.HeldByName: "held, since it is unclear which host it is",
+// holdLabels describes the reasons of holds.
+var holdLabels = map[record.Reason]string{
+	record.ReasonStorm:           "held, since too many hosts were down",
+	record.ReasonMaintenance:     "held for maintenance",
+	record.ReasonOperatorHold:    "held by an operator",
+	record.ReasonHostPoweredOn:   "held, since the host is on",
+	record.ReasonHostUnknown:     "held, since it is unclear which host it is",
+	record.ReasonDuplicateRecord: "held, since the host has another record",
 }
 
-// hostEntries returns the journal's events of the host.
+// impliedReasons has the kinds of holds that have only one reason. For the others, a journal of an earlier version does
+// not say which reason applied.
+var impliedReasons = map[record.Hold]record.Reason{
+	record.HeldByOperator: record.ReasonOperatorHold, record.HeldBySource: record.ReasonHostPoweredOn,
+}
+
+// describeHold returns the timeline's text for the event Held.
+func describeHold(e event.Event) string {
+	label := cmp.Or(holdLabels[cmp.Or(impliedReasons[e.Hold], e.Reason)], "held")
+	if e.Why == "" {
+		return label
+	}
+	return label + ": " + e.Why
+}
+
+// hostEntries returns the journal's events of the host, and the record's hold if the journal lacks it.
 func (b *builder) hostEntries() []TimelineEntry {
 	var all []TimelineEntry
 	claimed := map[string]bool{}
-	owner := ""
+	owner, held := "", false
 	for _, e := range b.Fencing.Events {
 		one := TimelineEntry{Time: b.toNovaClock(e.Time), Name: e.Name}
 		switch e.Name {
@@ -128,12 +147,9 @@ func (b *builder) hostEntries() []TimelineEntry {
 		case event.Released:
 			owner, one.What = "", e.Owner+" stops, and leaves it to another controller"
 		case event.Held:
-			one.What = cmp.Or(holdLabels[e.Hold], "held")
-			if e.Why != "" {
-				one.What += ": " + e.Why
-			}
+			one.What, held = describeHold(e), true
 		case event.Resumed:
-			one.What = "the evacuation continues"
+			one.What, held = "the evacuation continues", false
 		case event.Evacuated:
 			owner, one.What = "", fmt.Sprintf("evacuated: %d of %d instances on other hosts", e.Done, e.Total)
 		case event.Returning:
@@ -148,18 +164,28 @@ func (b *builder) hostEntries() []TimelineEntry {
 		}
 		all = append(all, one)
 	}
+	if r := b.Fencing.Record; r != nil && !held {
+		if e, ok := event.HoldOf(*r); ok {
+			all = append(all, TimelineEntry{Time: b.toNovaClock(r.Updated), Name: e.Name, What: describeHold(e)})
+		}
+	}
 	return all
 }
 
-// groupWindow is the time within which equal events of instances share one entry.
-const groupWindow = time.Second
+// groupWindow is the time within which events of instances with the same cause share one entry. An owner works through
+// a host's instances over several polls.
+const groupWindow = time.Minute
+
+// causeOf returns a key that is equal for events of instances with the same cause. Why names the instance, so it serves
+// only for the journals of earlier versions.
+func causeOf(e event.Event) string { return string(e.Name) + " " + cmp.Or(string(e.Cause), e.Why) }
 
 // journalLabels describes the journal's events of instances that the timeline shows.
 var journalLabels = map[event.Name]string{event.Failed: "failed", event.Unconfirmed: "unconfirmed",
 	event.Skipped: "not evacuated"}
 
-// journalEntries returns the events of instances that only the journal has: refused requests, unconfirmed requests, and
-// skipped instances.
+// journalEntries returns the events of instances that only the journal has: refused and unconfirmed requests, skipped
+// instances, and failures whose cause Nova no longer shows.
 func (b *builder) journalEntries(r Report) []TimelineEntry {
 	attempts := map[string][]Attempt{}
 	for _, i := range r.Instances {
@@ -168,35 +194,45 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 	type group struct {
 		TimelineEntry
 		names []string
-		why   string
+		why   string // of the first instance
+		mixed bool   // another instance has another text
 	}
-	var groups []group
+	var groups []*group
+	latest := map[string]*group{} // by cause
 	for _, e := range b.Fencing.Events {
 		if journalLabels[e.Name] == "" {
 			continue
 		}
 		when := b.toNovaClock(e.Time)
 		if e.Name == event.Failed && slices.ContainsFunc(attempts[e.Instance],
-			func(a Attempt) bool { return a.matchesFailure(when) }) {
+			func(a Attempt) bool { return a.matchesFailure(when) && a.hasCause() }) {
 			continue
 		}
-		name := cmp.Or(e.InstanceName, e.Instance)
-		if last := len(groups) - 1; last >= 0 && groups[last].Name == e.Name && groups[last].why == e.Why &&
-			when.Sub(groups[last].Time) < groupWindow {
-			groups[last].names, groups[last].Instances = append(groups[last].names, name),
-				append(groups[last].Instances, e.Instance)
-			continue
+		g := latest[causeOf(e)]
+		if g == nil || when.Sub(g.Time) >= groupWindow {
+			g = &group{TimelineEntry: TimelineEntry{Time: when, Name: e.Name}, why: e.Why}
+			groups, latest[causeOf(e)] = append(groups, g), g
 		}
-		groups = append(groups, group{TimelineEntry{Time: when, Name: e.Name, Instances: []string{e.Instance}}, []string{name},
-			e.Why})
+		if !slices.Contains(g.Instances, e.Instance) {
+			g.Instances = append(g.Instances, e.Instance)
+			g.names = append(g.names, record.QuoteName(cmp.Or(e.InstanceName, e.Instance)))
+			g.mixed = g.mixed || e.Why != g.why
+		}
 	}
 	var all []TimelineEntry
 	for _, g := range groups {
-		g.What = fmt.Sprintf("%s %s: %s", abridged(g.names), journalLabels[g.Name], g.why)
+		label := journalLabels[g.Name]
+		if g.mixed {
+			label += ", for example"
+		}
+		g.What = fmt.Sprintf("%s %s: %s", abridged(g.names), label, g.why)
 		all = append(all, g.TimelineEntry)
 	}
 	return all
 }
+
+// hasCause reports whether Why says more than the class of an exception, such as libvirtError.
+func (a Attempt) hasCause() bool { return strings.Contains(a.Why, " ") }
 
 // matchesFailure reports whether a failure that a supervisor observed at the time seen is this attempt's. A supervisor
 // polls every few seconds.
