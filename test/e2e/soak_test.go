@@ -217,7 +217,7 @@ func (s *soak) calm() {
 			return fmt.Errorf("%v", s.down)
 		}
 		status, err := s.alive("nova-evac", "status")
-		if err == nil && !strings.Contains(status, "No compute host is down") {
+		if err == nil && !strings.Contains(status, "No compute host is down") && !strings.Contains(status, "No host has a record") {
 			err = errors.New(status)
 		}
 		return err
