@@ -1,12 +1,10 @@
-// Package cib keeps the records of evacuations: in the configuration section of
-// Pacemaker's CIB, reached through cibadmin, or in a locked file on a machine
-// without a cluster.
+// Package cib stores evacuation records: in the configuration section of Pacemaker's CIB, accessed through cibadmin,
+// or in a locked file on a machine without a cluster.
 //
-// A record is changed only by compare-and-swap on its whole value, and created
-// only if there is none, so that two writers never overwrite one another.
-// This holds within one partition of the cluster. It does not hold across
-// partitions: Pacemaker takes writes without quorum, and at the merge it keeps the
-// CIB with the higher epoch. So callers check the quorum before they act.
+// A record is updated only by compare-and-swap on its whole value, and created only if none exists, so two writers
+// never overwrite each other. This guarantee holds within one cluster partition, not across partitions: Pacemaker
+// accepts writes without quorum, and keeps the CIB with the higher epoch when partitions merge. Callers must
+// therefore check quorum before they act.
 package cib
 
 import (
@@ -28,40 +26,39 @@ type Records interface {
 	Query(ctx context.Context) ([]Stored, error)
 	// Create stores a record for a host that has none, or fails with ErrExists.
 	Create(ctx context.Context, r record.Record) (Stored, error)
-	// Replace puts r in the place of exactly old, or fails with ErrConflict.
+	// Replace stores r if the stored value is still exactly old, and fails with ErrConflict otherwise.
 	Replace(ctx context.Context, old Stored, r record.Record) (Stored, error)
-	// Delete removes exactly old, or fails with ErrConflict where another value stands
-	// there. A record that is gone already is no error.
+	// Delete removes the record if its value is still exactly old, and fails with ErrConflict if it has changed.
+	// Deleting a record that no longer exists is not an error.
 	Delete(ctx context.Context, old Stored) error
-	// Subscribe calls told until ctx ends, and returns then. changed is true if the records may
-	// have changed: then the subscriber has to query. Every few seconds told hears that nothing
-	// has changed since the last call. told may be called for nothing, late, or once for several
-	// changes. A change may also go by unseen, so subscribers query now and then all the same.
-	Subscribe(ctx context.Context, told func(changed bool))
+	// Subscribe blocks until ctx is done. It calls notify(true) when the records may have changed, in which case the
+	// subscriber must query them, and notify(false) every few seconds while nothing changes. Notifications may be
+	// spurious, late or coalesced. A change may also be missed, so subscribers must still poll occasionally.
+	Subscribe(ctx context.Context, notify func(changed bool))
 }
 
-// Stored is a record as it stands in the store.
+// Stored is a record as read from the store. It retains the raw value for compare-and-swap.
 type Stored struct {
 	record.Record
-	// Err is not nil if the stored value cannot be read as a record. Host is
-	// set in any case, and the other fields as far as they could be read.
+	// Err is non-nil if the stored value is malformed. Host is always set; the other fields are set as far as they
+	// could be parsed.
 	Err error
 
 	raw string
 }
 
-// Errors on which callers decide. Test them with errors.Is.
+// Sentinel errors of a store. Test for them with errors.Is.
 var (
-	// ErrExists: the host has a record already.
+	// ErrExists means that the host already has a record.
 	ErrExists = errors.New("the host has a record already")
-	// ErrConflict: the store has another value than the caller expected. The caller has to query again.
+	// ErrConflict means that the stored value is not the expected one. The caller must query again.
 	ErrConflict = errors.New("the record was changed by somebody else")
-	// ErrUnavailable: the store cannot be reached, or did not answer in time. A write
-	// that failed with this error may have happened all the same.
+	// ErrUnavailable means that the store is unreachable or timed out. A write that failed with this error may still
+	// have been applied.
 	ErrUnavailable = errors.New("cannot reach the records")
 )
 
-// Find returns the record of host.
+// Find returns the record stored under exactly the name host, and whether there is one.
 func Find(records []Stored, host string) (Stored, bool) {
 	for _, s := range records {
 		if s.Host == host {
@@ -71,16 +68,16 @@ func Find(records []Stored, host string) (Stored, bool) {
 	return Stored{}, false
 }
 
-// tries is how often Modify tries its compare-and-swap. Each
-// failure means that another writer's change went through.
-const tries = 50
+// maxAttempts limits the compare-and-swap attempts of Modify. Each failed attempt means that another writer
+// succeeded.
+const maxAttempts = 50
 
-// Modify changes the record of host by compare-and-swap, and retries on a conflict. change gets the stored
-// record; found is false if there is none. change returns the record to store, or false if nothing has to
-// be written. Modify returns the record that is in the store afterwards, and whether it was written.
+// Modify updates the record of host by compare-and-swap, retrying on conflict. change receives the stored record
+// (found is false if there is none) and returns the record to store, or false to skip the write. Modify returns the
+// resulting stored record, and whether it wrote it.
 func Modify(ctx context.Context, store Records, host string,
 	change func(r Stored, found bool) (record.Record, bool)) (Stored, bool, error) {
-	for range tries {
+	for range maxAttempts {
 		all, err := store.Query(ctx)
 		if err != nil {
 			return Stored{}, false, err
@@ -101,21 +98,22 @@ func Modify(ctx context.Context, store Records, host string,
 		}
 		return s, err == nil, err
 	}
-	return Stored{}, false, fmt.Errorf("write the record of host %s: %w, %d times in a row", host, ErrConflict, tries)
+	return Stored{}, false, fmt.Errorf("write the record of host %s: %w, %d times in a row", host, ErrConflict, maxAttempts)
 }
 
-// Plugged returns the records of the host for which a fence device is called. plug is the
-// device's name of the host. node is the cluster's name of it; empty: it is the same.
+// Plugged returns the records of the host that a fence device was called for. plug is the host's name at the fence
+// device; node is its name in the cluster, or empty if that equals plug.
 func Plugged(all []Stored, plug, node string) []Stored {
 	return slices.DeleteFunc(slices.Clone(all), func(r Stored) bool {
 		return r.Host != plug && r.NodeName() != cmp.Or(node, plug)
 	})
 }
 
-// NoteFenced records that a host is off for sure (see Plugged for plug and node). Repeated calls for one fencing
-// change nothing. A malformed record is replaced, and what can be read of it is kept.
+// NoteFenced records that a host is known to be powered off, and returns its record and whether it was written. See
+// Plugged for plug and node. Repeated calls for the same fencing change nothing. A malformed record is replaced,
+// keeping the fields that can be parsed.
 func NoteFenced(ctx context.Context, store Records, plug, node string, now record.Stamp) (Stored, bool, error) {
-	return note(ctx, store, plug, node, func(host string, s Stored, found bool) (record.Record, bool) {
+	return modifyPlugged(ctx, store, plug, node, func(host string, s Stored, found bool) (record.Record, bool) {
 		node := cmp.Or(node, plug)
 		if node == host {
 			node = ""
@@ -130,9 +128,10 @@ func NoteFenced(ctx context.Context, store Records, plug, node string, now recor
 	})
 }
 
-// NoteBack records that a host was powered on again; without a record it does nothing.
+// NoteBack records that a fenced host was powered on, and returns its record and whether it was written. It does
+// nothing if the host has no record, or a malformed one.
 func NoteBack(ctx context.Context, store Records, plug, node string, now time.Time) (Stored, bool, error) {
-	return note(ctx, store, plug, node, func(_ string, s Stored, found bool) (record.Record, bool) {
+	return modifyPlugged(ctx, store, plug, node, func(_ string, s Stored, found bool) (record.Record, bool) {
 		if !found || s.Err != nil {
 			return s.Record, false
 		}
@@ -140,13 +139,14 @@ func NoteBack(ctx context.Context, store Records, plug, node string, now time.Ti
 	})
 }
 
-// note changes all records of the host for which a fence device is called. A host has one record,
-// under the name by which it was first recorded. If there is none, change is asked for one under
-// the plug. It is also asked for that if the host's record waits because nobody knows which host
-// in Nova has its name: an operator may have corrected the host map since. note returns the
-// record that is in the store afterwards; if there are several, the one with an owner.
-func note(ctx context.Context, store Records, plug, node string,
-	change func(host string, r Stored, found bool) (record.Record, bool)) (noted Stored, written bool, err error) {
+// modifyPlugged applies change to every record of the host that a fence device was called for, and returns the
+// resulting stored record; of several, it prefers one with an owner.
+//
+// A host normally has one record, under the name by which it was first recorded. If it has none, change is called to
+// create one under plug. The same happens if its record is held because the name matches no unique Nova host: an
+// operator may have corrected the host map since.
+func modifyPlugged(ctx context.Context, store Records, plug, node string,
+	change func(host string, r Stored, found bool) (record.Record, bool)) (result Stored, written bool, err error) {
 	all, err := store.Query(ctx)
 	if err != nil {
 		return Stored{}, false, err
@@ -167,26 +167,26 @@ func note(ctx context.Context, store Records, plug, node string,
 		if err != nil {
 			return Stored{}, false, err
 		}
-		if noted.Host == "" || s.Owner != "" || host == plug && noted.Owner == "" {
-			noted = s
+		if result.Host == "" || s.Owner != "" || host == plug && result.Owner == "" {
+			result = s
 		}
 		written = written || changed
 	}
-	return noted, written, nil
+	return result, written, nil
 }
 
-// whole is a store that is written as a whole: a File or a Memory.
-type whole interface {
-	// update replaces the records by what change returns. If change fails, the records stay as they are.
+// bulkStore is a store that rewrites all its records on every update: File or Memory.
+type bulkStore interface {
+	// update atomically replaces the records with the result of change. If change fails, nothing is written.
 	update(ctx context.Context, change func([]Stored) ([]Stored, error)) error
 }
 
-func create(ctx context.Context, in whole, r record.Record) (Stored, error) {
+func create(ctx context.Context, store bulkStore, r record.Record) (Stored, error) {
 	if err := record.CheckHost(r.Host); err != nil {
 		return Stored{}, err
 	}
 	added := stored(r.Host, r.Encode())
-	return added, in.update(ctx, func(records []Stored) ([]Stored, error) {
+	return added, store.update(ctx, func(records []Stored) ([]Stored, error) {
 		if _, found := Find(records, r.Host); found {
 			return nil, fmt.Errorf("create the record of host %s: %w", r.Host, ErrExists)
 		}
@@ -194,9 +194,9 @@ func create(ctx context.Context, in whole, r record.Record) (Stored, error) {
 	})
 }
 
-func replace(ctx context.Context, in whole, old Stored, r record.Record) (Stored, error) {
+func replace(ctx context.Context, store bulkStore, old Stored, r record.Record) (Stored, error) {
 	changed := stored(old.Host, r.Encode())
-	return changed, in.update(ctx, func(records []Stored) ([]Stored, error) {
+	return changed, store.update(ctx, func(records []Stored) ([]Stored, error) {
 		n := slices.IndexFunc(records, func(s Stored) bool { return s.Host == old.Host && s.raw == old.raw })
 		if n < 0 {
 			return nil, fmt.Errorf("write the record of host %s: %w", old.Host, ErrConflict)
@@ -206,8 +206,8 @@ func replace(ctx context.Context, in whole, old Stored, r record.Record) (Stored
 	})
 }
 
-func remove(ctx context.Context, from whole, old Stored) error {
-	return from.update(ctx, func(records []Stored) ([]Stored, error) {
+func remove(ctx context.Context, store bulkStore, old Stored) error {
+	return store.update(ctx, func(records []Stored) ([]Stored, error) {
 		if s, found := Find(records, old.Host); found && s.raw != old.raw {
 			return nil, fmt.Errorf("delete the record of host %s: %w", old.Host, ErrConflict)
 		}

@@ -11,21 +11,22 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Disarmings is a store of maintenance windows. They stand beside the
-// records, in a form that versions which do not know them leave alone.
+// Disarmings is a store of maintenance windows. Windows are stored next to the records, in a form that versions
+// without maintenance windows ignore.
 type Disarmings interface {
 	// Disarmed returns all windows, ordered by host.
 	Disarmed(ctx context.Context) ([]record.Disarmed, error)
-	// Disarm stores a window, and replaces an earlier one for the same name.
+	// Disarm stores a window, replacing any earlier one for the same host name.
 	Disarm(ctx context.Context, d record.Disarmed) error
-	// Arm removes exactly d, as it was read. It is no error if d is gone or was replaced.
+	// Arm removes the window d if it is unchanged since it was read. A window that was already removed or replaced
+	// is not an error.
 	Arm(ctx context.Context, d record.Disarmed) error
 }
 
-// disarmedName begins the names of the windows' nvpairs. It is the whole name of the one for the whole cloud.
+// disarmedName is the name of the nvpair for the cloud-wide window, and the prefix of those for single hosts.
 const disarmedName = "disarmed"
 
-// disarmedKey returns the name of the nvpair for a host.
+// disarmedKey returns the name of the nvpair that holds a host's window.
 func disarmedKey(host string) string {
 	if host == record.AllHosts {
 		return disarmedName
@@ -33,13 +34,13 @@ func disarmedKey(host string) string {
 	return disarmedName + "-" + host
 }
 
-// Disarmed reads this node's own copy of the CIB, as Query does.
+// Disarmed returns all windows from the local node's copy of the CIB, like Query.
 func (p Pacemaker) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
 	_, disarmed, err := p.All(ctx)
 	return disarmed, err
 }
 
-// Disarm writes the nvpair, whether it is there or not.
+// Disarm creates or overwrites the window's nvpair.
 func (p Pacemaker) Disarm(ctx context.Context, d record.Disarmed) error {
 	key := escape(disarmedKey(d.Host))
 	_, _, err := run(ctx, "--modify", "--allow-create", "--scope", "crm_config", "--xml-text",
@@ -60,20 +61,20 @@ func (p Pacemaker) Arm(ctx context.Context, d record.Disarmed) error {
 	return nil
 }
 
-// disarmedFile returns the file for the windows, beside the file for the records. In
-// the same file, a version that does not know windows would take them for records.
+// disarmedFile returns the file that holds the windows, next to the records file. It is separate because versions
+// without maintenance windows would parse them as records.
 func (f File) disarmedFile() (File, error) {
 	path, err := f.Resolve()
 	return File{Path: path + ".disarmed"}, err
 }
 
-// Disarmed reads the file for the windows.
+// Disarmed returns all windows, ordered by host.
 func (f File) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
-	beside, err := f.disarmedFile()
+	file, err := f.disarmedFile()
 	if err != nil {
 		return nil, err
 	}
-	lines, err := beside.Query(ctx)
+	lines, err := file.Query(ctx)
 	var all []record.Disarmed
 	for _, line := range lines {
 		all = append(all, record.ParseDisarmed(line.Host, line.raw))
@@ -81,7 +82,7 @@ func (f File) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
 	return sorted(all), err
 }
 
-// All returns what Query and Disarmed return.
+// All returns the results of both Query and Disarmed.
 func (f File) All(ctx context.Context) ([]Stored, []record.Disarmed, error) {
 	records, err := f.Query(ctx)
 	if err != nil {
@@ -107,14 +108,14 @@ func (f File) Arm(ctx context.Context, d record.Disarmed) error {
 }
 
 func (f File) changeDisarmed(ctx context.Context, change func([]Stored) []Stored) error {
-	beside, err := f.disarmedFile()
+	file, err := f.disarmedFile()
 	if err != nil {
 		return err
 	}
-	if err := beside.update(ctx, func(lines []Stored) ([]Stored, error) { return change(lines), nil }); err != nil {
+	if err := file.update(ctx, func(lines []Stored) ([]Stored, error) { return change(lines), nil }); err != nil {
 		return err
 	}
-	// This update only wakes those who watch the records.
+	// This no-op update wakes the subscribers, which watch only the records file.
 	return f.update(ctx, func(all []Stored) ([]Stored, error) { return all, nil })
 }
 

@@ -17,21 +17,21 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// File keeps records in a plain file, one line per host: its name, then the
-// record's value. Writers take a lock on a second file beside it. If Path is a
-// symbolic link, File uses the file behind it, so that each file has one lock.
+// File stores records in a plain file, one line per host: the host name, then the record's value. Writers lock a
+// second file, with the suffix ".lock". If Path is a symbolic link, File uses its target, so that each file has
+// exactly one lock.
 type File struct{ Path string }
 
-// Resolve returns the path without symbolic links. It returns an error if something
-// else than a regular file is there: a write would replace a device by a file.
+// Resolve returns Path with symbolic links resolved. It fails if the path exists and is not a regular file, since a
+// write would otherwise replace a device node with a file.
 func (f File) Resolve() (string, error) {
 	path, _, err := f.find()
 	return path, err
 }
 
-// find resolves the path, and describes the file; info is nil if there is none yet.
+// find returns the resolved path and its file info, which is nil if the file does not exist yet.
 func (f File) find() (path string, info fs.FileInfo, err error) {
-	// Lstat comes first, because another process may make the file meanwhile. A file that is there stays.
+	// Call Lstat first: another process may create the file concurrently, but an existing file is never removed.
 	if _, err = os.Lstat(f.Path); errors.Is(err, fs.ErrNotExist) {
 		path, err = filepath.EvalSymlinks(filepath.Dir(f.Path))
 		path = filepath.Join(path, filepath.Base(f.Path))
@@ -48,7 +48,7 @@ func (f File) find() (path string, info fs.FileInfo, err error) {
 	return path, info, nil
 }
 
-// Query reads the file. A file that does not exist holds no record.
+// Query returns all records, ordered by host. A missing file is an empty store.
 func (f File) Query(context.Context) ([]Stored, error) {
 	path, _, err := f.find()
 	if err != nil {
@@ -87,20 +87,20 @@ func (f File) Replace(ctx context.Context, old Stored, r record.Record) (Stored,
 // Delete deletes the record's line.
 func (f File) Delete(ctx context.Context, old Stored) error { return remove(ctx, f, old) }
 
-// fileInterval is the pause between two calls of a subscriber if the file's directory cannot be watched.
+// fileInterval is the notification interval when the file's directory cannot be watched.
 const fileInterval = 250 * time.Millisecond
 
-// Subscribe watches the file.
-func (f File) Subscribe(ctx context.Context, told func(changed bool)) {
+// Subscribe implements Records by watching the file.
+func (f File) Subscribe(ctx context.Context, notify func(changed bool)) {
 	path, err := f.Resolve()
 	if err != nil {
-		path = f.Path // told is called all the same, and Query then returns the error
+		path = f.Path // still notify, so that the subscriber's Query returns the error
 	}
-	subscribe(ctx, path, fileInterval, told)
+	subscribe(ctx, path, fileInterval, notify)
 }
 
-// update rewrites the file under the lock, so that a reader sees the old or the
-// new content and a crash leaves one of them.
+// update rewrites the file atomically under the lock: readers see either the old or the new content, and so does the
+// next run after a crash.
 func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error)) error {
 	path, info, err := f.find()
 	if err != nil {
@@ -111,7 +111,7 @@ func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error
 		return err
 	}
 	defer unlock()
-	if path, info, err = f.find(); err != nil { // the file may be there by now
+	if path, info, err = f.find(); err != nil { // the file may have been created while waiting for the lock
 		return err
 	}
 	records, err := read(path)
@@ -137,11 +137,10 @@ func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error
 	return nil
 }
 
-// replaceFile replaces the file old by a new one with the same
-// mode and owner. If old is nil, it makes the first file.
+// replaceFile atomically replaces the file at path, preserving the mode and owner of old. old is nil if the file
+// does not exist yet.
 func replaceFile(path string, old fs.FileInfo, content string) error {
-	// The name is always the same, so that crashes do not leave
-	// many files behind. The lock keeps other writers away.
+	// Use a fixed temporary name so that crashes do not accumulate files. The lock excludes other writers.
 	tmp := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -150,7 +149,7 @@ func replaceFile(path string, old fs.FileInfo, content string) error {
 	if err != nil {
 		return err
 	}
-	if err = keep(file, old); err == nil {
+	if err = copyPermissions(file, old); err == nil {
 		_, err = file.WriteString(content)
 	}
 	if err == nil {
@@ -172,8 +171,8 @@ func replaceFile(path string, old fs.FileInfo, content string) error {
 	return dir.Sync()
 }
 
-// keep gives a new file the owner and the mode of an old one.
-func keep(file *os.File, old fs.FileInfo) error {
+// copyPermissions gives file the owner and mode of old. It does nothing if old is nil.
+func copyPermissions(file *os.File, old fs.FileInfo) error {
 	if old == nil {
 		return nil
 	}
@@ -181,9 +180,9 @@ func keep(file *os.File, old fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	was, is := old.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
-	if is.Uid != was.Uid || is.Gid != was.Gid {
-		if err := file.Chown(int(was.Uid), int(was.Gid)); err != nil {
+	want, got := old.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
+	if got.Uid != want.Uid || got.Gid != want.Gid {
+		if err := file.Chown(int(want.Uid), int(want.Gid)); err != nil {
 			return err
 		}
 	}
@@ -193,20 +192,20 @@ func keep(file *os.File, old fs.FileInfo) error {
 	return file.Chmod(old.Mode().Perm())
 }
 
-// lockWait bounds the wait for the lock if the caller has no bound of its own. Each writer holds the
-// lock for one write only, but there may be hundreds: when a rack dies, as many hooks run at once.
-const lockWait = 10 * time.Second
+// lockTimeout limits the wait for the lock if the context has no deadline. Each writer holds the lock for a single
+// write, but there may be hundreds of writers: when a rack fails, all its hooks run concurrently.
+const lockTimeout = 10 * time.Second
 
-// lock takes the lock of the file at path. Every user who may write the file may lock it.
+// lock acquires the exclusive lock for the file at path. Any user who can write that file can lock it.
 func lock(ctx context.Context, path string, records fs.FileInfo) (unlock func(), err error) {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, lockWait)
+		ctx, cancel = context.WithTimeout(ctx, lockTimeout)
 		defer cancel()
 	}
 	file, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if err == nil && records != nil && os.Geteuid() == 0 {
-		err = keep(file, records)
+		err = copyPermissions(file, records)
 	}
 	if err != nil {
 		if file != nil {
@@ -214,8 +213,7 @@ func lock(ctx context.Context, path string, records fs.FileInfo) (unlock func(),
 		}
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	// A blocking call is fair: the kernel hands the lock on in the order of
-	// the calls. A process that only tries again and again may never get it.
+	// A blocking flock is fair: the kernel grants the lock in request order. Polling for it could starve.
 	locked := make(chan error, 1)
 	go func() {
 		for {

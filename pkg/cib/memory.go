@@ -11,16 +11,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Memory keeps records in this process, for simulations and tests. Like a real CIB after
-// the merge of two partitions, it can lose writes and go back in time.
+// Memory is an in-process store for simulations and tests. Like a real CIB after two partitions merge, it can lose
+// writes and roll back; see Restore. The zero value is an empty store.
 type Memory struct {
 	mu          sync.Mutex
 	values      map[string]string
-	parsed      []Stored // of values: a simulation reads a thousand times as often as it writes
+	parsed      []Stored // cache of values: a simulation reads a thousand times as often as it writes
 	writes      int
 	subscribers map[chan struct{}]bool
-	// disarmed has the windows by host. Restore leaves them alone: if a simulation took
-	// an operator's word away, it could not tell whether the supervisors heeded it.
+	// disarmed holds the windows by host. Restore does not roll them back: if a simulation dropped an operator's
+	// window, it could not check that the supervisors honour it.
 	disarmed map[string]record.Disarmed
 }
 
@@ -38,17 +38,17 @@ func (m *Memory) all(ctx context.Context) ([]Stored, error) {
 	return slices.Clone(m.parsed), nil
 }
 
-// Create keeps a record for a host that has none.
+// Create implements Records.
 func (m *Memory) Create(ctx context.Context, r record.Record) (Stored, error) {
 	return create(ctx, m, r)
 }
 
-// Replace puts r in the place of old.
+// Replace implements Records.
 func (m *Memory) Replace(ctx context.Context, old Stored, r record.Record) (Stored, error) {
 	return replace(ctx, m, old, r)
 }
 
-// Delete takes old away.
+// Delete implements Records.
 func (m *Memory) Delete(ctx context.Context, old Stored) error { return remove(ctx, m, old) }
 
 func (m *Memory) update(ctx context.Context, change func([]Stored) ([]Stored, error)) error {
@@ -79,8 +79,8 @@ func (m *Memory) set(values map[string]string) {
 	m.changed()
 }
 
-// Subscribe calls told after every change, and every ten seconds without one.
-func (m *Memory) Subscribe(ctx context.Context, told func(changed bool)) {
+// Subscribe calls notify after every change, and every ten seconds otherwise, until ctx is done.
+func (m *Memory) Subscribe(ctx context.Context, notify func(changed bool)) {
 	changes := make(chan struct{}, 1)
 	m.mu.Lock()
 	if m.subscribers == nil {
@@ -93,16 +93,16 @@ func (m *Memory) Subscribe(ctx context.Context, told func(changed bool)) {
 		defer m.mu.Unlock()
 		delete(m.subscribers, changes)
 	}()
-	tick := time.NewTicker(standsEvery)
+	tick := time.NewTicker(recheckInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-changes:
-			told(true)
+			notify(true)
 		case <-tick.C:
-			told(len(changes) > 0)
+			notify(len(changes) > 0)
 		}
 	}
 }
@@ -112,26 +112,26 @@ func (m *Memory) changed() {
 	for changes := range m.subscribers {
 		select {
 		case changes <- struct{}{}:
-		default: // the subscriber has still to take the last wake-up
+		default: // a wake-up is already pending
 		}
 	}
 }
 
-// Writes returns how many writes went through so far.
+// Writes returns the number of successful record writes so far.
 func (m *Memory) Writes() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.writes
 }
 
-// Copy returns all records, for Restore.
+// Copy returns the raw values of all records by host, to be passed to Restore.
 func (m *Memory) Copy() map[string]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.values)
 }
 
-// Restore sets the records back to a copy, as if the CIB had gone back in time. nil deletes all.
+// Restore rolls the records back to a result of Copy, as if the CIB had lost later writes. nil deletes all records.
 func (m *Memory) Restore(values map[string]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

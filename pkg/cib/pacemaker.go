@@ -18,26 +18,26 @@ import (
 const (
 	// setID is the cluster_property_set that holds the records and the maintenance windows.
 	setID = "nova-evac"
-	// namePrefix keeps a host's name apart from Pacemaker's own property names.
+	// namePrefix prevents host names from colliding with Pacemaker's own property names.
 	namePrefix = "host-"
 	idPrefix   = setID + "-" + namePrefix
 )
 
-// Pacemaker keeps records in the CIB of the cluster that this node belongs to.
+// Pacemaker stores records in the CIB of the local node's cluster.
 type Pacemaker struct {
 	// Dir is where Pacemaker keeps the CIB; empty means /var/lib/pacemaker/cib.
 	Dir string
 }
 
-// Query reads this node's own copy of the CIB, as every query without a host does in
-// Pacemaker 2 and 3 (parse_local_options in daemons/based; cibadmin's --local, which said so,
-// does nothing since 3.0.0). Another node's write shows once Pacemaker has brought it here.
+// Query returns all records from the local node's copy of the CIB. Another node's write is visible once Pacemaker
+// has replicated it. In Pacemaker 2 and 3, every query that names no host is local (parse_local_options in
+// daemons/based; cibadmin's --local has no effect since 3.0.0).
 func (p Pacemaker) Query(ctx context.Context) ([]Stored, error) {
 	records, _, err := p.All(ctx)
 	return records, err
 }
 
-// All returns what Query and Disarmed return, with one call of cibadmin: one property set holds both.
+// All returns the results of both Query and Disarmed. It runs cibadmin once, as one property set holds both.
 func (p Pacemaker) All(ctx context.Context) ([]Stored, []record.Disarmed, error) {
 	out, code, err := run(ctx, "--query", "--xpath", "//cluster_property_set[@id='"+setID+"']")
 	if code == pacemaker.ExitNoSuch {
@@ -49,7 +49,7 @@ func (p Pacemaker) All(ctx context.Context) ([]Stored, []record.Disarmed, error)
 	return parseSet(out)
 }
 
-// parseSet reads the property set as cibadmin prints it.
+// parseSet parses the property set from cibadmin's output.
 func parseSet(out []byte) (records []Stored, disarmed []record.Disarmed, err error) {
 	set, err := cibconfig.ParseElement(out)
 	if err != nil {
@@ -70,8 +70,8 @@ func parseSet(out []byte) (records []Stored, disarmed []record.Disarmed, err err
 	return records, sorted(disarmed), nil
 }
 
-// Create adds the record's nvpair by a modification. Its XPath matches only while the
-// nvpair does not exist. A plain cibadmin --create cannot add to an existing set.
+// Create adds the record's nvpair, or fails with ErrExists. It uses --modify with an XPath that matches only while
+// the nvpair does not exist, because cibadmin --create cannot add to an existing set.
 func (p Pacemaker) Create(ctx context.Context, r record.Record) (Stored, error) {
 	if err := record.CheckHost(r.Host); err != nil {
 		return Stored{}, err
@@ -98,8 +98,8 @@ func (p Pacemaker) Create(ctx context.Context, r record.Record) (Stored, error) 
 	return stored(r.Host, value), nil
 }
 
-// Replace modifies the record's nvpair if an XPath finds it with the whole old value. Every member
-// carries out all writes in one order, corosync's, so this is a compare-and-swap (tried with 9 writers).
+// Replace updates the record's nvpair through an XPath that matches the whole old value. Every member applies all
+// writes in corosync's total order, so this is a compare-and-swap (tested with 9 writers).
 func (p Pacemaker) Replace(ctx context.Context, old Stored, r record.Record) (Stored, error) {
 	value := r.Encode()
 	id := idPrefix + old.Host
@@ -115,9 +115,9 @@ func (p Pacemaker) Replace(ctx context.Context, old Stored, r record.Record) (St
 	return stored(old.Host, value), nil
 }
 
-// Delete removes the record's nvpair if an XPath finds it with the whole old value.
-// cibadmin also exits with 0 if it finds none (tried on Pacemaker 2.1 and 3.0). So Delete
-// then reads this node's own copy of the CIB, which has a write when cibadmin returns.
+// Delete removes the record's nvpair through an XPath that matches the whole old value. cibadmin exits with 0 even
+// if nothing matches (seen on Pacemaker 2.1 and 3.0), so Delete detects a conflict by reading the local copy of the
+// CIB, which reflects a write by the time cibadmin returns.
 func (p Pacemaker) Delete(ctx context.Context, old Stored) error {
 	id := "//nvpair[@id=" + xpathLiteral(idPrefix+old.Host)
 	_, code, err := run(ctx, "--delete", "--xpath", id+" and @value="+xpathLiteral(old.raw)+"]")
@@ -133,8 +133,8 @@ func (p Pacemaker) Delete(ctx context.Context, old Stored) error {
 	return fmt.Errorf("delete the record of host %s: %w", old.Host, err)
 }
 
-// Try asks the cluster for a change of an element that does not exist,
-// which changes nothing. It fails if a record could not be written either.
+// Try checks that the CIB is writable without changing it, by modifying an element that does not exist. It fails if
+// writing a record would fail.
 func (p Pacemaker) Try(ctx context.Context) error {
 	const id = setID + "-no-record" // a record's id has namePrefix
 	_, code, err := run(ctx, "--modify", "--xpath", "//nvpair[@id='"+id+"' and @value='']", "--xml-text",
@@ -145,19 +145,19 @@ func (p Pacemaker) Try(ctx context.Context) error {
 	return fmt.Errorf("change nothing in the CIB: %w", err)
 }
 
-// pollInterval is the pause between two calls of a subscriber if
-// the CIB's directory cannot be watched: a remote node has none.
+// pollInterval is the notification interval when the CIB's directory cannot be watched, as on a remote node, which
+// has none.
 const pollInterval = time.Second
 
-// Subscribe watches the file in which Pacemaker keeps the CIB's configuration on every full member.
-// Pacemaker replaces it a moment after a change, and by then Query shows the change (cib_file.c in
-// lib/cib: the new file is renamed over the old one). The status section is not in the file.
-func (p Pacemaker) Subscribe(ctx context.Context, told func(changed bool)) {
-	subscribe(ctx, filepath.Join(cmp.Or(p.Dir, "/var/lib/pacemaker/cib"), "cib.xml"), pollInterval, told)
+// Subscribe implements Records by watching the file in which Pacemaker persists the CIB's configuration on every
+// full member. Pacemaker replaces the file shortly after a change, by which time Query returns the change
+// (cib_file.c in lib/cib renames the new file over the old one). The file does not contain the status section.
+func (p Pacemaker) Subscribe(ctx context.Context, notify func(changed bool)) {
+	subscribe(ctx, filepath.Join(cmp.Or(p.Dir, "/var/lib/pacemaker/cib"), "cib.xml"), pollInterval, notify)
 }
 
-// run calls cibadmin and returns its output and its exit code, or -1 if there is
-// none. Every failure is ErrUnavailable, so callers look at the exit code first.
+// run runs cibadmin and returns its output and exit code, or -1 if there is no exit code. Every error wraps
+// ErrUnavailable, so callers check the exit code first.
 func run(ctx context.Context, args ...string) ([]byte, int, error) {
 	out, code, err := pacemaker.Run(ctx, 0, "cibadmin", args...)
 	if err != nil {

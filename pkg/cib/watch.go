@@ -9,16 +9,16 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// standsEvery is how often subscribe compares the file and its directory with those that it has seen
-// last. Nothing reports it if somebody has put another directory in the place of the watched one.
-const standsEvery = 10 * time.Second
+// recheckInterval is how often watchFile compares the file and its directory with their last known state. inotify
+// reports nothing when the watched directory is replaced by another one.
+const recheckInterval = 10 * time.Second
 
-// subscribe calls told until ctx ends: when the file at path is written or replaced, and every standsEvery if it
-// is not. While the file's directory cannot be watched, it says at every interval that the file may have changed.
-func subscribe(ctx context.Context, path string, interval time.Duration, told func(changed bool)) {
+// subscribe calls notify until ctx is done: whenever the file at path is written or replaced, and every
+// recheckInterval otherwise. While the directory cannot be watched, it reports a possible change every interval.
+func subscribe(ctx context.Context, path string, interval time.Duration, notify func(changed bool)) {
 	for ctx.Err() == nil {
-		watchFile(ctx, path, told)
-		told(true) // the file may have changed unseen
+		watchFile(ctx, path, notify)
+		notify(true) // a change may have been missed
 		select {
 		case <-ctx.Done():
 		case <-time.After(interval):
@@ -26,9 +26,9 @@ func subscribe(ctx context.Context, path string, interval time.Duration, told fu
 	}
 }
 
-// watchFile returns when it cannot see changes any more. It
-// watches the directory, because each write replaces the file.
-func watchFile(ctx context.Context, path string, told func(changed bool)) {
+// watchFile notifies of changes to the file at path, and returns when it can no longer detect them. It watches the
+// directory, because each write replaces the file.
+func watchFile(ctx context.Context, path string, notify func(changed bool)) {
 	dir := filepath.Dir(path)
 	watcher, err := fsnotify.NewWatcher()
 	if err != nil {
@@ -43,8 +43,8 @@ func watchFile(ctx context.Context, path string, told func(changed bool)) {
 		return
 	}
 	known, _ := os.Stat(path) // nil if there is none yet
-	told(true)
-	tick := time.NewTicker(standsEvery)
+	notify(true)
+	tick := time.NewTicker(recheckInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -56,7 +56,7 @@ func watchFile(ctx context.Context, path string, told func(changed bool)) {
 				return
 			case e.Name == path && e.Has(fsnotify.Create|fsnotify.Write):
 				known, _ = os.Stat(path)
-				told(true)
+				notify(true)
 			}
 		case <-watcher.Errors: // events were lost
 			return
@@ -67,12 +67,12 @@ func watchFile(ctx context.Context, path string, told func(changed bool)) {
 			now, _ := os.Stat(path)
 			changed := !sameContent(known, now)
 			known = now
-			told(changed)
+			notify(changed)
 		}
 	}
 }
 
-// sameContent reports whether nothing was written to a file between two looks.
+// sameContent reports whether a file is unchanged between two stat calls. nil stands for a missing file.
 func sameContent(before, after os.FileInfo) bool {
 	if before == nil || after == nil {
 		return before == nil && after == nil
