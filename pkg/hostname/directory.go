@@ -1,9 +1,9 @@
-// Package hostname says which host a name means. Nova, the cluster, the fence device, the machine
-// itself and people have different names for one host: short or full, in capitals or not, mapped
-// by a host map, or from before a renaming. Such names are compared here, and nowhere else.
+// Package hostname resolves a name to the host it refers to. Nova, the cluster, the fence device, the machine itself
+// and operators may each use a different name for one host: short or fully qualified, in a different case, mapped by
+// pcmk_host_map, or from before a rename. Host names are compared only in this package.
 //
-// The package is pure, and does not guess. If it cannot tell,
-// it returns a State that says so, with all hosts that fit.
+// The package does no I/O and never guesses. If a name does not identify one host, it returns a MatchState that
+// gives the cause, together with all candidates.
 package hostname
 
 import (
@@ -18,44 +18,45 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// fit is how well two names fit; a lower value is better.
-type fit int
+// matchRank is how closely two names match; lower is better.
+type matchRank int
 
 const (
-	same       fit = iota // the very name
-	inDomain              // the very name, with the domain that Nova's names have
-	sameFold              // the same except for capitals
-	foldDomain            // the same except for capitals, with that domain
-	shortFull             // one is the other without its domain
-	noFit
+	same       matchRank = iota // identical
+	inDomain                    // identical once Nova's domain is appended
+	sameFold                    // identical except for case
+	foldDomain                  // identical except for case, once Nova's domain is appended
+	shortFull                   // one is the short form of the other
+	noMatch
 )
 
-// compare returns how well a name fits another one. domain is
-// the DNS domain of Nova's names; empty: it is not known.
-func compare(name, of, domain string) fit {
+// compare returns how closely name matches target. domain is the DNS domain of Nova's host names, or empty if
+// unknown.
+func compare(name, target, domain string) matchRank {
 	full := name
 	if domain != "" {
 		full += "." + strings.TrimPrefix(domain, ".")
 	}
 	switch {
-	case name == of:
+	case name == target:
 		return same
-	case full == of:
+	case full == target:
 		return inDomain
-	case strings.EqualFold(name, of):
+	case strings.EqualFold(name, target):
 		return sameFold
-	case strings.EqualFold(full, of):
+	case strings.EqualFold(full, target):
 		return foldDomain
 	}
-	a, b := Short(name), Short(of)
-	if strings.EqualFold(a, b) && (len(a) == len(name) || len(b) == len(of)) {
+	a, b := Short(name), Short(target)
+	if strings.EqualFold(a, b) && (len(a) == len(name) || len(b) == len(target)) {
 		return shortFull
 	}
-	return noFit
+	return noMatch
 }
 
-// Matches reports whether two names can mean one host.
-func Matches(a, b string) bool { return compare(a, b, "") != noFit }
+// Matches reports whether two names can refer to the same host: they differ at most in case, and in that one of them
+// has no domain.
+func Matches(a, b string) bool { return compare(a, b, "") != noMatch }
 
 // Short returns a name without its domain.
 func Short(name string) string {
@@ -63,41 +64,41 @@ func Short(name string) string {
 	return short
 }
 
-// longSilent is how long a nova-compute has to be silent before the fencing for
-// its service to count as outdated. A host that dies is fenced within minutes.
-const longSilent = time.Hour
+// staleAfter is how long before a fencing a nova-compute must have sent its last heartbeat for its service to count
+// as stale. A failed host is fenced within minutes.
+const staleAfter = time.Hour
 
-// MatchState says what Nova has under a name.
+// MatchState is the outcome of resolving a name to a Nova host.
 type MatchState int
 
 const (
 	// Unknown: Nova knows no host of this name.
 	Unknown MatchState = iota
-	// Unique: the name means one host in Nova.
+	// Unique: the name identifies exactly one Nova host.
 	Unique
-	// Ambiguous: several hosts fit, and nothing tells which one is meant.
+	// Ambiguous: several hosts match equally well.
 	Ambiguous
-	// Stale: the host that fits best was silent long before the fencing,
-	// and another one that fits was not. The host may have been renamed.
+	// Stale: the best match stopped sending heartbeats long before the fencing, and another candidate did not. The
+	// host may have been renamed.
 	Stale
 )
 
-// Match is what Nova has under a name.
+// Match is the result of resolving a name to a Nova host.
 type Match struct {
 	State MatchState
-	// Name is the name that was looked for.
+	// Name is the name that was resolved.
 	Name string
-	// Service is the host that is meant if State is One, and the one that fits best if it is Stale.
+	// Service is the host's nova-compute if State is Unique, the best match if State is Stale, and zero otherwise.
 	Service nova.Service
-	// Candidates are all hosts that fit, the best first.
+	// Candidates are all matching services, best first.
 	Candidates []nova.Service
-	// Silent is true if Service was silent long before the fencing.
+	// Silent is true if Service stopped sending heartbeats long before the fencing.
 	Silent bool
 
 	all []nova.Service
 }
 
-// Directory is what Nova says of its hosts. NewDirectory makes it.
+// Directory resolves names against Nova's compute services. Use NewDirectory to create one.
 type Directory struct {
 	// Services are Nova's nova-computes, one for each host.
 	Services []nova.Service
@@ -105,12 +106,12 @@ type Directory struct {
 	Clock history.Clock
 
 	domain string
-	// byShort has the services by their short names in lower case. Names that fit one another have the same key.
+	// byShort indexes the services by lower-case short name. Names that match each other have the same key.
 	byShort map[string][]nova.Service
 }
 
-// NewDirectory makes a Cloud of Nova's services. domain is the DNS
-// domain of Nova's host names, if the cluster's names have none.
+// NewDirectory returns a Directory of the given services. domain is the DNS domain of Nova's host names, for
+// clusters whose node names have none.
 func NewDirectory(services []nova.Service, domain string, clock history.Clock) Directory {
 	c := Directory{Services: Distinct(services), Clock: clock, domain: domain, byShort: map[string][]nova.Service{}}
 	for _, s := range c.Services {
@@ -120,20 +121,20 @@ func NewDirectory(services []nova.Service, domain string, clock history.Clock) D
 	return c
 }
 
-// Named returns what Nova has under a name, if nothing but the name is known.
+// Named resolves a name without a fencing time, so the result is never Stale.
 func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{}) }
 
-// Of returns what Nova has for the host of a record. It looks for the plug: only the fence device's host
-// map leads from the node's name to Nova's. If Nova was told of this very fencing of this very node,
-// that decides. (The time alone is no proof: in a storm, several hosts are fenced within one second.)
+// Of resolves the host of a record. It matches the plug, because only the fence device's host map translates a node
+// name to Nova's name. A candidate whose Nova marker names the same node and the same fencing takes precedence. The
+// fencing time alone would not do: in a storm, several hosts are fenced within a second.
 func (c Directory) Of(r record.Record) Match {
 	m := c.Fenced(r.Host, r.Since)
 	if r.NameConfirmed && (m.State == Stale || m.State == Unique) {
 		m.State, m.Silent = Unique, false
 	}
 	for _, s := range m.Candidates {
-		told, ours := record.ParseMarker(s.DisabledReason)
-		if ours && s.ForcedDown && r.Node != "" && told.Node == r.Node && told.SameFencing(r.NovaMarker()) {
+		marker, ours := record.ParseMarker(s.DisabledReason)
+		if ours && s.ForcedDown && r.Node != "" && marker.Node == r.Node && marker.SameFencing(r.NovaMarker()) {
 			m.State, m.Service, m.Silent = Unique, s, false
 			break
 		}
@@ -141,28 +142,29 @@ func (c Directory) Of(r record.Record) Match {
 	return m
 }
 
-// Fenced returns what Nova has under the name of a host that was fenced at a moment.
+// Fenced resolves the name of a host that was fenced at the given time. The zero time disables the check for stale
+// services.
 func (c Directory) Fenced(name string, at time.Time) Match {
 	m := Match{Name: name, all: c.Services}
-	fits := func(s nova.Service) fit { return compare(name, s.Host, c.domain) }
+	rankOf := func(s nova.Service) matchRank { return compare(name, s.Host, c.domain) }
 	for _, s := range c.byShort[strings.ToLower(Short(name))] {
-		if fits(s) != noFit {
+		if rankOf(s) != noMatch {
 			m.Candidates = append(m.Candidates, s)
 		}
 	}
 	slices.SortStableFunc(m.Candidates, func(a, b nova.Service) int {
-		return cmp.Or(cmp.Compare(fits(a), fits(b)), cmp.Compare(a.Host, b.Host))
+		return cmp.Or(cmp.Compare(rankOf(a), rankOf(b)), cmp.Compare(a.Host, b.Host))
 	})
 	if len(m.Candidates) == 0 {
 		return m
 	}
 	m.Service, m.State = m.Candidates[0], Unique
-	m.Silent = c.silent(m.Service, at)
+	m.Silent = c.longDown(m.Service, at)
 	for _, other := range m.Candidates[1:] {
 		switch {
-		case fits(other) == fits(m.Service):
+		case rankOf(other) == rankOf(m.Service):
 			m.State = Ambiguous
-		case m.State == Unique && m.Silent && !c.silent(other, at):
+		case m.State == Unique && m.Silent && !c.longDown(other, at):
 			m.State = Stale
 		}
 	}
@@ -172,25 +174,26 @@ func (c Directory) Fenced(name string, at time.Time) Match {
 	return m
 }
 
-// silent reports whether a nova-compute was silent long before a fencing. It does not say so of a service that
-// nova-evac has disabled: nova-evac has handled the host under this name, and its request has set the stamp.
-func (c Directory) silent(s nova.Service, fenced time.Time) bool {
+// longDown reports whether a nova-compute stopped sending heartbeats more than staleAfter before a fencing. It is
+// false for a service that nova-evac disabled: nova-evac has handled the host under this name, and that request set
+// updated_at.
+func (c Directory) longDown(s nova.Service, fenced time.Time) bool {
 	if fenced.IsZero() || s.Partial || s.Up || s.DisabledByUs() || s.Updated.IsZero() {
 		return false
 	}
-	return c.Clock.Time(fenced).Sub(history.Stamp(s.Updated)) > longSilent
+	return c.Clock.Time(fenced).Sub(history.Stamp(s.Updated)) > staleAfter
 }
 
-// Distinct returns the services, one for each host. A host that was moved to another cell
-// leaves a service in the old one. Of two with one name, the one counts that Nova heard last.
+// Distinct returns one service per host name, preferring the most recently updated. Duplicates arise when a host is
+// moved to another cell and its service remains in the old one.
 func Distinct(services []nova.Service) []nova.Service {
-	at := map[string]int{}
+	index := map[string]int{}
 	var distinct []nova.Service
 	for _, s := range services {
-		n, known := at[s.Host]
+		n, known := index[s.Host]
 		switch {
 		case !known:
-			at[s.Host] = len(distinct)
+			index[s.Host] = len(distinct)
 			distinct = append(distinct, s)
 		case distinct[n].Partial || !s.Partial && s.Updated.After(distinct[n].Updated):
 			distinct[n] = s
@@ -199,8 +202,8 @@ func Distinct(services []nova.Service) []nova.Service {
 	return distinct
 }
 
-// Err returns nil if one host is meant. Otherwise its text lists
-// what Nova knows, so that an operator can correct a host map.
+// Err returns nil if the match is Unique. Otherwise it returns an error that wraps nova.ErrNotFound and lists the
+// names that Nova knows, so that an operator can correct the host map.
 func (m Match) Err() error {
 	e := &nova.Error{Op: "find the nova-compute of host " + m.Name, Kind: nova.ErrNotFound}
 	switch {
@@ -226,7 +229,7 @@ func (m Match) Err() error {
 	return e
 }
 
-// Names returns the names of all hosts that fit, the best first.
+// Names returns the host names of all candidates, best first.
 func (m Match) Names() []string {
 	var names []string
 	for _, s := range m.Candidates {
@@ -235,10 +238,10 @@ func (m Match) Names() []string {
 	return names
 }
 
-// Abridged lists at most so many names, and says how many more there are.
-func Abridged(names []string, most int) string {
-	if len(names) <= most {
+// Abridged joins up to limit names with commas, and appends "and N more" for the rest.
+func Abridged(names []string, limit int) string {
+	if len(names) <= limit {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }

@@ -10,29 +10,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Names are the names under which a host is recorded: the plug with
-// which the fence hook was called, and the cluster's name of the node.
+// Names are the two names under which a host is recorded: Host is the plug that the fence hook was called with, and
+// Node is the cluster's node name.
 type Names struct{ Host, Node string }
 
-// Matches reports whether a name can mean the host.
-func (n Names) Matches(name string) bool { return n.compare(name) != noFit }
+// Matches reports whether name can refer to the host, ignoring case and a missing domain.
+func (n Names) Matches(name string) bool { return n.compare(name) != noMatch }
 
-// Is reports whether a name is one of the host's, except for capitals.
+// Is reports whether name equals one of the host's names, ignoring case.
 func (n Names) Is(name string) bool { return n.compare(name) <= foldDomain }
 
-func (n Names) compare(name string) fit {
+func (n Names) compare(name string) matchRank {
 	best := compare(name, n.Host, "")
 	if n.Node != "" {
-		// The plug counts more than the node. If a host map crosses two names, people mean Nova's name.
-		if f := compare(name, n.Node, ""); f != noFit {
+		// The plug outranks the node name: if a host map swaps two names, operators mean Nova's name.
+		if f := compare(name, n.Node, ""); f != noMatch {
 			best = min(best, max(f, sameFold))
 		}
 	}
 	return best
 }
 
-// Pick returns which of several recorded hosts a name means: those that
-// it fits best. If there are several, nothing tells which one is meant.
+// Pick returns the indices of the hosts in recorded that best match name. More than one index means that name is
+// ambiguous.
 func Pick(recorded []Names, name string) []int {
 	var picked []int
 	best := shortFull
@@ -41,7 +41,7 @@ func Pick(recorded []Names, name string) []int {
 		case f > best:
 		case f < best:
 			picked, best = []int{n}, f
-		case f != noFit:
+		case f != noMatch:
 			picked = append(picked, n)
 		}
 	}
@@ -51,20 +51,20 @@ func Pick(recorded []Names, name string) []int {
 // Of returns the names of a record.
 func Of(r record.Record) Names { return Names{r.Host, r.Node} }
 
-// Recorded returns the records that a name means, as far as the records alone can tell.
+// Recorded returns the records that best match name, without consulting Nova.
 func Recorded(all []cib.Stored, name string) []cib.Stored {
 	var names []Names
 	for _, r := range all {
 		names = append(names, Of(r.Record))
 	}
-	var meant []cib.Stored
+	var matched []cib.Stored
 	for _, n := range Pick(names, name) {
-		meant = append(meant, all[n])
+		matched = append(matched, all[n])
 	}
-	return meant
+	return matched
 }
 
-// Hosts lists the names under which records stand, for people to read.
+// Hosts returns the host names of the records as a comma-separated list, for messages.
 func Hosts(records []cib.Stored) string {
 	var names []string
 	for _, r := range records {
@@ -73,22 +73,22 @@ func Hosts(records []cib.Stored) string {
 	return strings.Join(names, ", ")
 }
 
-// ByHost returns the records of all hosts in Nova, by Nova's names. As a rule, a host has one record. If
-// it has two, the first one is to be worked on first, and the other one waits until that is finished.
+// ByHost groups records by Nova host name, omitting those without a unique match. A host normally has one record. If
+// it has several, they are in processing order: each waits until the previous one is finished.
 func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
-	of := map[string][]cib.Stored{}
+	byHost := map[string][]cib.Stored{}
 	for _, r := range all {
 		if m := c.Of(r.Record); m.State == Unique {
-			of[m.Service.Host] = append(of[m.Service.Host], r)
+			byHost[m.Service.Host] = append(byHost[m.Service.Host], r)
 		}
 	}
-	for _, records := range of {
+	for _, records := range byHost {
 		slices.SortStableFunc(records, func(a, b cib.Stored) int { return cmp.Compare(rank(a), rank(b)) })
 	}
-	return of
+	return byHost
 }
 
-// rank returns the place of a record among those of its host; the lowest goes first.
+// rank orders the records of one host; the lowest is processed first.
 func rank(r cib.Stored) int {
 	switch {
 	case !r.Unfinished():
@@ -99,8 +99,8 @@ func rank(r cib.Stored) int {
 	return 0
 }
 
-// NodeOf returns the cluster's name of a node that has several names. It is the node that
-// best fits the first name for which there is exactly one such node; empty: there is none.
+// NodeOf returns the cluster node for a host that is known by several names. It tries the names in order and returns
+// the first unique best match among nodes, or "" if there is none.
 func NodeOf(nodes []string, names ...string) string {
 	known := make([]Names, len(nodes))
 	for n, node := range nodes {
@@ -109,8 +109,8 @@ func NodeOf(nodes []string, names ...string) string {
 	return nodeOf(known, names)
 }
 
-// NodeIn is NodeOf for the nodes of a cluster's configuration. There the host
-// map of a fence hook may give a node a name that the cluster does not know.
+// NodeIn is like NodeOf for the nodes of a cluster configuration. It also matches the plugs from the fence hooks'
+// host maps, which may differ from the node names.
 func NodeIn(c cibconfig.Config, names ...string) string {
 	var known []Names
 	for _, node := range c.NodeNames() {
