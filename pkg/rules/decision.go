@@ -1,6 +1,6 @@
-// Package rules says which instances of a dead host are evacuated, as an operator has chosen by
-// parameters and by marks in Nova. It is pure. Package evacuate knows what Nova itself refuses,
-// and what has become of an evacuation. Package rules also says which hosts stand by in reserve.
+// Package rules decides which instances of a failed host are evacuated and in which order, from the operator's
+// parameters and from metadata in Nova. It also selects reserved hosts. It does no I/O. What Nova itself refuses,
+// and the outcome of an evacuation, are handled by package evacuate.
 package rules
 
 import (
@@ -11,59 +11,62 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Marks in Nova.
+// Metadata keys that operators set in Nova.
 const (
-	// LocalDisks is the extra spec of a flavor that overrules the parameter local_disks for its instances: Evacuate
-	// or Leave. The prefix keeps Nova's ComputeCapabilitiesFilter from looking for a host with this capability.
+	// LocalDisks is the flavor extra spec that overrides the parameter local_disks for the flavor's instances. Its
+	// value is Evacuate or Leave. The prefix stops Nova's ComputeCapabilitiesFilter from treating it as a required
+	// host capability.
 	LocalDisks = "nova-evac:local_disks"
-	// SharedDisks is the metadata of an aggregate whose hosts share their disks,
-	// as with Ceph or NFS: true. Nova itself does not know whether they do.
+	// SharedDisks is the aggregate metadata key that, set to "true", declares that the aggregate's hosts share
+	// instance storage, as with Ceph or NFS. Nova itself does not know whether they do.
 	SharedDisks = "nova-evac:shared_disks"
 )
 
-// What becomes of an instance: the values of local_disks, and the first words of rules.
+// Actions for an instance: the values of local_disks, and the first word of a rule.
 const (
-	// Evacuate: Nova makes a disk that was on the dead host anew,
-	// from its image. What was written to the old disk is lost.
+	// Evacuate rebuilds the instance on another host. Nova recreates a local disk from its image, so the data on the
+	// old disk is lost.
 	Evacuate = "evacuate"
-	// Leave: the instance waits for its host, and runs there again with its disk.
+	// Leave skips the instance. It restarts with its disk when its host returns.
 	Leave = "leave"
-	// Stopped: the instance is evacuated, and stays off on its new
-	// host until somebody starts it. Only rules have this word.
+	// Stopped evacuates the instance, which remains stopped on its new host until someone starts it. It is valid
+	// only in rules, not for local_disks.
 	Stopped = "stopped"
 )
 
-// Set are what an operator has chosen.
+// Set is the operator's configuration of which instances are evacuated, and in which order.
 type Set struct {
-	// Instances says which instances are evacuated. LocalDisks counts only for those.
+	// Instances selects the instances to evacuate. LocalDisks applies only to the selected ones.
 	Instances List
-	// LocalDisks is Leave, or anything else for Evacuate.
+	// LocalDisks is the action for instances with a local disk. Any value but Leave means Evacuate.
 	LocalDisks string
-	// Tiers say in which order they are evacuated.
+	// Tiers define the evacuation order.
 	Tiers Tiers
 }
 
-// Selective reports whether the parameters leave instances on their host, or stop them.
+// Selective reports whether the configuration can skip an instance, or evacuate it stopped.
 func (r Set) Selective() bool {
 	return r.LocalDisks == Leave || slices.ContainsFunc(r.Instances, func(r Rule) bool { return r.Action != Evacuate })
 }
 
-// HostFacts has the facts about a host by which instances are chosen.
+// HostFacts is what is known about a host and its instances' images and disks, as input to the rules.
 type HostFacts struct {
-	// HasAggregates is true if Nova has told the aggregates. Aggregates are those with the host.
+	// HasAggregates is true once the aggregates have been fetched. Aggregates are those that contain the host.
 	HasAggregates bool
 	Aggregates    []nova.Aggregate
 	// Zone is the host's availability zone.
 	Zone string
-	// Images are the images that were asked for, by id.
+	// Images are the images fetched so far, by ID.
 	Images map[string]nova.Image
-	// RootOnVolume says for the instances that were asked about whether their root disk is a volume, by id.
+	// RootOnVolume records, by instance ID, whether the root disk is a volume. It has no entry for an instance that
+	// has not been queried.
 	RootOnVolume map[string]bool
-	// CanEvacuateStopped is true if Nova can stop what it evacuates (nova.Client.StopsEvacuated).
+	// CanEvacuateStopped is true if Nova can evacuate an instance without starting it; see
+	// nova.Client.CanEvacuateStopped.
 	CanEvacuateStopped bool
 }
 
-// FactsOf returns a host with its aggregates, out of all aggregates of the cloud.
+// FactsOf returns the facts of a host, given all aggregates of the cloud.
 func FactsOf(host nova.Service, aggregates []nova.Aggregate) HostFacts {
 	h := HostFacts{HasAggregates: true, Zone: host.Zone}
 	for _, a := range aggregates {
@@ -74,66 +77,67 @@ func FactsOf(host nova.Service, aggregates []nova.Aggregate) HostFacts {
 	return h
 }
 
-// SkipReason is why an instance stays on its host.
+// SkipReason is why an instance is not evacuated.
 type SkipReason int
 
 const (
-	// NoSkip: it does not stay.
+	// NoSkip: the instance is not skipped.
 	NoSkip SkipReason = iota
-	// ByRule: a rule says that it stays.
+	// ByRule: a "leave" rule matches the instance.
 	ByRule
-	// LocalDisk: its disk is on its host.
+	// LocalDisk: evacuation would lose a disk that exists only on the host.
 	LocalDisk
-	// CannotStop: a rule wants it evacuated and stopped, and this version of Nova would start it.
+	// CannotStop: a "stopped" rule matches the instance, but this version of Nova would start it.
 	CannotStop
 )
 
-// Decision is what was chosen for one instance.
+// Decision is the result of applying the rules to one instance.
 type Decision struct {
-	// Skip is why the instance stays on its host.
+	// Skip is why the instance is not evacuated, or NoSkip.
 	Skip SkipReason
-	// Missing is the fact that decides and is not known yet: nothing is chosen before.
+	// Missing is a fact that must be fetched before a decision is possible. Unless it is Nothing, the other fields
+	// are zero.
 	Missing Fact
-	// Rule is the rule that counts, if any does.
+	// Rule is the first matching rule, or zero if none matches.
 	Rule Rule
-	// Stopped is true if a rule wants the instance stopped after its evacuation, and it is not stopped now.
+	// Stopped is true if a rule requires the instance to be stopped after evacuation, and it is not already stopped.
 	Stopped bool
 }
 
-// Of returns the choice for an instance of a host.
-func (r Set) Of(server nova.Server, on HostFacts) Decision {
-	known := facts{host: on}
-	c := Decision{Rule: r.Instances.first(server, &known)}
+// Of decides whether to evacuate an instance of the given host.
+func (r Set) Of(server nova.Server, hostFacts HostFacts) Decision {
+	known := facts{host: hostFacts}
+	d := Decision{Rule: r.Instances.first(server, &known)}
 	if known.missing != Nothing {
 		return Decision{Missing: known.missing}
 	}
-	c.Stopped = c.Rule.Action == Stopped && server.VMState != "stopped" // Nova does not start a stopped instance
+	d.Stopped = d.Rule.Action == Stopped && server.VMState != "stopped" // Nova does not start a stopped instance
 	keepsDisk := r.LocalDisks == Leave
-	if own, marked := server.ExtraSpecs[LocalDisks]; marked {
-		keepsDisk = !strings.EqualFold(own, Evacuate) // an unknown word must not destroy a disk
+	if override, ok := server.ExtraSpecs[LocalDisks]; ok {
+		keepsDisk = !strings.EqualFold(override, Evacuate) // an unknown value must not destroy a disk
 	}
 	switch {
-	case c.Rule.Action == Leave:
-		c.Skip = ByRule
-	case c.Stopped && !on.CanEvacuateStopped:
-		c.Skip = CannotStop
+	case d.Rule.Action == Leave:
+		d.Skip = ByRule
+	case d.Stopped && !hostFacts.CanEvacuateStopped:
+		d.Skip = CannotStop
 	case !keepsDisk || !mayUseHostDisk(server):
-	case !on.HasAggregates:
+	case !hostFacts.HasAggregates:
 		return Decision{Missing: Aggregates}
-	case !on.SharesDisks():
-		local, missing := on.HasDiskOf(server)
+	case !hostFacts.SharesDisks():
+		local, missing := hostFacts.HasDiskOf(server)
 		if missing != Nothing {
 			return Decision{Missing: missing}
 		}
 		if local {
-			c.Skip = LocalDisk
+			d.Skip = LocalDisk
 		}
 	}
-	return c
+	return d
 }
 
-// Missing returns the next fact that has to be asked for an instance, for Of or for Host.SharesDiskOf.
-func (r Set) Missing(server nova.Server, on HostFacts) Fact {
-	_, missing := on.SharesDiskOf(server)
-	return cmp.Or(r.Of(server, on).Missing, missing)
+// Missing returns the next fact that Of or HostFacts.SharesDiskOf needs for an instance, or Nothing.
+func (r Set) Missing(server nova.Server, hostFacts HostFacts) Fact {
+	_, missing := hostFacts.SharesDiskOf(server)
+	return cmp.Or(r.Of(server, hostFacts).Missing, missing)
 }

@@ -7,27 +7,28 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// An instance has a host disk if its root disk is not a volume, or if it has an ephemeral disk. Swap does not count.
-// A destination that does not find that disk makes a blank one, and the old host deletes the real one at its next start
-// (seen on libvirt). Nova does not know which hosts find each other's disks, so operators declare it: SharedDisks.
+// An instance has a host disk if its root disk is not a volume, or if it has an ephemeral disk; swap does not count.
+// A destination that cannot find that disk creates a blank one, and the source deletes the original at its next
+// start (seen on libvirt). Nova does not know which hosts share storage, so operators declare it with SharedDisks.
 
-// mayUseHostDisk reports whether an instance can have a host disk, by what Nova's list of instances tells.
+// mayUseHostDisk reports whether an instance may have a host disk, judging by Nova's server listing alone.
 func mayUseHostDisk(s nova.Server) bool { return s.FromImage || s.Ephemeral }
 
-// HasDiskOf reports whether an instance has a host disk. While that depends on a fact that is missing, has is true.
+// HasDiskOf reports whether an instance has a disk in the host's instance storage, as opposed to volumes only. If
+// the answer depends on a missing fact, it returns true and that fact.
 func (h HostFacts) HasDiskOf(s nova.Server) (has bool, missing Fact) {
 	if s.Ephemeral || !s.FromImage || len(s.Volumes) == 0 {
 		return mayUseHostDisk(s), Nothing
 	}
-	onVolume, told := h.RootOnVolume[s.ID]
-	if !told {
+	onVolume, known := h.RootOnVolume[s.ID]
+	if !known {
 		return true, RootDisk
 	}
 	return !onVolume, Nothing
 }
 
-// SharesDiskOf reports whether an instance has a host disk that the host shares, so that it may only be sent to Peers.
-// While that depends on a fact that is missing, shares is true if the host is known to share its disks.
+// SharesDiskOf reports whether an instance has a host disk on shared storage, in which case it may be evacuated only
+// to Peers. If a fact is missing, shares is true when the host is known to share its disks.
 func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 	switch {
 	case !mayUseHostDisk(s):
@@ -40,14 +41,14 @@ func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 	return h.HasDiskOf(s)
 }
 
-// SharesDisks reports whether an aggregate of the host says that its hosts share their disks.
-func (h HostFacts) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, sharing) }
+// SharesDisks reports whether the host is in an aggregate marked with SharedDisks.
+func (h HostFacts) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, isSharing) }
 
-// Peers returns the hosts with which the host shares its disks. The host itself is among them, if there are any.
+// Peers returns the set of hosts that share storage with this host. Unless it is empty, it includes the host itself.
 func (h HostFacts) Peers() map[string]bool {
 	peers := map[string]bool{}
 	for _, a := range h.Aggregates {
-		if !sharing(a) {
+		if !isSharing(a) {
 			continue
 		}
 		for _, host := range a.Hosts {
@@ -57,4 +58,4 @@ func (h HostFacts) Peers() map[string]bool {
 	return peers
 }
 
-func sharing(a nova.Aggregate) bool { return strings.EqualFold(a.Metadata[SharedDisks], "true") }
+func isSharing(a nova.Aggregate) bool { return strings.EqualFold(a.Metadata[SharedDisks], "true") }

@@ -8,40 +8,40 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Hosts in reserve are in one host aggregate, and disabled in Nova until an evacuation finds no room. Only
-// Nova knows which of them stand by and which are in use. So nothing is forgotten when a supervisor dies.
+// Reserved hosts belong to one host aggregate, and are disabled in Nova until an evacuation runs out of capacity.
+// Whether a host is reserved or in use is stored only in Nova, so no state is lost when a supervisor dies.
 
-// IsReserved reports whether a host is disabled because it is in reserve, as its
-// disabled_reason says. nova-evac leaves a host alone that is disabled for another reason.
+// IsReserved reports whether a host is disabled with a disabled_reason that contains "reserve", in any case.
+// nova-evac does not enable a host that an operator disabled for another reason.
 func IsReserved(s nova.Service) bool {
 	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.DisabledReason), "reserve")
 }
 
-// InReserve reports whether a host of the named aggregate stands by.
+// InReserve reports whether a host is reserved and belongs to the named aggregate.
 func InReserve(name string, s nova.Service, aggregates []nova.Aggregate) bool {
-	return IsReserved(s) && in(name, s.Host, aggregates)
+	return IsReserved(s) && inAggregate(name, s.Host, aggregates)
 }
 
-// NextReserve returns the host to enable because instances of a dead host find no room.
-// It is in the named aggregate, stands by, is up, and is in the zone of the dead host. If
-// there are several, it is the one that shares most other aggregates with the dead host.
-func NextReserve(name, dead string, services []nova.Service,
+// NextReserve returns the reserved host to enable when there is no capacity for the instances of the host failed.
+// The result is in the named aggregate, is up, and is in the failed host's availability zone. Of several, it is the
+// one that shares the most aggregates with the failed host.
+func NextReserve(name, failed string, services []nova.Service,
 	aggregates []nova.Aggregate) (next nova.Service, found bool) {
 	zone := ""
-	if at := slices.IndexFunc(services, func(s nova.Service) bool { return s.Host == dead }); at >= 0 {
+	if at := slices.IndexFunc(services, func(s nova.Service) bool { return s.Host == failed }); at >= 0 {
 		zone = services[at].Zone
 	}
-	most := 0
+	maxShared := 0
 	for _, s := range upIn(name, services, aggregates) {
-		if shared := shared(s.Host, dead, aggregates); IsReserved(s) && s.Zone == zone && (!found || shared > most) {
-			next, found, most = s, true, shared
+		if shared := commonAggregates(s.Host, failed, aggregates); IsReserved(s) && s.Zone == zone && (!found || shared > maxShared) {
+			next, found, maxShared = s, true, shared
 		}
 	}
 	return next, found
 }
 
-// ReserveInUse returns the enabled hosts of the named aggregate: they may be given back once they have
-// no instances. It returns none while any host is fenced, because they may stand in for that one.
+// ReserveInUse returns the hosts of the named aggregate that are up and enabled; they can be reserved again once
+// they are empty. It returns nil while any host is fenced, because they may be replacing that host.
 func ReserveInUse(name string, services []nova.Service, aggregates []nova.Aggregate) []nova.Service {
 	if slices.ContainsFunc(services, fenced) {
 		return nil
@@ -49,17 +49,17 @@ func ReserveInUse(name string, services []nova.Service, aggregates []nova.Aggreg
 	return slices.DeleteFunc(upIn(name, services, aggregates), func(s nova.Service) bool { return !s.Enabled })
 }
 
-// fenced reports whether the host is fenced by the word of a nova-evac, of this cluster or another.
+// fenced reports whether the host is forced down with a Nova marker, from this cluster or another.
 func fenced(s nova.Service) bool {
-	told, ours := record.ParseMarker(s.DisabledReason)
-	return ours && s.ForcedDown && told.Gen > 0
+	marker, ours := record.ParseMarker(s.DisabledReason)
+	return ours && s.ForcedDown && marker.Gen > 0
 }
 
-// upIn returns the hosts of an aggregate that are up, by name.
+// upIn returns the services of the named aggregate that are up, sorted by host name.
 func upIn(name string, services []nova.Service, aggregates []nova.Aggregate) []nova.Service {
 	var all []nova.Service
 	for _, s := range services {
-		if s.Up && in(name, s.Host, aggregates) {
+		if s.Up && inAggregate(name, s.Host, aggregates) {
 			all = append(all, s)
 		}
 	}
@@ -67,17 +67,17 @@ func upIn(name string, services []nova.Service, aggregates []nova.Aggregate) []n
 	return all
 }
 
-// in reports whether a host is in an aggregate.
-func in(name, host string, aggregates []nova.Aggregate) bool {
+// inAggregate reports whether a host is in the named aggregate.
+func inAggregate(name, host string, aggregates []nova.Aggregate) bool {
 	return slices.ContainsFunc(aggregates,
 		func(a nova.Aggregate) bool { return a.Name == name && slices.Contains(a.Hosts, host) })
 }
 
-// shared returns how many aggregates have both hosts.
-func shared(a, b string, aggregates []nova.Aggregate) int {
+// commonAggregates returns the number of aggregates that contain both hosts.
+func commonAggregates(a, b string, aggregates []nova.Aggregate) int {
 	n := 0
-	for _, one := range aggregates {
-		if slices.Contains(one.Hosts, a) && slices.Contains(one.Hosts, b) {
+	for _, aggregate := range aggregates {
+		if slices.Contains(aggregate.Hosts, a) && slices.Contains(aggregate.Hosts, b) {
 			n++
 		}
 	}

@@ -9,58 +9,57 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// List is an operator's rules about instances. The first rule that
-// fits an instance counts. An instance that no rule fits is evacuated.
+// List is an ordered list of instance rules. The first matching rule applies; an instance that matches no rule is
+// evacuated.
 type List []Rule
 
-// Rule says what becomes of the instances that have a mark.
+// Rule assigns an action to the instances that match a selector, written "ACTION WHAT:NAME=VALUE".
 type Rule struct {
 	// Action is Evacuate, Leave or Stopped.
 	Action string
-	// What is the name of a subject.
+	// What is the subject that the selector tests, such as "metadata", "tag" or "flavor".
 	What string
-	// Name is the name of the mark: a key of metadata, a tag, a project's id, a pattern of names. Value
-	// is the mark's value; empty: What has none, or Name is the name of a flavor or an aggregate.
+	// Name is the selector's operand: a metadata key, a tag, a project ID or a name pattern. Value is the value that
+	// the key must have. It is empty if the subject takes no value, or if Name is the name of a flavor or aggregate.
 	Name, Value string
 }
 
-// All fits every instance.
+// All is the subject that matches every instance.
 const All = "all"
 
-// subject is something that a rule can look at. Either of or on is nil.
+// subject is a property that a rule can test. Exactly one of byServer and byFacts is set.
 type subject struct {
 	name string
-	// forms are what can stand behind the colon. The manual and the errors for a wrong rule list them.
+	// forms are the valid syntaxes after the colon, as listed in the manual and in parse errors.
 	forms []string
-	// of reports whether a rule fits an instance, by the instance
-	// alone. Rules about tiers can use only such a subject.
-	of func(Rule, nova.Server) bool
-	// on reports whether a rule fits, by facts about the host or
-	// the image. While a fact is not known, the instance waits.
-	on func(Rule, nova.Server, *facts) bool
+	// byServer reports whether a rule matches, using only the instance. Tier rules are limited to such subjects.
+	byServer func(Rule, nova.Server) bool
+	// byFacts reports whether a rule matches, using facts about the host or the image. The instance waits until
+	// those facts are known.
+	byFacts func(Rule, nova.Server, *facts) bool
 }
 
-// subjects are all subjects. Nova keeps a copy of the flavor with each instance.
+// subjects lists every subject. The flavor needs no query, as Nova keeps a copy of it with each instance.
 var subjects = []subject{
-	{name: "metadata", forms: []string{"KEY=VALUE"}, of: func(r Rule, s nova.Server) bool { return r.value(s.Metadata) }},
-	{name: "tag", forms: []string{"TAG"}, of: func(r Rule, s nova.Server) bool { return slices.Contains(s.Tags, r.Name) }},
-	{name: "name", forms: []string{"PATTERN"}, of: func(r Rule, s nova.Server) bool { return matches(r.Name, s.Name) }},
-	{name: "project", forms: []string{"ID"}, of: func(r Rule, s nova.Server) bool { return s.Project == r.Name }},
+	{name: "metadata", forms: []string{"KEY=VALUE"}, byServer: func(r Rule, s nova.Server) bool { return r.hasValue(s.Metadata) }},
+	{name: "tag", forms: []string{"TAG"}, byServer: func(r Rule, s nova.Server) bool { return slices.Contains(s.Tags, r.Name) }},
+	{name: "name", forms: []string{"PATTERN"}, byServer: func(r Rule, s nova.Server) bool { return matchGlob(r.Name, s.Name) }},
+	{name: "project", forms: []string{"ID"}, byServer: func(r Rule, s nova.Server) bool { return s.Project == r.Name }},
 	{name: "flavor", forms: []string{"NAME", "SPEC=VALUE"},
-		of: func(r Rule, s nova.Server) bool { return r.named(s.Flavor, s.ExtraSpecs) }},
-	{name: "aggregate", forms: []string{"NAME", "KEY=VALUE"}, on: func(r Rule, _ nova.Server, f *facts) bool {
+		byServer: func(r Rule, s nova.Server) bool { return r.named(s.Flavor, s.ExtraSpecs) }},
+	{name: "aggregate", forms: []string{"NAME", "KEY=VALUE"}, byFacts: func(r Rule, _ nova.Server, f *facts) bool {
 		return slices.ContainsFunc(f.aggregates(), func(a nova.Aggregate) bool { return r.named(a.Name, a.Metadata) })
 	}},
-	{name: "zone", forms: []string{"NAME"}, on: func(r Rule, _ nova.Server, f *facts) bool { return f.host.Zone == r.Name }},
-	{name: "image", forms: []string{"TAG", "PROPERTY=VALUE"}, on: func(r Rule, s nova.Server, f *facts) bool {
+	{name: "zone", forms: []string{"NAME"}, byFacts: func(r Rule, _ nova.Server, f *facts) bool { return f.host.Zone == r.Name }},
+	{name: "image", forms: []string{"TAG", "PROPERTY=VALUE"}, byFacts: func(r Rule, s nova.Server, f *facts) bool {
 		i := f.image(s)
-		return r.Value == "" && slices.Contains(i.Tags, r.Name) || r.Value != "" && r.value(i.Properties)
+		return r.Value == "" && slices.Contains(i.Tags, r.Name) || r.Value != "" && r.hasValue(i.Properties)
 	}},
-	{name: All, of: func(Rule, nova.Server) bool { return true }},
+	{name: All, byServer: func(Rule, nova.Server) bool { return true }},
 }
 
-// about returns the subject with a name.
-func about(name string) (subject, bool) {
+// findSubject returns the subject with the given name.
+func findSubject(name string) (subject, bool) {
 	at := slices.IndexFunc(subjects, func(s subject) bool { return s.name == name })
 	if at < 0 {
 		return subject{}, false
@@ -68,8 +67,8 @@ func about(name string) (subject, bool) {
 	return subjects[at], true
 }
 
-// written lists the forms in which subjects can be written.
-func written(all []subject) string {
+// formatForms returns the valid syntaxes of the subjects as a comma-separated list.
+func formatForms(all []subject) string {
 	var forms []string
 	for _, s := range all {
 		for _, form := range s.forms {
@@ -82,11 +81,11 @@ func written(all []subject) string {
 	return strings.Join(forms, ", ")
 }
 
-// Fact is something that Nova or Glance has to be asked for.
+// Fact identifies an input of the rules that must be fetched from Nova or Glance.
 type Fact int
 
 const (
-	// Nothing is missing.
+	// Nothing means that no fact is missing.
 	Nothing Fact = iota
 	// Aggregates are the aggregates of the host.
 	Aggregates
@@ -96,8 +95,8 @@ const (
 	RootDisk
 )
 
-// facts are what is known besides the instance. Rules look at the host and the image only through facts.
-// If a rule asks for one that is not known, missing notes it, and it is open whether the rule fits.
+// facts gives rules their only access to the host and the image. If a rule reads a fact that is not known, missing
+// is set, and the rule's result is meaningless.
 type facts struct {
 	host    HostFacts
 	missing Fact
@@ -112,35 +111,37 @@ func (f *facts) aggregates() []nova.Aggregate {
 
 // image returns the image from which an instance was booted. An instance that was booted from a volume has none.
 func (f *facts) image(s nova.Server) nova.Image {
-	image, told := f.host.Images[s.Image]
-	if s.Image != "" && !told {
+	image, known := f.host.Images[s.Image]
+	if s.Image != "" && !known {
 		f.missing = Image
 	}
 	return image
 }
 
-// matches reports whether a pattern fits a name. A name is not a path, so * also fits a slash.
-func matches(pattern, name string) bool {
+// matchGlob reports whether name matches a shell pattern. A name is not a path, so * also matches a slash.
+func matchGlob(pattern, name string) bool {
 	noSlash := strings.NewReplacer("/", "\x00")
-	fits, err := path.Match(noSlash.Replace(pattern), noSlash.Replace(name))
-	return fits && err == nil
+	ok, err := path.Match(noSlash.Replace(pattern), noSlash.Replace(name))
+	return ok && err == nil
 }
 
-// value reports whether a mark has the rule's value. Capitals do not count: people write True.
-func (r Rule) value(marks map[string]string) bool {
-	value, there := marks[r.Name]
-	return there && strings.EqualFold(value, r.Value)
+// hasValue reports whether metadata has the rule's key and value. The value is case-insensitive, because people
+// write True.
+func (r Rule) hasValue(metadata map[string]string) bool {
+	value, ok := metadata[r.Name]
+	return ok && strings.EqualFold(value, r.Value)
 }
 
-// named reports whether something has the rule's name, or the rule's mark if the rule has a value.
-func (r Rule) named(name string, marks map[string]string) bool {
+// named reports whether name equals the rule's Name or, if the rule has a Value, whether metadata has that key and
+// value.
+func (r Rule) named(name string, metadata map[string]string) bool {
 	if r.Value == "" {
 		return name == r.Name
 	}
-	return r.value(marks)
+	return r.hasValue(metadata)
 }
 
-// String returns the rule as it is written.
+// String returns the rule in the syntax that Parse accepts.
 func (r Rule) String() string {
 	text := r.Action + " " + r.What
 	if r.Name != "" {
@@ -152,8 +153,8 @@ func (r Rule) String() string {
 	return text
 }
 
-// Parse reads rules with commas between them, as "leave name:amphora-*, evacuate
-// metadata:HA_Enabled=true, leave all". The error names the rule that cannot be read.
+// Parse parses comma-separated rules, such as "leave name:amphora-*, evacuate metadata:HA_Enabled=true, leave all".
+// The error quotes the invalid rule.
 func Parse(text string) (List, error) { return parseAll(text, parse) }
 
 func parseAll[Rule any](text string, parse func(string) (Rule, error)) ([]Rule, error) {
@@ -172,16 +173,16 @@ func parseAll[Rule any](text string, parse func(string) (Rule, error)) ([]Rule, 
 }
 
 func parse(text string) (Rule, error) {
-	do, mark, _ := strings.Cut(text, " ")
-	what, name, _ := strings.Cut(strings.TrimSpace(mark), ":")
-	r := Rule{Action: strings.ToLower(do), What: strings.ToLower(what), Name: name}
-	subject, known := about(r.What)
+	action, selector, _ := strings.Cut(text, " ")
+	what, name, _ := strings.Cut(strings.TrimSpace(selector), ":")
+	r := Rule{Action: strings.ToLower(action), What: strings.ToLower(what), Name: name}
+	subject, known := findSubject(r.What)
 	valued := func(form string) bool { return strings.Contains(form, "=") }
 	switch {
 	case !slices.Contains([]string{Evacuate, Leave, Stopped}, r.Action):
 		return r, fmt.Errorf("begin it with %s, %s or %s", Evacuate, Leave, Stopped)
 	case !known:
-		return r, fmt.Errorf("give one of %s", written(subjects))
+		return r, fmt.Errorf("give one of %s", formatForms(subjects))
 	case subject.forms == nil && name != "":
 		return r, fmt.Errorf("%s has nothing behind it", r.What)
 	case subject.forms == nil:
@@ -189,7 +190,7 @@ func parse(text string) (Rule, error) {
 	case name == "":
 		return r, fmt.Errorf("%s needs a colon, and a name behind it", r.What)
 	}
-	// A key in Nova may have colons, and a value equal signs.
+	// In Nova, a key may contain colons, and a value may contain equals signs.
 	if key, value, has := strings.Cut(name, "="); has && slices.ContainsFunc(subject.forms, valued) {
 		r.Name, r.Value = key, value
 	}
@@ -202,29 +203,29 @@ func parse(text string) (Rule, error) {
 	return r, nil
 }
 
-// fits reports whether a rule fits an instance.
-func (r Rule) fits(s nova.Server, f *facts) bool {
-	subject, _ := about(r.What)
-	if subject.on != nil {
-		return subject.on(r, s, f)
+// matches reports whether the rule's selector matches an instance.
+func (r Rule) matches(s nova.Server, f *facts) bool {
+	subject, _ := findSubject(r.What)
+	if subject.byFacts != nil {
+		return subject.byFacts(r, s, f)
 	}
-	return subject.of(r, s)
+	return subject.byServer(r, s)
 }
 
-// first returns the first rule that fits an instance, or that lacks a fact to tell.
+// first returns the first rule that matches an instance or needs a missing fact, or the zero Rule if there is none.
 func (l List) first(s nova.Server, f *facts) Rule {
-	at := slices.IndexFunc(l, func(r Rule) bool { return r.fits(s, f) || f.missing != Nothing })
+	at := slices.IndexFunc(l, func(r Rule) bool { return r.matches(s, f) || f.missing != Nothing })
 	if at < 0 {
 		return Rule{}
 	}
 	return l[at]
 }
 
-// Images reports whether a rule looks at the images that instances were booted from.
+// Images reports whether any rule tests the image that an instance was booted from.
 func (l List) Images() bool {
 	return slices.ContainsFunc(l, func(r Rule) bool {
 		var unknown facts
-		r.fits(nova.Server{Image: "?"}, &unknown)
+		r.matches(nova.Server{Image: "?"}, &unknown)
 		return unknown.missing == Image
 	})
 }

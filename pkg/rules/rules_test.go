@@ -144,7 +144,7 @@ func TestASubjectIsKnownByTheInstanceOrAskedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range subjects {
-		if (s.of == nil) == (s.on == nil) {
+		if (s.byServer == nil) == (s.byFacts == nil) {
 			t.Errorf("%s: it looks at the instance alone (of), or at more (on)", s.name)
 		}
 		for _, form := range append(s.forms, "") {

@@ -9,28 +9,28 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Tiers are an operator's rules about the order in which instances are evacuated. The first rule that fits
-// an instance gives its tier. An instance that no rule fits is in DefaultTier. The lowest tier goes first.
+// Tiers is an ordered list of rules that define the evacuation order, lowest tier first. The first matching rule
+// gives an instance its tier; an instance that matches no rule is in DefaultTier.
 type Tiers []TierRule
 
-// The tiers. The default is in the middle, so that instances can be put before and behind all others.
+// The range of tiers. The default is in the middle, so that instances can be ordered before or after all others.
 const (
 	firstTier   = 0
 	DefaultTier = 500
 	lastTier    = 1000
 )
 
-// TierRule puts the instances that have a mark into a tier.
+// TierRule assigns a tier to the instances that match a selector.
 type TierRule struct {
-	// Tier is their tier, if By is empty.
+	// Tier is the assigned tier, if By is empty.
 	Tier int
-	// By says how the value of the mark tells the tier: ByTier or ByPriority.
+	// By is ByTier or ByPriority if the tier is derived from the value of the selector's key.
 	By string
-	// Selector is the mark. It has no Do, and no Value if By is set.
+	// Selector selects the instances. It has no Action, and no Value if By is set.
 	Selector Rule
 }
 
-// How the value of a mark tells a tier.
+// Ways to derive a tier from the value of a metadata key or extra spec.
 const (
 	// ByTier: the value is the tier.
 	ByTier = "tier"
@@ -42,24 +42,24 @@ const (
 // Of returns the tier of an instance.
 func (t Tiers) Of(s nova.Server) int {
 	for _, r := range t {
-		if tier, fits := r.of(s); fits {
+		if tier, ok := r.of(s); ok {
 			return tier
 		}
 	}
 	return DefaultTier
 }
 
-func (r TierRule) of(s nova.Server) (tier int, fits bool) {
+func (r TierRule) of(s nova.Server) (tier int, ok bool) {
 	if r.By == "" {
-		return r.Tier, r.Selector.fits(s, nil) // parseTier allows only subjects that need no facts
+		return r.Tier, r.Selector.matches(s, nil) // parseTier allows only subjects that need no facts
 	}
-	marks := s.Metadata
+	metadata := s.Metadata
 	if r.Selector.What == "flavor" {
-		marks = s.ExtraSpecs
+		metadata = s.ExtraSpecs
 	}
-	n, err := strconv.Atoi(strings.TrimSpace(marks[r.Selector.Name]))
+	n, err := strconv.Atoi(strings.TrimSpace(metadata[r.Selector.Name]))
 	if err != nil {
-		return 0, false // a value that is no number changes nothing
+		return 0, false // a non-numeric value does not match
 	}
 	if r.By == ByPriority {
 		n = lastTier - n
@@ -67,31 +67,31 @@ func (r TierRule) of(s nova.Server) (tier int, fits bool) {
 	return min(max(n, firstTier), lastTier), true
 }
 
-// ParseTiers reads rules with commas between them, as "1 tag:database, tier flavor:ha:tier, 900 all".
-// The error names the rule that cannot be read.
+// ParseTiers parses comma-separated tier rules, such as "1 tag:database, tier flavor:ha:tier, 900 all". The error
+// quotes the invalid rule.
 func ParseTiers(text string) (Tiers, error) { return parseAll(text, parseTier) }
 
 func parseTier(text string) (TierRule, error) {
-	which, mark, _ := strings.Cut(text, " ")
-	mark = strings.TrimSpace(mark)
-	if by := strings.ToLower(which); by == ByTier || by == ByPriority {
-		what, name, _ := strings.Cut(mark, ":")
+	first, selector, _ := strings.Cut(text, " ")
+	selector = strings.TrimSpace(selector)
+	if by := strings.ToLower(first); by == ByTier || by == ByPriority {
+		what, name, _ := strings.Cut(selector, ":")
 		what = strings.ToLower(what)
 		if what != "metadata" && what != "flavor" || name == "" || strings.Contains(name, "=") {
 			return TierRule{}, fmt.Errorf("give metadata:KEY or flavor:SPEC, whose value is the %s", by)
 		}
 		return TierRule{By: by, Selector: Rule{What: what, Name: name}}, nil
 	}
-	tier, err := strconv.Atoi(which)
+	tier, err := strconv.Atoi(first)
 	if err != nil || tier < firstTier || tier > lastTier {
 		return TierRule{}, fmt.Errorf("begin it with a tier from %d to %d, or with %s or %s", firstTier,
 			lastTier, ByTier, ByPriority)
 	}
-	r, err := parse(Evacuate + " " + mark)
-	byHost := func(s subject) bool { return s.on != nil }
-	if subject, _ := about(r.What); err == nil && byHost(subject) {
+	r, err := parse(Evacuate + " " + selector)
+	needsFacts := func(s subject) bool { return s.byFacts != nil }
+	if subject, _ := findSubject(r.What); err == nil && needsFacts(subject) {
 		err = fmt.Errorf("%s tells no order: give one of %s", r.What,
-			written(slices.DeleteFunc(slices.Clone(subjects), byHost)))
+			formatForms(slices.DeleteFunc(slices.Clone(subjects), needsFacts)))
 	}
 	r.Action = ""
 	return TierRule{Tier: tier, Selector: r}, err
