@@ -14,9 +14,9 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
+.PHONY: help lint unit build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
 
-build: bin/nova-evac bin/novasim
+build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
 # Go knows what is out of date; make does not have to.
 .PHONY: bin/nova-evac bin/novasim
@@ -29,7 +29,7 @@ bin/nova-evac bin/novasim:
 SBIN = $(DESTDIR)/usr/sbin
 OCF = $(DESTDIR)/usr/lib/ocf/resource.d/openstack
 # make install DESTDIR=dir
-install: build
+install: build ## install the program and its agents (DESTDIR=dir)
 	install -d $(SBIN) $(OCF)
 	install bin/nova-evac $(SBIN)/nova-evac
 	ln -sfn nova-evac $(SBIN)/fence_nova_evac
@@ -39,7 +39,7 @@ install: build
 # Have nova-evac answer in the place of fence_compute, fence_evacuate and NovaEvacuate. What was there
 # is kept beside it, as NAME.distrib: docs/moving-over.md. make install-compat DESTDIR=dir
 COMPAT = $(SBIN)/fence_compute $(SBIN)/fence_evacuate $(OCF)/NovaEvacuate
-install-compat: build
+install-compat: build ## install it in place of fence_compute, fence_evacuate and NovaEvacuate
 	install -d $(SBIN) $(OCF)
 	install bin/nova-evac $(SBIN)/nova-evac
 	for old in $(COMPAT); do if [ -e $$old ] && [ ! -L $$old ]; then mv $$old $$old.distrib || exit 1; fi; done
@@ -47,46 +47,59 @@ install-compat: build
 	ln -sfn nova-evac $(SBIN)/fence_evacuate
 	ln -sfn ../../../../sbin/nova-evac $(OCF)/NovaEvacuate
 
-uninstall-compat:
+uninstall-compat: ## restore those three agents
 	for old in $(COMPAT); do if [ -L $$old ]; then rm $$old; fi; if [ -e $$old.distrib ]; then mv $$old.distrib $$old; fi; done
 
 # make packages DIST=dir GOARCH=arm64
-packages: build
+packages: build ## build Debian and RPM packages (DIST=dir GOARCH=arm64)
 	VERSION='$(VERSION)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' STAMP='$(STAMP)' cmd/nova-evac/packaging/build.sh $(or $(DIST),dist)
 
-demo: build
+demo: build ## evacuate a host of the simulated cloud; needs no root
 	test/demo.sh
 
-test: build
+help: ## list these targets
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-18s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+lint: ## run gofmt, go vet and staticcheck
+	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "gofmt -w would change:" $$files >&2; exit 1; }
+	go vet ./...
+	go tool staticcheck ./...
+
+# Most tests of cmd/nova-evac run whole evacuations in real time; `make test` has them.
+unit: ## run the unit tests and the documentation's checks
+	go test -p 4 ./pkg/... ./ocf ./test/wording
+	go test ./cmd/nova-evac -run 'TestTheDoc|TestTheChange|TestTheReference|TestWhatIsNamed'
+
+test: build ## run the tests for a submission; as root also on a real cluster
 	test/run.sh
 
-test-guests: build
+test-guests: build ## test with real guests on libvirt and Ceph, as root
 	test/run.sh guests
 
-test-all: build
+test-all: build ## run every test, as before a release
 	test/run.sh all
 
 # make lanes LANE=sid RUN=TestStorm
-lanes: build
+lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestStorm)
 	test/lanes/run.sh $(or $(LANE),trixie) $(if $(RUN),-test.run '$(RUN)')
 
 # make chaos SEEDS=10000 TROUBLES=3
-chaos:
+chaos: ## run the fault simulation (SEEDS=2000 TROUBLES=1)
 	go test ./test/chaos -count=1 -run TestChaos -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -timeout 1h -v | grep -v '^ *\(===\|---\)'
 
 # make soak HOURS=2
-soak: build
+soak: build ## inject random faults into a real cluster, as root (HOURS=2)
 	go test ./test/e2e -count=1 -run TestSoak -soak $(or $(HOURS),2)h -timeout 99h -v
 
 # make bench PARTS=engine UPDATE=yes: and write the results into docs/reference/benchmarks.md
-bench: build
+bench: build ## run the benchmarks (PARTS=engine UPDATE=yes)
 	go run ./test/bench $(if $(UPDATE),-update) $(PARTS)
 
-lab-up: build
+lab-up: build ## start the lab cluster, as root
 	test/lab/up.sh $(if $(filter --config none,$(LAB_ARGS)),,--example) $(LAB_ARGS)
 
-lab-down:
+lab-down: ## stop the lab cluster
 	test/lab/down.sh
 
-clean:
+clean: ## remove what was built
 	rm -rf bin dist demo-report.html report.html
