@@ -2,12 +2,8 @@
 // one-line form as it stands in the cluster's CIB, and the transitions between
 // its states. It is pure: it reads no clock and writes nothing.
 //
-// While a cluster is upgraded, supervisors of older versions read the records, too. Those of be46dcd
-// do not know local_disks and instance_rules. They would evacuate instances that are to stay on their
-// host, and destroy the disks. So a Selective record ends with values for older versions: the guard
-// holds the host, and its last owner still has it. be46dcd leaves such a host alone. 2cb2d71 knows the
-// parameters, and continues when that owner is gone. The values stay after the upgrade, and do no
-// harm. They can go when nobody upgrades from be46dcd any more.
+// During an upgrade, supervisors of 2cb2d71 and later read and write the same records. Records of be46dcd are still
+// read, but its supervisors must be stopped first: they would evacuate instances that are to remain on their host.
 package record
 
 import (
@@ -140,8 +136,6 @@ type Record struct {
 	Request OperatorRequest
 	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
 	PurgedUnder string
-	// Selective is true if the supervisor that wrote the record has parameters that leave instances on their host.
-	Selective bool
 	// Extra holds the fields that this version does not know, as they
 	// were read. A newer version has written them, and reads them again.
 	Extra string
@@ -200,14 +194,6 @@ func (r Record) Encode() string {
 	if r.Extra != "" {
 		fields = append(fields, r.Extra)
 	}
-	if r.Selective {
-		put(forOlder, "yes")
-	}
-	if r.Selective && r.Hold != HeldByOperator {
-		lastOwner, _, _ := strings.Cut(r.Claim, "/")
-		fields = append(fields, "owner="+cmp.Or(r.Owner, lastOwner)) // even if it is empty
-		put("hold", string(HeldByGuard))
-	}
 	put("waiting_for", escape(r.Status.text))
 	return strings.Join(fields, " ")
 }
@@ -226,13 +212,13 @@ const (
 	// have. 2cb2d71 and older versions read there how many instances a dead owner
 	// may have sent unseen, counted from the first in the order of sending.
 	allInstances = 1 << 20
-	// unreleased is the value of doubt while an owner without a doubt is at work. If the owner
-	// dies, be46dcd takes this number: it cannot tell how many instances the owner may have sent.
+	// unreleased is the value of doubt while an owner without unconfirmed requests is at work. If the owner dies,
+	// 2cb2d71 takes this number. Otherwise it would assume its own max_in_flight and order of requests.
 	unreleased = allInstances - 1
 )
 
-// forOlder is the key behind which the values for older versions stand. Older
-// versions do not know the key, and of two values of one key they take the last.
+// forOlder is a key that release 0.1.0 wrote. The fields after it, except waiting_for, are false values of owner and
+// hold that kept be46dcd away from the host. Parse skips them.
 const forOlder = "for_older"
 
 // ErrMalformed is the error of Parse, wrapped with the reason.
@@ -244,6 +230,7 @@ var ErrMalformed = errors.New("malformed record")
 func Parse(host, value string) (Record, error) {
 	r := Record{Host: host}
 	var bad error
+	skipping := false
 	var status storedStatus
 	for rest := strings.TrimSpace(value); rest != ""; {
 		var field string
@@ -252,8 +239,8 @@ func Parse(host, value string) (Record, error) {
 			rest = strings.TrimLeft(rest, " ")
 		}
 		key, val, found := strings.Cut(field, "=")
-		if r.Selective && key != "waiting_for" {
-			continue // it is for older versions
+		if skipping = skipping || key == forOlder; skipping && key != "waiting_for" {
+			continue
 		}
 		var err error
 		if !found {
@@ -316,8 +303,6 @@ func (r *Record) set(key, val string) (err error) {
 		r.Request = OperatorRequest(val)
 	case "purged":
 		r.PurgedUnder = val
-	case forOlder:
-		r.Selective = true
 	default:
 		for _, n := range r.counts() {
 			if n.key == key {

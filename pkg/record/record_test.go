@@ -44,11 +44,11 @@ func TestAnEncodedRecordIsParsedBack(t *testing.T) {
 			Gen:         rapid.IntRange(1, 1<<20).Draw(t, "gen"),
 			Owner:       rapid.OneOf(rapid.Just(""), word).Draw(t, "owner"),
 			Unconfirmed: rapid.Bool().Draw(t, "doubt"), Since: moment.Draw(t, "since"), Updated: moment.Draw(t, "updated"),
-			Counts:    Counts{Total: count.Draw(t, "total"), Done: count.Draw(t, "done"), Failed: count.Draw(t, "failed"), Skipped: count.Draw(t, "skipped")},
-			Hold:      rapid.SampledFrom([]Hold{"", HeldByGuard, HeldByOperator, Resumed}).Draw(t, "hold"),
-			Selective: rapid.Bool().Draw(t, "selective"), NameConfirmed: rapid.Bool().Draw(t, "named"),
-			Power:    rapid.SampledFrom([]PowerSeen{PowerOff, PowerOn, ComputeRunning}).Draw(t, "back"),
-			Refenced: rapid.IntRange(0, 9).Draw(t, "refenced"), Status: LegacyStatus(rapid.String().Draw(t, "wait")),
+			Counts:        Counts{Total: count.Draw(t, "total"), Done: count.Draw(t, "done"), Failed: count.Draw(t, "failed"), Skipped: count.Draw(t, "skipped")},
+			Hold:          rapid.SampledFrom([]Hold{"", HeldByGuard, HeldByOperator, Resumed}).Draw(t, "hold"),
+			NameConfirmed: rapid.Bool().Draw(t, "named"),
+			Power:         rapid.SampledFrom([]PowerSeen{PowerOff, PowerOn, ComputeRunning}).Draw(t, "back"),
+			Refenced:      rapid.IntRange(0, 9).Draw(t, "refenced"), Status: LegacyStatus(rapid.String().Draw(t, "wait")),
 		}
 		value := r.Encode()
 		if strings.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
@@ -523,39 +523,14 @@ func TestAWishIsOfOneGeneration(t *testing.T) {
 	}
 }
 
-// Of two values of one key older versions take the last. test/upgrade tries that with their programs.
-func TestASelectiveRecordIsOwnedAndHeldForOlderVersions(t *testing.T) {
-	last := func(text, key string) string {
-		all := regexp.MustCompile(" "+key+"=([^ ]*)").FindAllStringSubmatch(text, -1)
-		if len(all) == 0 {
-			return ""
-		}
-		return all[len(all)-1][1]
+func TestParseSkipsTheValuesForBe46dcd(t *testing.T) {
+	const fields = "phase=evacuating gen=1 since=2026-03-01T03:00:00Z total=2 done=1 failed=0 skipped=0 updated=2026-03-01T03:00:00Z"
+	want, err := Parse("h", fields+" waiting_for=Nova")
+	if err != nil {
+		t.Fatal(err)
 	}
-	owned := NewlyFenced("h", "", Stamp{At: t0}).Claimed("ctl1", false, t0)
-	owned.Selective = true
-	released := owned.Released(true, t0)
-	for _, c := range []struct {
-		name        string
-		r           Record
-		owner, hold string
-	}{
-		{"an owner evacuates it", owned, "ctl1", "guard"},
-		{"its owner was stopped", released, "ctl1", "guard"},
-		{"the guard holds it", released.Held(HeldByGuard, Status{}, t0), "ctl1", "guard"},
-		{"an operator has resumed it", released.Held(Resumed, Status{}, t0), "ctl1", "guard"},
-		{"an operator holds it", released.Held(HeldByOperator, Status{}, t0), "", "operator"},
-		{"it was fenced again", owned.NextGeneration("", Stamp{At: t0}), "ctl1", "guard"},
-		{"it is evacuated", owned.Finished(t0), "ctl1", "guard"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			text := c.r.Encode()
-			if owner, hold := last(text, "owner"), last(text, "hold"); owner != c.owner || hold != c.hold {
-				t.Errorf("older versions read owner=%s hold=%s: %s", owner, hold, text)
-			}
-			if again, err := Parse("h", text); err != nil || again != c.r {
-				t.Errorf("%s is read as %+v, %v", text, again, err)
-			}
-		})
+	got, err := Parse("h", fields+" for_older=yes owner=ctl1 hold=guard waiting_for=Nova")
+	if err != nil || got != want || strings.Contains(got.Encode(), "for_older") {
+		t.Errorf("it is read as %s: %v", got.Encode(), err)
 	}
 }

@@ -87,7 +87,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: wait,
-		Refenced: r.Refenced, Extra: r.Extra, Selective: r.Selective, NameConfirmed: r.NameConfirmed,
+		Refenced: r.Refenced, Extra: r.Extra, NameConfirmed: r.NameConfirmed,
 		// An owner that is still at work keeps the host, and the doubt about
 		// its requests. Without them another owner could begin beside it.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}

@@ -44,11 +44,6 @@ type Set struct {
 	Tiers Tiers
 }
 
-// Selective reports whether the configuration can skip an instance, or evacuate it stopped.
-func (r Set) Selective() bool {
-	return r.LocalDisks == Leave || slices.ContainsFunc(r.Instances, func(r Rule) bool { return r.Action != Evacuate })
-}
-
 // HostFacts is what is known about a host and its instances' images and disks, as input to the rules.
 type HostFacts struct {
 	// HasAggregates is true once the aggregates have been fetched. Aggregates are those that contain the host.

@@ -113,7 +113,6 @@ func (p quorateRecords) Create(ctx context.Context, r record.Record) (cib.Stored
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	r.Selective = p.s.Policy.Rules.Selective()
 	created, err := p.Records.Create(ctx, r)
 	return created, p.outdated(err)
 }
@@ -122,7 +121,6 @@ func (p quorateRecords) Replace(ctx context.Context, old cib.Stored, r record.Re
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	r.Selective = p.s.Policy.Rules.Selective()
 	replaced, err := p.Records.Replace(ctx, old, r)
 	return replaced, p.outdated(err)
 }

@@ -7,8 +7,15 @@ import (
 	"testing"
 )
 
-// Commits are the versions that are in use. The first one had no packages.
-var Commits = []string{"be46dcd", "2cb2d71", "71f15b9"}
+// First is the oldest version whose records and flags still work. It had no packages. Its supervisors must be stopped
+// before today's start.
+const First = "be46dcd"
+
+// Peers are the versions whose supervisors may run beside today's, oldest first.
+var Peers = []string{"2cb2d71", "71f15b9"}
+
+// Commits are all versions from which an upgrade is supported.
+var Commits = append([]string{First}, Peers...)
 
 // Source returns a directory with the files of a commit. If the repository lacks the commit, as a shallow
 // clone does, Source skips the test; with CI=true it fails the test.

@@ -5,13 +5,12 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// leave is the parameter that be46dcd does not know.
+// leave keeps instances with local disks on their host.
 const leave = "--local-disks=leave"
 
 // newSiteWithDisks is a site with two instances on the dead host that lose their data if they are evacuated.
@@ -27,14 +26,14 @@ func newSiteWithDisks(t *testing.T) *site {
 	return s
 }
 
-// endsHalfWay ends today's owner by a signal, half-way, while the standby runs. Instances
+// endsHalfWay ends the owner by a signal, half-way, while the standby runs. Instances
 // that the owner has sent arrive.
-func (s *site) endsHalfWay(signal syscall.Signal, standby string, options ...string) {
+func (s *site) endsHalfWay(signal syscall.Signal, owner, standby string) {
 	s.Helper()
-	s.supervise(today, "ctl1", leave)
-	s.power("off", today)
+	s.supervise(owner, "ctl1", leave)
+	s.power("off", owner)
 	s.until("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
-	s.supervise(standby, "ctl2", options...)
+	s.supervise(standby, "ctl2", leave)
 	s.supervisors["ctl1"].end(signal)
 }
 
@@ -59,63 +58,31 @@ func (s *site) disksStay() {
 // signals end a supervisor. SIGKILL leaves its claim in the record, SIGTERM does not.
 var signals = map[string]syscall.Signal{"killed": syscall.SIGKILL, "stopped": syscall.SIGTERM}
 
-func TestAnOlderStandbyThatDoesNotKnowLocalDisksLeavesTheHostAlone(t *testing.T) {
-	t.Parallel()
-	oldest := older.Commits[0]
-	program(t, today)
-	program(t, oldest)
-	for name, signal := range signals {
-		t.Run("the owner is "+name, func(t *testing.T) {
-			t.Parallel()
-			s := newSiteWithDisks(t)
-			s.endsHalfWay(signal, oldest)
-			s.until("what was sent has arrived", func() bool { return s.cloud.Report().InProgress == 0 })
-			before, _ := s.record()
-
-			// When the standby has evacuated another host, it has looked at all records many times.
-			const other = "compute-2"
-			if err := s.cloud.ChangeHost(other, novasim.HostChange{Power: "off"}); err != nil {
-				t.Fatal(err)
-			}
-			s.ask(oldest, "host", "--i-have-powered-it-off", "--detach", other)
-			s.until("the standby has evacuated another host", func() bool {
-				all, err := cib.File{Path: s.records}.Query(t.Context())
-				r, found := cib.Find(all, other)
-				return err == nil && found && r.Phase == record.Evacuated
-			})
-			if after, _ := s.record(); after != before {
-				t.Errorf("the standby has changed the record to %s", after.Encode())
-			}
-			s.supervise(today, "ctl3", leave)
-			s.disksStay()
-		})
-	}
-}
-
-func TestAnOperatorCanGoBackToAVersionThatDoesNotKnowLocalDisks(t *testing.T) {
-	t.Parallel()
-	oldest := older.Commits[0]
-	program(t, today)
-	program(t, oldest)
-	s := newSiteWithDisks(t)
-	s.endsHalfWay(syscall.SIGKILL, oldest)
-	s.ask(oldest, "resume", dead)
-	s.finished()
-}
-
 func TestAnOlderStandbyThatKnowsLocalDisksGoesOn(t *testing.T) {
 	t.Parallel()
-	known := older.Commits[1]
 	program(t, today)
-	program(t, known)
-	for name, signal := range signals {
-		t.Run("the owner is "+name, func(t *testing.T) {
-			t.Parallel()
-			s := newSiteWithDisks(t)
-			s.endsHalfWay(signal, known, leave)
-			s.disksStay()
-		})
+	for _, old := range older.Peers {
+		program(t, old)
+		for name, signal := range signals {
+			t.Run(old+", the owner is "+name, func(t *testing.T) {
+				t.Parallel()
+				s := newSiteWithDisks(t)
+				s.endsHalfWay(signal, today, old)
+				s.disksStay()
+			})
+		}
 	}
+}
+
+// Where instances remain on their host, release 0.1.0 ends the record with a false owner and hold for be46dcd.
+func TestARecordWithValuesForOlderVersionsIsFinished(t *testing.T) {
+	t.Parallel()
+	const release = "71f15b9"
+	program(t, today)
+	program(t, release)
+	s := newSiteWithDisks(t)
+	s.endsHalfWay(syscall.SIGKILL, release, today)
+	s.disksStay()
 }
 
 func TestAnOlderCommandHoldsAHostWhoseLocalDisksAreLeft(t *testing.T) {

@@ -16,18 +16,41 @@ import (
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// between runs a test with each older version first and today's second, and the other way round.
+// between runs a test with each of older.Peers first and today's version second, and the other way round.
 func between(t *testing.T, test func(s *site, first, second string)) {
-	program(t, today)
-	for _, old := range older.Commits {
-		program(t, old)
-		for _, pair := range [][2]string{{old, today}, {today, old}} {
-			t.Run(fmt.Sprintf("first %s, then %s", pair[0], pair[1]), func(t *testing.T) {
-				t.Parallel()
-				test(newSite(t), pair[0], pair[1])
-			})
-		}
+	for _, old := range older.Peers {
+		inOrder(t, old, today, test)
+		inOrder(t, today, old, test)
 	}
+}
+
+// inSuccession is between for a test whose supervisors never run at the same time. So it includes an upgrade from
+// older.First.
+func inSuccession(t *testing.T, test func(s *site, first, second string)) {
+	between(t, test)
+	inOrder(t, older.First, today, test)
+}
+
+func inOrder(t *testing.T, first, second string, test func(s *site, first, second string)) {
+	program(t, first)
+	program(t, second)
+	t.Run(fmt.Sprintf("first %s, then %s", first, second), func(t *testing.T) {
+		t.Parallel()
+		test(newSite(t), first, second)
+	})
+}
+
+// TestUpgradeFromTheFirstVersion follows the upgrade notes in the middle of an evacuation: stop, then start.
+func TestUpgradeFromTheFirstVersion(t *testing.T) {
+	t.Parallel()
+	inOrder(t, older.First, today, func(s *site, first, second string) {
+		s.supervise(first, "ctl1")
+		s.power("off", first)
+		s.until("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
+		s.supervisors["ctl1"].end(syscall.SIGTERM)
+		s.supervise(second, "ctl1")
+		s.finished()
+	})
 }
 
 func TestAnOwnerDiesAndAnotherVersionGoesOn(t *testing.T) {
@@ -67,14 +90,14 @@ func TestAnOwnerIsStoppedAndAnotherVersionGoesOn(t *testing.T) {
 func TestARecordOfEachPhaseIsFinishedByAnotherVersion(t *testing.T) {
 	t.Parallel()
 	t.Run("fenced", func(t *testing.T) {
-		between(t, func(s *site, first, second string) {
+		inSuccession(t, func(s *site, first, second string) {
 			s.power("off", first)
 			s.supervise(second, "ctl1")
 			s.finished()
 		})
 	})
 	t.Run("held", func(t *testing.T) {
-		between(t, func(s *site, first, second string) {
+		inSuccession(t, func(s *site, first, second string) {
 			s.power("off", first)
 			s.ask(first, "hold", dead)
 			s.supervise(second, "ctl1")
@@ -83,7 +106,7 @@ func TestARecordOfEachPhaseIsFinishedByAnotherVersion(t *testing.T) {
 		})
 	})
 	t.Run("returning", func(t *testing.T) {
-		between(t, func(s *site, first, second string) {
+		inSuccession(t, func(s *site, first, second string) {
 			s.supervise(first, "ctl1")
 			s.power("off", first)
 			s.until("all is evacuated", s.isIn(record.Evacuated))
@@ -103,7 +126,7 @@ func TestARecordOfEachPhaseIsFinishedByAnotherVersion(t *testing.T) {
 func TestCommandsOfAnotherVersionAreHeeded(t *testing.T) {
 	t.Parallel()
 	t.Run("hold and resume", func(t *testing.T) {
-		between(t, func(s *site, supervisor, shell string) {
+		inSuccession(t, func(s *site, supervisor, shell string) {
 			s.power("off", supervisor)
 			s.ask(shell, "hold", dead)
 			s.supervise(supervisor, "ctl1")
@@ -112,7 +135,7 @@ func TestCommandsOfAnotherVersionAreHeeded(t *testing.T) {
 		})
 	})
 	t.Run("host", func(t *testing.T) {
-		between(t, func(s *site, supervisor, shell string) {
+		inSuccession(t, func(s *site, supervisor, shell string) {
 			s.supervise(supervisor, "ctl1")
 			if err := s.cloud.ChangeHost(dead, novasim.HostChange{Power: "off"}); err != nil {
 				s.Fatal(err)
@@ -150,7 +173,8 @@ func freeAddress(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-// TestAnOlderStandbyDoesNotKnowAParameter gives the owner each parameter that the oldest version does not know.
+// TestAnOlderStandbyDoesNotKnowAParameter gives the owner a parameter that the oldest peer does not know, or was
+// not given.
 func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
@@ -165,7 +189,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"instance_rules":      {"--instance-rules=evacuate name:vm-12, evacuate all"},
 		"instance_tiers":      {tiers},
 		"tier_delay":          {tiers, "--tier-delay=1"},
-		"local_disks":         {"--local-disks=evacuate"}, // otherwise the standby does not go on
+		"local_disks":         {"--local-disks=evacuate"},
 		"storm_delay":         {"--storm-delay=1"},
 		"evacuate_delay":      {"--evacuate-delay=1"},
 		"before_evacuation":   {"--before-evacuation=/bin/true"},
@@ -183,14 +207,14 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"webhook_secret_file": {"--webhook=URL", "--webhook-secret-file=" + secret},
 	}
 	program(t, today)
-	oldest := older.Commits[0]
+	oldest := older.Peers[0]
 	known := run(t, ".", program(t, oldest), "supervise", "--help")
 	for _, p := range config.Offered(config.OCFAgent...) {
 		flag := "--" + strings.ReplaceAll(p.Name, "_", "-")
-		if strings.Contains(known, flag+" ") || slices.Contains([]string{"verbose", "state_dir", "password", "log_file"}, p.Name) {
+		options := values[p.Name]
+		if options == nil && strings.Contains(known, flag+" ") || slices.Contains([]string{"verbose", "state_dir", "password", "log_file"}, p.Name) {
 			continue
 		}
-		options := values[p.Name]
 		if options == nil {
 			t.Errorf("%s does not know %s: give the parameter a value here, so that the two are tried side by side", oldest, p.Name)
 		}
