@@ -6,22 +6,22 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// FenceActions gives the actions that fence agents offer, by the agents'
-// types. It leaves out an agent that is not installed here or does not answer.
+// FenceActions returns the actions that each of the given fence agent types supports. It omits an agent that is not
+// installed on this node or fails to print its metadata.
 func (Pacemaker) FenceActions(ctx context.Context, types []string) map[string][]string {
 	offered := map[string][]string{}
-	for _, kind := range types {
-		if _, asked := offered[kind]; asked {
+	for _, agentType := range types {
+		if _, seen := offered[agentType]; seen {
 			continue
 		}
-		if out, _, err := run(ctx, 0, "stonith_admin", "--metadata", "--agent", kind); err == nil {
-			offered[kind] = parseActions(out)
+		if out, _, err := run(ctx, 0, "stonith_admin", "--metadata", "--agent", agentType); err == nil {
+			offered[agentType] = parseActions(out)
 		}
 	}
 	return offered
 }
 
-// parseActions reads an agent's actions from its metadata. It gives nil if the text is no metadata.
+// parseActions returns the actions in an agent's metadata, or nil if the metadata cannot be parsed.
 func parseActions(metadata []byte) (actions []string) {
 	agent, _ := cibconfig.ParseElement(metadata)
 	for _, a := range agent.Find("actions", "action") {

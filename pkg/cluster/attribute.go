@@ -6,11 +6,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// Attribute is the name of a private node attribute. Such an attribute
-// is not in the CIB, so a change of it starts no transition.
+// Attribute is the name of a private node attribute. Private attributes are not written to the CIB, so changing one
+// starts no transition.
 type Attribute string
 
-// Values gives the attribute's value on each node that has one.
+// Values returns the attribute's value by node, omitting nodes where it is unset or empty.
 func (a Attribute) Values(ctx context.Context) (map[string]string, error) {
 	out, code, err := run(ctx, 0, "attrd_updater", "--name", string(a), "--all", "--query")
 	if err != nil && code != pacemaker.ExitConfig { // ExitConfig: no node has the attribute
@@ -19,7 +19,7 @@ func (a Attribute) Values(ctx context.Context) (map[string]string, error) {
 	return parseAttributes(out), nil
 }
 
-// Set changes the attribute's value on a node. The cluster need not know the node.
+// Set sets the attribute's value on a node, which need not be known to the cluster.
 func (a Attribute) Set(ctx context.Context, node, value string) error {
 	_, _, err := run(ctx, 0, "attrd_updater", "--name", string(a), "--node", node, "--update", value,
 		"--private", "--delay", "0")

@@ -1,5 +1,6 @@
-// Package cluster tells which nodes are members of the cluster, which were fenced, and on which
-// nodes nova-evac's supervisor runs. No clock decides that: a node is dead when Pacemaker says so.
+// Package cluster is the interface to Pacemaker's cluster state: membership, quorum, fencing history, and the nodes
+// that run a nova-evac supervisor. It also powers, probes and bans compute hosts. Liveness is never inferred from a
+// timeout: a node is dead only when Pacemaker reports it.
 package cluster
 
 import (
@@ -8,57 +9,57 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// View is the cluster as one of its nodes sees it at one moment.
+// View is a snapshot of the cluster as seen from one node.
 type View struct {
-	// Quorum is true if this node's partition may act.
+	// Quorum is true if this node's partition has quorum.
 	Quorum bool
 	// Maintenance is true while the whole cluster is in maintenance mode.
 	Maintenance bool
 	// Nodes holds full members and remote nodes by name.
 	Nodes map[string]Node
-	// Supervisors holds the names of the nodes on which Pacemaker has an instance
-	// of the nova-evacuate resource, be it running, failed or not yet stopped.
+	// Supervisors is the set of nodes on which Pacemaker has an instance of the nova-evacuate resource, whether
+	// running, failed or still stopping.
 	Supervisors map[string]bool
 }
 
-// Node is one node's state in Pacemaker's words.
+// Node is the state of a node as Pacemaker reports it.
 type Node struct {
 	Online bool
-	// Unclean: Pacemaker is not sure of the node's state, and
-	// wants to fence the node. Until then the node may be alive.
+	// Unclean is true if Pacemaker does not know the node's state and wants to fence it. Until it is fenced, the
+	// node may be alive.
 	Unclean bool
-	// Pending: the node is joining, and Pacemaker does not know yet what runs there.
+	// Pending is true while the node is joining and Pacemaker does not yet know what runs there.
 	Pending bool
 	Remote  bool
-	// Maintenance: Pacemaker leaves the node alone.
+	// Maintenance is true if the node is in maintenance mode, so that Pacemaker does not manage it.
 	Maintenance bool
 }
 
-// Live reports whether the node is a working member: it is online and has joined, and the cluster is sure of its state.
+// Live reports whether the node is online, has finished joining, and is not unclean.
 func (n Node) Live() bool { return n.Online && !n.Unclean && !n.Pending }
 
-// OwnerState is what the cluster knows of a record's owner.
+// OwnerState is the liveness of a record's owner according to the cluster.
 type OwnerState int
 
-// The states of an owner. In the last two the owner can no longer act, and another supervisor may take over.
+// The states of an owner. Only OwnerNodeGone and OwnerStopped allow another supervisor to take over.
 const (
-	// OwnerNodeUnknown: the cluster knows no such node, so nobody can say whether it is dead.
+	// OwnerNodeUnknown: the cluster has no such node, so the owner's liveness cannot be determined.
 	OwnerNodeUnknown OwnerState = iota
 	// OwnerNodeUnfenced: the node is offline and not fenced, so the owner may be alive.
 	OwnerNodeUnfenced
-	// OwnerNodeUnsure: the node is joining, or is to be fenced.
+	// OwnerNodeUnsure: the node is joining, or is about to be fenced.
 	OwnerNodeUnsure
-	// OwnerInShell: the node is live, and the owner is a shell, of which Pacemaker knows nothing.
+	// OwnerInShell: the node is live, and the owner is a command run from a shell, which Pacemaker does not track.
 	OwnerInShell
 	// OwnerRuns: the node is live, and its supervisor runs.
 	OwnerRuns
-	// OwnerNodeGone: the node is offline and clean: it was fenced, or shut down in good order.
+	// OwnerNodeGone: the node is offline and clean: it was fenced, or shut down gracefully.
 	OwnerNodeGone
 	// OwnerStopped: the node is live, and no supervisor runs there.
 	OwnerStopped
 )
 
-// Owner says what the cluster knows of the owner of a record.
+// Owner returns the state of a record's owner.
 func (v View) Owner(owner string) OwnerState {
 	node, shell := record.OwnerNode(owner)
 	n, known := v.Nodes[node]
@@ -79,13 +80,13 @@ func (v View) Owner(owner string) OwnerState {
 	return OwnerNodeUnsure
 }
 
-// Gone reports whether the owner can no longer act.
+// Gone reports whether the owner can no longer act, so that a takeover is safe.
 func (s OwnerState) Gone() bool { return s == OwnerNodeGone || s == OwnerStopped }
 
 // Runs reports whether the owner's node is live and, as far as the cluster knows, the owner runs there.
 func (s OwnerState) Runs() bool { return s == OwnerRuns || s == OwnerInShell }
 
-// Explain says what the owner's state means and, if the owner is not gone, what an operator can do.
+// Explain describes the owner's state for an operator and, where it blocks a takeover, how to resolve it.
 func (s OwnerState) Explain(owner string) string {
 	node, _ := record.OwnerNode(owner)
 	switch s {

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// ReadCIB returns the whole CIB. Do not print it: it may hold passwords.
+// ReadCIB returns the whole CIB as XML. Do not log it: it may contain passwords.
 func ReadCIB(ctx context.Context) ([]byte, error) {
 	out, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--query")
 	if err != nil {
@@ -17,7 +17,7 @@ func ReadCIB(ctx context.Context) ([]byte, error) {
 	return out, nil
 }
 
-// ParseWithFenceActions parses a CIB, and asks its fence agents which actions they offer.
+// ParseWithFenceActions parses a CIB, and fills in FenceActions from the metadata of its fence agents.
 func ParseWithFenceActions(ctx context.Context, text []byte) (cibconfig.Config, error) {
 	c, err := cibconfig.Parse(text)
 	if err != nil {

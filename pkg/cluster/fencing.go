@@ -11,39 +11,41 @@ import (
 
 // Fencing is a completed entry of Pacemaker's fencing history: an off or a reboot that succeeded or failed.
 type Fencing struct {
-	// Target is the cluster's name of the machine.
+	// Target is the name of the fenced node.
 	Target    string
 	Completed time.Time
 	// Failed is true if none of the machine's fencing levels succeeded.
 	Failed bool
-	// Confirmed is true if no device was asked: somebody confirmed by 'stonith_admin --confirm' that the machine is off.
+	// Confirmed is true if no device was used: an operator confirmed with 'stonith_admin --confirm' that the node is
+	// off.
 	Confirmed bool
-	// MayRun is true if the machine may have kept its power: fence_nova_patience is among its devices,
-	// and succeeds if the host answers. Pacemaker's history, its alerts and node_fenced do not tell
-	// such a success from a power cut. The hook does: Pacemaker calls it only when the power is off.
+	// MayRun is true if the node may still be powered on after a success, because its devices include
+	// fence_nova_patience, which succeeds when the host is reachable. Pacemaker's history, its alerts and
+	// node_fenced do not distinguish that success from a power-off. Only the hook does: Pacemaker calls it only once
+	// the power is off.
 	MayRun bool
 }
 
-// CutPower reports whether a device has cut the machine's power for certain. A confirmation
-// by hand does not prove it: people also confirm to clear the state of a host that runs.
+// CutPower reports whether a fence device is known to have cut the node's power. A manual confirmation is no proof:
+// operators also use it to clear the state of a running host.
 func (f Fencing) CutPower() bool { return !f.Failed && !f.Confirmed && !f.MayRun }
 
-// fenceTime bounds a fencing. Pacemaker's own limit, stonith-timeout,
-// is one or a few minutes for each device of each level.
-const fenceTime = 10 * time.Minute
+// fenceTimeout limits a fencing request. Pacemaker's own limit, stonith-timeout, is one to a few minutes per device
+// and level.
+const fenceTimeout = 10 * time.Minute
 
-// history has the arguments that print the whole fencing history. Without --verbose, stonith_admin prints
-// one event only, the oldest success (pcmk__fence_history in lib/pacemaker, the same in 2.1.5 and 3.0.2).
-var history = []string{"--history", "*", "--verbose", "--output-as=xml"}
+// historyArgs make stonith_admin print the whole fencing history. Without --verbose it prints only one event, the
+// oldest success (pcmk__fence_history in lib/pacemaker, the same in 2.1.5 and 3.0.2).
+var historyArgs = []string{"--history", "*", "--verbose", "--output-as=xml"}
 
-// byHand stands in the device's place in the history if somebody confirmed the
-// fencing by hand (a constant in fenced_remote.c, the same in 2.1.5 and 3.0.2).
-const byHand = "a human"
+// manualDelegate is the delegate of a manually confirmed fencing in the history (a constant in fenced_remote.c, the
+// same in 2.1.5 and 3.0.2).
+const manualDelegate = "a human"
 
-// Fencings gives the fencing history, the newest fencing first.
-// Pacemaker remembers the history for as long as a controller lives.
+// Fencings returns the completed fencings, newest first. Pacemaker keeps the history as long as any controller is
+// running.
 func (Pacemaker) Fencings(ctx context.Context) ([]Fencing, error) {
-	out, _, err := run(ctx, 0, "stonith_admin", history...)
+	out, _, err := run(ctx, 0, "stonith_admin", historyArgs...)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +66,7 @@ func (Pacemaker) Fencings(ctx context.Context) ([]Fencing, error) {
 	return fencings, nil
 }
 
-// events reads the fencing history as stonith_admin prints it.
+// events parses the fencing history from stonith_admin's output.
 func events(out []byte) ([]*cibconfig.Element, error) {
 	root, err := readXML("stonith_admin", out)
 	return root.Find("list", "fence_event"), err
@@ -86,13 +88,13 @@ func parseFencings(out []byte) ([]Fencing, error) {
 			return nil, fmt.Errorf("%w: the fencing history: %w", ErrUnavailable, err)
 		}
 		fencings = append(fencings, Fencing{Target: e.Attr("target"), Completed: at, Failed: status == "failed",
-			Confirmed: e.Attr("delegate") == byHand})
+			Confirmed: e.Attr("delegate") == manualDelegate})
 	}
 	return fencings, nil
 }
 
-// fencingTime reads what Pacemaker's timespec_string prints, with or without fractions:
-// "2026-03-01 03:00:11 +01:00", "2026-03-01 03:00:11.123456Z".
+// fencingTime parses the format of Pacemaker's timespec_string, with or without fractional seconds: "2026-03-01
+// 03:00:11 +01:00", "2026-03-01 03:00:11.123456Z".
 func fencingTime(text string) (time.Time, error) {
 	for _, zone := range []string{" +", " -"} {
 		text = strings.Replace(text, zone, zone[1:], 1)
@@ -100,13 +102,14 @@ func fencingTime(text string) (time.Time, error) {
 	return time.Parse("2006-01-02 15:04:05Z07:00", text)
 }
 
-// controller begins the client's name if the cluster itself asks for a fencing. Other clients are people and programs.
-const controller = "pacemaker-controld."
+// controllerClient is the prefix of the client name when the cluster itself requests a fencing, as opposed to an
+// operator or another program.
+const controllerClient = "pacemaker-controld."
 
-// Wanted names the client, other than the cluster itself, that
-// wants a node fenced now. The name is empty if there is none.
+// Wanted returns the name of a client, other than the cluster itself, with a pending request to fence node, or "" if
+// there is none.
 func (Pacemaker) Wanted(ctx context.Context, node string) (string, error) {
-	out, _, err := run(ctx, 0, "stonith_admin", history...)
+	out, _, err := run(ctx, 0, "stonith_admin", historyArgs...)
 	if err != nil {
 		return "", err
 	}
@@ -114,7 +117,7 @@ func (Pacemaker) Wanted(ctx context.Context, node string) (string, error) {
 	for _, e := range all {
 		client := e.Attr("client")
 		if e.Attr("target") == node && e.Attr("status") == "pending" && e.Attr("action") != "on" &&
-			!strings.HasPrefix(client, controller) {
+			!strings.HasPrefix(client, controllerClient) {
 			return client, nil
 		}
 	}

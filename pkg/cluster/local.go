@@ -14,30 +14,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SupervisorPresence is the name of the presence that a supervisor has in its state_dir.
+// SupervisorPresence is the name of the Presence that a supervisor holds in its state_dir.
 const SupervisorPresence = "supervisor"
 
-// Presence is a lock that a process holds for as long as it lives: the kernel
-// drops it when the process dies, however it dies. It proves that at most one
-// supervisor runs under a node's name.
+// Presence is a named file lock that a process holds for its lifetime; the kernel releases it however the process
+// exits. It guarantees that at most one supervisor runs under a node's name.
 type Presence struct{ file *os.File }
 
-// ErrPresent: another live process holds the presence of that name.
+// ErrPresent means that another running process holds the presence of that name.
 var ErrPresent = errors.New("another nova-evac is running under this name")
 
-// lockSuffix ends the name of a presence's lock file.
+// lockSuffix is the suffix of a presence's lock file.
 const lockSuffix = ".alive"
 
-// Announce takes the presence of name in dir, which has to exist. It gives ErrPresent if
-// another process has that presence, even if the lock file of that process was deleted.
+// Announce acquires the presence called name in dir, which must exist. It returns ErrPresent if another process
+// holds it, even if that process's lock file was deleted.
 func Announce(dir, name string) (*Presence, error) {
 	path := filepath.Join(dir, name+lockSuffix)
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("announce %s: %w", name, err)
 	}
-	// Held and Local.View lock the file for a moment to see whether this process
-	// lives. So try again before taking the lock for another process of this name.
+	// Held and Local.View lock the file briefly to test it, so retry before concluding that another process holds
+	// the presence.
 	for range 50 {
 		if err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
 			break
@@ -63,12 +62,13 @@ func Announce(dir, name string) (*Presence, error) {
 	return &Presence{file}, nil
 }
 
-// Holders gives the processes that hold the presence of name in dir, even if the lock file or its directory
-// was deleted. Only this user's processes count: another user's lock on a file of his own is no presence.
+// Holders returns the IDs of the processes that hold the presence called name in dir, even if the lock file or its
+// directory was deleted. Only this user's processes count: another user's lock on a file of their own is not a
+// presence.
 func Holders(dir, name string) ([]int, error) {
-	// The path and the file system identify a lock file: in another container, the same path
-	// may be on another file system. A deleted directory was on its parent's file system.
-	path, device, err := whereabouts(dir)
+	// A lock file is identified by path and file system, since in another container the same path may be on a
+	// different file system. A deleted directory was on its parent's file system.
+	path, device, err := resolveDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("who holds the presence of %s: %w", name, err)
 	}
@@ -87,23 +87,23 @@ func Holders(dir, name string) ([]int, error) {
 }
 
 func runsAsUs(pid int) bool {
-	var at unix.Stat_t
-	return unix.Stat(fmt.Sprintf("/proc/%d", pid), &at) == nil && int(at.Uid) == os.Geteuid()
+	var stat unix.Stat_t
+	return unix.Stat(fmt.Sprintf("/proc/%d", pid), &stat) == nil && int(stat.Uid) == os.Geteuid()
 }
 
-// whereabouts gives dir's path without symbolic links, and its file
-// system. If dir is gone, both come from the nearest parent that exists.
-func whereabouts(dir string) (path string, device uint64, err error) {
+// resolveDir returns the absolute path of dir with symbolic links resolved, and the device of its file system. If
+// dir does not exist, both are derived from its nearest existing ancestor.
+func resolveDir(dir string) (path string, device uint64, err error) {
 	if path, err = filepath.Abs(dir); err != nil {
 		return "", 0, err
 	}
 	rest := ""
 	for {
 		resolved, err := filepath.EvalSymlinks(path)
-		var at unix.Stat_t
+		var stat unix.Stat_t
 		if err == nil {
-			if err = unix.Stat(resolved, &at); err == nil {
-				return filepath.Join(resolved, rest), at.Dev, nil
+			if err = unix.Stat(resolved, &stat); err == nil {
+				return filepath.Join(resolved, rest), stat.Dev, nil
 			}
 		}
 		if !errors.Is(err, fs.ErrNotExist) || path == "/" {
@@ -114,8 +114,8 @@ func whereabouts(dir string) (path string, device uint64, err error) {
 	}
 }
 
-// holds reports whether a process has locked a file, even a deleted one. /proc/locks would list all locks,
-// but the kernel prints it in pieces: if a lock ends between two pieces, another lock can be missing.
+// holds reports whether a process has locked a file, even a deleted one. It avoids /proc/locks, which the kernel
+// produces in chunks: if a lock is released between two chunks, another lock can be missed.
 func holds(pid int, path string, device uint64) bool {
 	links, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	if err != nil {
@@ -126,9 +126,9 @@ func holds(pid int, path string, device uint64) bool {
 		if err != nil || strings.TrimSuffix(target, " (deleted)") != path {
 			continue
 		}
-		var at unix.Stat_t
+		var stat unix.Stat_t
 		info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%s", pid, filepath.Base(link)))
-		if err == nil && unix.Stat(link, &at) == nil && at.Dev == device && locks(string(info), pid) {
+		if err == nil && unix.Stat(link, &stat) == nil && stat.Dev == device && locks(string(info), pid) {
 			return true
 		}
 	}
@@ -150,7 +150,7 @@ func locks(info string, pid int) bool {
 	return false
 }
 
-// Held reports whether a process holds the presence of name in dir, by its lock file.
+// Held reports whether a process holds the presence called name in dir. Unlike Holders, it only tests the lock file.
 func Held(dir, name string) (bool, error) {
 	held, err := locked(filepath.Join(dir, name+lockSuffix))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -159,14 +159,14 @@ func Held(dir, name string) (bool, error) {
 	return held, err
 }
 
-// Withdraw gives the presence up.
+// Withdraw releases the presence.
 func (p *Presence) Withdraw() error { return p.file.Close() }
 
-// Local is a cluster without Pacemaker, for records that are kept in a file. Its
-// members are the live processes of this machine that have announced themselves in Dir.
+// Local stands in for Pacemaker when records are stored in a file. Its members are the running processes on this
+// machine that hold a Presence in Dir.
 type Local struct{ Dir string }
 
-// View tries every lock. A dead process counts as a node that is offline and clean.
+// View returns the members by testing every lock. A process that has exited appears as an offline, clean node.
 func (l Local) View(context.Context) (View, error) {
 	// No filepath.Glob: the directory's own name may look like a pattern.
 	entries, err := os.ReadDir(l.Dir)
@@ -189,10 +189,10 @@ func (l Local) View(context.Context) (View, error) {
 	return v, nil
 }
 
-// Quorum is always true: the processes of one machine cannot fall apart.
+// Quorum always returns true: the processes of one machine cannot be partitioned.
 func (Local) Quorum(context.Context) (bool, error) { return true, nil }
 
-// locked reports whether a process has locked the file. It asks for a shared lock, which the kernel refuses only then.
+// locked reports whether a process holds an exclusive lock on the file, by trying to take a shared lock.
 func locked(path string) (bool, error) {
 	file, err := os.Open(path)
 	if err != nil {

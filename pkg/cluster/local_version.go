@@ -17,11 +17,11 @@ const versionTimeout = 5 * time.Second
 // commit, or "development".
 var releaseVersion = regexp.MustCompile(`^nova-evac v?\d+\.\d+`)
 
-// PredatesRelease reports whether the member of that name runs a build from before release 0.1.0, and returns its
-// process id. It reports false if the version cannot be found out.
+// PredatesRelease reports whether the named member runs a build from before release 0.1.0, and returns its process
+// ID. It reports false if the version cannot be determined.
 //
-// Without a cluster there is no VersionAttribute. So this runs `version` of the member's executable, which
-// /proc provides even after an upgrade has replaced the file. Only processes of this user are members.
+// Without a cluster there is no VersionAttribute, so this runs the `version` command of the member's executable,
+// which /proc provides even after an upgrade has replaced the file. Only this user's processes are members.
 func (l Local) PredatesRelease(ctx context.Context, name string) (pid int, older bool) {
 	pids, err := Holders(l.Dir, name)
 	if err != nil || len(pids) == 0 {

@@ -13,30 +13,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// ErrUnavailable: Pacemaker does not answer on this node.
+// ErrUnavailable means that Pacemaker cannot be reached on this node.
 var ErrUnavailable = errors.New("cannot reach the cluster")
 
-// agentSuffixes end the names that crm_mon shows for a supervisor's agent, whatever
-// the provider's directory. NovaEvacuate may also be the older agent that nova-evac
-// replaces. Its node counts too, because that agent evacuates the same hosts.
+// agentSuffixes match the supervisor's resource agent in crm_mon's output, whatever its provider. NovaEvacuate may
+// also be the legacy agent that nova-evac replaces; its nodes count too, because it evacuates the same hosts.
 var agentSuffixes = []string{":nova-evacuate", ":NovaEvacuate"}
 
-// Pacemaker asks the cluster that this machine is a full member of.
+// Pacemaker queries the cluster of which this machine is a full member, through Pacemaker's command-line tools.
 type Pacemaker struct{}
 
-// crmMon asks crm_mon only for what parse reads. With 10,000 resources that
-// costs 2.7 s of CPU, and the full output more than 4 s (Pacemaker 2.1.5).
+// crmMon are the arguments that limit crm_mon's output to what parse needs. With 10,000 resources that costs 2.7 s
+// of CPU, against more than 4 s for the full output (Pacemaker 2.1.5).
 var crmMon = []string{"--one-shot", "--output-as=xml", "--inactive", "--include=none,dc,options,nodes,resources"}
 
-// View runs crm_mon, which takes 15 ms.
+// View returns the current state of the cluster. It runs crm_mon, which takes 15 ms.
 func (p Pacemaker) View(ctx context.Context) (View, error) {
 	view, _, err := p.Snapshot(ctx)
 	return view, err
 }
 
-// Quorum reports whether this node's partition may act. It takes 6 ms, however many resources
-// there are. It asks this node's controller, which learns of a loss from corosync. crm_mon shows
-// a loss only when the CIB has it: 1.5 s later on a busy machine (seen on Pacemaker 2.1.5).
+// Quorum reports whether this node's partition has quorum. It takes 6 ms regardless of the number of resources. It
+// queries the local pacemaker-controld, which corosync notifies of a loss directly; crm_mon shows the loss only once
+// it is in the CIB, 1.5 s later on a busy machine (seen on Pacemaker 2.1.5).
 func (Pacemaker) Quorum(ctx context.Context) (bool, error) {
 	out, code, err := run(ctx, 0, "crm_node", "--quorum")
 	if code == pacemaker.ExitQuorum {
@@ -51,13 +50,13 @@ type Resource struct {
 	ID, Agent string
 	// Active is true if the resource runs somewhere, Failed if the last action on it failed.
 	Active, Failed bool
-	// Managed is false if Pacemaker leaves the resource alone.
+	// Managed is false if Pacemaker neither starts nor stops the resource.
 	Managed bool
 	// Nodes are the nodes on which the resource runs.
 	Nodes []string
 }
 
-// Snapshot is View with the state of every resource, from one run of crm_mon.
+// Snapshot returns the View and the state of every resource, from a single run of crm_mon.
 func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
 	out, _, err := run(ctx, 0, "crm_mon", crmMon...)
 	if err != nil {
@@ -66,13 +65,13 @@ func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
 	return parse(out)
 }
 
-// NodeName is the cluster's name of this machine, which need not be its host name.
+// NodeName returns this machine's node name, which may differ from its host name.
 func (Pacemaker) NodeName(ctx context.Context) (string, error) {
 	out, _, err := run(ctx, 0, "crm_node", "--name")
 	return strings.TrimSpace(string(out)), err
 }
 
-// run is pacemaker.Run, and every failure is ErrUnavailable.
+// run is pacemaker.Run with every error wrapped in ErrUnavailable.
 func run(ctx context.Context, timeout time.Duration, name string, args ...string) ([]byte, int, error) {
 	out, code, err := pacemaker.Run(ctx, timeout, name, args...)
 	if err != nil {
@@ -81,7 +80,7 @@ func run(ctx context.Context, timeout time.Duration, name string, args ...string
 	return out, code, err
 }
 
-// parse reads crm_mon's XML (xml/api/crm_mon-2.*.rng). It is an error if a node's state is neither true nor false.
+// parse parses crm_mon's XML (xml/api/crm_mon-2.*.rng). A node state that is neither true nor false is an error.
 func parse(out []byte) (View, []Resource, error) {
 	var m struct {
 		DC struct {
@@ -108,8 +107,8 @@ func parse(out []byte) (View, []Resource, error) {
 		return View{}, nil, fmt.Errorf("%w: crm_mon lists no nodes", ErrUnavailable)
 	}
 	v := View{
-		// Without a DC there is no attribute with_quorum: the cluster is electing
-		// a DC, or this node cannot see it. Either way this node must not act.
+		// with_quorum is absent without a DC: an election is in progress, or this node cannot see the DC. Either way
+		// this node must not act.
 		Quorum:      m.DC.Present && m.DC.Quorum == "true",
 		Maintenance: m.Options.Maintenance,
 		Nodes:       map[string]Node{},
@@ -130,7 +129,7 @@ func parse(out []byte) (View, []Resource, error) {
 	return v, all, nil
 }
 
-// readXML reads the XML that a tool has printed.
+// readXML parses the XML output of a Pacemaker tool.
 func readXML(tool string, out []byte) (*cibconfig.Element, error) {
 	root, err := cibconfig.ParseElement(out)
 	if err != nil {
@@ -141,7 +140,7 @@ func readXML(tool string, out []byte) (*cibconfig.Element, error) {
 
 func is(e *cibconfig.Element, attribute string) bool { return e.Attr(attribute) == "true" }
 
-// named gives the elements with a name in an element, at any depth. The element itself counts.
+// named returns the elements called name at any depth under in, including in itself.
 func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
 	in.Each(func(e *cibconfig.Element) {
 		if e.Name() == name {
@@ -151,7 +150,7 @@ func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
 	return found
 }
 
-// resources reads all resources in an element, also those of clones, groups and bundles.
+// resources returns all resources under an element, including those in clones, groups and bundles.
 func resources(in *cibconfig.Element) (all []Resource) {
 	for _, e := range named(in, "resource") {
 		r := Resource{ID: e.Attr("id"), Agent: e.Attr("resource_agent"), Active: is(e, "active"), Failed: is(e, "failed"),

@@ -2,9 +2,9 @@ package cluster
 
 import "context"
 
-// BeingFenced names the nodes whose fencing is in progress.
+// BeingFenced returns the nodes whose fencing is in progress.
 func (Pacemaker) BeingFenced(ctx context.Context) (nodes []string, err error) {
-	out, _, err := run(ctx, 0, "stonith_admin", history...)
+	out, _, err := run(ctx, 0, "stonith_admin", historyArgs...)
 	if err != nil {
 		return nil, err
 	}

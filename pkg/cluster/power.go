@@ -17,57 +17,57 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// ProbeResult is what a machine's answer on the network tells of its power.
+// ProbeResult is what a TCP probe shows about a machine's power state. Higher values are stronger evidence that it
+// is on.
 type ProbeResult int
 
 const (
-	// NotProbed: there is no address to ask. The node is a guest node, or no remote node.
+	// NotProbed: there is no address to probe, for example because the node is a guest node or not a remote node.
 	NotProbed ProbeResult = iota
-	// Unreachable: nothing answers. The machine is off, or cannot be reached.
+	// Unreachable: there was no response. The machine is off, or cut off from the network.
 	Unreachable
-	// Reachable: the machine's kernel answers. The machine is on, and may still be booting.
+	// Reachable: the machine's kernel responded. It is powered on, but may still be booting.
 	Reachable
-	// Connectable: the machine's pacemaker_remote takes connections.
+	// Connectable: pacemaker_remote on the machine accepts connections.
 	Connectable
 )
 
-// On reports whether the machine is on for certain.
+// On reports whether the probe proves that the machine is powered on.
 func (a ProbeResult) On() bool { return a > Unreachable }
 
-// GateState is what the cluster knows of the gate on a node.
+// GateState is the state of a node's gate, the resource that keeps nova-compute from starting on a fenced host.
 type GateState int
 
 const (
-	// NoGate: no gate says that it holds nova-compute back.
+	// NoGate: the node has no gate lease, or its lease has expired.
 	NoGate GateState = iota
-	// GateHeard: a gate has said so once. That may be the leftover of a gate that is gone.
+	// GateHeard: a lease exists but has not been seen to change. It may belong to a gate that no longer runs.
 	GateHeard
-	// GateHolds: a gate lives, and says so again and again.
+	// GateHolds: a gate is running and renewing its lease.
 	GateHolds
 )
 
 const (
-	// answerTime bounds the wait for a machine's answer, which takes a millisecond in the same
-	// network. An evacuation waits for it: no instance is sent before the host was asked once.
-	answerTime = 300 * time.Millisecond
-	// remotePort is where pacemaker_remote listens unless told otherwise
-	// (Pacemaker, DEFAULT_REMOTE_PORT).
+	// probeTimeout limits a probe; a response takes a millisecond within one network. It delays evacuations, as none
+	// is requested before the host has been probed once.
+	probeTimeout = 300 * time.Millisecond
+	// remotePort is pacemaker_remote's default port (DEFAULT_REMOTE_PORT in Pacemaker).
 	remotePort = "3121"
-	// addressLife is how long the addresses of remote nodes are kept before the cluster is asked again.
-	addressLife = time.Minute
-	// leaseLook is how long one look at the gates' leases serves all callers.
-	leaseLook = time.Second
-	// leaseLife is how long a gate is believed after it has changed its
-	// lease. The gate's agent does that at each monitor, every ten seconds.
-	leaseLife = 30 * time.Second
+	// addressTTL is how long the addresses of remote nodes are cached.
+	addressTTL = time.Minute
+	// leasePollInterval is how long one query of the gates' leases is cached for all callers.
+	leasePollInterval = time.Second
+	// leaseTTL is how long a gate's lease is valid after a renewal. The gate's agent renews it at each monitor,
+	// every ten seconds.
+	leaseTTL = 30 * time.Second
 )
 
-// leaseAttribute is the node attribute by which a gate attests that it holds nova-compute back. It
-// is private, so that its changes start no transition. Its value changes as long as the gate lives.
+// leaseAttribute is the node attribute by which a gate attests that it is blocking nova-compute. Its value keeps
+// changing while the gate runs. It is private, so the changes start no transition.
 const leaseAttribute Attribute = "nova-evac-gate-holds"
 
-// Power has the cluster power compute hosts on and off, and tells whether
-// they are on. Make one with NewPower; it is safe for concurrent use.
+// Power powers compute hosts on and off through the cluster's fence devices, and probes whether they are on. Use
+// NewPower to create one. It is safe for concurrent use.
 type Power struct {
 	dial     func(ctx context.Context, address string) error
 	now      func() time.Time
@@ -80,41 +80,42 @@ type Power struct {
 	leasesAt    time.Time
 }
 
-// lease is what a gate last said, and since when. renewed is
-// true if the gate said something else before: then it lives.
+// lease is the last observed value of a gate's leaseAttribute, and when it was first seen. renewed is true if it
+// replaced a different value, which proves that the gate is running.
 type lease struct {
 	value   string
 	since   time.Time
 	renewed bool
 }
 
-// NewPower makes a Power for the cluster that this machine belongs to.
+// NewPower returns a Power for the local node's cluster.
 func NewPower(now func() time.Time) *Power {
 	return &Power{dial: dial, now: now, leases: map[string]lease{}, resolver: NewResolver(now)}
 }
 
 func dial(ctx context.Context, address string) error {
-	conn, err := (&net.Dialer{Timeout: answerTime}).DialContext(ctx, "tcp", address)
+	conn, err := (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, "tcp", address)
 	if err == nil {
 		conn.Close()
 	}
 	return err
 }
 
-// On has a node powered on by the devices of its fencing level. A node that is on stays on.
+// On powers a node on through the devices of its fencing level. It has no effect on a node that is already on.
 func (p *Power) On(ctx context.Context, node string) error {
-	_, _, err := pacemaker.Run(ctx, fenceTime, "stonith_admin", "--unfence", node)
+	_, _, err := pacemaker.Run(ctx, fenceTimeout, "stonith_admin", "--unfence", node)
 	return err
 }
 
-// Off has a node fenced, and returns when the node is off and its hook was called. The node stays off, whatever the
-// cluster's stonith-action is: Pacemaker does not change an action that is asked for by name (seen on Pacemaker 2.1.5).
+// Off fences a node, and returns once the node is off and its hook has run. The node stays off regardless of
+// stonith-action: Pacemaker does not override an explicitly requested action (seen on Pacemaker 2.1.5).
 func (p *Power) Off(ctx context.Context, node string) error {
-	_, _, err := pacemaker.Run(ctx, fenceTime, "stonith_admin", "--fence", node)
+	_, _, err := pacemaker.Run(ctx, fenceTimeout, "stonith_admin", "--fence", node)
 	return err
 }
 
-// Probe asks a remote node's machine whether it is on. With ErrUnresolved the answer is Unasked.
+// Probe checks whether a remote node is powered on, by connecting to its pacemaker_remote port. It returns NotProbed
+// for any other node, and with any error, such as ErrUnresolved.
 func (p *Power) Probe(ctx context.Context, node string) (ProbeResult, error) {
 	address, err := p.address(ctx, node)
 	if err != nil || address == "" {
@@ -123,8 +124,8 @@ func (p *Power) Probe(ctx context.Context, node string) (ProbeResult, error) {
 	return p.probe(ctx, address)
 }
 
-// answerOf returns what the result of a dial says about a machine.
-func answerOf(err error) ProbeResult {
+// probeResultOf classifies the result of a dial.
+func probeResultOf(err error) ProbeResult {
 	switch {
 	case err == nil:
 		return Connectable
@@ -134,25 +135,24 @@ func answerOf(err error) ProbeResult {
 	return Unreachable
 }
 
-// sshPort accepts or refuses connections on a machine that runs.
+// sshPort is probed because a running machine either accepts or refuses connections on it.
 const sshPort = "22"
 
-// Probe asks the machine at an IP address whether it is on. It does
-// not ask a loopback address: every machine would find itself there.
+// Probe checks whether the machine at an IP address is powered on; the result is at most Reachable. It returns
+// NotProbed for an invalid, unspecified or loopback address, where a machine would only find itself.
 func Probe(ctx context.Context, address string) ProbeResult {
 	ip, err := netip.ParseAddr(address)
 	if err != nil || ip.IsLoopback() || ip.IsUnspecified() {
 		return NotProbed
 	}
-	return min(Reachable, answerOf(dial(ctx, net.JoinHostPort(address, sshPort))))
+	return min(Reachable, probeResultOf(dial(ctx, net.JoinHostPort(address, sshPort))))
 }
 
-// address gives the address of a remote node's pacemaker_remote.
-// It is empty if the cluster has no remote node of that name.
+// address returns the host:port of a remote node's pacemaker_remote, or "" if there is no such remote node.
 func (p *Power) address(ctx context.Context, node string) (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.addresses == nil || p.now().Sub(p.addressesAt) > addressLife {
+	if p.addresses == nil || p.now().Sub(p.addressesAt) > addressTTL {
 		out, code, err := run(ctx, 0, "cibadmin", "--query", "--xpath",
 			"//primitive[@class='ocf' and @provider='pacemaker' and @type='remote']")
 		if err != nil && code != pacemaker.ExitNoSuch {
@@ -166,8 +166,7 @@ func (p *Power) address(ctx context.Context, node string) (string, error) {
 	return p.addresses[node], nil
 }
 
-// parseRemotes reads the addresses of remote nodes from their connection resources, which
-// have the nodes' names.
+// parseRemotes returns the addresses of remote nodes from their connection resources, whose IDs are the node names.
 func parseRemotes(out []byte) (map[string]string, error) {
 	connections, err := elements(out, "primitive")
 	addresses := map[string]string{}
@@ -189,7 +188,7 @@ func RemoteAddress(id string, parameters map[string]string) string {
 	return net.JoinHostPort(cmp.Or(parameters["server"], parameters["addr"], id), cmp.Or(parameters["port"], remotePort))
 }
 
-// elements gives the elements with a name in cibadmin's output, which may be empty.
+// elements returns the elements called name in cibadmin's output, which may be empty.
 func elements(out []byte, name string) ([]*cibconfig.Element, error) {
 	root, err := readXML("cibadmin", out)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -198,19 +197,20 @@ func elements(out []byte, name string) ([]*cibconfig.Element, error) {
 	return named(root, name), nil
 }
 
-// apartPrefix begins the id of a constraint that keeps the cluster from connecting to a node.
-const apartPrefix = "nova-evac-off-"
+// banPrefix is the ID prefix of the location constraints that BanRemote creates.
+const banPrefix = "nova-evac-off-"
 
-// BanRemote keeps the cluster from connecting to a remote node that is off, by a location constraint
-// on the node's connection resource. While the cluster tries to connect, it shows the node as online,
-// and its transition waits. When the start times out, the cluster fences the node again (seen on
-// Pacemaker 2.1.5). A node without a connection resource is left alone. A second call changes nothing.
+// BanRemote stops the cluster from connecting to a powered-off remote node, with a location constraint on the node's
+// connection resource. It is idempotent, and does nothing for a node without such a resource.
+//
+// While the cluster tries to connect, it shows the node as online and its transition blocks; when the start times
+// out, it fences the node again (seen on Pacemaker 2.1.5).
 func (p *Power) BanRemote(ctx context.Context, node string) error {
 	address, err := p.address(ctx, node)
 	if err != nil || address == "" {
 		return err
 	}
-	id := apartPrefix + node
+	id := banPrefix + node
 	_, code, err := run(ctx, 0, "cibadmin", "--create", "--scope", "constraints", "--xml-text",
 		fmt.Sprintf(`<rsc_location id="%s" rsc="%s"><rule id="%[1]s-rule" score="-INFINITY"><expression id="%[1]s-everywhere" attribute="#uname" operation="defined"/></rule></rsc_location>`, id, node))
 	if err != nil && code != pacemaker.ExitExists {
@@ -219,61 +219,61 @@ func (p *Power) BanRemote(ctx context.Context, node string) error {
 	return nil
 }
 
-// UnbanRemote lets the cluster connect to a remote node again. It leaves
-// alone what an operator has configured for the connection resource.
+// UnbanRemote removes the constraint of BanRemote, if there is one. An operator's own settings for the connection
+// resource are not affected.
 func (p *Power) UnbanRemote(ctx context.Context, node string) error {
 	_, code, err := run(ctx, 0, "cibadmin", "--delete", "--xml-text",
-		fmt.Sprintf(`<rsc_location id="%s%s"/>`, apartPrefix, node))
+		fmt.Sprintf(`<rsc_location id="%s%s"/>`, banPrefix, node))
 	if err != nil && code != pacemaker.ExitNoSuch {
 		return fmt.Errorf("let the cluster connect to %s: %w", node, err)
 	}
 	return nil
 }
 
-// BannedNode gives the node that a constraint of BanRemote is for,
-// by the constraint's id. ours is false for any other constraint.
+// BannedNode returns the node banned by the constraint with the given ID. ours is false unless BanRemote created the
+// constraint.
 func BannedNode(constraint string) (node string, ours bool) {
-	return strings.CutPrefix(constraint, apartPrefix)
+	return strings.CutPrefix(constraint, banPrefix)
 }
 
-// BannedRemotes names the nodes that BanRemote keeps apart.
+// BannedRemotes returns the nodes that are currently banned by BanRemote.
 func (p *Power) BannedRemotes(ctx context.Context) ([]string, error) {
 	out, code, err := run(ctx, 0, "cibadmin", "--query", "--xpath",
-		"//rsc_location[starts-with(@id,'"+apartPrefix+"')]")
+		"//rsc_location[starts-with(@id,'"+banPrefix+"')]")
 	if code == pacemaker.ExitNoSuch {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return parseApart(out)
+	return parseBanned(out)
 }
 
-func parseApart(out []byte) (nodes []string, err error) {
+func parseBanned(out []byte) (nodes []string, err error) {
 	constraints, err := elements(out, "rsc_location")
 	for _, c := range constraints {
-		nodes = append(nodes, strings.TrimPrefix(c.Attr("id"), apartPrefix))
+		nodes = append(nodes, strings.TrimPrefix(c.Attr("id"), banPrefix))
 	}
 	return nodes, err
 }
 
-// Gate says what is known of the gate on a node. A gate holds if
-// its lease has changed, until half a minute after the last change.
+// Gate returns the state of a node's gate. It is GateHolds once the lease has been seen to change, until leaseTTL
+// after the last change.
 func (p *Power) Gate(ctx context.Context, node string) (GateState, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
-	if now.Sub(p.leasesAt) >= leaseLook {
+	if now.Sub(p.leasesAt) >= leasePollInterval {
 		values, err := leaseAttribute.Values(ctx)
 		if err != nil {
 			return NoGate, err
 		}
 		p.leasesAt = now
-		p.hear(values, now)
+		p.updateLeases(values, now)
 	}
 	l, known := p.leases[node]
 	switch {
-	case !known || now.Sub(l.since) >= leaseLife:
+	case !known || now.Sub(l.since) >= leaseTTL:
 		return NoGate, nil
 	case !l.renewed:
 		return GateHeard, nil
@@ -281,21 +281,21 @@ func (p *Power) Gate(ctx context.Context, node string) (GateState, error) {
 	return GateHolds, nil
 }
 
-// hear remembers the leases of all gates, by node, as they are now.
-func (p *Power) hear(values map[string]string, now time.Time) {
-	heard := map[string]lease{}
+// updateLeases replaces the known leases with the current attribute values, by node.
+func (p *Power) updateLeases(values map[string]string, now time.Time) {
+	leases := map[string]lease{}
 	for node, value := range values {
 		l, known := p.leases[node]
 		if !known || l.value != value {
 			l = lease{value, now, known}
 		}
-		heard[node] = l
+		leases[node] = l
 	}
-	p.leases = heard
+	p.leases = leases
 }
 
-// parseAttributes reads what attrd_updater --query prints: name="…" host="…" value="…",
-// a line for each node (tools/attrd_updater.c).
+// parseAttributes parses the output of attrd_updater --query, which has one line per node: name="…" host="…"
+// value="…" (tools/attrd_updater.c).
 func parseAttributes(out []byte) map[string]string {
 	values := map[string]string{}
 	for line := range strings.Lines(string(out)) {

@@ -103,12 +103,12 @@ func TestTheAddressesOfRemoteNodes(t *testing.T) {
 
 func TestTheNodesThatAreKeptApart(t *testing.T) {
 	for name, want := range map[string][]string{"apart.xml": {"compute-1"}, "aparts.xml": {"compute-1", "compute-3"}} {
-		got, err := parseApart(printed(t, name))
+		got, err := parseBanned(printed(t, name))
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v %s", name, err, diff)
 		}
 	}
-	if _, err := parseApart([]byte("<rsc_location id=")); !errors.Is(err, ErrUnavailable) {
+	if _, err := parseBanned([]byte("<rsc_location id=")); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("half an answer: %v", err)
 	}
 }
@@ -315,7 +315,7 @@ func TestANodeIsKeptApartByAConstraintOfOurs(t *testing.T) {
 	if !found {
 		t.Fatalf("%q", calls)
 	}
-	if nodes, err := parseApart([]byte(made)); err != nil || !slices.Equal(nodes, []string{"compute-1"}) {
+	if nodes, err := parseBanned([]byte(made)); err != nil || !slices.Equal(nodes, []string{"compute-1"}) {
 		t.Errorf("%s is not read back: %v, %v", made, nodes, err)
 	}
 	if diff := cmp.Diff(tokens(t, string(printed(t, "apart.xml"))), tokens(t, made)); diff != "" {
@@ -430,7 +430,7 @@ func FuzzWhatCibadminPrints(f *testing.F) {
 				t.Errorf("node %q: %q", node, address)
 			}
 		}
-		_, _ = parseApart(out)
+		_, _ = parseBanned(out)
 		_ = parseAttributes(out)
 	})
 }

@@ -77,7 +77,7 @@ func TestEveryPacemakerIsReadAlike(t *testing.T) {
 			t.Errorf("a cluster that is down: %v", err)
 		}
 
-		if call := answer("history").Call; call != "stonith_admin "+strings.Join(history, " ") {
+		if call := answer("history").Call; call != "stonith_admin "+strings.Join(historyArgs, " ") {
 			t.Errorf("the history was recorded with another call: %s", call)
 		}
 		fencings, err := parseFencings(answer("history").Out)
@@ -113,7 +113,7 @@ func TestEveryPacemakerIsReadAlike(t *testing.T) {
 			t.Errorf("remote nodes: %v %s", err, diff)
 		}
 		for name, want := range map[string][]string{"apart": {"compute-1"}, "aparts": {"compute-1", "compute-2"}} {
-			if nodes, err := parseApart(answer(name).Out); err != nil || !slices.Equal(nodes, want) {
+			if nodes, err := parseBanned(answer(name).Out); err != nil || !slices.Equal(nodes, want) {
 				t.Errorf("%s: %v, %v", name, nodes, err)
 			}
 		}

@@ -12,15 +12,15 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// ErrUnresolved means that a machine was not probed, because its name has no known address. That says nothing about its
-// power.
+// ErrUnresolved means that a machine was not probed because its name has no known address. It implies nothing about
+// the machine's power state.
 var ErrUnresolved = errors.New("its name cannot be resolved")
 
 // lookupTimeout lets a resolver give up on two name servers, at its default of five seconds each (resolv.conf(5)).
 const lookupTimeout = 12 * time.Second
 
-// Resolver resolves the names of machines apart from their probes, so that a slow name server does not make a running
-// machine look off. It keeps the last addresses of a name for as long as lookups fail.
+// Resolver resolves host names separately from probes, so that a slow name server does not make a running machine
+// appear off. While lookups fail, it keeps returning a name's last known addresses.
 type Resolver struct {
 	lookup func(ctx context.Context, name string) ([]string, error)
 	now    func() time.Time
@@ -29,7 +29,7 @@ type Resolver struct {
 	names   sync.Map // of resolution, by name
 }
 
-// NewResolver makes a Resolver that uses this machine's name servers. It is safe for concurrent use.
+// NewResolver returns a Resolver that uses the system's name servers. It is safe for concurrent use.
 func NewResolver(now func() time.Time) *Resolver {
 	return &Resolver{lookup: net.DefaultResolver.LookupHost, now: now}
 }
@@ -53,23 +53,23 @@ func (r *Resolver) Resolve(ctx context.Context, address string) (resolved []stri
 	return resolved, err
 }
 
-// ips returns the IP addresses of a name. Only the first lookup is waited for to its end. Later ones get as long as
-// a probe, and then go on in the background.
+// ips returns the IP addresses of a name. It waits for the first lookup to finish. For later lookups it waits only
+// probeTimeout, after which they continue in the background.
 func (r *Resolver) ips(ctx context.Context, name string) ([]string, error) {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return []string{name}, nil
 	}
 	last, tried := r.last(name)
-	if len(last.ips) > 0 && r.now().Sub(last.at) <= addressLife {
+	if len(last.ips) > 0 && r.now().Sub(last.at) <= addressTTL {
 		return last.ips, nil
 	}
-	var impatient <-chan time.Time
+	var timeout <-chan time.Time
 	if tried {
-		impatient = time.After(answerTime)
+		timeout = time.After(probeTimeout)
 	}
 	select {
 	case <-r.running.DoChan(name, func() (any, error) { r.refresh(name); return nil, nil }):
-	case <-impatient:
+	case <-timeout:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -95,19 +95,19 @@ func (r *Resolver) refresh(name string) {
 	}
 }
 
-// probe connects to all addresses of a machine at once, and returns the strongest answer.
+// probe connects to all addresses of a machine concurrently, and returns the strongest result.
 func (p *Power) probe(ctx context.Context, address string) (ProbeResult, error) {
 	resolved, err := p.resolver.Resolve(ctx, address)
 	if err != nil {
 		return NotProbed, err
 	}
-	answers := make(chan ProbeResult, len(resolved))
+	results := make(chan ProbeResult, len(resolved))
 	for _, address := range resolved {
-		go func() { answers <- answerOf(p.dial(ctx, address)) }()
+		go func() { results <- probeResultOf(p.dial(ctx, address)) }()
 	}
 	strongest := Unreachable
 	for range resolved {
-		if strongest = max(strongest, <-answers); strongest == Connectable {
+		if strongest = max(strongest, <-results); strongest == Connectable {
 			break
 		}
 	}

@@ -23,13 +23,13 @@ func TestAProbeDoesNotDependOnTheNameServer(t *testing.T) {
 		"a known name": {
 			{"a slow name server is waited for", 5 * time.Second, running, Connectable, 5 * time.Second},
 			{"its failure changes nothing", 0, nil, Connectable, 0},
-			{"nor does its silence", time.Hour, nil, Connectable, answerTime},
+			{"nor does its silence", time.Hour, nil, Connectable, probeTimeout},
 			{"a new address counts", 0, old, Unreachable, 0},
 		},
 		"an unknown name": {
 			{"is no sign that the machine is off", time.Hour, nil, NotProbed, lookupTimeout},
-			{"is waited for only once", 5 * time.Second, running, NotProbed, answerTime},
-			{"and the late answer is kept", time.Hour, nil, Connectable, answerTime},
+			{"is waited for only once", 5 * time.Second, running, NotProbed, probeTimeout},
+			{"and the late answer is kept", time.Hour, nil, Connectable, probeTimeout},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestAProbeDoesNotDependOnTheNameServer(t *testing.T) {
 					if got != s.want || errors.Is(err, ErrUnresolved) != (got == NotProbed) || time.Since(began) != s.waited {
 						t.Errorf("%s: %v, %v after %v", s.name, got, err, time.Since(began))
 					}
-					time.Sleep(2 * addressLife)
+					time.Sleep(2 * addressTTL)
 				}
 			})
 		})

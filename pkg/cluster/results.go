@@ -9,27 +9,28 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// Result is the result of a resource's last action on a node, by the cluster's status.
+// Result is the result of a resource's last action on a node, from the CIB's status section.
 type Result struct {
 	// Action is start, stop or monitor, Code the agent's exit code (OCF), and Reason the agent's
 	// explanation. Pacemaker stops a resource that has failed: then Reason still explains the failure.
 	Action string
 	Code   int
 	Reason string
-	// Starting is true while a start is pending. That has no call id yet, so the other fields may be of an older action.
+	// Starting is true while a start is pending. A pending start has no call ID yet, so the other fields may
+	// describe an earlier action.
 	Starting bool
-	// probe is true for a single monitor, by which Pacemaker finds out whether the resource runs on the node.
+	// probe is true for a one-off monitor, which Pacemaker uses to detect whether the resource runs on the node.
 	probe bool
 }
 
-// Pending reports whether the action has not ended (PCMK_OCF_UNKNOWN).
+// Pending reports whether the action is still in progress (PCMK_OCF_UNKNOWN).
 func (r Result) Pending() bool { return r.Code == 193 }
 
 // Degraded reports whether the resource runs, but needs somebody's attention (OCF 1.1).
 func (r Result) Degraded() bool { return r.Code == 190 }
 
-// Runs reports whether the resource may still run on the node. A resource that failed, or did not
-// stop, may run. A probe without an answer, such as from a node that is cut off, does not count.
+// Runs reports whether the resource may still be running on the node, which includes a resource that failed or did
+// not stop. A probe without a result, such as on an unreachable node, does not count.
 func (r Result) Runs() bool {
 	const notRunning, promoted, degraded, degradedPromoted = 7, 8, 190, 191 // OCF 1.1
 	if r.probe {
@@ -38,8 +39,7 @@ func (r Result) Runs() bool {
 	return r.Code != notRunning && (r.Action != "stop" || r.Code != 0)
 }
 
-// Results gives the last result of each resource, by node and by
-// the resource's id. status is the section status of the CIB.
+// Results returns the last result of each resource, by node and resource ID. status is the CIB's status section.
 func Results(status *cibconfig.Element) map[string]map[string]Result {
 	results := map[string]map[string]Result{}
 	for _, node := range status.Find("node_state") {
@@ -48,18 +48,18 @@ func Results(status *cibconfig.Element) map[string]map[string]Result {
 			id, _, _ := strings.Cut(r.Attr("id"), ":") // an instance of a clone may have a number
 			actions[id] = append(actions[id], r.Find("lrm_rsc_op")...)
 		}
-		of := map[string]Result{}
+		byResource := map[string]Result{}
 		for id := range actions {
 			if len(actions[id]) > 0 {
-				of[id] = last(actions[id])
+				byResource[id] = last(actions[id])
 			}
 		}
-		results[node.Attr("uname")] = of
+		results[node.Attr("uname")] = byResource
 	}
 	return results
 }
 
-// last gives the result of the last of a resource's actions on a node.
+// last returns the result of the most recent of a resource's actions on a node.
 func last(actions []*cibconfig.Element) (r Result) {
 	call := func(action *cibconfig.Element) int {
 		n, _ := strconv.Atoi(action.Attr("call-id"))

@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// simulationTime bounds a simulation. With hundreds of remote nodes a
-// simulation may take longer, and then fails, so that nobody waits for it.
-const simulationTime = 30 * time.Second
+// simulationTimeout limits a run of crm_simulate. With hundreds of remote nodes a simulation may take longer; it
+// then fails instead of blocking the caller.
+const simulationTimeout = 30 * time.Second
 
-// Simulation is what Pacemaker would do, by its own computation.
+// Simulation is the transition that Pacemaker's scheduler would run, as computed by crm_simulate.
 type Simulation struct {
 	// Fenced are the nodes that Pacemaker would fence.
 	Fenced []string
 	// Resources are the states that all resources would have afterwards.
 	Resources []Resource
-	// scores says for each resource, by node, whether it may run there. It is empty without ShowScores.
+	// scores records, by resource and node, whether the resource may run there. It is empty without ShowScores.
 	scores map[string]map[string]bool
 }
 
-// ShowScores has a simulation say where each resource may run.
+// ShowScores is the crm_simulate option that outputs the placement scores which Simulation.May needs.
 const ShowScores = "--show-scores"
 
-// Scores has Pacemaker say where each resource may run, as the cluster is now.
+// Scores returns the placement scores of the live cluster; see Simulation.May.
 func (Pacemaker) Scores(ctx context.Context) (Simulation, error) {
 	return simulate(ctx, "--live-check", ShowScores)
 }
@@ -31,15 +31,15 @@ func (Pacemaker) Scores(ctx context.Context) (Simulation, error) {
 // May reports whether Pacemaker would let a resource, or a group, run on a node.
 func (s Simulation) May(id, node string) bool { return s.scores[id][node] }
 
-// Simulate has Pacemaker compute what it would do with the CIB in the file cib, after events such
-// as --node-fail=ctl1. It writes the resulting CIB to the file after, and touches no cluster.
+// Simulate computes what Pacemaker would do with the CIB in the file cib after events such as --node-fail=ctl1. It
+// writes the resulting CIB to the file after, and does not affect any cluster.
 func (Pacemaker) Simulate(ctx context.Context, cib, after string, events ...string) (Simulation, error) {
 	return simulate(ctx, append([]string{"--simulate", "--quorum=true", "--xml-file=" + cib, "--save-output=" + after},
 		events...)...)
 }
 
 func simulate(ctx context.Context, args ...string) (Simulation, error) {
-	out, _, err := run(ctx, simulationTime, "crm_simulate", append(args, "--output-as=xml")...)
+	out, _, err := run(ctx, simulationTimeout, "crm_simulate", append(args, "--output-as=xml")...)
 	if err != nil {
 		return Simulation{}, err
 	}
@@ -67,7 +67,7 @@ func parseSimulation(out []byte) (s Simulation, err error) {
 	return s, nil
 }
 
-// Where gives the nodes on which a resource runs.
+// Where returns the nodes on which a resource would run after the transition.
 func (s Simulation) Where(id string) (nodes []string) {
 	for _, r := range s.Resources {
 		if r.ID == id && r.Active {

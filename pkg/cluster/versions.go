@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Each supervisor sets these attributes for its node, from its start to its end.
+// Each supervisor publishes these attributes for its node while it runs.
 const (
-	// VersionAttribute has the supervisor's version.
+	// VersionAttribute holds the supervisor's version.
 	VersionAttribute Attribute = "nova-evac-version"
-	// ClockAttribute has the difference between the clocks of the
-	// supervisor's machine and of Nova. Nobody else can know it.
+	// ClockAttribute holds the clock skew between the supervisor's machine and Nova, which only that machine can
+	// measure.
 	ClockAttribute Attribute = "nova-evac-clock"
 )
 
-// Versions gives the supervisors' versions, by node. Commit 2cb2d71 and some later ones set
-// only ClockAttribute, so all of them count as 2cb2d71. be46dcd sets neither, and is left out.
+// Versions returns the supervisors' versions by node. Commit 2cb2d71 and some later ones set only ClockAttribute,
+// and are all reported as 2cb2d71. be46dcd sets neither attribute and is omitted.
 func Versions(ctx context.Context) (map[string]string, error) {
 	versions, err := VersionAttribute.Values(ctx)
 	if err != nil {
@@ -29,7 +29,7 @@ func Versions(ctx context.Context) (map[string]string, error) {
 	return versions, err
 }
 
-// Clocks gives how far the clocks of the supervisors' machines are from Nova's, by node.
+// Clocks returns the clock skew between each supervisor's machine and Nova, by node.
 func Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	values, err := ClockAttribute.Values(ctx)
 	if err != nil {
@@ -44,8 +44,8 @@ func Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	return clocks, nil
 }
 
-// Keep sets a node's attribute to what value returns, and checks each minute whether that has changed.
-// When ctx ends, it empties the attribute: an older supervisor, which does not set it, may follow.
+// Keep sets a node's attribute to the result of value, and updates it every minute if that changed, until ctx is
+// done. It then clears the attribute, because the next supervisor may be an older version that does not set it.
 func (a Attribute) Keep(ctx context.Context, node string, value func() string) {
 	keep(ctx, value, func(ctx context.Context, value string) error { return a.Set(ctx, node, value) })
 }
@@ -53,16 +53,16 @@ func (a Attribute) Keep(ctx context.Context, node string, value func() string) {
 func keep(ctx context.Context, value func() string, set func(ctx context.Context, value string) error) {
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
-	for told := ""; ; {
-		if now := value(); now != told && set(ctx, now) == nil { // on an error, the next minute tries again
-			told = now
+	for published := ""; ; {
+		if current := value(); current != published && set(ctx, current) == nil { // on error, retry at the next tick
+			published = current
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+			cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			defer cancel()
-			_ = set(ending, "")
+			_ = set(cleanup, "")
 			return
 		}
 	}
