@@ -15,20 +15,20 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// access has the credentials and the connections to the cloud. It never changes. If the options change, a new access
-// takes its place.
+// access holds the credentials and the HTTP clients for the cloud. It is immutable, and is replaced when the options
+// change.
 type access struct {
 	auth tokens.AuthOptions
 	http *http.Client
-	// logins makes a new connection for each login. An old connection may be dead because Keystone was restarted, and
-	// net/http does not repeat a POST that was lost on it.
+	// logins opens a new connection for each login. A pooled connection may be dead after a Keystone restart, and
+	// net/http does not retry a POST that was lost on it.
 	logins *http.Client
 	trust  trust
-	// secrets are the secrets of these and of all earlier credentials. All messages hide them.
+	// secrets are the secrets of the current and all earlier credentials, to be redacted from messages.
 	secrets []string
 }
 
-// trust has the content of the certificate files.
+// trust holds the TLS settings, with the contents of the certificate files.
 type trust struct {
 	insecure          bool
 	cacert, cert, key string
@@ -36,8 +36,8 @@ type trust struct {
 
 func (a *access) same(b *access) bool { return a.auth == b.auth && a.trust == b.trust }
 
-// newAccess reads the files that the options name. The error names the option. It is a safefile.Error if a file is
-// wrong.
+// newAccess builds an access from the options and the files they name. The error names the option, and is a
+// safefile.Error if a file is at fault.
 func newAccess(o Options, identity string) (*access, error) {
 	a := &access{auth: authOf(o, identity), trust: trust{insecure: o.Insecure}}
 	a.secrets = slices.Concat(spellings(string(o.Password)), spellings(string(o.ApplicationCredentialSecret)))
@@ -57,7 +57,7 @@ func newAccess(o Options, identity string) (*access, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An operator sets Insecure for a cloud whose certificates no authority has signed.
+	// Operators set Insecure for a cloud with self-signed certificates.
 	config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: o.Insecure}
 	if o.CACert != "" {
 		config.RootCAs = x509.NewCertPool()
@@ -76,38 +76,38 @@ func newAccess(o Options, identity string) (*access, error) {
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	// Only HTTP/1.1: attempt relies on the cases in which net/http repeats a request of that version.
+	// Use HTTP/1.1 only: attempt depends on when net/http retries requests of that version.
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	kept := &http.Transport{
+	pooled := &http.Transport{
 		Proxy:               proxyFor,
 		DialContext:         dial,
 		TLSClientConfig:     config,
 		TLSHandshakeTimeout: 10 * time.Second,
 		MaxIdleConnsPerHost: 64,
-		// Apache and others close an idle connection after 5 s by default. A request that is sent at that moment gets
-		// no answer, so this client closes the connection earlier.
+		// Apache and others close idle connections after 5 s by default. A request sent at that moment gets no
+		// response, so close them first.
 		IdleConnTimeout:        3 * time.Second,
 		Protocols:              protocols,
 		MaxResponseHeaderBytes: maxResponseHeader,
 	}
-	single := kept.Clone()
-	single.DisableKeepAlives = true
-	a.http = &http.Client{CheckRedirect: sameHost, Transport: bounded{kept, mostOfAnswer, o.Observe}}
-	a.logins = &http.Client{CheckRedirect: sameHost, Transport: bounded{single, maxLoginResponse, o.Observe}}
+	unpooled := pooled.Clone()
+	unpooled.DisableKeepAlives = true
+	a.http = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{pooled, maxResponse, o.Observe}}
+	a.logins = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxLoginResponse, o.Observe}}
 	return a, nil
 }
 
-// bounded is a transport that reads at most limit bytes of a response, after decompression, and maxErrorResponse of an
-// error. It calls observe after each request, unless observe is nil.
-type bounded struct {
+// limitedTransport reads at most limit bytes of a response body after decompression, or maxErrorResponse bytes of an
+// error. It calls observe, if non-nil, after each request.
+type limitedTransport struct {
 	*http.Transport
 	limit   int
 	observe func(method string, code int, took time.Duration)
 }
 
-// RoundTrip sends one request.
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+// RoundTrip implements http.RoundTripper.
+func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	began, code := time.Now(), 0
 	resp, err := b.Transport.RoundTrip(r)
 	if err == nil {
@@ -124,8 +124,8 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// sameHost follows a redirect only for a GET, and only to the same host. net/http would follow others, too. It
-// would turn a POST into a GET, and send our token to any host.
+// sameHost is a redirect policy that follows only GETs to the same host. The default policy would turn a POST into a
+// GET, and send our token to any host.
 func sameHost(next *http.Request, via []*http.Request) error {
 	first := via[0]
 	same := next.URL.Host == first.URL.Host && next.URL.Scheme == first.URL.Scheme
@@ -164,7 +164,7 @@ func authOf(o Options, identity string) tokens.AuthOptions {
 	return a
 }
 
-// domainOf gives the id of a domain or, if there is none, its name.
+// domainOf returns either the domain's ID or, if that is empty, its name.
 func domainOf(id, name string) (onlyID, onlyName string) {
 	if id != "" {
 		return id, ""

@@ -172,7 +172,7 @@ func TestRefusedLoginsBecomeRareAndANewPasswordEndsThem(t *testing.T) {
 		for client.check(t.Context()) != nil {
 			time.Sleep(time.Second)
 		}
-		if took := time.Since(changed); took > renewPause {
+		if took := time.Since(changed); took > minRenewInterval {
 			t.Errorf("the new password was used after %v", took)
 		}
 		if err := client.LoginRefused(); err != nil {
@@ -244,7 +244,7 @@ func TestARefusedLoginIsTriedAgainThoughTheTokenServes(t *testing.T) {
 					t.Errorf("%d logins in five minutes, expected one a minute, and some more at the beginning", n)
 				}
 				tt.mend(c, &right, &onDisk)
-				_, failed := supervise(t.Context(), client, mostLoginPause+time.Second)
+				_, failed := supervise(t.Context(), client, maxLoginBackoff+time.Second)
 				if !failed.IsZero() {
 					t.Error("it failed, and the token is good")
 				}
@@ -273,11 +273,11 @@ func TestALoginIsGivenUpAndBegunAgainWhateverKeystoneDoes(t *testing.T) {
 		phases []phase       // three minutes each
 		within time.Duration // how long requests may fail after all is well again
 	}{
-		{"it refuses", phases(refuse), renewPause},
+		{"it refuses", phases(refuse), minRenewInterval},
 		{"it hangs", phases(hang), 75 * time.Second},
 		{"it ends connections", phases(cut), 0},
-		{"it asks to be left alone for an hour", phases(away), mostQuiet},
-		{"it refuses, hangs and ends connections", phases(refuse, hang, cut), renewPause},
+		{"it asks to be left alone for an hour", phases(away), maxRetryAfter},
+		{"it refuses, hangs and ends connections", phases(refuse, hang, cut), minRenewInterval},
 		{"it ends connections, refuses and hangs", phases(cut, refuse, hang), 75 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -336,7 +336,7 @@ func TestALoginDoesNotWaitForAStorageThatHangs(t *testing.T) {
 		for range 4 {
 			began := time.Now()
 			checkKind(t, client.check(t.Context()), ErrNotSent)
-			if took := time.Since(began); took > 2*readTime {
+			if took := time.Since(began); took > 2*readTimeout {
 				t.Errorf("an answer took %v", took)
 			}
 		}
@@ -345,7 +345,7 @@ func TestALoginDoesNotWaitForAStorageThatHangs(t *testing.T) {
 			t.Errorf("the log says it %d times: %s", n, c.log.String())
 		}
 		close(hangs)
-		time.Sleep(renewPause)
+		time.Sleep(minRenewInterval)
 		if err := client.check(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -486,7 +486,7 @@ func TestACertificateAuthorityThatWasChangedIsReadAgain(t *testing.T) {
 			t.Errorf("it says %v", err)
 		}
 	}
-	if n := connections.Load(); n != 1 && time.Since(began) < loginPause {
+	if n := connections.Load(); n != 1 && time.Since(began) < loginBackoff {
 		t.Errorf("%d connections at once", n)
 	}
 	onDisk = ca
@@ -684,7 +684,7 @@ func TestAServiceThatAsksForQuietIsLeftAlone(t *testing.T) {
 		code       int
 		retryAfter string
 		kind       error
-		quiet      time.Duration
+		throttle   time.Duration
 	}{
 		{"for as many seconds as a limit asks", 429, "30", ErrNotSent, 30 * time.Second},
 		{"for as long as a service that is away asks", 503, "20", ErrAnswered, 20 * time.Second},
@@ -716,12 +716,12 @@ func TestAServiceThatAsksForQuietIsLeftAlone(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 				}
-				if took := time.Since(began) - time.Second; took < tt.quiet || took > tt.quiet+time.Second {
-					t.Errorf("it was asked again after %v, expected %v", took, tt.quiet)
+				if took := time.Since(began) - time.Second; took < tt.throttle || took > tt.throttle+time.Second {
+					t.Errorf("it was asked again after %v, expected %v", took, tt.throttle)
 				}
 				said := 0
-				if tt.quiet > 0 {
-					said = 1 + int(tt.quiet/mostQuiet) // with the pause that has just begun
+				if tt.throttle > 0 {
+					said = 1 + int(tt.throttle/maxRetryAfter) // with the pause that has just begun
 				}
 				if n := strings.Count(c.log.String(), "nothing is sent to it for"); n != said {
 					t.Errorf("the log has it %d times, expected %d: %s", n, said, c.log.String())
@@ -768,7 +768,7 @@ func TestAStrangersAnswerIsCalledWhatItIs(t *testing.T) {
 			if tt.to != "" {
 				h.Set("Location", tt.to)
 			}
-			if got, _ := verdict(tt.code, h, tt.body); got != tt.want {
+			if got, _ := classify(tt.code, h, tt.body); got != tt.want {
 				t.Errorf("got %q, expected %q", got, tt.want)
 			}
 		})

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// RootOnVolume reports whether one of an instance's volumes is its root disk. An instance that was created with both an
-// image and a boot volume keeps the image's id, as Terraform and older Horizons do it.
+// RootOnVolume reports whether one of an instance's volumes is its root disk. The image ID alone does not show this:
+// an instance created with both an image and a boot volume, as Terraform and older Horizon versions do, keeps its
+// image ID.
 func (c *Client) RootOnVolume(ctx context.Context, s Server) (bool, error) {
 	type attachment struct{ Device string }
 	r := request{op: "list the volumes of instance " + s.ID, path: serverPath(s.ID, "/os-volume_attachments")}
@@ -19,18 +20,19 @@ func (c *Client) RootOnVolume(ctx context.Context, s Server) (bool, error) {
 	}), err
 }
 
-// StaleBindings has the ids of an instance's ports and volumes that do not point to the instance's host. A rebuild moves
-// them to its destination before it starts the guest, and a failure does not move them back (nova/compute/manager.py,
-// _do_rebuild_instance). A guest that is then started on its old host has no network (seen with OVN).
+// StaleBindings lists the IDs of an instance's ports and volumes that are not bound to the instance's host. A
+// rebuild binds them to the destination before it starts the guest, and does not revert that on failure
+// (nova/compute/manager.py, _do_rebuild_instance). A guest that is then started on its old host has no network (seen
+// with OVN).
 type StaleBindings struct{ Ports, Volumes []string }
 
-// IsZero reports whether all ports and volumes point to the instance's host.
+// IsZero reports whether all ports and volumes are bound to the instance's host.
 func (m StaleBindings) IsZero() bool { return len(m.Ports)+len(m.Volumes) == 0 }
 
 // port is a port in Neutron's JSON.
 type port struct {
-	ID   string `json:"id"`
-	Host shown  `json:"binding:host_id"`
+	ID   string         `json:"id"`
+	Host optionalString `json:"binding:host_id"`
 }
 
 func (p port) id() string { return p.ID }
@@ -43,7 +45,8 @@ type volumeAttachment struct {
 	Host   string `json:"host_name"`
 }
 
-// StaleBindings asks Neutron for the ports of an instance, and Cinder for each of its volumes.
+// StaleBindings returns the ports and volumes of an instance that are not bound to its host. It queries Neutron
+// once, and Cinder once per volume.
 func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, err error) {
 	op := "list the ports of instance " + s.ID
 	query := url.Values{"device_id": {s.ID}, "fields": {"id", "binding:host_id"}}
@@ -52,7 +55,7 @@ func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, 
 		return m, err
 	}
 	for _, p := range ports {
-		if !p.Host.there {
+		if !p.Host.present {
 			return m, hidden(op, "to which host port "+p.ID+" is bound", "get_port:binding:host_id")
 		}
 		if !strings.EqualFold(p.Host.text, s.Host) {
@@ -65,8 +68,8 @@ func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, 
 		if err != nil {
 			return m, err
 		}
-		here := func(a volumeAttachment) bool { return a.Server == s.ID && strings.EqualFold(a.Host, s.Host) }
-		if !slices.ContainsFunc(v.Attachments, here) {
+		onItsHost := func(a volumeAttachment) bool { return a.Server == s.ID && strings.EqualFold(a.Host, s.Host) }
+		if !slices.ContainsFunc(v.Attachments, onItsHost) {
 			m.Volumes = append(m.Volumes, id)
 		}
 	}

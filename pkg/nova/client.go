@@ -1,13 +1,13 @@
-// Package nova is nova-evac's client of OpenStack Nova, with the little that it needs of Keystone, placement,
-// Glance, Neutron, Cinder and Masakari. It reads services, instances and evacuation records, tells Nova that a host is down, and
-// asks for evacuations.
+// Package nova is nova-evac's client for OpenStack Nova, and for the few calls it needs to Keystone, placement,
+// Glance, Neutron, Cinder and Masakari. It lists services, instances and evacuation records, sets forced_down, and
+// requests evacuations.
 //
-// It decides nothing. Package history says what an answer means for an evacuation, and package evacuate decides
-// what to do. This package only tells apart whether Nova refused a request, never got it, or may still be at work
-// on it.
+// It makes no decisions: package history interprets the responses, and package evacuate decides what to do. This
+// package only classifies each failure by whether Nova refused the request, never received it, or may still be
+// processing it.
 //
-// gophercloud logs in and sends the requests. Evacuations depend on two things that it does not promise: a request is
-// sent exactly once (request.go), and an answer that lacks something is an error (answer.go).
+// gophercloud handles authentication and transport. Evacuations depend on two guarantees that it does not give: a
+// request is sent exactly once (request.go), and an incomplete response is an error (response.go).
 package nova
 
 import (
@@ -23,32 +23,32 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// Client is a client of one cloud's Nova, for one user. It is safe for concurrent use. The errors of its methods
-// are of type *Error. Options.Timeout and the context bound each HTTP request. A request that changes something is
-// sent once, and a second time only after a 401.
+// Client is a client for one cloud's Nova, authenticated as one user. It is safe for concurrent use. Its methods
+// return errors of type *Error. Options.Timeout and the context limit each HTTP request. A mutating request is sent
+// once, and repeated only after a 401.
 type Client struct {
-	options  Options // with the defaults
+	options  Options // with defaults applied
 	identity string
 	allowed  microversion // the highest that the options allow
 	log      logrus.FieldLogger
 
-	shared  singleflight.Group // work that is done once for several callers
-	access  atomic.Pointer[access]
-	session atomic.Pointer[session]
-	refusal atomic.Pointer[refusal]
-	renewal renewal
-	quiet   quiet
-	relogin atomic.Int64 // when the catalogue was last read again because Nova seemed to have moved
-	api     atomic.Pointer[api]
-	skew    skews
+	shared   singleflight.Group // deduplicates concurrent work, such as logins
+	access   atomic.Pointer[access]
+	session  atomic.Pointer[session]
+	refusal  atomic.Pointer[refusal]
+	renewal  renewal
+	throttle throttle
+	relogin  atomic.Int64 // when endpointChanged last reloaded the catalogue, in Unix nanoseconds
+	api      atomic.Pointer[api]
+	skew     skewTracker
 
-	hypervisors sync.Map // each Hypervisor by its host
-	providers   sync.Map // the host of each of placement's resource providers, by the provider's id
-	pageSizes   sync.Map // the limit to ask for, by a list's address, if its pages were too long
+	hypervisors sync.Map // cache of Hypervisor by host
+	providers   sync.Map // cache of host name by resource provider ID
+	pageSizes   sync.Map // reduced page size by list URL, for lists whose pages were too large
 }
 
-// Connect makes a client. It sends nothing: the first call logs in. So a program can start while Nova is down. The
-// error names the option that is wrong, or the option whose file cannot be read.
+// Connect validates the options and returns a client. It sends no request, so a program can start while Nova is
+// down; the first call logs in. The error names the option that is invalid or whose file cannot be read.
 func Connect(o Options) (*Client, error) {
 	identity, err := identityURL(o.AuthURL)
 	if err != nil {
@@ -62,8 +62,8 @@ func Connect(o Options) (*Client, error) {
 		if allowed, err = parseMicroversion(o.MaxMicroversion); err != nil {
 			return nil, fmt.Errorf("max_microversion: %w", err)
 		}
-		if allowed < leastVersion {
-			return nil, fmt.Errorf("max_microversion %s is too low: nova-evac needs at least %s", allowed, leastVersion)
+		if allowed < minVersion {
+			return nil, fmt.Errorf("max_microversion %s is too low: nova-evac needs at least %s", allowed, minVersion)
 		}
 	}
 	first, err := newAccess(o, identity)
@@ -82,14 +82,14 @@ func Connect(o Options) (*Client, error) {
 	c := &Client{options: o, identity: identity, allowed: allowed, log: o.Log}
 	c.access.Store(first)
 	if c.log == nil {
-		silent := logrus.New()
-		silent.SetOutput(io.Discard)
-		c.log = silent
+		discard := logrus.New()
+		discard.SetOutput(io.Discard)
+		c.log = discard
 	}
 	return c, nil
 }
 
-// Microversion gives the microversion in use, such as "2.90".
+// Microversion returns the negotiated microversion, such as "2.90".
 func (c *Client) Microversion(ctx context.Context) (string, error) {
 	_, a, err := c.ready(ctx, "negotiate the version")
 	if err != nil {
@@ -98,6 +98,6 @@ func (c *Client) Microversion(ctx context.Context) (string, error) {
 	return a.version.String(), nil
 }
 
-// Skew is how far Nova's clocks are ahead of this machine's, to about a second. It follows from Nova's answers of the
-// last minutes, and is 0 before the first. Nova writes Migration.Created by the same clocks.
+// Skew returns how far Nova's clocks are ahead of the local clock, to about a second. It is estimated from the
+// responses of the last few minutes, and is zero before the first. Migration.Created is on the same clocks.
 func (c *Client) Skew() Skew { return c.skew.now() }

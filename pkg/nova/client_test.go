@@ -542,7 +542,7 @@ func TestServersReadsAllPagesAndBelievesOnlyTheMarker(t *testing.T) {
 // Users write to instances what they like, within Nova's limits.
 func TestAListWhosePagesAreTooLongIsReadInSmallerOnes(t *testing.T) {
 	const instances = 43
-	detail := mostOfAnswer / 40
+	detail := maxResponse / 40
 	cloud := newCloud(t, func(w http.ResponseWriter, r *http.Request) {
 		limit, _ := strconv.Atoi(r.URL.Query().Get("limit"))
 		first, _ := strconv.Atoi(r.URL.Query().Get("marker"))

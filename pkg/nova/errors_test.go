@@ -474,7 +474,7 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 	long := func(start string, more string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, start)
-			for range (mostOfAnswer + mostOfAnswer/8) / (1 << 16) {
+			for range (maxResponse + maxResponse/8) / (1 << 16) {
 				if _, err := io.WriteString(w, strings.Repeat(more, 1<<16/len(more))); err != nil {
 					return
 				}
@@ -490,7 +490,7 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 		says   string
 	}{
 		{"a list", long(`{"services": [`, " "), services, ErrAnswered, "more than 1 MB"},
-		{"a list of nothing", says(`{"services": [` + strings.Repeat("{},", mostOfAnswer/4) + `{}]}`),
+		{"a list of nothing", says(`{"services": [` + strings.Repeat("{},", maxResponse/4) + `{}]}`),
 			services, ErrAnswered, "what was asked for is not in it"},
 		{"one instance", long(`{"server": {`, " "),
 			func(c *Client) error { _, err := c.Server(t.Context(), "a"); return err }, ErrAnswered, "more than 1 MB"},
@@ -501,7 +501,7 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 		{"a compressed one", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			pack := gzip.NewWriter(w)
-			for range 2 * mostOfAnswer / (1 << 16) {
+			for range 2 * maxResponse / (1 << 16) {
 				_, _ = pack.Write(make([]byte, 1<<16))
 			}
 			pack.Close()

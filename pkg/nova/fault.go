@@ -2,17 +2,18 @@ package nova
 
 import "strings"
 
-// fault is an instance's last fault in Nova's JSON. For an exception that is not Nova's own, such as libvirtError,
+// serverFault is an instance's last fault in Nova's JSON. For an exception that is not Nova's own, such as libvirtError,
 // Message is only the name of its class. Details is the traceback, which administrators get
 // (nova/compute/utils.py, exception_to_dict).
-type fault struct{ Message, Details string }
+type serverFault struct{ Message, Details string }
 
-// Of a long exception, detail keeps so many characters at its beginning and at its end. QEMU names the cause last, after
-// its command line.
+// detail keeps this many characters from the start and the end of a long exception. QEMU prints the cause last,
+// after its command line.
 const detailHead, detailTail = 60, 140
 
-// detail returns the text of the exception that ends the traceback, on one line; empty: Message has all there is.
-func (f fault) detail() string {
+// detail returns the text of the exception that ends the traceback, on one line, or "" if it adds nothing to
+// Message.
+func (f serverFault) detail() string {
 	at := strings.LastIndex(f.Details, f.Message+": ")
 	if f.Message == "" || strings.Contains(f.Message, " ") || at < 0 {
 		return ""

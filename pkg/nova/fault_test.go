@@ -10,13 +10,13 @@ func TestFaultCause(t *testing.T) {
 	const traceback = "Traceback (most recent call last):\n  File \"libvirt.py\", line 1409, in createWithFlags\n" +
 		"    raise libvirtError('virDomainCreateWithFlags() failed')\nlibvirt.libvirtError: "
 	for name, c := range map[string]struct {
-		fault      fault
+		fault      serverFault
 		begin, end string
 	}{
-		"Nova's own exception":   {fault{"No valid host was found.", "NoValidHost: No valid host was found.: x"}, "No valid host was found.", "found."},
-		"a role without details": {fault{"libvirtError", ""}, "libvirtError", "libvirtError"},
-		"a short cause":          {fault{"libvirtError", traceback + "no such\nnetwork\n"}, "libvirtError: no such network", "network"},
-		"QEMU's command line": {fault{"libvirtError", traceback + "internal error: " + strings.Repeat("-blockdev {} ", 99) +
+		"Nova's own exception":   {serverFault{"No valid host was found.", "NoValidHost: No valid host was found.: x"}, "No valid host was found.", "found."},
+		"a role without details": {serverFault{"libvirtError", ""}, "libvirtError", "libvirtError"},
+		"a short cause":          {serverFault{"libvirtError", traceback + "no such\nnetwork\n"}, "libvirtError: no such network", "network"},
+		"QEMU's command line": {serverFault{"libvirtError", traceback + "internal error: " + strings.Repeat("-blockdev {} ", 99) +
 			": Failed to get \"write\" lock\n"}, "libvirtError: internal error", `Failed to get "write" lock`},
 	} {
 		body, _ := json.Marshal(map[string]any{"OS-EXT-SRV-ATTR:host": "h", "OS-EXT-STS:vm_state": "error", "fault": c.fault})

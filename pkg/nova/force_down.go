@@ -2,9 +2,9 @@ package nova
 
 import "github.com/nova-evac/nova-evac/pkg/record"
 
-// ForceDownUpdate says what nova-evac has to tell Nova about a fenced host: that the host is down and, unless disable is empty,
-// that the host is disabled with disable as the reason. A service that an operator has disabled keeps its reason.
-// needed is false if Nova knows all of this already.
+// ForceDownUpdate computes the arguments of Client.ForceDown for a fenced host. disable is the disabled_reason to
+// set, or "" to keep the current one, as for a service that an operator disabled. needed is false if the service is
+// already in the desired state.
 func (s Service) ForceDownUpdate(reason string) (disable string, needed bool) {
 	if s.Enabled || s.DisabledByUs() && s.DisabledReason != reason {
 		disable = reason
@@ -12,14 +12,14 @@ func (s Service) ForceDownUpdate(reason string) (disable string, needed bool) {
 	return disable, !s.ForcedDown || disable != ""
 }
 
-// HookUpdate is Telling for the fence hook. If Nova has a claim that the record lacks, the hook does not
-// overwrite that claim: the cluster has lost it, and the claim's owner may have sent instances. The next owner
-// learns so from Nova alone.
-func (s Service) HookUpdate(w record.NovaMarker) (disable string, needed bool) {
-	if told, ours := record.ParseMarker(s.DisabledReason); ours && told.Claim != "" && told.Claim != w.Claim {
+// HookUpdate is ForceDownUpdate for the fence hook. It does not overwrite a Nova marker whose claim differs from the
+// record's: the CIB has lost that claim, its owner may have requested evacuations, and the marker is the next
+// owner's only evidence of that.
+func (s Service) HookUpdate(marker record.NovaMarker) (disable string, needed bool) {
+	if old, ours := record.ParseMarker(s.DisabledReason); ours && old.Claim != "" && old.Claim != marker.Claim {
 		return "", !s.ForcedDown
 	}
-	return s.ForceDownUpdate(w.DisabledReason())
+	return s.ForceDownUpdate(marker.DisabledReason())
 }
 
 // FencingMarker returns the marker in the service's disabled_reason. fenced is false unless the host is also forced down.

@@ -13,9 +13,9 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 )
 
-// This file asks for what only the check and the rules about instances need.
+// The queries in this file are needed only by 'nova-evac check' and by the instance rules.
 
-// Roles names the roles of our user in its project, sorted.
+// Roles returns the sorted names of the user's roles in its project.
 func (c *Client) Roles(ctx context.Context) ([]string, error) {
 	const op = "read the roles of the token"
 	s, err := c.login(ctx, nil)
@@ -25,7 +25,7 @@ func (c *Client) Roles(ctx context.Context) ([]string, error) {
 	token, _ := s.provider.GetAuthResult().(tokens.CreateResult)
 	roles, err := token.ExtractRoles()
 	if err != nil {
-		return nil, badAnswer(op, c.clean(err.Error()))
+		return nil, badResponse(op, c.clean(err.Error()))
 	}
 	names := make([]string, 0, len(roles))
 	for _, r := range roles {
@@ -35,9 +35,9 @@ func (c *Client) Roles(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// mostProbes is how many instances MayShowOtherProjects tries. It needs another one only if an instance has just
-// been deleted or moved.
-const mostProbes = 3
+// maxProbes is how many instances MayShowOtherProjects tries. It needs more than one only if an instance was just
+// deleted or moved.
+const maxProbes = 3
 
 // MayShowOtherProjects returns an error if our user cannot fetch an instance of another project by its id. It tries
 // the first such instance in listed, and returns nil if there is none. The error is ErrNotFound only if Nova still
@@ -52,7 +52,7 @@ func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) erro
 		return err
 	}
 	others := slices.DeleteFunc(slices.Clone(listed), func(s Server) bool { return s.Partial || s.Project == own })
-	for _, probe := range others[:min(len(others), mostProbes)] {
+	for _, probe := range others[:min(len(others), maxProbes)] {
 		_, showErr := c.Server(ctx, probe.ID)
 		if !errors.Is(showErr, ErrNotFound) {
 			return showErr
@@ -68,7 +68,7 @@ func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) erro
 	return nil
 }
 
-// project returns the id of the project of our token. It is empty if the token has none.
+// project returns the ID of the token's project, or "" if the token has none.
 func (c *Client) project(ctx context.Context) (string, error) {
 	const op = "read the project of the token"
 	s, err := c.login(ctx, nil)
@@ -78,7 +78,7 @@ func (c *Client) project(ctx context.Context) (string, error) {
 	token, _ := s.provider.GetAuthResult().(tokens.CreateResult)
 	project, err := token.ExtractProject()
 	if err != nil {
-		return "", badAnswer(op, c.clean(err.Error()))
+		return "", badResponse(op, c.clean(err.Error()))
 	}
 	if project == nil {
 		return "", nil
@@ -106,7 +106,7 @@ type Group struct {
 	Members []string
 	// Policy is affinity, anti-affinity, soft-affinity or soft-anti-affinity.
 	Policy string
-	// PerHost is how many of its members may be on one host, with anti-affinity.
+	// PerHost is the maximum number of members per host under anti-affinity.
 	PerHost int
 }
 
@@ -137,18 +137,18 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 	return groups, err
 }
 
-// Image is what Glance knows of an image. Its owner may add tags and properties.
+// Image holds the tags and properties of a Glance image, which its owner can change.
 type Image struct {
 	Tags       []string
 	Properties map[string]string
 }
 
-// Image gives the image of an id. An instance may have an image that was deleted. Then there are neither tags nor
-// properties.
+// Image returns the image with the given ID. If the image was deleted, which is possible while instances use it, the
+// result is zero and there is no error.
 func (c *Client) Image(ctx context.Context, id string) (Image, error) {
 	r := request{op: "show image " + id, service: image, path: "v2/images/" + url.PathEscape(id)}
 	fields, err := c.fields(ctx, r)
-	// Glance says "No image found with ID …" (glance/db/sqlalchemy/api.py, _image_get). A 404 without the id comes
+	// Glance responds "No image found with ID …" (glance/db/sqlalchemy/api.py, _image_get). A 404 without the id comes
 	// from another server at this address.
 	if e := details(err); e.Code == http.StatusNotFound && strings.Contains(e.Message, id) {
 		return Image{}, nil
@@ -164,7 +164,7 @@ func (c *Client) Image(ctx context.Context, id string) (Image, error) {
 		}
 	}
 	if one.Properties["id"] != id {
-		return Image{}, badAnswer(r.op, errLacking.Error())
+		return Image{}, badResponse(r.op, errLacking.Error())
 	}
 	_ = json.Unmarshal(fields["tags"], &one.Tags)
 	return one, nil

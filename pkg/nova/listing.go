@@ -10,24 +10,24 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Servers lists the instances that Nova has on a host, of all projects, except for soft-deleted ones. None is missing,
-// but some may be Partial: see Complete.
+// Servers lists the instances on a host, across projects, except soft-deleted ones. The list is complete, but some
+// entries may be Partial; see ReconcileLists.
 func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
 	return ReconcileLists(ctx, host, c.listing, c.Server)
 }
 
-// Listing is Nova's two answers to the question which instances a host has. They differ in three cases. The list of
-// servers leaves out soft-deleted instances (nova/api/openstack/compute/servers.py, _get_servers). It silently leaves out
-// a cell whose database does not answer (nova/compute/multi_cell_list.py; seen on Nova 26.2). And an instance may come
-// or go between the two requests.
+// Listing holds Nova's two lists of a host's instances, which can differ in three cases. The server list omits
+// soft-deleted instances (nova/api/openstack/compute/servers.py, _get_servers). It silently omits a cell whose
+// database is unavailable (nova/compute/multi_cell_list.py; seen on Nova 26.2). And an instance may arrive or move
+// away between the two requests.
 type Listing struct {
-	// Servers is the list of servers.
+	// Servers is the result of GET /servers/detail, which may be incomplete.
 	Servers []Server
-	// InstanceIDsOn has the ids that the host's hypervisor names. None is missing.
+	// OnHost holds the instance IDs from the host's hypervisor, which are complete.
 	OnHost []string
 }
 
-// unlisted returns the ids of the instances that the list of servers lacks.
+// unlisted returns the IDs that are in OnHost but not in Servers.
 func (l Listing) unlisted() []string {
 	listed := map[string]bool{}
 	for _, s := range l.Servers {
@@ -37,15 +37,16 @@ func (l Listing) unlisted() []string {
 }
 
 const (
-	// showAtOnce is how many instances are fetched by id concurrently.
-	showAtOnce = 8
-	// showTimeout is short because all instances of the host wait for the answer.
+	// showConcurrency is how many instances are fetched by ID concurrently.
+	showConcurrency = 8
+	// showTimeout is short because all instances of the host wait for the response.
 	showTimeout = 5 * time.Second
 )
 
-// ReconcileLists returns the instances of a host. It fetches by id each one that the listing's servers lack, and keeps it
-// unless it is soft-deleted or on another host. An instance that Nova does not show after two listings is Partial, and
-// has the error as its Fault. Complete fails only if list does.
+// ReconcileLists returns the complete list of a host's instances. It fetches by ID each instance that is missing
+// from the Listing's Servers, and includes it unless it is soft-deleted or on another host. An instance that still
+// cannot be fetched after a second listing is returned as Partial, with the error in Fault. ReconcileLists fails
+// only if list does.
 func ReconcileLists(ctx context.Context, host string, list func(ctx context.Context, host string) (Listing, error),
 	show func(ctx context.Context, id string) (Server, error)) ([]Server, error) {
 	for last := false; ; last = true {
@@ -54,26 +55,27 @@ func ReconcileLists(ctx context.Context, host string, list func(ctx context.Cont
 			return nil, err
 		}
 		unlisted := l.unlisted()
-		if len(unlisted) > showAtOnce && !last {
+		if len(unlisted) > showConcurrency && !last {
 			continue // most likely a query was lost, and another listing is cheaper
 		}
-		shown := slices.DeleteFunc(showEach(ctx, unlisted, show), func(s Server) bool {
+		fetched := slices.DeleteFunc(showEach(ctx, unlisted, show), func(s Server) bool {
 			return !s.Partial && (s.VMState == softDeleted || !strings.EqualFold(s.Host, host))
 		})
-		if last || !slices.ContainsFunc(shown, func(s Server) bool { return s.Partial }) {
-			return append(l.Servers, shown...), nil
+		if last || !slices.ContainsFunc(fetched, func(s Server) bool { return s.Partial }) {
+			return append(l.Servers, fetched...), nil
 		}
 	}
 }
 
-// softDeleted is the vm_state of an instance that its user has deleted, and can still restore.
+// softDeleted is the vm_state of a deleted instance that its user can still restore.
 const softDeleted = "soft-delete"
 
-// showEach fetches instances by id. One that Nova does not show is Partial. After a timeout no more are asked for.
+// showEach fetches instances by ID, returning a Partial entry for each that fails. A timeout cancels the remaining
+// requests.
 func showEach(ctx context.Context, ids []string, show func(context.Context, string) (Server, error)) []Server {
 	servers := make([]Server, len(ids))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(showAtOnce)
+	group.SetLimit(showConcurrency)
 	for n, id := range ids {
 		group.Go(func() error {
 			limited, cancel := context.WithTimeout(ctx, showTimeout)
@@ -91,7 +93,7 @@ func showEach(ctx context.Context, ids []string, show func(context.Context, stri
 	return servers
 }
 
-// listing asks for both lists of a host's instances.
+// listing fetches both lists of a host's instances.
 func (c *Client) listing(ctx context.Context, host string) (l Listing, err error) {
 	op := "list instances of " + host
 	if l.Servers, err = c.serversAsListed(ctx, op, host); err != nil {
@@ -101,16 +103,16 @@ func (c *Client) listing(ctx context.Context, host string) (l Listing, err error
 	if !c.failedElsewhere(ctx, err, host) {
 		return l, err
 	}
-	again, err := c.serversAsListed(ctx, op, host)
-	for _, s := range again {
+	second, err := c.serversAsListed(ctx, op, host)
+	for _, s := range second {
 		l.OnHost = append(l.OnHost, s.ID)
 	}
 	return l, err
 }
 
-// failedElsewhere reports whether a question about a host has failed, but not because of the host's cell: the user's
-// role lacks a policy, or only another cell is down. Then the caller asks for the list a second time instead. It is
-// unlikely that both lists lack the same instance.
+// failedElsewhere reports whether a query about a host failed for a reason other than the host's own cell: a policy
+// denies it, or only another cell is down. The caller then falls back to fetching the list a second time, as both
+// lists are unlikely to miss the same instance.
 func (c *Client) failedElsewhere(ctx context.Context, err error, host string) bool {
 	if !errors.Is(err, ErrAnswered) {
 		return errors.Is(err, ErrRefused)
@@ -121,7 +123,7 @@ func (c *Client) failedElsewhere(ctx context.Context, err error, host string) bo
 	return err == nil && slices.ContainsFunc(services, down) && !slices.ContainsFunc(services, ours)
 }
 
-// serversAsListed gives Nova's list, which may lack instances.
+// serversAsListed returns Nova's server list for a host, which may be incomplete.
 func (c *Client) serversAsListed(ctx context.Context, op, host string) ([]Server, error) {
 	all, err := list[server](ctx, c, request{op: op, path: "servers/detail", query: onHost(host)}, "servers")
 	if err != nil {

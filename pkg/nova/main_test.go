@@ -3,11 +3,11 @@ package nova
 import "testing"
 
 // limitOfProduct is mostOfAnswer as users have it.
-var limitOfProduct = mostOfAnswer
+var limitOfProduct = maxResponse
 
 // A test that exceeds the limit takes long with the real one, above all with the race detector.
 func TestMain(m *testing.M) {
-	mostOfAnswer = 1 << 20
+	maxResponse = 1 << 20
 	m.Run()
 }
 

@@ -8,16 +8,17 @@ import (
 	"time"
 )
 
-// MasakariReason is the default reason with which Masakari disables a host that has failed, whatever reason the service
-// had before (masakari/conf/engine_driver.py, service_disable_reason).
+// MasakariReason is the default disabled_reason that Masakari sets on a failed host, overwriting any earlier one
+// (masakari/conf/engine_driver.py, service_disable_reason).
 const MasakariReason = "Masakari detected host failed."
 
-// MasakariHost is a compute host in an enabled failover segment of Masakari. No API tells whether a host monitor watches it.
+// MasakariHost is a compute host in an enabled Masakari failover segment. No API shows whether a host monitor is
+// watching it.
 type MasakariHost struct {
 	Name string
-	// Maintenance is true if Masakari refuses notifications about it.
+	// Maintenance is true if the host is on maintenance, so that Masakari rejects notifications about it.
 	Maintenance bool
-	// Reported is true if a host monitor has reported it lately.
+	// Reported is true if a host monitor recently sent a notification about the host.
 	Reported bool
 }
 
@@ -43,11 +44,11 @@ type notification struct {
 
 func (n notification) id() string { return n.UUID }
 
-// masakariVersion finds the version in Masakari's endpoint. Some catalogues have one, and a project behind it.
+// masakariVersion matches the version in Masakari's endpoint. Some catalogues include one, followed by a project ID.
 var masakariVersion = regexp.MustCompile(`/v1(\.\d+)?/`)
 
-// MasakariHosts lists the hosts that Masakari may evacuate. Reports count from since on. It returns nothing if the
-// catalogue has no Masakari.
+// MasakariHosts lists the hosts that Masakari may evacuate. Reported reflects the notifications generated after
+// since. It returns nil if the catalogue has no Masakari endpoint.
 func (c *Client) MasakariHosts(ctx context.Context, since time.Time) ([]MasakariHost, error) {
 	const op = "list the hosts of Masakari"
 	s, err := c.login(ctx, nil)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Status is the status of a migration record, in Nova's words.
+// Status is the status of a migration record, as Nova reports it.
 type Status string
 
 const (
@@ -20,8 +20,8 @@ const (
 	// StatusDone: the destination has finished, and the instance is there (nova/compute/manager.py,
 	// rebuild_instance).
 	StatusDone Status = "done"
-	// StatusCompleted: the source's nova-compute was started. It gives this status to all evacuations from its host,
-	// even to those that still go on (nova/compute/manager.py, _destroy_evacuated_instances).
+	// StatusCompleted: the source's nova-compute has restarted. It sets this status on all evacuations from its
+	// host, even those still in progress (nova/compute/manager.py, _destroy_evacuated_instances).
 	StatusCompleted Status = "completed"
 	// StatusError: no host could take the instance (nova/conductor/manager.py, rebuild_instance).
 	StatusError Status = "error"
@@ -35,7 +35,7 @@ const (
 	StatusPostCopy Status = "running (post-copy)"
 )
 
-// Migration is one record of GET /os-migrations, mostly of an evacuation.
+// Migration is a record of GET /os-migrations, usually of an evacuation.
 type Migration struct {
 	ID       int
 	Instance string
@@ -49,7 +49,7 @@ type Migration struct {
 	Updated time.Time
 }
 
-// Open reports whether the evacuation may still go on. It may do so even after StatusCompleted.
+// Open reports whether the evacuation may still be in progress, which is possible even in StatusCompleted.
 func (m Migration) Open() bool {
 	return m.Status == StatusAccepted || m.Status == StatusPreMigrating || m.Status == StatusCompleted
 }
@@ -73,12 +73,10 @@ func (m migration) id() string {
 	return strconv.Itoa(m.ID)
 }
 
-// Evacuations lists the evacuation records that have a host as their source or destination, newest first. It gives
-// those that were created at since or later, and all of them if since is zero. since is by Nova's clock (see Skew), and
-// only its whole seconds count.
+// Evacuations lists the evacuation records with host as source or destination that were created at or after since,
+// newest first. A zero since selects all. since is on Nova's clock (see Skew), and is truncated to whole seconds.
 //
-// Nova's own filter, changes-since, will not do: it goes by the last change, and a record that is stuck does not
-// change.
+// Nova's changes-since filter is unsuitable: it compares the last update, and a stuck record is not updated.
 func (c *Client) Evacuations(ctx context.Context, host string, since time.Time) ([]Migration, error) {
 	return c.evacuations(ctx, "list evacuation records of "+host, url.Values{"host": {host}}, since)
 }
@@ -90,49 +88,49 @@ func (c *Client) EvacuationsOf(ctx context.Context, id string) ([]Migration, err
 
 // evacuations lists the evacuation records of a host or of an instance.
 //
-// If the cell's database does not answer, Nova sends an empty page, and 200 all the same (see Servers). A page that is
-// not empty lacks nothing, because all records of a host or of an instance are in one cell. After an empty page,
-// evacuations asks again with a microversion before 2.59. With that, Nova answers with an error if the database does
-// not answer (nova/compute/api.py, get_migrations; seen on Nova 26.2).
+// If the cell's database is unavailable, Nova returns an empty page with status 200 (see Listing). A non-empty page
+// is complete, because all records of a host or instance are in one cell. After an empty page, evacuations repeats
+// the query with a microversion below 2.59, at which Nova returns an error if the database is unavailable
+// (nova/compute/api.py, get_migrations; seen on Nova 26.2).
 func (c *Client) evacuations(ctx context.Context, op string, query url.Values, since time.Time) ([]Migration, error) {
 	query.Set("migration_type", "evacuation")
-	paged, whole := request{op: op, query: query}, request{op: op, query: query, most: noPages}
+	paged, unpaged := request{op: op, query: query}, request{op: op, query: query, maxVersion: noPages}
 	records, empty, err := c.migrations(ctx, paged, since, false)
 	if err != nil || !empty {
 		return records, err
 	}
-	records, _, err = c.migrations(ctx, whole, since, false)
+	records, _, err = c.migrations(ctx, unpaged, since, false)
 	if host := query.Get("host"); host != "" && c.failedElsewhere(ctx, err, host) {
 		records, _, err = c.migrations(ctx, paged, since, false)
 	}
 	return records, err
 }
 
-// LatestEvacuations lists the latest evacuation records of the whole cloud, newest first, and not more than most. The
-// list lacks the records of a cell that does not answer, so no decision may rest on it.
-func (c *Client) LatestEvacuations(ctx context.Context, most int) ([]Migration, error) {
+// LatestEvacuations lists up to limit of the latest evacuation records of the whole cloud, newest first. It silently
+// omits unavailable cells, so no decision may depend on it.
+func (c *Client) LatestEvacuations(ctx context.Context, limit int) ([]Migration, error) {
 	r := request{op: "list the latest evacuation records", query: url.Values{"migration_type": {"evacuation"}}}
 	records, _, err := c.migrations(ctx, r, time.Time{}, true)
-	return records[:min(most, len(records))], err
+	return records[:min(limit, len(records))], err
 }
 
-// longestMove is how long a live migration may take. An older record is left over from an earlier death of the host.
-const longestMove = 24 * time.Hour
+// maxLiveMigrationAge is how long a live migration may take. An older record is from an earlier failure of the host.
+const maxLiveMigrationAge = 24 * time.Hour
 
-// LiveMigrations finds the instances that were being live-migrated from a host when it died. It gives the destination
-// of each, by the instance's id. died is the earliest moment at which the host can have died, by Nova's clock.
+// LiveMigrations returns the destination, by instance ID, of each live migration that was in progress from a host
+// when it failed. died is the earliest possible time of the failure, on Nova's clock.
 //
 // Nova still has such an instance on the source, but its guest may already run on the destination
-// (nova/compute/manager.py, _post_live_migration). The record stays running until the source's nova-compute starts, and
-// sets it to error (_reset_live_migration). In post-copy it keeps its status even then.
+// (nova/compute/manager.py, _post_live_migration). The record remains running until the source's nova-compute
+// restarts and sets it to error (_reset_live_migration). In post-copy it keeps its status even then.
 func (c *Client) LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error) {
 	moving, newest := map[string]string{}, map[string]int{}
 	for _, status := range []Status{StatusRunning, StatusPostCopy, StatusError} {
 		r := request{
-			op: "list live migrations of " + host, most: noPages, // see evacuations
+			op: "list live migrations of " + host, maxVersion: noPages, // see evacuations
 			query: url.Values{"host": {host}, "migration_type": {"live-migration"}, "status": {string(status)}},
 		}
-		records, _, err := c.migrations(ctx, r, died.Add(-longestMove), false)
+		records, _, err := c.migrations(ctx, r, died.Add(-maxLiveMigrationAge), false)
 		if err != nil {
 			return nil, err
 		}
@@ -145,11 +143,11 @@ func (c *Client) LiveMigrations(ctx context.Context, host string, died time.Time
 	return moving, nil
 }
 
-// noPages is the highest microversion with which Nova sends all records in one answer.
+// noPages is the highest microversion at which Nova returns all migration records in one response.
 const noPages microversion = 58
 
-// migrations lists the records that a query selects, newest first, if they were created at since or later. It reads one
-// page, or all. empty is true if the last page that it read was empty.
+// migrations lists the records that match a query and were created at or after since, newest first. With onePage it
+// reads only the first page. empty is true if the last page read was empty.
 func (c *Client) migrations(
 	ctx context.Context, r request, since time.Time, onePage bool,
 ) (found []Migration, empty bool, err error) {

@@ -13,14 +13,14 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// Secret is a password or the like. Printed, logged or marshalled, it is three stars, or nothing if it is empty. Only
-// string(s) gives the text itself.
+// Secret is a password or similar value. It is printed, logged and marshalled as "***", or as "" if empty. Only
+// string(s) reveals it.
 type Secret string
 
-// Format writes the stars for every verb of package fmt.
+// Format implements fmt.Formatter, masking the secret for every verb.
 func (s Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, s.stars()) }
 
-// MarshalText gives the stars.
+// MarshalText implements encoding.TextMarshaler, masking the secret.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.stars()), nil }
 
 func (s Secret) stars() string {
@@ -32,14 +32,14 @@ func (s Secret) stars() string {
 
 // Defaults of Options.
 const (
-	// DefaultTimeout bounds each HTTP request. It is longer than the 60 s for which nova-api itself waits for another
-	// service or for a cell that is down. Nova 26.2 answers after 60.0 to 60.5 s then.
+	// DefaultTimeout limits each HTTP request. It exceeds the 60 s that nova-api itself waits for another service or
+	// for a cell that is down; Nova 26.2 then responds after 60.0 to 60.5 s.
 	DefaultTimeout = 75 * time.Second
 	// DefaultDomain is the Keystone domain of user and project if none is named. fence_compute has the same default.
 	DefaultDomain = "Default"
 )
 
-// Options say which cloud to connect to, and how. There are two ways to log in:
+// Options configure the connection to a cloud. There are two ways to log in:
 //
 //   - with Username or UserID, Password, and ProjectName or ProjectID;
 //   - with an application credential, which has a project of its own. It is given by its id, or by its name and its
@@ -54,7 +54,8 @@ type Options struct {
 	// ProjectName is looked up in ProjectDomain; ProjectID needs no domain.
 	ProjectName string
 	ProjectID   string
-	// UserDomain and ProjectDomain are names. The ids count if both are given, and DefaultDomain if neither is.
+	// UserDomain and ProjectDomain are domain names. An ID takes precedence over a name; without either,
+	// DefaultDomain is used.
 	UserDomain      string
 	UserDomainID    string
 	ProjectDomain   string
@@ -67,11 +68,11 @@ type Options struct {
 
 	// Region is the region whose endpoints are used. It may be empty in a cloud with one region.
 	Region string
-	// EndpointType is internal, public or admin, or one of them with URL behind it. Empty is internal.
+	// EndpointType is internal, public or admin, optionally with the suffix URL. The default is internal.
 	EndpointType string
-	// ComputeEndpoint is Nova's address. Empty is the one in the catalogue.
+	// ComputeEndpoint overrides Nova's endpoint from the catalogue.
 	ComputeEndpoint string
-	// Insecure turns the check of TLS certificates off.
+	// Insecure disables TLS certificate verification.
 	Insecure bool
 	// CACert is a file with the certificates to trust instead of the system's.
 	CACert string
@@ -79,26 +80,25 @@ type Options struct {
 	ClientCert string
 	ClientKey  string
 
-	// Timeout bounds each HTTP request, from the connection to the last byte of the answer. 0 is DefaultTimeout.
+	// Timeout limits each HTTP request, from connecting to the last byte of the response. Zero means DefaultTimeout.
 	Timeout time.Duration
-	// MaxMicroversion is the highest microversion that may be used. Empty is 2.95.
+	// MaxMicroversion is the highest microversion that may be used. The default is 2.95.
 	MaxMicroversion string
-	// UserAgent is put before gophercloud's own in every request.
+	// UserAgent is prepended to gophercloud's User-Agent in every request.
 	UserAgent string
-	// Renew reads the options again. It is for credentials and certificates that change while the program runs. Nil:
-	// they do not change.
+	// Renew, if non-nil, reloads the options, so that credentials and certificates can be rotated without a restart.
 	Renew func() (Options, error)
-	// Dial makes the connections. Nil is a net.Dialer.
+	// Dial opens connections. If it is nil, a net.Dialer is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Observe is called after each request to any service, with the answer's code and the time until the answer
-	// began. The code is 0 if there was no answer. Observe must not block. Nil: nothing is called.
+	// Observe, if non-nil, is called after each request to any service, with the HTTP status (0 if there was no
+	// response) and the time until the response began. It must not block.
 	Observe func(method string, code int, took time.Duration)
-	// Log gets warnings, and a debug line for each request. Nil: there is no log.
+	// Log, if non-nil, receives warnings, and a debug line for each request.
 	Log logrus.FieldLogger
 }
 
-// Endpoint gives the catalogue's word for an endpoint type: internal, public or admin. It accepts internalURL and the
-// like, too, in capital and small letters. Empty is internal.
+// Endpoint normalizes an endpoint type to the catalogue's interface name: internal, public or admin. It ignores case
+// and also accepts forms such as internalURL. Empty means internal.
 func Endpoint(endpointType string) (string, error) {
 	word := strings.ToLower(strings.TrimSpace(endpointType))
 	switch word = strings.TrimSuffix(word, "url"); word {
@@ -111,8 +111,8 @@ func Endpoint(endpointType string) (string, error) {
 		endpointType)
 }
 
-// identityURL gives the root of Keystone's v3 API. It does not ask Keystone for its versions: behind a TLS proxy, the
-// links in the answer are often wrong. Old configurations have v2.0, which Keystone has not had since Queens.
+// identityURL returns the root of Keystone's v3 API. It does not use version discovery, whose links are often wrong
+// behind a TLS proxy. It replaces the v2.0 of old configurations, which Keystone removed in Queens.
 func identityURL(authURL string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(authURL))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 type Provider struct {
 	ID   string `json:"uuid"`
 	Name string `json:"name"`
-	// Root is the id of the provider that this one is a part of. It is the same as ID if this one is a part of none.
+	// Root is the ID of the root of this provider's tree. It equals ID for a provider without a parent.
 	Root string `json:"root_provider_uuid"`
 }
 
@@ -25,36 +25,37 @@ func (p Provider) id() string {
 	return p.ID
 }
 
-// Inventory is how much a provider has of one class of resources, such as MEMORY_MB.
+// Inventory is a provider's amount of one resource class, such as MEMORY_MB.
 type Inventory struct {
 	Total    int64   `json:"total"`
 	Reserved int64   `json:"reserved"`
 	Ratio    float64 `json:"allocation_ratio"`
-	// One instance may take from Least to Most, in steps of Step.
+	// A single allocation must be between MinUnit and MaxUnit, and a multiple of Step.
 	MinUnit int64 `json:"min_unit"`
 	MaxUnit int64 `json:"max_unit"`
 	Step    int64 `json:"step_size"`
 }
 
-// Capacity is how much all instances may take (placement/objects/resource_provider.py, Inventory.capacity).
+// Capacity returns the total amount that can be allocated (placement/objects/resource_provider.py,
+// Inventory.capacity).
 func (i Inventory) Capacity() int64 { return int64(float64(i.Total-i.Reserved) * i.Ratio) }
 
-// Accepts reports whether one instance may take this amount. It does not say whether so much is free.
+// Accepts reports whether amount is a valid size for a single allocation. It does not check that so much is free.
 func (i Inventory) Accepts(amount int64) bool {
 	return amount >= i.MinUnit && (i.MaxUnit == 0 || amount <= i.MaxUnit) && (i.Step == 0 || amount%i.Step == 0)
 }
 
-// ProviderUsage is what placement knows of one resource provider.
+// ProviderUsage holds the inventories, traits and allocations of one resource provider.
 type ProviderUsage struct {
 	// Inventories are by resource class.
 	Inventories map[string]Inventory
 	Traits      []string
-	// Allocations are what each consumer has, by the consumer's id and the resource class. A consumer is an
-	// instance or a migration.
+	// Allocations are the allocated amounts by consumer ID and resource class. A consumer is an instance or a
+	// migration.
 	Allocations map[string]map[string]int64
 }
 
-// HasPlacement reports whether the catalogue has an endpoint of placement, of the right type and region.
+// HasPlacement reports whether the catalogue has a placement endpoint of the configured type and region.
 func (c *Client) HasPlacement(ctx context.Context) (bool, error) {
 	s, err := c.login(ctx, nil)
 	if err != nil {
@@ -69,28 +70,28 @@ func (c *Client) Providers(ctx context.Context) ([]Provider, error) {
 	return list[Provider](ctx, c, r, "resource_providers")
 }
 
-// ofProvider is a question about a provider.
-func ofProvider(op, id, what string) request {
+// providerRequest returns a request for a subresource of a provider.
+func providerRequest(op, id, what string) request {
 	return request{op: op, service: placement, path: "resource_providers/" + url.PathEscape(id) + "/" + what}
 }
 
-// ProviderUsage gives what placement knows of a provider. It costs three requests.
-func (c *Client) ProviderUsage(ctx context.Context, p Provider) (room ProviderUsage, err error) {
+// ProviderUsage fetches the inventories, traits and allocations of a provider. It costs three requests.
+func (c *Client) ProviderUsage(ctx context.Context, p Provider) (usage ProviderUsage, err error) {
 	op := "read placement's inventory of " + p.Name
-	room.Inventories, err = get[map[string]Inventory](ctx, c, ofProvider(op, p.ID, "inventories"), "inventories")
+	usage.Inventories, err = get[map[string]Inventory](ctx, c, providerRequest(op, p.ID, "inventories"), "inventories")
 	if err == nil {
-		room.Traits, err = get[[]string](ctx, c, ofProvider(op, p.ID, "traits"), "traits")
+		usage.Traits, err = get[[]string](ctx, c, providerRequest(op, p.ID, "traits"), "traits")
 	}
 	if err == nil {
-		room.Allocations, err = c.allocations(ctx, op, p.ID)
+		usage.Allocations, err = c.allocations(ctx, op, p.ID)
 	}
-	return room, err
+	return usage, err
 }
 
-// allocations are what each consumer has of a provider.
+// allocations fetches a provider's allocations, by consumer ID and resource class.
 func (c *Client) allocations(ctx context.Context, op, provider string) (map[string]map[string]int64, error) {
 	type allocation struct{ Resources map[string]int64 }
-	all, err := get[map[string]allocation](ctx, c, ofProvider(op, provider, "allocations"), "allocations")
+	all, err := get[map[string]allocation](ctx, c, providerRequest(op, provider, "allocations"), "allocations")
 	resources := map[string]map[string]int64{}
 	for consumer, a := range all {
 		resources[consumer] = a.Resources
@@ -98,13 +99,13 @@ func (c *Client) allocations(ctx context.Context, op, provider string) (map[stri
 	return resources, err
 }
 
-// AllocationsOn gives the ids of the consumers for which placement has set room aside on a host, sorted:
+// AllocationsOn returns the sorted IDs of the consumers with allocations on a host:
 //
 //   - instances that are there, or on their way there;
 //   - instances that were evacuated from there since its nova-compute was last started;
-//   - migrations, in the place of instances that are on their way from there to another host.
+//   - migrations, which hold the allocations of instances that are migrating away.
 //
-// It gives none if the catalogue has no placement.
+// It returns nil if the catalogue has no placement.
 func (c *Client) AllocationsOn(ctx context.Context, host string) ([]string, error) {
 	if has, err := c.HasPlacement(ctx); err != nil || !has {
 		return nil, err
@@ -117,10 +118,9 @@ func (c *Client) AllocationsOn(ctx context.Context, host string) ([]string, erro
 	return slices.Sorted(maps.Keys(all)), err
 }
 
-// AllocatedHosts names the hosts on which placement has set room aside for an instance, sorted. During an evacuation
-// these are the source and, as soon as the scheduler has chosen it, the destination. The evacuation record names
-// the destination only later. It costs one request, and one more for each resource provider that is seen for the
-// first time.
+// AllocatedHosts returns the sorted names of the hosts on which an instance has allocations. During an evacuation
+// these are the source and, as soon as the scheduler has chosen it, the destination; the evacuation record shows the
+// destination only later. It costs one request, plus one per resource provider not yet cached.
 func (c *Client) AllocatedHosts(ctx context.Context, id string) ([]string, error) {
 	op := "find the hosts that placement reserved for instance " + id
 	r := request{op: op, service: placement, path: "allocations/" + url.PathEscape(id)}
@@ -140,9 +140,9 @@ func (c *Client) AllocatedHosts(ctx context.Context, id string) ([]string, error
 	return slices.Sorted(maps.Keys(hosts)), nil
 }
 
-// hostOf gives the host of a resource provider. If the provider is a hypervisor, Nova knows it by the same id. Any
-// other provider has no host here: it is storage that hosts share, or a part of a hypervisor. An instance that uses
-// such a part also has memory of the hypervisor itself.
+// hostOf returns the host of a resource provider that is a hypervisor, which has the same ID in Nova. It returns ""
+// for shared storage and for child providers; an instance that uses a child provider also has a memory allocation on
+// the hypervisor itself.
 func (c *Client) hostOf(ctx context.Context, op, provider string) (string, error) {
 	if host, known := c.providers.Load(provider); known {
 		return host.(string), nil

@@ -8,8 +8,8 @@ import (
 // proxyFor returns the proxy for a request. Tests replace it, because net/http reads the environment only once.
 var proxyFor = http.ProxyFromEnvironment
 
-// via blames the HTTP proxy for an error, if the environment sends requests for address through one and body is not the
-// answer of an OpenStack API. A proxy's refusal means that the API never got the request.
+// via attributes the error to the HTTP proxy if the environment routes address through one and body is not from an
+// OpenStack API. A refusal by the proxy means that the API never received the request.
 func (e *Error) via(address string, body []byte) *Error {
 	u, err := url.Parse(address)
 	if _, message := faultOf(body); err != nil || message != "" {

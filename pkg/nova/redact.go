@@ -14,8 +14,8 @@ import (
 // maxMessage is how much of a server's message is kept, in bytes.
 const maxMessage = 300
 
-// clean makes one line of a server's text, of at most maxMessage bytes and without control characters. A server may
-// repeat what we have sent, so clean hides our credentials and the token, if that is given.
+// clean turns a server's text into one line of at most maxMessage bytes, without control characters. Because a
+// server may echo the request, it redacts our credentials, and the token if one is given.
 func (c *Client) clean(text string, token ...string) string {
 	for _, secret := range slices.Concat(c.access.Load().secrets, spellings(strings.Join(token, ""))) {
 		text = strings.ReplaceAll(text, secret, "***")
@@ -32,8 +32,8 @@ func (c *Client) clean(text string, token ...string) string {
 	return text[:cut] + "…"
 }
 
-// spellings are the forms in which a server may repeat a secret, the longest first: as it is, percent-encoded, in
-// base64 and escaped as in JSON.
+// spellings returns the encodings in which a server may echo a secret, longest first: verbatim, percent-encoded,
+// base64 and JSON-escaped.
 func spellings(secret string) []string {
 	if secret == "" {
 		return nil
@@ -49,7 +49,7 @@ func spellings(secret string) []string {
 	return slices.Compact(all)
 }
 
-// lowerEscapes gives a percent-encoded text with small hexadecimal digits.
+// lowerEscapes converts the hexadecimal digits of percent-encoded text to lower case.
 func lowerEscapes(text string) string {
 	parts := strings.Split(text, "%")
 	for i := 1; i < len(parts); i++ {

@@ -17,12 +17,12 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 )
 
-// Every method of Client sends its requests in the same steps:
+// Every request of a Client passes through the same layers:
 //
-//	get, list   read the answer; it is an error if something is missing there (answer.go)
-//	ask         gets a token, the address of the API and the microversion
-//	exchange    sends the request; if the token is refused, it sends it once more with a new one
-//	attempt     sends it exactly once; its error says whether the request can have had an effect
+//	get, list   decode the response, and fail if it is incomplete (response.go)
+//	do          obtains a token, the API's endpoint and the microversion
+//	exchange    sends the request, and resends it once with a new token after a 401
+//	attempt     sends it exactly once; its error kind shows whether the request may have taken effect
 
 // The types of the services in Keystone's catalogue.
 const (
@@ -36,32 +36,32 @@ const (
 
 // request is one request to an API.
 type request struct {
-	op      string // what is asked, for errors: "evacuate instance 6f0c…"
-	service string // empty: compute
-	method  string // empty: GET
-	path    string // below the API's root
-	query   url.Values
-	body    any
-	most    microversion // the highest that may be used; 0: any
-	exactly microversion // the only one that may be used; 0: any
+	op         string // the operation, for errors: "evacuate instance 6f0c…"
+	service    string // empty: compute
+	method     string // empty: GET
+	path       string // below the API's root
+	query      url.Values
+	body       any
+	maxVersion microversion // the highest that may be used; 0: any
+	exactly    microversion // the only one that may be used; 0: any
 }
 
-// ask sends a request, and gives the answer. If Nova seems to have moved, ask reads the catalogue again. Then
-// it repeats a GET, but no request that changes something: the caller first has to see in Nova whether the
+// do sends a request and returns the response body. If Nova's endpoint seems to have changed, it reloads the
+// catalogue and retries a GET. It never retries a mutating request: the caller must first check in Nova whether the
 // change is still needed.
-func (c *Client) ask(ctx context.Context, r request) ([]byte, error) {
+func (c *Client) do(ctx context.Context, r request) ([]byte, error) {
 	if r.service != "" {
-		return c.askOther(ctx, r)
+		return c.doOther(ctx, r)
 	}
-	s, answer, err := c.askNova(ctx, r)
-	if err != nil && s != nil && c.moved(ctx, s, err) && r.method == "" {
-		_, answer, err = c.askNova(ctx, r)
+	s, respBody, err := c.doNova(ctx, r)
+	if err != nil && s != nil && c.endpointChanged(ctx, s, err) && r.method == "" {
+		_, respBody, err = c.doNova(ctx, r)
 	}
-	return answer, err
+	return respBody, err
 }
 
-// askOther sends a request to another service than Nova.
-func (c *Client) askOther(ctx context.Context, r request) ([]byte, error) {
+// doOther sends a request to a service other than Nova.
+func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	s, err := c.login(ctx, nil)
 	if err != nil {
 		return nil, notSent(r.op, err)
@@ -72,30 +72,30 @@ func (c *Client) askOther(ctx context.Context, r request) ([]byte, error) {
 			Message: "the catalogue has no " + r.service + " endpoint of this type and region"}
 	}
 	if r.service == placement {
-		version = "1.14" // of Queens, the first that names the root of a provider
+		version = "1.14" // Queens; the first with root_provider_uuid
 	}
 	return c.exchange(ctx, s, root, version, r)
 }
 
-// askNova sends a request to Nova, with the negotiated microversion or the request's own. The session is nil if the
-// login failed.
-func (c *Client) askNova(ctx context.Context, r request) (*session, []byte, error) {
+// doNova sends a request to Nova, with the negotiated microversion or the request's own. The returned session is nil
+// if the login failed.
+func (c *Client) doNova(ctx context.Context, r request) (*session, []byte, error) {
 	s, a, err := c.ready(ctx, r.op)
 	if err != nil {
 		return s, nil, err
 	}
-	version := cmp.Or(r.exactly, min(a.version, cmp.Or(r.most, a.version)))
-	answer, err := c.exchange(ctx, s, a.root, version.String(), r)
+	version := cmp.Or(r.exactly, min(a.version, cmp.Or(r.maxVersion, a.version)))
+	respBody, err := c.exchange(ctx, s, a.root, version.String(), r)
 	if details(err).Code == http.StatusNotAcceptable {
-		// This nova-api is older than the one that told us its version: an upgrade goes on, or was taken back. Ask
-		// for the version again before the next request.
+		// This nova-api is older than the one we negotiated with: an upgrade is in progress or was rolled back.
+		// Renegotiate before the next request.
 		c.api.CompareAndSwap(a, nil)
 	}
-	return s, answer, err
+	return s, respBody, err
 }
 
-// Ready gets a token and Nova's version, if they are not there yet, so that the next request is sent at once. Its
-// errors are ErrNotSent.
+// Ready logs in and negotiates the microversion if necessary, so that the next request is sent immediately. Its
+// errors are of kind ErrNotSent.
 func (c *Client) Ready(ctx context.Context) error {
 	_, _, err := c.ready(ctx, "prepare a request")
 	return err
@@ -113,49 +113,49 @@ func (c *Client) ready(ctx context.Context, op string) (*session, *api, error) {
 	return s, a, nil
 }
 
-// movedPause is the least time between two readings of the catalogue because Nova seems to have moved. Mostly it has
-// not moved, and is only down.
-const movedPause = 30 * time.Second
+// minCatalogueReloadInterval is the minimum time between two reloads of the catalogue by endpointChanged. Usually
+// Nova has not moved, and is merely down.
+const minCatalogueReloadInterval = 30 * time.Second
 
-// moved reads the catalogue and the certificates again if err says that Nova is not at its address. It reports whether
-// the address, the credentials or the certificates have changed.
-func (c *Client) moved(ctx context.Context, s *session, err error) bool {
+// endpointChanged reloads the catalogue and the certificates if err suggests that Nova is no longer at its endpoint.
+// It reports whether the endpoint, the credentials or the certificates changed.
+func (c *Client) endpointChanged(ctx context.Context, s *session, err error) bool {
 	e := details(err)
 	unreached := e.Kind == ErrNotSent && isUnanswered(err)
-	// A server refuses our certificate only after the request has begun. So unreached is false then, and isDistrust is
-	// true.
+	// A server rejects our certificate only after the request has begun, so that case is detected by isDistrust, not
+	// by unreached.
 	elsewhere := (e.Code == http.StatusNotFound || e.Code == http.StatusGone) && e.Kind != ErrNotFound
 	if ctx.Err() != nil || !unreached && !isDistrust(err) && !elsewhere {
 		return false
 	}
 	now, last := time.Now(), c.relogin.Load()
-	if now.Sub(time.Unix(0, last)) < movedPause || !c.relogin.CompareAndSwap(last, now.UnixNano()) {
+	if now.Sub(time.Unix(0, last)) < minCatalogueReloadInterval || !c.relogin.CompareAndSwap(last, now.UnixNano()) {
 		return false
 	}
-	_, _ = c.renew(false) // its trouble is logged
+	_, _ = c.renew(false) // renew logs its errors
 	next, err := c.login(ctx, s)
 	return err == nil && (next.endpoints[compute] != s.endpoints[compute] || next.access != s.access)
 }
 
-// exchange sends a request to the API at root. After a 401, which says that nothing has happened, it gets a new
-// token and sends the request once more. After any other error it does not: only the caller can find out whether
-// the request has had an effect.
+// exchange sends a request to the API at root. After a 401, which guarantees that the request had no effect, it gets
+// a new token and resends the request once. It retries no other error: only the caller can determine whether the
+// request took effect.
 func (c *Client) exchange(ctx context.Context, s *session, root, version string, r request) ([]byte, error) {
-	answer, err := c.attempt(ctx, s, root, version, r)
+	respBody, err := c.attempt(ctx, s, root, version, r)
 	if !isRefused(err) {
-		return answer, err
+		return respBody, err
 	}
 	s, err = c.login(ctx, s)
 	if err != nil {
 		failed := notSent(r.op, err)
-		failed.cause = nil // Keystone did not answer; with this cause it would look as if Nova had moved
+		failed.cause = nil // Keystone's transport error must not look like a change of Nova's endpoint
 		return nil, failed
 	}
 	return c.attempt(ctx, s, root, version, r)
 }
 
-// attempt sends a request exactly once, and reads the whole answer. Its error is an *Error, whose kind says whether
-// the request can have had an effect.
+// attempt sends a request exactly once, and reads the whole response. Its error is an *Error, whose kind shows
+// whether the request may have taken effect.
 //
 // "Exactly once" rests on two facts about the libraries. gophercloud sends a request again only through RetryFunc,
 // RetryBackoffFunc and ReauthFunc, which are nil here. net/http sends a request again on another connection if the
@@ -165,7 +165,7 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 	began, requestID := time.Now(), requestIDOf(ctx)
 	*requestID = ""
 	op, service := r.op+" at "+shownAddress(root), s.endpoints[cmp.Or(r.service, compute)]
-	if err := c.quiet.check(op, service, began); err != nil {
+	if err := c.throttle.check(op, service, began); err != nil {
 		return nil, err
 	}
 	address := root + r.path
@@ -205,24 +205,24 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 		header = resp.Header
 	}
 	*requestID = header.Get("X-Openstack-Request-Id")
-	if date, wrong := http.ParseTime(header.Get("Date")); wrong == nil && r.service == "" {
+	if date, parseErr := http.ParseTime(header.Get("Date")); parseErr == nil && r.service == "" {
 		c.skew.date(date, time.Now())
 	}
 	log = log.WithField("request_id", *requestID)
 	if err != nil {
-		message, kind := verdict(refused.Actual, header, refused.Body)
-		message = c.noteQuiet(service, refused.Actual, header, c.clean(message, s.provider.Token()))
+		message, kind := classify(refused.Actual, header, refused.Body)
+		message = c.recordRetryAfter(service, refused.Actual, header, c.clean(message, s.provider.Token()))
 		log.WithField("code", refused.Actual).Debug("nova: " + message)
 		return nil, (&Error{Op: op, Kind: kind, Code: refused.Actual, Message: message}).via(root, refused.Body)
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	log.WithField("code", resp.StatusCode).WithField("bytes", len(answer)).Debug("nova: answered")
+	respBody, err := io.ReadAll(resp.Body)
+	log.WithField("code", resp.StatusCode).WithField("bytes", len(respBody)).Debug("nova: answered")
 	switch {
-	case err == nil, r.method != "": // of the answer to a PUT or a POST, only the status matters
-		return answer, nil
+	case err == nil, r.method != "": // for a PUT or a POST, only the status matters
+		return respBody, nil
 	case isTooLong(err):
-		failed := badAnswer(op, fmt.Sprintf("it has more than %d MB", mostOfAnswer>>20))
+		failed := badResponse(op, fmt.Sprintf("it has more than %d MB", maxResponse>>20))
 		failed.cause = err
 		return nil, failed
 	}
@@ -230,7 +230,7 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 	return nil, &Error{Op: op, Kind: ErrUnknownOutcome, Message: message}
 }
 
-// shownAddress is the address of an API as errors have it, without a password.
+// shownAddress returns an API's address for error messages, with any password redacted.
 func shownAddress(root string) string {
 	u, err := url.Parse(root)
 	if err != nil {
@@ -241,21 +241,21 @@ func shownAddress(root string) string {
 
 type requestIDKey struct{}
 
-// WithRequestID gives a context for one call of a Client. The call sets id to the id under which Nova's log has the
-// request. The id stays empty if there was no answer.
+// WithRequestID returns a context for a single Client call, which stores in id the request ID that appears in Nova's
+// logs. id is empty if there was no response.
 func WithRequestID(ctx context.Context, id *string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }
 
-// requestIDOf gives the variable that WithRequestID has put into the context, or one that nobody reads.
+// requestIDOf returns the variable set by WithRequestID, or a throwaway one.
 func requestIDOf(ctx context.Context) *string {
-	if id, wanted := ctx.Value(requestIDKey{}).(*string); wanted {
+	if id, ok := ctx.Value(requestIDKey{}).(*string); ok {
 		return id
 	}
 	return new(string)
 }
 
-// transportMessage says in plain words why there was no answer.
+// transportMessage describes for an operator why there was no response.
 func (c *Client) transportMessage(ctx context.Context, err error) string {
 	var wrapped *url.Error
 	if errors.As(err, &wrapped) {

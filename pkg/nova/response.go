@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// mostOfAnswer is how much of an answer is read, in bytes after decompression. It keeps a broken server from
-// filling this process's memory. A page of 1000 instances with 32 kB each fits in. The tests have less.
-var mostOfAnswer = 32 << 20
+// maxResponse limits a response body, in bytes after decompression, so that a broken server cannot exhaust memory.
+// It fits a page of 1000 instances of 32 kB each. Tests lower it.
+var maxResponse = 32 << 20
 
 const (
 	// maxLoginResponse limits Keystone's response to a login, in bytes. Its catalogue takes about 250 bytes for each
@@ -30,16 +30,16 @@ const (
 )
 
 const (
-	// pageSize is how many rows of a list one request asks for. It is Nova's default max_limit. Nova sends fewer if an
-	// operator has lowered max_limit.
+	// pageSize is the number of rows requested per page. It is Nova's default max_limit; Nova returns fewer if an
+	// operator has lowered that.
 	pageSize = "1000"
-	// mostRestarts is how often listUntil begins a list again because an instance was deleted between two pages.
-	mostRestarts = 3
+	// maxRestarts limits how often listUntil restarts a listing because an instance was deleted between two pages.
+	maxRestarts = 3
 )
 
-// row is a row of a list, or the only thing in an answer.
+// row is an element of a list, or the single object of a response.
 type row interface {
-	// id tells the row from all others of its list. It is empty if the row lacks a field that each row of its kind has.
+	// id identifies the row within its list. It is empty if the row lacks a required field.
 	id() string
 }
 
@@ -48,21 +48,21 @@ var (
 	errNoList  = errors.New("there is something else in the place of a list")
 )
 
-// get asks for one thing, which the answer has under name. An answer without it is an error.
+// get fetches the object under the key name of the response. A response without it is an error.
 func get[T any](ctx context.Context, c *Client, r request, name string) (one T, err error) {
-	answer, err := c.ask(ctx, r)
+	resp, err := c.do(ctx, r)
 	if err != nil {
 		return one, err
 	}
-	return decode[T](c, r.op, answer, name)
+	return decode[T](c, r.op, resp, name)
 }
 
-// list asks for all pages of a list, which the answers have under name.
+// list fetches all pages of the list under the key name.
 func list[T row](ctx context.Context, c *Client, r request, name string) ([]T, error) {
 	return listUntil(ctx, c, r, name, func([]T) bool { return false })
 }
 
-// listUntil asks for the pages of a list up to the first for which enough is true.
+// listUntil is like list, but stops after the first page for which enough returns true.
 func listUntil[T row](
 	ctx context.Context, c *Client, r request, name string, enough func(page []T) bool,
 ) (all []T, err error) {
@@ -73,14 +73,14 @@ func listUntil[T row](
 		if size, smaller := c.pageSizes.Load(address); smaller {
 			r.query.Set("limit", size.(string))
 		}
-		answer, err := c.fields(ctx, r)
+		resp, err := c.fields(ctx, r)
 		if size, _ := strconv.Atoi(r.query.Get("limit")); size > 1 && isTooLong(err) {
-			// Ask for shorter pages. Users can write up to 0.8 MB to one instance, for example 128 items of metadata.
+			// Request smaller pages. Users can attach up to 0.8 MB to one instance, for example 128 metadata items.
 			c.pageSizes.Store(address, strconv.Itoa(size/10))
 			continue
 		}
-		if details(err).Code == http.StatusBadRequest && r.query.Has("marker") && restarts < mostRestarts {
-			// Nova finds a page by the last instance of the previous page, and that instance was deleted. Begin again.
+		if details(err).Code == http.StatusBadRequest && r.query.Has("marker") && restarts < maxRestarts {
+			// The marker is the last instance of the previous page, and that instance was deleted. Start over.
 			restarts++
 			all, known = nil, map[string]bool{}
 			r.query.Del("marker")
@@ -89,9 +89,9 @@ func listUntil[T row](
 		if err != nil {
 			return nil, err
 		}
-		page, err := items[T](answer[name])
+		page, err := items[T](resp[name])
 		if err != nil {
-			return nil, badAnswer(r.op, c.clean(err.Error()))
+			return nil, badResponse(r.op, c.clean(err.Error()))
 		}
 		before := len(all)
 		for _, one := range page {
@@ -100,7 +100,7 @@ func listUntil[T row](
 				all = append(all, one)
 			}
 		}
-		next := nextPage(answer[name+"_links"])
+		next := nextPage(resp[name+"_links"])
 		switch {
 		case r.query.Has("offset") && len(page) > 0: // such a list has no links
 			r.query.Set("offset", strconv.Itoa(len(all)))
@@ -115,8 +115,8 @@ func listUntil[T row](
 	}
 }
 
-// nextPage gives the marker of the next page, which is in a list's links. It is empty after the last page. The rest
-// of the link is not used: behind a proxy, Nova may have a wrong idea of its own address.
+// nextPage returns the marker of the next page from a list's links, or "" after the last page. It ignores the rest
+// of the link: behind a proxy, Nova may not know its own address.
 func nextPage(raw json.RawMessage) string {
 	var links []struct{ Rel, Href string }
 	_ = json.Unmarshal(raw, &links) // most lists have none
@@ -128,42 +128,42 @@ func nextPage(raw json.RawMessage) string {
 	return ""
 }
 
-// fields sends a request, and gives the fields of the answer by name.
+// fields sends a request and returns the top-level fields of the response.
 func (c *Client) fields(ctx context.Context, r request) (map[string]json.RawMessage, error) {
-	answer, err := c.ask(ctx, r)
+	resp, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return c.parse(r.op, answer)
+	return c.parse(r.op, resp)
 }
 
-func (c *Client) parse(op string, answer []byte) (fields map[string]json.RawMessage, err error) {
-	if err := json.Unmarshal(answer, &fields); err != nil {
-		return nil, badAnswer(op, c.clean(cmp.Or(pageOf(answer), err.Error())))
+func (c *Client) parse(op string, resp []byte) (fields map[string]json.RawMessage, err error) {
+	if err := json.Unmarshal(resp, &fields); err != nil {
+		return nil, badResponse(op, c.clean(cmp.Or(pageOf(resp), err.Error())))
 	}
 	return fields, nil
 }
 
-// decode reads the thing that the answer has under name.
-func decode[T any](c *Client, op string, answer []byte, name string) (one T, err error) {
-	fields, err := c.parse(op, answer)
+// decode decodes the object under the key name of a response body.
+func decode[T any](c *Client, op string, resp []byte, name string) (one T, err error) {
+	fields, err := c.parse(op, resp)
 	if err != nil {
 		return one, err
 	}
 	if raw := fields[name]; len(raw) == 0 || string(raw) == "null" {
-		return one, badAnswer(op, errLacking.Error())
+		return one, badResponse(op, errLacking.Error())
 	}
 	if err := json.Unmarshal(fields[name], &one); err != nil {
-		return one, badAnswer(op, c.clean(err.Error()))
+		return one, badResponse(op, c.clean(err.Error()))
 	}
 	if thing, is := any(one).(row); is && thing.id() == "" {
-		return one, badAnswer(op, errLacking.Error())
+		return one, badResponse(op, errLacking.Error())
 	}
 	return one, nil
 }
 
-// items reads the rows of a list. It stops at the first row that lacks something. So a long list of empty rows
-// takes no memory.
+// items decodes the rows of a list. It fails at the first incomplete row, so a long list of empty rows consumes no
+// memory.
 func items[T row](list json.RawMessage) ([]T, error) {
 	decoder := json.NewDecoder(bytes.NewReader(list))
 	if start, err := decoder.Token(); err != nil || start != json.Delim('[') {
@@ -183,7 +183,7 @@ func items[T row](list json.RawMessage) ([]T, error) {
 	return all, nil
 }
 
-// isTooLong reports whether an answer was longer than mostOfAnswer.
+// isTooLong reports whether a response exceeded its size limit.
 func isTooLong(err error) bool {
 	var tooLong *http.MaxBytesError
 	return errors.As(err, &tooLong) || errors.As(details(err).cause, &tooLong)
@@ -209,13 +209,13 @@ func (t *timestamp) UnmarshalJSON(raw []byte) error {
 	return fmt.Errorf("%q is not a time", text)
 }
 
-// shown is a text that the answer may lack because a policy hides it.
-type shown struct {
-	there bool // the answer has the field, even if it is null
-	text  string
+// optionalString is a string field that a policy may remove from the response.
+type optionalString struct {
+	present bool // the field is in the response, even if it is null
+	text    string
 }
 
-func (s *shown) UnmarshalJSON(raw []byte) error {
-	s.there = true
+func (s *optionalString) UnmarshalJSON(raw []byte) error {
+	s.present = true
 	return json.Unmarshal(raw, &s.text)
 }

@@ -8,61 +8,60 @@ import (
 	"time"
 )
 
-// mostQuiet is how long the client leaves a service alone at most.
-const mostQuiet = time.Minute
+// maxRetryAfter caps the delay that a service can request with Retry-After.
+const maxRetryAfter = time.Minute
 
-// quiet remembers the services that have asked to be left alone for a while, by the header Retry-After.
-type quiet struct {
+// throttle tracks the services that have requested a delay with the Retry-After header.
+type throttle struct {
 	mu    sync.Mutex
-	until map[string]pauseWanted // by the service's address
+	until map[string]delayRequest // by the service's address
 }
 
-// pauseWanted is the answer in which a service asked to be left alone.
-type pauseWanted struct {
+// delayRequest is the response in which a service requested a delay.
+type delayRequest struct {
 	code    int
 	message string
 	until   time.Time
 	logged  time.Time // when this was last logged
 }
 
-// noteQuiet remembers whether a service asks to be left alone. It can do so with 429, with 503, and with 413, which
-// old versions send for their limits. noteQuiet gives the message of the answer, and adds that the service has
-// asked.
+// recordRetryAfter records a delay that a service requests with 429, 503, or the 413 that old versions use for rate
+// limits. It returns message, with a remark appended if a delay was requested.
 //
-// The message has no time in it. It stands in the records of hosts that wait, and each change of a record is a
-// change of the cluster's configuration. The log has the time, once a minute at most.
-func (c *Client) noteQuiet(service string, code int, header http.Header, message string) string {
+// The remark omits the duration, because the message is written to the records of waiting hosts, and each change of
+// a record changes the cluster's configuration. The duration is logged, at most once a minute.
+func (c *Client) recordRetryAfter(service string, code int, header http.Header, message string) string {
 	switch code {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusRequestEntityTooLarge:
 	default:
 		return message
 	}
 	now := time.Now()
-	pause := min(retryAfter(header, now), mostQuiet)
-	if pause <= 0 {
+	delay := min(retryAfter(header, now), maxRetryAfter)
+	if delay <= 0 {
 		return message
 	}
 	message += "; it asks to be left alone for a while (Retry-After)"
-	c.quiet.mu.Lock()
-	if c.quiet.until == nil {
-		c.quiet.until = map[string]pauseWanted{}
+	c.throttle.mu.Lock()
+	if c.throttle.until == nil {
+		c.throttle.until = map[string]delayRequest{}
 	}
-	logged := c.quiet.until[service].logged
-	say := now.Sub(logged) >= mostQuiet
-	if say {
+	logged := c.throttle.until[service].logged
+	shouldLog := now.Sub(logged) >= maxRetryAfter
+	if shouldLog {
 		logged = now
 	}
-	c.quiet.until[service] = pauseWanted{code: code, message: message, until: now.Add(pause), logged: logged}
-	c.quiet.mu.Unlock()
-	if say { // a log may block
-		c.log.Warnf("%s: HTTP %d: %s; nothing is sent to it for %s", service, code, message, pause)
+	c.throttle.until[service] = delayRequest{code: code, message: message, until: now.Add(delay), logged: logged}
+	c.throttle.mu.Unlock()
+	if shouldLog { // outside the lock, because logging may block
+		c.log.Warnf("%s: HTTP %d: %s; nothing is sent to it for %s", service, code, message, delay)
 	}
 	return message
 }
 
-// check returns an error while a service wants to be left alone. It does not wait: after a wait, the caller would have
-// to check again that it may send the request.
-func (q *quiet) check(op, service string, now time.Time) error {
+// check returns an error while a service's delay is in effect. It does not block: after waiting, the caller would
+// have to verify again that it may send the request.
+func (q *throttle) check(op, service string, now time.Time) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	a := q.until[service]
@@ -72,18 +71,18 @@ func (q *quiet) check(op, service string, now time.Time) error {
 	return &Error{Op: op, Kind: ErrNotSent, Code: a.code, Message: a.message}
 }
 
-// retryAfter reads the header. It has seconds, or a time by the server's clock.
+// retryAfter parses the Retry-After header, which holds either seconds or a time on the server's clock.
 func retryAfter(header http.Header, now time.Time) time.Duration {
 	text := strings.TrimSpace(header.Get("Retry-After"))
 	if seconds, err := strconv.Atoi(text); err == nil {
-		return time.Duration(min(seconds, int(mostQuiet/time.Second))) * time.Second
+		return time.Duration(min(seconds, int(maxRetryAfter/time.Second))) * time.Second
 	}
 	until, err := http.ParseTime(text)
 	if err != nil {
 		return 0
 	}
-	if theirs, err := http.ParseTime(header.Get("Date")); err == nil {
-		now = theirs
+	if serverTime, err := http.ParseTime(header.Get("Date")); err == nil {
+		now = serverTime
 	}
 	return until.Sub(now)
 }

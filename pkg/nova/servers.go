@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Server is one instance, with what an evacuation needs to know of it.
+// Server is a Nova instance, with the fields that matter for evacuation.
 type Server struct {
 	ID   string
 	Name string
@@ -22,21 +22,21 @@ type Server struct {
 	TaskState string
 	// Fault is the message of the instance's last fault. It is empty if there was none.
 	Fault string
-	// FaultDetail is what the exception said, if Fault is only the name of its class. See FaultCause.
+	// FaultDetail is the exception's text, if Fault is only its class name. See FaultCause.
 	FaultDetail string
-	// Updated is when Nova last changed anything about it.
+	// Updated is when Nova last modified the instance.
 	Updated time.Time
-	// Launched is when its guest was last made: when the instance was created, evacuated or otherwise rebuilt,
-	// unshelved, or resized. It is by the clock of the guest's host, in whole seconds (nova/compute/manager.py,
+	// Launched is when the guest was last spawned: when the instance was created, evacuated or otherwise rebuilt,
+	// unshelved, or resized. It is on the clock of the guest's host, in whole seconds (nova/compute/manager.py,
 	// _update_instance_after_spawn).
 	Launched time.Time
 	// Project is the id of its project.
 	Project string
-	// Metadata and Tags are what its user has written to it.
+	// Metadata and Tags are set by the instance's user.
 	Metadata map[string]string
 	Tags     []string
-	// FromImage is true if it was created with an image, whose id is Image. If not, its root disk is a volume. If so, the
-	// root disk may be a volume all the same: see Client.RootOnVolume.
+	// FromImage is true if the instance was created from an image, whose ID is Image. If false, the root disk is a
+	// volume. If true, it may still be one; see Client.RootOnVolume.
 	FromImage bool
 	Image     string
 	// Ephemeral is true if its flavor gives it an ephemeral disk. Swap does not count.
@@ -49,36 +49,36 @@ type Server struct {
 	// made. Both are empty if a policy hides them.
 	Flavor     string
 	ExtraSpecs map[string]string
-	// Partial is true if only the instance's id is known: its cell is down (since 2.69), or Nova neither lists nor
-	// shows it although the host's hypervisor names it. In the second case Fault has Nova's answer.
+	// Partial is true if only the instance's ID is known: its cell is down (since 2.69), or the host's hypervisor
+	// lists it but Nova neither lists nor shows it. In the second case Fault holds Nova's error.
 	Partial bool
 }
 
-// Evacuable reports whether Nova evacuates an instance in this vm_state (nova/compute/api.py, evacuate; each state was
-// tried on Nova 26.2).
+// Evacuable reports whether Nova accepts an evacuation in the instance's vm_state (nova/compute/api.py, evacuate;
+// each state was tested on Nova 26.2).
 func (s Server) Evacuable() bool {
 	return s.VMState == "active" || s.VMState == "stopped" || s.VMState == "error"
 }
 
-// Starting reports whether the instance has the task of a start or of a reboot.
+// Starting reports whether a start or a reboot of the instance is in progress.
 func (s Server) Starting() bool {
 	return s.TaskState == "powering-on" || strings.HasPrefix(s.TaskState, "reboot")
 }
 
 // server is an instance in Nova's JSON.
 type server struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Host      shown     `json:"OS-EXT-SRV-ATTR:host"` // null for an instance without a host
-	VMState   string    `json:"OS-EXT-STS:vm_state"`
-	TaskState string    `json:"OS-EXT-STS:task_state"`
-	Updated   timestamp `json:"updated"`
-	Launched  timestamp `json:"OS-SRV-USG:launched_at"`
-	Project   string    `json:"tenant_id"`
+	ID        string         `json:"id"`
+	Name      string         `json:"name"`
+	Host      optionalString `json:"OS-EXT-SRV-ATTR:host"` // null for an instance without a host
+	VMState   string         `json:"OS-EXT-STS:vm_state"`
+	TaskState string         `json:"OS-EXT-STS:task_state"`
+	Updated   timestamp      `json:"updated"`
+	Launched  timestamp      `json:"OS-SRV-USG:launched_at"`
+	Project   string         `json:"tenant_id"`
 	Metadata  map[string]string
 	Tags      []string // since 2.26
-	Fault     fault
-	// Image is an object, or an empty text if the root disk is a volume.
+	Fault     serverFault
+	// Image is an object, or an empty string if the root disk is a volume.
 	Image  json.RawMessage `json:"image"`
 	Flavor struct {
 		Name      string            `json:"original_name"` // since 2.47, with the rest
@@ -91,11 +91,11 @@ type server struct {
 
 func (s server) id() string { return s.ID }
 
-// check returns an error if the user's role does not let us see which instances a host has. Nova does not say so
-// itself: it leaves the host out of its answer, or lists the instances of all hosts.
+// check returns an error if the user's role cannot list instances by host. Nova reports no error itself: it omits
+// the host field, or ignores the filter and lists the instances of all hosts.
 func (s server) check(op, host string) error {
 	switch {
-	case s.VMState != "" && !s.Host.there:
+	case s.VMState != "" && !s.Host.present:
 		return hidden(op, "on which host instance "+s.ID+" is", "os_compute_api:os-extended-server-attributes")
 	case s.Host.text != "" && !strings.EqualFold(s.Host.text, host):
 		return hidden(op, "only the instances of one host, and lists instance "+s.ID+" of "+s.Host.text,
@@ -105,11 +105,11 @@ func (s server) check(op, host string) error {
 }
 
 func (s server) server() Server {
-	if !s.Host.there || s.VMState == "" {
+	if !s.Host.present || s.VMState == "" {
 		return Server{ID: s.ID, Partial: true}
 	}
 	var image struct{ ID string }
-	_ = json.Unmarshal(s.Image, &image) // it fails for an empty text, and the id stays empty
+	_ = json.Unmarshal(s.Image, &image) // fails for an empty string, leaving the ID empty
 	var volumes []string
 	for _, v := range s.Volumes {
 		volumes = append(volumes, v.ID)
@@ -123,13 +123,13 @@ func (s server) server() Server {
 	}
 }
 
-// onHost selects the instances of a host, of all projects.
+// onHost returns the query for a host's instances, across projects.
 func onHost(host string) url.Values {
 	return url.Values{"host": {host}, "all_tenants": {"1"}, "limit": {pageSize}}
 }
 
-// Rebuilding gives the ids of the instances of a host that Nova is rebuilding or evacuating, in no order. That
-// costs Nova little, because its database selects them.
+// Rebuilding returns the IDs of a host's instances that Nova is rebuilding or evacuating, in no particular order.
+// The query is cheap for Nova, because its database does the filtering.
 func (c *Client) Rebuilding(ctx context.Context, host string) ([]string, error) {
 	query := onHost(host)
 	query.Set("status", "REBUILD")
@@ -142,7 +142,7 @@ func (c *Client) Rebuilding(ctx context.Context, host string) ([]string, error) 
 	return ids, err
 }
 
-// Server gives one instance. The error is ErrNotFound if Nova says that it does not exist.
+// Server fetches one instance. The error is ErrNotFound if Nova reports that it does not exist.
 func (c *Client) Server(ctx context.Context, id string) (Server, error) {
 	one, err := get[server](ctx, c, request{op: "show instance " + id, path: serverPath(id, "")}, "server")
 	if err != nil {
@@ -153,9 +153,9 @@ func (c *Client) Server(ctx context.Context, id string) (Server, error) {
 
 func serverPath(id, below string) string { return "servers/" + url.PathEscape(id) + below }
 
-// act asks Nova to do something to an instance.
+// act posts a server action.
 func (c *Client) act(ctx context.Context, op, id, action string, details any, exactly microversion) error {
-	_, err := c.ask(ctx, request{
+	_, err := c.do(ctx, request{
 		op: op + " instance " + id, method: http.MethodPost, path: serverPath(id, "/action"),
 		body: map[string]any{action: details}, exactly: exactly,
 	})
@@ -163,23 +163,23 @@ func (c *Client) act(ctx context.Context, op, id, action string, details any, ex
 }
 
 // Evacuate asks Nova to rebuild an instance on dest, or on a host that the scheduler chooses if dest is empty. The
-// scheduler also checks that dest will do (since 2.29; nova/conductor/manager.py, rebuild_instance).
+// scheduler also validates dest (since 2.29; nova/conductor/manager.py, rebuild_instance).
 //
-// Without an error, Nova has accepted the request, and may still fail to carry it out. The errors say whether the
+// A nil error means that Nova accepted the request; the evacuation may still fail. The error kind shows whether the
 // evacuation may have begun:
 //
-//   - ErrNotSent: no; try again.
+//   - ErrNotSent: no; retry.
 //   - ErrNotFound: no; the instance does not exist.
 //   - ErrSourceInUse: no; Nova does not know yet that the host is dead.
-//   - ErrRefused: no, and it will not help to try again.
-//   - ErrAnswered, ErrUnknownOutcome: perhaps; look before you send it again.
+//   - ErrRefused: no, and a retry will not help.
+//   - ErrAnswered, ErrUnknownOutcome: possibly; check Nova before retrying.
 func (c *Client) Evacuate(ctx context.Context, id, dest string) error {
 	return c.evacuate(ctx, id, dest, 0)
 }
 
-// EvacuateStopped is Evacuate, but the instance is stopped afterwards. The destination starts the guest, and cuts
-// its power at once (nova/compute/manager.py, _do_rebuild_instance). An instance in error is not stopped. Nova
-// refuses the request while any nova-compute is older than 27.0. The error is ErrNotSent if nova-api itself is
+// EvacuateStopped is like Evacuate, but leaves the instance stopped. The destination starts the guest and
+// immediately powers it off (nova/compute/manager.py, _do_rebuild_instance). An instance in error is not stopped.
+// Nova refuses the request while any nova-compute is older than 27.0; the error is ErrNotSent if nova-api itself is
 // older.
 func (c *Client) EvacuateStopped(ctx context.Context, id, dest string) error {
 	return c.evacuate(ctx, id, dest, stoppedVersion)
@@ -193,33 +193,34 @@ func (c *Client) evacuate(ctx context.Context, id, dest string, exactly microver
 	return c.act(ctx, "evacuate", id, "evacuate", to, exactly)
 }
 
-// CanEvacuateStopped reports whether Nova's version has EvacuateStopped. It asks Nova only if the version is not known yet.
+// CanEvacuateStopped reports whether Nova's version supports EvacuateStopped. It sends a request only if the version
+// has not been negotiated yet.
 func (c *Client) CanEvacuateStopped(ctx context.Context) (bool, error) {
 	_, a, err := c.ready(ctx, "ask for Nova's version")
 	return err == nil && a.stops, err
 }
 
-// Reset sets an instance's vm_state to error or active, and ends its task. Nothing happens to its guest.
+// Reset sets an instance's vm_state to error or active, and clears its task state. The guest is not affected.
 func (c *Client) Reset(ctx context.Context, id, vmState string) error {
 	return c.act(ctx, "reset the state of", id, "os-resetState", map[string]string{"state": vmState}, 0)
 }
 
-// Stop shuts an instance down, as its user would. The error is ErrRefused also if the instance does not run.
+// Stop shuts an instance down, as its user would. An instance that is not running causes ErrRefused.
 func (c *Client) Stop(ctx context.Context, id string) error {
 	return c.act(ctx, "stop", id, "os-stop", nil, 0)
 }
 
-// Reboot is a hard reboot: Nova makes the guest of an instance anew, with the same disks, and starts it. That also
-// starts a guest that is off although Nova has the instance as active.
+// Reboot performs a hard reboot: Nova recreates the guest with the same disks and starts it. This also starts a
+// guest that is off although Nova shows the instance as active.
 func (c *Client) Reboot(ctx context.Context, id string) error {
 	return c.act(ctx, "reboot", id, "reboot", map[string]string{"type": "HARD"}, 0)
 }
 
-// IsGuestRunning reports whether the guest of an instance runs on the instance's host. Nova does not look into its database for
-// that: it asks the host's nova-compute, which asks the hypervisor (nova/compute/manager.py, get_instance_diagnostics).
-// If that nova-compute does not run, Nova answers 500 after a minute.
+// IsGuestRunning reports whether an instance's guest is running on the instance's host. The result comes from the
+// hypervisor through the host's nova-compute, not from Nova's database (nova/compute/manager.py,
+// get_instance_diagnostics). If that nova-compute is down, Nova responds with 500 after a minute.
 func (c *Client) IsGuestRunning(ctx context.Context, id string) (bool, error) {
-	_, err := c.ask(ctx, request{op: "see whether instance " + id + " runs", path: serverPath(id, "/diagnostics")})
+	_, err := c.do(ctx, request{op: "see whether instance " + id + " runs", path: serverPath(id, "/diagnostics")})
 	if IsConflict(err) {
 		return false, nil
 	}

@@ -23,20 +23,21 @@ type Service struct {
 	Up bool
 	// Enabled is false if the scheduler must not use the host.
 	Enabled bool
-	// ForcedDown is true if somebody has told Nova that the host is dead. Then Up is false, whatever the heartbeat
-	// says.
+	// ForcedDown is Nova's forced_down flag, which declares the host dead. It makes Up false regardless of
+	// heartbeats.
 	ForcedDown bool
 	// DisabledReason is the reason that was given when the service was disabled.
 	DisabledReason string
 	// Updated is Nova's updated_at. Each heartbeat changes it, and each PUT, too (seen on Nova 26.2).
 	Updated time.Time
-	// Partial is true if the host's cell is down. Then Nova gives the host's name alone (since 2.69), and all else is
-	// unknown.
+	// Partial is true if the host's cell is down. Nova then returns only the host name (since 2.69), and the other
+	// fields are unknown.
 	Partial bool
 }
 
-// DisabledByUs reports whether the service was disabled because its host was fenced, so that nova-evac enables it again. It is
-// false if an operator has disabled it. Masakari's reason counts, because it overwrites nova-evac's.
+// DisabledByUs reports whether the service was disabled because its host was fenced, in which case nova-evac
+// re-enables it. It is false if an operator disabled it. Masakari's reason counts as ours, because it overwrites
+// nova-evac's.
 func (s Service) DisabledByUs() bool {
 	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason
 }
@@ -92,8 +93,8 @@ func (c *Client) Services(ctx context.Context) ([]Service, error) {
 	return services, nil
 }
 
-// MissingServices names nova-conductor if no nova-conductor is up, and nova-scheduler likewise. Without either, no evacuation
-// begins.
+// MissingServices returns which of nova-conductor and nova-scheduler have no service that is up. An evacuation needs
+// both.
 func (c *Client) MissingServices(ctx context.Context) ([]string, error) {
 	all, err := list[service](ctx, c, request{op: "list Nova's services", path: "os-services"}, "services")
 	if err != nil {
@@ -116,21 +117,22 @@ func (c *Client) MissingServices(ctx context.Context) ([]string, error) {
 type ServiceChange struct {
 	DisabledReason *string `json:"disabled_reason,omitempty"`
 	ForcedDown     *bool   `json:"forced_down,omitempty"`
-	// Status is enabled or disabled. Either takes the old reason away.
+	// Status is "enabled" or "disabled". Setting either clears the previous reason.
 	Status *string `json:"status,omitempty"`
 }
 
-// Disabled keeps the scheduler from using a host. The reason is cut after 255 characters, which is all that Nova
-// allows.
+// Disabled returns the change that stops the scheduler from using a host. The reason is truncated to Nova's limit of
+// 255 characters.
 func Disabled(reason string) ServiceChange {
 	r := []rune(reason)
 	return ServiceChange{Status: new("disabled"), DisabledReason: new(string(r[:min(len(r), 255)]))}
 }
 
-// Enabled lets the scheduler use a host.
+// Enabled returns the change that lets the scheduler use a host.
 func Enabled() ServiceChange { return ServiceChange{Status: new("enabled")} }
 
-// Down says that a host is dead. It also disables the host, with disable as the reason, unless that is empty.
+// Down returns the change that sets forced_down. Unless disable is empty, it also disables the host with that
+// reason.
 func Down(disable string) (change ServiceChange) {
 	if disable != "" {
 		change = Disabled(disable)
@@ -139,44 +141,43 @@ func Down(disable string) (change ServiceChange) {
 	return change
 }
 
-// Up says that a host is no longer dead.
+// Up returns the change that clears forced_down.
 func Up() ServiceChange { return ServiceChange{ForcedDown: new(false)} }
 
 // The reasons for which nova-evac disables hosts that are not, or no longer, fenced. Service.DisabledByUs is false for both.
 const (
-	// DisownedReason is the reason after Disown.
+	// DisownedReason is the reason that Disown sets.
 	DisownedReason = "fenced; an operator had nova-evac forget the host"
-	// ReserveReason is the reason of a host that stands by. If such a host is fenced and returns, it stands by again.
+	// ReserveReason marks a reserved host. A reserved host that is fenced and returns is reserved again.
 	ReserveReason = "held in reserve by nova-evac"
 )
 
-// ForceDown tells Nova that a host is dead. In the same request it disables the host, with disable as the reason,
-// unless that is empty. It may be repeated. Services shows whether it has had an effect.
+// ForceDown sets forced_down on a service. Unless disable is empty, the same request disables the service with that
+// reason. It is idempotent; Services shows whether it took effect.
 func (c *Client) ForceDown(ctx context.Context, svc Service, disable string) error {
 	return c.update(ctx, "force down "+svc.Host, svc, Down(disable))
 }
 
-// ForceUp tells Nova that a host is no longer dead, so that its heartbeat counts again. A service that is disabled
-// stays so.
+// ForceUp clears forced_down, so that the host's heartbeat counts again. A disabled service remains disabled.
 //
-// Nova refuses this (ErrRefused, 400) while evacuation records of the host are done and not yet completed: first the
-// host's nova-compute has to start. Nova checks that since 24.0. With older versions the caller has to.
+// Nova refuses this (ErrRefused, 400) while evacuation records of the host are done but not yet completed: the
+// host's nova-compute must restart first. Nova checks this since 24.0; with older versions the caller must.
 func (c *Client) ForceUp(ctx context.Context, svc Service) error {
 	return c.update(ctx, "force up "+svc.Host, svc, Up())
 }
 
-// Enable lets the scheduler use a host. The caller makes sure that no operator has disabled it.
+// Enable lets the scheduler use a host. The caller must ensure that it was not disabled by an operator.
 func (c *Client) Enable(ctx context.Context, svc Service) error {
 	return c.update(ctx, "enable "+svc.Host, svc, Enabled())
 }
 
-// HoldInReserve keeps the scheduler from using a host until Enable.
+// HoldInReserve disables a host with ReserveReason, until Enable is called.
 func (c *Client) HoldInReserve(ctx context.Context, svc Service) error {
 	return c.update(ctx, "hold "+svc.Host+" in reserve", svc, Disabled(ReserveReason))
 }
 
-// Disown leaves a disabled host to the operator: it changes the reason, so that Service.DisabledByUs is false. The host stays
-// disabled, and forced down.
+// Disown hands a disabled host over to the operator, by changing the reason so that Service.DisabledByUs is false.
+// The host remains disabled and forced down.
 func (c *Client) Disown(ctx context.Context, svc Service) error {
 	return c.update(ctx, "disown "+svc.Host, svc, Disabled(DisownedReason))
 }
@@ -186,18 +187,18 @@ func (c *Client) update(ctx context.Context, op string, svc Service, change Serv
 		return &Error{Op: op, Kind: ErrNotSent,
 			Message: "Nova does not show the service's id, because its cell is down"}
 	}
-	_, err := c.ask(ctx, request{
+	_, err := c.do(ctx, request{
 		op: op, method: http.MethodPut, path: "os-services/" + url.PathEscape(svc.ID), body: change,
 	})
 	return err
 }
 
-// noService is an id that no service has, because Nova makes its ids at random.
+// noService is an ID that no service has, because Nova generates its IDs randomly.
 const noService = "00000000-0000-0000-0000-000000000000"
 
-// MayChangeServices returns an error, of the kind ErrRefused and with the code 403, if our role may not force hosts
-// down. It asks Nova to change a service that does not exist. Nova checks the policy first, and looks for the service
-// after that (nova/api/openstack/compute/services.py, update).
+// MayChangeServices returns an error of kind ErrRefused with code 403 if the user's role may not set forced_down. It
+// changes nothing: it updates a nonexistent service, and Nova checks the policy before it looks the service up
+// (nova/api/openstack/compute/services.py, update).
 func (c *Client) MayChangeServices(ctx context.Context) error {
 	err := c.update(ctx, "ask whether services may be changed", Service{ID: noService}, Up())
 	if errors.Is(err, ErrNotFound) {

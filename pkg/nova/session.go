@@ -14,19 +14,20 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 )
 
-// session has a token and the addresses in the catalogue that came with it. It never changes. When the token
-// expires, a new session takes its place.
+// session holds a token and the endpoints from its catalogue. It is immutable, and is replaced when the token
+// expires.
 type session struct {
 	provider *gophercloud.ProviderClient
 	access   *access
-	// endpoints are the addresses of the APIs, by type of service. Nova's is always there, the others may be missing.
+	// endpoints are the API addresses by service type. Nova's is always present; the others may be empty.
 	endpoints map[string]string
 }
 
-// authenticateAs gets a token and the catalogue from Keystone. Its errors are ErrNotSent. ctx has the time limit.
+// authenticateAs obtains a token and the catalogue from Keystone. Its errors are of kind ErrNotSent. The caller sets
+// the timeout in ctx.
 func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error) {
 	op := "authenticate at " + c.identity
-	if err := c.quiet.check(op, c.identity, time.Now()); err != nil {
+	if err := c.throttle.check(op, c.identity, time.Now()); err != nil {
 		return nil, err
 	}
 	provider := &gophercloud.ProviderClient{
@@ -42,8 +43,8 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 	var refused gophercloud.ErrUnexpectedResponseCode
 	switch {
 	case errors.As(token.Err, &refused):
-		message, _ := verdict(refused.Actual, refused.ResponseHeader, refused.Body)
-		message = c.noteQuiet(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
+		message, _ := classify(refused.Actual, refused.ResponseHeader, refused.Body)
+		message = c.recordRetryAfter(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
 		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
 	case isTooLong(token.Err):
 		message := fmt.Sprintf("Keystone's answer has more than %d MB", maxLoginResponse>>20)
@@ -72,7 +73,7 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 	} else if s.endpoints[compute], err = computeEndpoint(catalog, c.options.EndpointType, c.options.Region); err != nil {
 		return fail(err.Error())
 	}
-	// A catalogue may lack the others. Only rare questions and some rules need them.
+	// The other services are optional. Only infrequent queries and some rules need them.
 	find := func(service string) string {
 		address, _ := endpoint(catalog, service, c.options.EndpointType, c.options.Region)
 		return address
@@ -86,15 +87,15 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 }
 
 var (
-	// legacy finds the version in the endpoint of Nova's old API, which has no microversions. Only old catalogues
-	// have it. The same server has v2.1.
+	// legacy matches the version in the endpoint of Nova's old API, which has no microversions. Only old catalogues
+	// list it, and the same server also serves v2.1.
 	legacy = regexp.MustCompile(`/v2(/[^/]*)?/?$`)
-	// trailingVersion finds the version in Glance's or Neutron's endpoint. Only old catalogues have one.
+	// trailingVersion matches the version in Glance's or Neutron's endpoint. Only old catalogues include one.
 	trailingVersion = regexp.MustCompile(`/v[\d.]+/$`)
 )
 
-// computeEndpoint picks Nova's endpoint. An old catalogue may have a legacy one of the type compute. Then it may
-// also have the right one, of the type compute or computev21.
+// computeEndpoint selects Nova's endpoint. An old catalogue may list the legacy API under the type compute, possibly
+// next to the current one under compute or computev21.
 func computeEndpoint(catalog *tokens.ServiceCatalog, kind, region string) (string, error) {
 	good := &tokens.ServiceCatalog{}
 	for _, entry := range catalog.Entries {

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// Skew is how far Nova's clocks are ahead of this machine's. It is negative if they are behind. Each of Nova's
-// controllers has its own clock, and any of them may answer a request or write a row: they are ahead by Least to
-// Most.
+// Skew is how far Nova's clocks are ahead of the local clock; it is negative if they are behind. It is a range, from
+// Min to Max, because each of Nova's controllers has its own clock, and any of them may serve a request or write a
+// row.
 type Skew struct {
 	Min, Max time.Duration
-	// ByHeartbeats is true if no answer had a Date header. Then there is one skew, somewhere between Least and Most.
+	// ByHeartbeats is true if the skew was estimated from heartbeats because no response had a Date header. There is
+	// then a single skew, somewhere between Min and Max.
 	ByHeartbeats bool
 }
 
-// Magnitude is how far one of Nova's clocks may be from this machine's. If ByHeartbeats is true, Far is how far Nova's clock
-// is away at least.
+// Magnitude returns the largest offset of any of Nova's clocks from the local clock, in either direction. If
+// ByHeartbeats is true, it is a lower bound instead.
 func (s Skew) Magnitude() time.Duration {
 	if s.ByHeartbeats {
 		return max(s.Min, -s.Max, 0)
@@ -23,19 +24,20 @@ func (s Skew) Magnitude() time.Duration {
 	return max(s.Max, -s.Min)
 }
 
-// add takes a sample in.
+// add widens the range to include a sample.
 func (s *Skew) add(sample time.Duration) { s.Min, s.Max = min(s.Min, sample), max(s.Max, sample) }
 
-// skewLife is how long a sample counts at least. It counts for twice as long at most, because somebody may set a clock.
-const skewLife = 5 * time.Minute
+// skewWindow is the minimum time for which a sample is kept. Samples expire after at most twice that, because a
+// clock may be adjusted.
+const skewWindow = 5 * time.Minute
 
-// beatEvery is how often a nova-compute writes its heartbeat by default (nova/conf/service.py, report_interval).
-const beatEvery = 10 * time.Second
+// heartbeatInterval is nova-compute's default heartbeat interval (nova/conf/service.py, report_interval).
+const heartbeatInterval = 10 * time.Second
 
-// skews remembers the samples of the last minutes. A sample comes from the Date header of an answer of Nova's. Behind
-// uwsgi alone there is no such header. Then the heartbeats of the nova-computes are the samples: Nova's clock is not
-// behind the newest of them.
-type skews struct {
+// skewTracker keeps the skew samples of the last few minutes. Samples come from the Date header of Nova's responses.
+// uwsgi without a proxy sends no such header; then the nova-computes' heartbeats are used, since Nova's clock cannot
+// be behind the newest of them.
+type skewTracker struct {
 	mu           sync.Mutex
 	dated        bool      // there was a Date header
 	since        time.Time // when the first of the newer samples came
@@ -43,7 +45,7 @@ type skews struct {
 }
 
 // date adds a Date header.
-func (s *skews) date(header, now time.Time) {
+func (s *skewTracker) date(header, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.dated {
@@ -51,22 +53,22 @@ func (s *skews) date(header, now time.Time) {
 	}
 	// The header is written just before the answer is sent, and lacks the fraction of the second: half a second on
 	// average.
-	s.note(header.Add(time.Second/2).Sub(now), now)
+	s.addSample(header.Add(time.Second/2).Sub(now), now)
 }
 
 // beat adds the newest heartbeat of all nova-computes that are up.
-func (s *skews) beat(newest, now time.Time) {
+func (s *skewTracker) beat(newest, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.dated {
-		s.note(newest.Sub(now), now)
+		s.addSample(newest.Sub(now), now)
 	}
 }
 
-// note adds a sample.
-func (s *skews) note(sample time.Duration, now time.Time) {
-	if age := now.Sub(s.since); s.newer == nil || age >= skewLife || age < 0 {
-		if age >= 2*skewLife {
+// addSample adds a sample, and expires old ones.
+func (s *skewTracker) addSample(sample time.Duration, now time.Time) {
+	if age := now.Sub(s.since); s.newer == nil || age >= skewWindow || age < 0 {
+		if age >= 2*skewWindow {
 			s.newer = nil
 		}
 		s.since, s.older, s.newer = now, s.newer, &Skew{Min: sample, Max: sample}
@@ -74,8 +76,8 @@ func (s *skews) note(sample time.Duration, now time.Time) {
 	s.newer.add(sample)
 }
 
-// now gives the skew by all samples that count.
-func (s *skews) now() Skew {
+// now returns the skew over all unexpired samples.
+func (s *skewTracker) now() Skew {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.newer == nil {
@@ -87,7 +89,7 @@ func (s *skews) now() Skew {
 		all.add(s.older.Max)
 	}
 	if !s.dated {
-		return Skew{all.Max, all.Max + beatEvery, true}
+		return Skew{all.Max, all.Max + heartbeatInterval, true}
 	}
 	return all
 }

@@ -21,10 +21,10 @@ func TestSkewIsWhatTheLastMinutesHaveShown(t *testing.T) {
 		{"our own clock was set back", []sample{{30, -13}, {0, 7}, {1, 8}}, -13, 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := skews{dated: true}
+			s := skewTracker{dated: true}
 			t0 := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 			for _, at := range c.samples {
-				s.note(time.Duration(at.seconds)*time.Second, t0.Add(time.Duration(at.minute)*time.Minute))
+				s.addSample(time.Duration(at.seconds)*time.Second, t0.Add(time.Duration(at.minute)*time.Minute))
 			}
 			want := Skew{Min: time.Duration(c.least) * time.Second, Max: time.Duration(c.most) * time.Second}
 			if s.now() != want {
@@ -36,7 +36,7 @@ func TestSkewIsWhatTheLastMinutesHaveShown(t *testing.T) {
 
 // Nova's clock is an hour ahead of ours, and its nova-computes send heartbeats every ten seconds.
 func TestHeartbeatsTellOfAClockThatNoAnswerShows(t *testing.T) {
-	var s skews
+	var s skewTracker
 	t0 := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	for _, look := range []struct{ at, newest time.Duration }{
 		{9 * time.Second, 0}, {12 * time.Second, 10 * time.Second}, {35 * time.Second, 30 * time.Second},

@@ -13,11 +13,11 @@ import (
 type microversion int
 
 const (
-	// leastVersion is the lowest that works, of Pike: services have a uuid, and one request forces them down and
-	// disables them.
-	leastVersion microversion = 53
-	// mostVersion is the highest that is used, but for EvacuateStopped.
-	mostVersion = stoppedVersion - 1
+	// minVersion is the lowest supported microversion (Pike): services have a UUID, and one request can both force
+	// them down and disable them.
+	minVersion microversion = 53
+	// maxVersion is the highest microversion used, except by EvacuateStopped.
+	maxVersion = stoppedVersion - 1
 	// stoppedVersion is the first with which Nova leaves evacuated instances stopped. It came with Nova 27.0
 	// (2023.1).
 	stoppedVersion microversion = 95
@@ -34,7 +34,7 @@ func parseMicroversion(text string) (microversion, error) {
 
 func (v microversion) String() string { return fmt.Sprintf("2.%d", int(v)) }
 
-// api is Nova's API as it was found.
+// api is the result of version discovery for one Nova endpoint.
 type api struct {
 	endpoint string       // in the catalogue
 	root     string       // the address before the path of each request; ends with a slash
@@ -42,7 +42,7 @@ type api struct {
 	stops    bool         // Nova can leave evacuated instances stopped
 }
 
-// negotiate gives the API, with the version to use. It asks Nova once for each endpoint.
+// negotiate returns the API root and the microversion to use. It runs discovery once per endpoint.
 func (c *Client) negotiate(ctx context.Context, s *session) (*api, error) {
 	endpoint := s.endpoints[compute]
 	if a := c.api.Load(); a != nil && a.endpoint == endpoint {
@@ -57,25 +57,24 @@ func (c *Client) negotiate(ctx context.Context, s *session) (*api, error) {
 	})
 }
 
-// versionPart finds the version in a compute endpoint. A catalogue may have http://HOST:8774/v2.1, the same with a
-// project's id behind it, or an address without a version.
+// versionPart matches the version in a compute endpoint. A catalogue may list http://HOST:8774/v2.1, the same
+// followed by a project ID, or an address without a version.
 var versionPart = regexp.MustCompile(`/v2(\.\d+)?(/|$)`)
 
-// versions is what Nova says about its versions.
+// versions is Nova's version document.
 type versions struct {
 	Highest string `json:"version"` // microversion, "" for none
 }
 
-// discover asks Nova for its versions.
+// discover fetches Nova's version document and selects the microversion.
 func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 	u, err := url.Parse(s.endpoints[compute])
 	if err != nil {
 		return nil, &Error{Op: "find Nova's version", Kind: ErrRefused,
 			Message: "the catalogue's compute endpoint is not a URL"}
 	}
-	// Old catalogues have a project's id behind the version. Nova has not needed it since Mitaka. It accepts requests
-	// with it, so it stays in the root. Clouds differ in what they answer at an endpoint without a version, so discover
-	// asks at v2.1 below the endpoint.
+	// Old catalogues have a project ID after the version. Nova has not required it since Mitaka but still accepts
+	// it, so it is kept in the root. Clouds respond differently at an unversioned endpoint, so query v2.1 below it.
 	a := &api{endpoint: s.endpoints[compute], root: s.endpoints[compute]}
 	if at := versionPart.FindStringIndex(u.Path); at != nil {
 		u.Path = strings.TrimRight(u.Path[:at[1]], "/") + "/"
@@ -84,12 +83,12 @@ func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 		a.root = u.String()
 	}
 	r := request{op: "read Nova's version"}
-	answer, err := c.exchange(ctx, s, u.String(), "", r)
+	body, err := c.exchange(ctx, s, u.String(), "", r)
 	if err != nil {
 		return nil, err
 	}
 	r.op += " at " + shownAddress(u.String())
-	doc, err := decode[versions](c, r.op, answer, "version")
+	doc, err := decode[versions](c, r.op, body, "version")
 	if err != nil {
 		return nil, err
 	}
@@ -101,13 +100,13 @@ func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 	}
 	highest, err := parseMicroversion(doc.Highest)
 	if err != nil {
-		return nil, badAnswer(r.op, c.clean(err.Error()))
+		return nil, badResponse(r.op, c.clean(err.Error()))
 	}
-	if highest < leastVersion {
+	if highest < minVersion {
 		return refused(fmt.Sprintf("its highest microversion is %s, nova-evac needs at least %s (Pike)",
-			highest, leastVersion))
+			highest, minVersion))
 	}
-	a.version, a.stops = min(highest, c.allowed, mostVersion), min(highest, c.allowed) >= stoppedVersion
+	a.version, a.stops = min(highest, c.allowed, maxVersion), min(highest, c.allowed) >= stoppedVersion
 	c.log.WithField("microversion", a.version.String()).Debug("nova: version negotiated")
 	return a, nil
 }
