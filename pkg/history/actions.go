@@ -2,26 +2,27 @@ package history
 
 import "github.com/nova-evac/nova-evac/pkg/nova"
 
-// Power is what the actions of an instance say about its guest. Once a rebuild has failed, Nova tells it nowhere else:
-// vm_state is error, power_state 0 (seen on Nova 26.2).
+// Power is the power state of a guest, as derived from the instance's actions. After a failed rebuild the actions are
+// the only source: vm_state is error and power_state is 0 (seen on Nova 26.2).
 type Power struct {
-	// Wanted is the state that was asked for last. A guest that has shut itself down counts as stopped by its user.
+	// Wanted is the most recently requested state. A guest that shut itself down counts as stopped by its user.
 	Wanted PowerState
-	// SinceFencing is true if that was certainly asked for after the fencing, and no evacuation has followed.
+	// SinceFencing is true if Wanted was certainly requested after the fencing, and no evacuation has followed.
 	SinceFencing bool
-	// StoppedByCrash is true if Nova has stopped the instance because the host's death had left its guest off. Its first
-	// power sync does so 0 to 60 s after nova-compute starts (nova/compute/manager.py, _sync_instance_power_state).
+	// StoppedByCrash is true if Nova stopped the instance because it found the guest off after the host's crash. The
+	// first power sync does so 0 to 60 s after nova-compute starts (nova/compute/manager.py,
+	// _sync_instance_power_state).
 	StoppedByCrash bool
 }
 
-// StaysStopped reports whether the instance was stopped, and not by the crash. The power sync stops only what Nova has
-// as active or paused, whatever older actions say.
+// StaysStopped reports whether the instance was stopped deliberately rather than by the crash. The power sync only
+// stops instances that Nova has as active or paused, so StoppedByCrash overrides older actions.
 func (p Power) StaysStopped() bool { return p.Wanted == Stopped && !p.StoppedByCrash }
 
-// PowerState is a state of a guest that a user can ask for.
+// PowerState is a guest state that a user can request.
 type PowerState int
 
-// The states of a guest. One that is rescued or resized is running.
+// The power states. A rescued or resized guest counts as running.
 const (
 	Running PowerState = iota
 	Stopped
@@ -29,17 +30,19 @@ const (
 	Suspended
 )
 
-// powerActions has the state in which an action leaves the guest. All other actions keep the state.
+// powerActions maps an instance action to the resulting power state. Other actions do not change the state.
 var powerActions = map[string]PowerState{
 	"create": Running, "start": Running, "reboot": Running, "rebuild": Running, "unshelve": Running, "resume": Running,
 	"restore": Running, "unpause": Running, "rescue": Running, "unrescue": Running,
 	"stop": Stopped, "pause": Paused, "suspend": Suspended,
 }
 
-// ReadPower reads the actions of an instance of a fenced host, the newest first.
+// ReadPower derives the power state of an instance on a fenced host from its actions, which must be ordered newest
+// first.
 //
-// Nova records a stop without a user both for a guest that lost its power and for one that shut itself down. Such a stop
-// is put down to the crash if it came after the host's first fencing, and the guest was not started since the last one.
+// Nova records a stop without a user both for a guest that lost power and for one that shut itself down. Such a stop is
+// attributed to the crash if it came after the host's first fencing and the guest has not been started since the last
+// one.
 func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 	var p Power
 	evacuated := false
@@ -62,8 +65,8 @@ func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 	return p
 }
 
-// StoppedLast reports whether the last action that sets the guest's state is a stop, whoever asked for it. actions are
-// the newest first.
+// StoppedLast reports whether the latest action that sets the power state is a stop, whoever requested it. actions must
+// be ordered newest first.
 func StoppedLast(actions []nova.Action) bool {
 	return ReadPower(actions, FencingTime{}).Wanted == Stopped
 }

@@ -2,70 +2,70 @@ package history
 
 import "time"
 
-// The time bounds on which the meaning of Nova's records rests. There are no others.
+// All time limits on which the interpretation of Nova's records depends.
 const (
-	// clockMargin is what whole seconds lose: those of Nova's created_at, of
-	// the Date header that tells the skew, and of since in nova-evac's record.
+	// clockMargin covers the truncation to whole seconds in Nova's created_at, in the Date header that gives the skew,
+	// and in the since key of nova-evac's record.
 	clockMargin = 3 * time.Second
 
 	// clockTolerance is how far apart the clocks of two controllers may be and still count as equal.
 	clockTolerance = 5 * time.Second
 
-	// unlistedTaskMaxAge is how old a rebuild's task may be at the start of a look that
-	// does not list the evacuation. Nova sets the task, then makes the record,
-	// and the look lists the records first (nova/compute/api.py, evacuate).
+	// unlistedTaskMaxAge is the maximum age, at the start of a poll, of a rebuild task whose evacuation the poll does
+	// not list. Nova sets the task before it creates the record, and a poll lists the records first
+	// (nova/compute/api.py, evacuate).
 	unlistedTaskMaxAge = 30 * time.Second
 
-	// schedulerTimeout is the age at which the events of an evacuation are asked for if no
-	// destination has taken it. The conductor waits that long for the scheduler
-	// (rpc_response_timeout, by default a minute). Then it gives up, and only an event says so.
+	// schedulerTimeout is the age at which the events of an evacuation are fetched if no destination has started it.
+	// The conductor waits that long for the scheduler (rpc_response_timeout, by default a minute). Then it gives up,
+	// which only an event shows.
 	schedulerTimeout = time.Minute
 
-	// redeliveryTimeout is how long an evacuation is left to a destination that is forced down and has not taken it. The
-	// message waits in the destination's queue. A cluster may power a fenced host on at once, and its nova-compute
-	// takes the message (seen on Nova 26.2). If the instance was sent elsewhere by then, both hosts rebuild it.
+	// redeliveryTimeout is how long to wait for a forced-down destination that has not started an evacuation. The RPC
+	// message remains in the destination's queue. A cluster may power a fenced host on immediately, and its
+	// nova-compute then consumes the message (seen on Nova 26.2). If the instance has been evacuated elsewhere by then,
+	// both hosts rebuild it.
 	//
-	// At first, a message may be in no queue: it came when the host had just lost its power, or while
-	// its nova-compute was stopping. RabbitMQ delivers it again when it has heard nothing on that
-	// connection for three intervals of a minute, at most (rabbit_heartbeat.erl; oslo.messaging,
-	// heartbeat_timeout_threshold). Half a minute more is for nova-compute to take it.
+	// At first the message may be in no queue: it was delivered just after the host lost power, or while its
+	// nova-compute was stopping. RabbitMQ redelivers it once that connection has been idle for at most three one-minute
+	// intervals (rabbit_heartbeat.erl; oslo.messaging, heartbeat_timeout_threshold). Another half minute lets
+	// nova-compute consume it.
 	redeliveryTimeout = 210 * time.Second
 
-	// bootTimeout replaces redeliveryTimeout if the destination is on again by then. The
-	// destination boots, and takes the message as soon as its nova-compute starts.
+	// bootTimeout replaces redeliveryTimeout if the destination has been powered on by then. It consumes the message as
+	// soon as it has booted and its nova-compute starts.
 	bootTimeout = 15 * time.Minute
 
-	// conductorTimeout is how long an evacuation is left to the conductor although its destination is
-	// dead. A conductor that was frozen carries out its requests when it goes on (seen on Nova 26.2).
+	// conductorTimeout is how long to wait for the conductor to process an evacuation whose destination is dead. A
+	// frozen conductor executes its requests when it resumes (seen on Nova 26.2).
 	conductorTimeout = 20 * time.Minute
 
-	// sameSecondGrace is how long an evacuation is left to a destination that took it in the second
-	// of its own fencing. Both stamps are whole seconds, so they do not tell which came first.
+	// sameSecondGrace is how long to wait for a destination that started an evacuation in the same second in which it
+	// was fenced. Both timestamps are whole seconds, so their order is unknown.
 	sameSecondGrace = time.Minute
 
-	// minRebootTime is less than a machine takes from the cut of its power until its nova-compute
-	// takes a message.
+	// minRebootTime is a lower bound on the time from a power cut until the machine's nova-compute consumes a message.
 	minRebootTime = 10 * time.Second
 
 	// hostUpdateTimeout is how long Nova may take from the end of a rebuild's task to the change of
 	// the instance's host (nova/compute/manager.py, rebuild_instance).
 	hostUpdateTimeout = 30 * time.Second
 
-	// serviceDownTime is how long the scheduler may still choose a host that has fallen silent:
-	// Nova's service_down_time, by default a minute, and some more.
+	// serviceDownTime is how long the scheduler may still choose a host whose heartbeats have stopped: Nova's
+	// service_down_time, by default a minute, plus a margin.
 	serviceDownTime = 90 * time.Second
 
 	// refencingWindow is how long before a fencing an evacuation may have begun and still explain the state of an
 	// instance. A host that is fenced a second time was evacuated, or was being evacuated, not long before.
 	refencingWindow = time.Hour
 
-	// longestRebuild is how far before the fencing evacuations are asked for. An evacuation
-	// that was begun by hand, or for an earlier fencing, may still be under way.
+	// longestRebuild is how far before the fencing evacuation records are listed. An evacuation that was started
+	// manually, or for an earlier fencing, may still be in progress.
 	longestRebuild = 24 * time.Hour
 
-	// RebuildOverdue is the age from which a rebuild is named, with what an operator can do about it. If the
-	// nova-compute of its destination was restarted, Nova shows the rebuild for ever. Nothing in Nova's API
-	// tells it from one that copies a big disk. So little is decided by it: later tiers stop waiting for the
-	// instance, and an operator's reset counts as the end of an evacuation that no destination has taken.
+	// RebuildOverdue is the age at which a rebuild is reported to the operator, with advice. If the destination's
+	// nova-compute was restarted, Nova shows the rebuild forever, and its API cannot distinguish that from the copy of
+	// a large disk. So few decisions depend on this limit: later tiers stop waiting for the instance, and an operator's
+	// reset counts as the end of an evacuation that no destination has started.
 	RebuildOverdue = 20 * time.Minute
 )

@@ -7,14 +7,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Time is a moment by Nova's clock, as all stamps are that Nova shows. Only a Clock makes a Time of a controller's
-// time, where it enters this package. So no two clocks are ever compared. The zero Time is no moment.
+// Time is a point in time on Nova's clock, like every timestamp in Nova's API. A controller's time is converted by a
+// Clock where it enters this package, so that times of different clocks are never compared. The zero Time means unset.
 type Time struct{ at time.Time }
 
-// Stamp returns a moment that Nova itself has stamped.
+// Stamp wraps a timestamp that is already on Nova's clock.
 func Stamp(t time.Time) Time { return Time{t} }
 
-// IsZero reports whether t is no moment.
+// IsZero reports whether t is unset.
 func (t Time) IsZero() bool { return t.at.IsZero() }
 
 // Before reports whether t is before u.
@@ -23,48 +23,48 @@ func (t Time) Before(u Time) bool { return t.at.Before(u.at) }
 // After reports whether t is after u.
 func (t Time) After(u Time) bool { return t.at.After(u.at) }
 
-// Sub is how long u was before t.
+// Sub returns the duration t-u.
 func (t Time) Sub(u Time) time.Duration { return t.at.Sub(u.at) }
 
-// Add is the moment d after t.
+// Add returns the time t+d.
 func (t Time) Add(d time.Duration) Time { return Time{t.at.Add(d)} }
 
-// String is the moment as Nova shows it.
+// String formats t as Nova does: RFC 3339 in UTC.
 func (t Time) String() string { return t.at.UTC().Format(time.RFC3339) }
 
-// Clock converts this machine's time to Nova's. It says nothing of another machine's clock.
+// Clock converts this machine's time to Nova's. It is not valid for times of other machines.
 type Clock struct {
-	// Ahead is how far Nova's clock is ahead of this machine's at least; negative: it
-	// is behind. Spread is how much more that may be, because Nova has several clocks.
+	// Ahead is the minimum offset of Nova's clock from this machine's; it is negative if Nova's is behind. The offset
+	// may be larger by up to Spread, because Nova has several clocks.
 	Ahead, Spread time.Duration
 }
 
-// ClockOf returns the clock that Nova's answers have shown.
+// ClockOf returns the Clock for the skew measured from Nova's responses.
 func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Min, Spread: s.Max - s.Min} }
 
-// Time returns the earliest time that a moment of this machine's clock can be by Nova's. So no age is overrated.
-func (c Clock) Time(ours time.Time) Time { return Time{ours.Add(c.Ahead)} }
+// Time converts a local time to the earliest time that it can be on Nova's clock, so that no age is overestimated.
+func (c Clock) Time(local time.Time) Time { return Time{local.Add(c.Ahead)} }
 
-// latest returns the latest time that a moment of this machine's clock can be by Nova's.
-func (c Clock) latest(ours time.Time) Time { return Time{ours.Add(c.Ahead + c.Spread)} }
+// latest converts a local time to the latest time that it can be on Nova's clock.
+func (c Clock) latest(local time.Time) Time { return Time{local.Add(c.Ahead + c.Spread)} }
 
-// FencingTime is when a host was fenced, by Nova's clock: not before from, and not after to.
+// FencingTime is the time at which a host was fenced, as a closed interval on Nova's clock.
 type FencingTime struct {
 	from, to Time
-	// proven is false if the moment rests only on the clocks of two machines.
+	// proven is false if the interval assumes that the clocks of two machines agree.
 	proven bool
-	// repeated is true if the record has told of an earlier fencing of the host, too.
+	// repeated is true if the record also covers an earlier fencing of the host.
 	repeated bool
-	// first is the earliest moment at which the record's first fencing can have been.
+	// first is the earliest possible time of the record's first fencing.
 	first Time
 }
 
-// FirstSeen is when a controller saw the record of a fencing appear, by its own clock: after After,
-// and no later than Before. After is zero if the record was there when the controller looked first.
+// FirstSeen is the interval, on a controller's own clock, in which it saw the record of a fencing appear: after After,
+// and no later than Before. After is zero if the record already existed at the controller's first read.
 type FirstSeen struct{ After, Before time.Time }
 
-// Ahead returns how far the clock that has stamped the fencing as since is ahead
-// of this machine's; negative: it is behind; 0: nothing shows a difference.
+// Ahead returns how far the clock that produced the fencing's timestamp since is ahead of this machine's. The result is
+// negative if that clock is behind, and 0 if no difference is evident.
 func (a FirstSeen) Ahead(since time.Time) time.Duration {
 	switch {
 	case since.Sub(a.Before) > clockTolerance:
@@ -75,36 +75,35 @@ func (a FirstSeen) Ahead(since time.Time) time.Duration {
 	return 0
 }
 
-// LocalFencing returns a fencing that this very machine has stamped.
-func (c Clock) LocalFencing(ours time.Time) FencingTime {
-	return FencingTime{from: c.Time(ours), to: c.latest(ours), first: c.Time(ours), proven: true}
+// LocalFencing returns the FencingTime for a timestamp taken on this machine.
+func (c Clock) LocalFencing(local time.Time) FencingTime {
+	return FencingTime{from: c.Time(local), to: c.latest(local), first: c.Time(local), proven: true}
 }
 
-// RecordedFencing returns the fencing that is on record. told is what Nova's service of the
-// host says, here names this machine, and appeared is when this process saw the record.
+// RecordedFencing returns the time of the fencing that r describes. marker is the Nova marker on the host's service,
+// localNode is the name of this machine, and appeared is when this process first saw the record.
 //
-// The first process that told Nova of the fencing knew the moment by Nova's clock.
-// If none has told Nova, and this process has not seen the record appear, only the
-// record's stamp is left. That is as good as the clock of the machine that made it.
-func (c Clock) RecordedFencing(r record.Record, told record.NovaMarker, here string, appeared FirstSeen) FencingTime {
-	f := c.lastFencing(r, told, here, appeared)
-	if f.first = f.from; f.repeated || !f.proven { // only the clock of some controller tells
+// The first process that wrote the marker knew the time on Nova's clock. If none has written it, and this process did
+// not see the record appear, only the record's timestamp remains, which is as accurate as the clock that produced it.
+func (c Clock) RecordedFencing(r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen) FencingTime {
+	f := c.lastFencing(r, marker, localNode, appeared)
+	if f.first = f.from; f.repeated || !f.proven { // only some controller's clock gives the time
 		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
 	}
 	return f
 }
 
-func (c Clock) lastFencing(r record.Record, told record.NovaMarker, here string, appeared FirstSeen) FencingTime {
+func (c Clock) lastFencing(r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen) FencingTime {
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
-	case !told.FencedAt.IsZero() && told.SameFencing(r.NovaMarker()):
-		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true, repeated: r.Gen > 1}
-	case r.StampedBy != "" && r.StampedBy == here:
+	case !marker.FencedAt.IsZero() && marker.SameFencing(r.NovaMarker()):
+		return FencingTime{from: Stamp(marker.FencedAt), to: Stamp(marker.FencedAt.Add(marker.Uncertainty)), proven: true, repeated: r.Gen > 1}
+	case r.StampedBy != "" && r.StampedBy == localNode:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():
 		first = earlier(r.Since, appeared.Before)
 		last, proven = first, false
-	case r.StampedBy == "": // the record was lost, and written again, perhaps long after the fencing
+	case r.StampedBy == "": // the record was lost and restored, perhaps long after the fencing
 		first, proven = earlier(r.Since, appeared.After), false
 	}
 	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, repeated: r.Gen > 1}
@@ -117,70 +116,69 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// AddTo adds the moment to the witness that Nova gets, if it is proven.
-func (f FencingTime) AddTo(w record.NovaMarker) record.NovaMarker {
+// AddTo returns the marker with the fencing time filled in, or unchanged if that time is not proven.
+func (f FencingTime) AddTo(marker record.NovaMarker) record.NovaMarker {
 	if f.proven {
-		w.FencedAt, w.Uncertainty = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
+		marker.FencedAt, marker.Uncertainty = f.from.at.Truncate(time.Second), f.to.Sub(f.from).Truncate(time.Second)
 	}
-	return w
+	return marker
 }
 
-// Proven reports whether the moment rests on more than the clocks of two machines.
+// Proven reports whether the time is known without assuming that the clocks of two machines agree.
 func (f FencingTime) Proven() bool { return f.proven }
 
-// Assumed returns the moment as if it were proven: the controllers' clocks are taken to agree.
+// Assumed returns f marked as proven, on the assumption that the controllers' clocks agree.
 func (f FencingTime) Assumed() FencingTime {
 	f.proven = true
 	return f
 }
 
-// fencedBy returns the fencing that a service's disabled_reason
-// names. It returns false if nova-evac has not written the reason.
+// fencedBy returns the fencing time in a service's disabled_reason. It returns false if nova-evac did not write that
+// reason.
 func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
-	told, ours := record.ParseMarker(disabledReason)
-	if !told.FencedAt.IsZero() {
-		return FencingTime{from: Stamp(told.FencedAt), to: Stamp(told.FencedAt.Add(told.Uncertainty)), proven: true}, ours
+	marker, ours := record.ParseMarker(disabledReason)
+	if !marker.FencedAt.IsZero() {
+		return FencingTime{from: Stamp(marker.FencedAt), to: Stamp(marker.FencedAt.Add(marker.Uncertainty)), proven: true}, ours
 	}
-	fenced := c.LocalFencing(told.Since)
+	fenced := c.LocalFencing(marker.Since)
 	fenced.proven = false // another machine may have stamped it
-	return fenced, ours && !told.Since.IsZero()
+	return fenced, ours && !marker.Since.IsZero()
 }
 
 // recent reports whether an evacuation began after the fencing, or not long before.
 func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-refencingWindow)) }
 
-// Earliest is the earliest stamp that a record made after the fencing can bear.
+// Earliest returns the earliest timestamp that a Nova record created after the fencing can have.
 func (f FencingTime) Earliest() Time { return f.from.Add(-clockMargin) }
 
-// FirstPossiblyBefore reports whether a moment may be later than the record's first fencing. The host may have booted between
-// that and the last one. It is false for the zero FencingTime.
+// FirstPossiblyBefore reports whether the record's first fencing may precede t. The host may have booted between its
+// first and its last fencing. It is false for the zero FencingTime.
 func (f FencingTime) FirstPossiblyBefore(t Time) bool {
 	return !f.first.IsZero() && !t.Before(f.first.Add(-clockMargin))
 }
 
-// CertainlyBefore reports whether a moment is certainly later than the fencing.
+// CertainlyBefore reports whether the fencing certainly precedes t.
 func (f FencingTime) CertainlyBefore(t Time) bool { return f.CertainlyBeforeBy(0, t) }
 
-// PossiblyBefore reports whether a moment may be later than the fencing.
+// PossiblyBefore reports whether the fencing may precede t.
 func (f FencingTime) PossiblyBefore(t Time) bool { return t.After(f.from.Add(clockMargin)) }
 
-// CertainlyBeforeBy reports whether a moment is certainly later than the fencing by more than d.
+// CertainlyBeforeBy reports whether the fencing certainly precedes t by more than d.
 func (f FencingTime) CertainlyBeforeBy(d time.Duration, t Time) bool {
 	return t.After(f.to.Add(d + clockMargin))
 }
 
-// RecordsSince returns from when on the evacuation records of a host are needed,
-// by Nova's clock. Those from before the fencing may still be under way.
+// RecordsSince returns the time, on Nova's clock, from which the host's evacuation records must be listed. It precedes
+// the fencing, because earlier evacuations may still be in progress.
 func (f FencingTime) RecordsSince() time.Time { return f.from.Add(-longestRebuild).at }
 
-// earlierFencingWindow is how long an earlier death of a host that is fenced
-// again may still matter: its record stays until every instance runs.
+// earlierFencingWindow is how long an earlier failure may still matter for a host that is fenced again: its record is
+// kept until every instance runs.
 const earlierFencingWindow = 24 * time.Hour
 
-// LiveMigrationsSince returns the earliest stamp of a live migration that the death of the host
-// may have cut off. After an earlier death, the start of nova-compute has set such
-// a migration to error, but its guest may run at the destination all the same. If the
-// moment of the fencing is not proven, the clock that stamped it may be minutes ahead.
+// LiveMigrationsSince returns the earliest timestamp of a live migration that the host's failure may have interrupted.
+// After an earlier failure, nova-compute has set such a migration to error at startup, but the guest may still run on
+// the destination. If the fencing time is not proven, the clock that produced it may be minutes ahead.
 func (f FencingTime) LiveMigrationsSince() time.Time {
 	if f.repeated || !f.proven {
 		return f.Earliest().at.Add(-earlierFencingWindow)

@@ -1,9 +1,8 @@
-// Package history says what Nova's records mean.
+// Package history interprets Nova's evacuation records.
 //
-// Read takes one look at Nova and the moment of a fencing. For each instance of the
-// fenced host, it returns an outcome of each evacuation. It also returns the host on
-// which the instance may have a guest that Nova does not know of. The package is pure: it
-// reads no clock and asks nobody. Package evacuate decides what to do about an outcome.
+// Read takes a snapshot of Nova and the time of a fencing. For each instance on the fenced host it returns the outcome
+// of each evacuation, and the host on which the instance may have a guest that Nova does not know about. The package is
+// pure: it reads no clock and does no I/O. Package evacuate decides what to do about an outcome.
 package history
 
 import (
@@ -15,174 +14,174 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Snapshot is one look at Nova, and what else is known. A look asks for services, evacuation records
-// and instances, in this order. If it asked for instances first, one could still be on the host
-// in their list, and its record already done. It would look as if it had to be sent again.
+// Snapshot is the input of Read: the result of one poll of Nova, plus what the caller knows about the hosts.
+//
+// A poll must list services, evacuation records and instances in this order. If it listed instances first, one could
+// still be on the host while its record is already done, and would appear to need another evacuation.
 type Snapshot struct {
 	// Host is Nova's name of the fenced host.
 	Host string
 	// Fenced is when the host was fenced.
 	Fenced FencingTime
-	// Began is when the look made its first request, and Now is the present, both by the controller's clock.
+	// Began is when the poll made its first request, and Now is the current time, both on the controller's clock.
 	Began, Now time.Time
 	// Clock converts the controller's time to Nova's clock.
 	Clock Clock
-	// SeenPoweredOn is true if there was any sign since the fencing that the host is on.
+	// SeenPoweredOn is true if there has been any sign since the fencing that the host is powered on.
 	SeenPoweredOn bool
-	// PoweredOn names the other hosts that were fenced, are on again, and have not been let in yet.
+	// PoweredOn holds the other fenced hosts that are powered on but have not returned to service yet.
 	PoweredOn map[string]bool
-	// MaybeRunning names the hosts that may have run on although they were fenced: the rebuilds on them go on.
+	// MaybeRunning holds the hosts that may have kept running despite their fencing, so that their rebuilds continue.
 	MaybeRunning map[string]bool
-	// Tier returns the tier of an instance; the lowest tier is evacuated first. nil: there is only one tier.
+	// Tier returns the tier of an instance; the lowest tier is evacuated first. If nil, there is only one tier.
 	Tier func(nova.Server) int
 
-	// Services are all nova-computes.
+	// Services are all nova-compute services.
 	Services []nova.Service
 	// Evacuations are the records from or to the host, from FencingTime.RecordsSince on.
 	Evacuations []nova.Migration
 	// Servers are the instances that Nova has on the host.
 	Servers []nova.Server
 
-	// Allocations has the hosts on which placement has set room aside, by instance. It
-	// has no entry for an instance that was not asked about; see Instance.Queries.
+	// Allocations holds, by instance, the hosts on which it has an allocation in placement. Only queried instances have
+	// an entry; see Instance.Queries.
 	Allocations map[string][]string
-	// AllRecords has the evacuation records of some instances,
-	// whatever their hosts, by instance; see Instance.Queries.
+	// AllRecords holds, by instance, all its evacuation records regardless of host. Only queried instances have an
+	// entry; see Instance.Queries.
 	AllRecords map[string][]nova.Migration
-	// LiveMigrations has the hosts to which instances were being live-migrated when their host died, by instance.
+	// LiveMigrations holds, by instance, the destination of a live migration that was running when the host died.
 	LiveMigrations map[string]string
-	// Events has what the events of some evacuations say, by the ids of their records.
+	// Events holds the events fetched for some evacuations, by record id.
 	Events map[int]nova.RebuildEvents
-	// EventsFetchedAt is when Nova was asked for those events, by this machine's clock.
+	// EventsFetchedAt holds when those events were requested, on this machine's clock.
 	EventsFetchedAt map[int]time.Time
 }
 
-// History is what one look at Nova means.
+// History is the evacuation state of one fenced host, as derived from a Snapshot.
 type History struct {
 	// Host is Nova's name of the fenced host, and Service its nova-compute.
 	Host    string
 	Service nova.Service
-	// Began is when the look began, by the controller's clock.
+	// Began is when the poll began, on the controller's clock.
 	Began time.Time
-	// Instances are those that Nova has on the host, by tier and then by id. This is the order
-	// of sending: a new owner must be able to compute it again from Nova's answers alone.
+	// Instances are those that Nova has on the host, sorted by tier and then by id. They are submitted in this order,
+	// which a new owner must be able to recompute from Nova's responses alone.
 	Instances []Instance
-	// LastArrival is when the last instance has left the host by an evacuation since the fencing; zero: none has.
+	// LastArrival is when an evacuation last moved an instance off the host since the fencing, or zero if none has.
 	LastArrival Time
-	// MovedCount counts the instances that have left the host by an evacuation since the
-	// fencing. It does not count deleted ones, because their records are gone.
+	// MovedCount is the number of instances that evacuations have moved off the host since the fencing. It excludes
+	// deleted instances, whose records are gone.
 	MovedCount int
-	// UnfinalizedCount counts the instances in Left whose evacuation is not marked done yet: the destination
-	// does that last (nova/compute/manager.py, rebuild_instance). If the host's nova-compute starts
-	// before, it completes the record, and the destination opens it again for good.
+	// UnfinalizedCount is the number of moved instances whose evacuation is not marked done yet, which the destination
+	// does last (nova/compute/manager.py, rebuild_instance). If the host's nova-compute starts before then, it
+	// completes the record, and the destination reopens it permanently.
 	UnfinalizedCount int
-	// MovedOnRetry are the ids of the instances whose last evacuation took them from the
-	// host, and was not their first since the fencing or not long before. An earlier one
-	// may have left a stopped instance in error, or active: then Nova has started it.
+	// MovedOnRetry holds the ids of the instances that moved off the host by an evacuation that was not their first
+	// since the fencing, or since shortly before it. An earlier attempt may have put a stopped instance in error or
+	// made it active, in which case Nova has started it.
 	MovedOnRetry []string
-	// EvacuationStarted is true if any evacuation was begun since the fencing.
+	// EvacuationStarted is true if any evacuation from the host has been started since the fencing.
 	EvacuationStarted bool
-	// HeartbeatAfterFencing is true if Nova has heard from the host's nova-compute
-	// after the fencing, and was not told that the host is down.
+	// HeartbeatAfterFencing is true if Nova received a heartbeat from the host after the fencing, and the host is not
+	// forced down.
 	HeartbeatAfterFencing bool
-	// Intact is true if the host can go on as it is: no instance needs a look,
-	// and no record of an evacuation from the host is short of completed.
+	// Intact is true if the host can resume service as it is: no instance needs inspection, and no evacuation from the
+	// host is accepted, pre-migrating or done without being completed.
 	Intact bool
 
 	onHost map[string]bool // the instances on the host, by id
 	reader *reader
 }
 
-// Instance is an instance on the host, and what has become of its evacuations.
+// Instance is an instance on the fenced host, with the outcomes of its evacuations.
 type Instance struct {
 	// Server is the instance as Nova shows it. Tier is the instance's tier.
 	Server nova.Server
 	Tier   int
 	// Evacuations are all evacuations of the instance that Nova shows, from the host and to it.
 	Evacuations []Evacuation
-	// Last is the newest evacuation from the host since the fencing; nil: there is none.
+	// Last is the newest evacuation from the host since the fencing, or nil.
 	Last *Evacuation
 	// InProgress is true if an evacuation of the instance may still succeed.
 	InProgress bool
-	// Dest is where Nova rebuilds the instance; empty: it is not known. Began
-	// is when that evacuation began. Both are empty if none is under way.
+	// Dest is the host on which Nova is rebuilding the instance, or empty if unknown. Began is when that evacuation
+	// began. Both are zero if no evacuation is in progress.
 	Dest  string
 	Began Time
-	// Failed is true if no evacuation is under way and the last one has failed. Its own record need not say
-	// so: if no host is valid, Nova marks the oldest accepted record, which may be another evacuation's.
+	// Failed is true if no evacuation is in progress and the last one failed. Its own record need not show that: if no
+	// host is valid, Nova marks the oldest accepted record, which may belong to another evacuation.
 	Failed bool
-	// FailedBefore is true if an evacuation from the host has failed not long before this
-	// fencing. Then the instance is in error for that, and not for a reason of its own.
+	// FailedBefore is true if an evacuation from the host failed shortly before this fencing. The instance is then in
+	// error because of that, not for a reason of its own.
 	FailedBefore bool
-	// ArrivedBeforeFencing is true if the instance came to the host by an evacuation not long before this fencing. Nova
-	// starts the guest of a stopped instance, and stops it after that. If the host died between the two, the
-	// instance looks as if it ran (nova/compute/manager.py, _do_rebuild_instance; seen on Nova 26.2).
+	// ArrivedBeforeFencing is true if the instance was evacuated to the host shortly before this fencing. Nova starts
+	// the guest of a stopped instance and then stops it. If the host died in between, the instance appears to have been
+	// running (nova/compute/manager.py, _do_rebuild_instance; seen on Nova 26.2).
 	ArrivedBeforeFencing bool
-	// ArrivedAfterFencing is true if the instance came to the host after the host was
-	// fenced. Then its guest runs there, however long the host is forced down.
+	// ArrivedAfterFencing is true if the instance was evacuated to the host after the host was fenced. Its guest then
+	// runs there even while the host is forced down.
 	ArrivedAfterFencing bool
-	// Guest is where the instance may have a guest, if no evacuation is under way.
+	// Guest is where the instance may have a guest. It is set only if no evacuation is in progress.
 	Guest Guest
-	// NeedsInspection is true if somebody has to look after the instance when the host is let in without an
-	// evacuation. The instance is in error or busy, or it may be off since the host lost its power.
+	// NeedsInspection is true if an operator must check the instance when the host returns to service without an
+	// evacuation: it is in error, has a task, or may have been off since the host lost power.
 	NeedsInspection bool
 
 	reader *reader
 }
 
-// Evacuation is one evacuation record, and what has become of
-// the evacuation. An evacuation with a higher ID began later.
+// Evacuation is one of Nova's evacuation records, with its outcome. An evacuation with a higher ID began later.
 //
-// Records cross: of two evacuations of an instance, the destination of the later one claims the record of the
+// Records can cross: given two evacuations of an instance, the destination of the later one claims the record of the
 // earlier one (nova/db/main/api.py, migration_get_by_instance_and_status takes the first that is accepted).
 type Evacuation struct {
 	nova.Migration
-	// Created and Updated are Nova's stamps of the record.
+	// Created and Updated are the record's timestamps.
 	Created, Updated Time
-	// Events is what the evacuation's events say, if they were asked for.
+	// Events summarizes the evacuation's events, if they were fetched.
 	Events RebuildEvents
 	// BeforeFencing is true if the evacuation began before the fencing.
 	BeforeFencing bool
-	// Outcome is what has become of the evacuation. At is its
-	// destination, by the record or by placement; empty: neither tells.
+	// Outcome is the state or result of the evacuation. Target is its destination according to the record or placement,
+	// or empty if neither names one.
 	Outcome Outcome
 	Target  string
 }
 
-// RebuildEvents is how far an evacuation has come by the events of its action (see nova.RebuildEvents).
+// RebuildEvents is the progress of an evacuation according to the events of its action (see nova.RebuildEvents).
 type RebuildEvents struct {
-	// Fetched is true if the events were asked for, and Asked is when.
+	// Fetched is true if the events were fetched, and FetchedAt is when.
 	Fetched   bool
 	FetchedAt Time
-	// Sent is when the conductor sent the evacuation to a destination, Started is when a destination
-	// began, and Ended is when that destination finished with success. Each is zero before.
+	// Sent is when the conductor dispatched the evacuation to a destination, Started is when a destination began, and
+	// Ended is when it finished successfully. Each is zero until then.
 	Sent, Started, Ended Time
-	// Host is the destination that began, if Nova tells it.
+	// Host is the destination that began the rebuild, if Nova reports it.
 	Host string
-	// Failed is true if the destination finished without success. Failure is why, if Nova tells it.
+	// Failed is true if the rebuild failed on the destination. Failure is the cause, if Nova reports it.
 	Failed  bool
 	Failure string
-	// Err is why the conductor gave the evacuation up, in Nova's words; empty: it did not.
+	// Err is Nova's error if the conductor abandoned the evacuation, and empty otherwise.
 	Err string
 }
 
 // Finished reports whether the destination has finished, with or without success.
 func (c RebuildEvents) Finished() bool { return !c.Ended.IsZero() || c.Failed }
 
-// unfinished reports whether a destination has begun, and has not said how it ended.
+// unfinished reports whether a destination has started the rebuild and reported no result.
 func (c RebuildEvents) unfinished() bool { return !c.Started.IsZero() && !c.Finished() }
 
-// Read says what a look at Nova means.
-func Read(look Snapshot) History {
-	r := newReader(look)
-	h := History{Host: look.Host, Service: r.services[look.Host], Began: look.Began, Intact: true,
+// Read interprets a snapshot and returns the evacuation state of its host.
+func Read(snapshot Snapshot) History {
+	r := newReader(snapshot)
+	h := History{Host: snapshot.Host, Service: r.services[snapshot.Host], Began: snapshot.Began, Intact: true,
 		onHost: map[string]bool{}, reader: r}
 	h.HeartbeatAfterFencing = !h.Service.ForcedDown && !h.Service.Partial && r.fenced.CertainlyBeforeBy(minRebootTime, Stamp(h.Service.Updated)) &&
 		(r.fenced.proven || h.Service.Up)
-	for _, server := range look.Servers {
+	for _, server := range snapshot.Servers {
 		i := r.instance(server)
-		if look.Tier != nil {
-			i.Tier = look.Tier(server)
+		if snapshot.Tier != nil {
+			i.Tier = snapshot.Tier(server)
 		}
 		h.Instances, h.Intact, h.onHost[server.ID] = append(h.Instances, i), h.Intact && !i.NeedsInspection, true
 	}
@@ -193,24 +192,24 @@ func Read(look Snapshot) History {
 	return h
 }
 
-// count sets what the evacuation records tell about the whole host.
+// count sets the host-wide fields that derive from the evacuation records.
 func (h *History) count(r *reader) {
-	left, closing := map[string]bool{}, map[string]bool{}
+	moved, unfinalized := map[string]bool{}, map[string]bool{}
 	for _, e := range r.evacuations {
 		id := e.Instance
 		h.Intact = h.Intact && !(e.Source == r.Host && e.destroysGuestOnStart())
 		h.EvacuationStarted = h.EvacuationStarted || r.sinceFencing(e)
 		if r.sinceFencing(e) && !h.onHost[id] && !e.unsuccessful() {
-			left[id] = true
+			moved[id] = true
 			if e.Status == nova.StatusPreMigrating && r.services[e.Dest].Up {
-				closing[id] = true
+				unfinalized[id] = true
 			}
 			if e.Updated.After(h.LastArrival) {
 				h.LastArrival = e.Updated
 			}
 		}
 	}
-	h.MovedCount, h.UnfinalizedCount = len(left), len(closing)
+	h.MovedCount, h.UnfinalizedCount = len(moved), len(unfinalized)
 	for _, id := range slices.Sorted(maps.Keys(r.byInstance)) {
 		if !h.onHost[id] && r.movedOnRetry(r.byInstance[id]) {
 			h.MovedOnRetry = append(h.MovedOnRetry, id)
@@ -233,13 +232,13 @@ func ServiceOf(services []nova.Service, host string) (nova.Service, bool) {
 	return services[at], true
 }
 
-// Usable reports whether the scheduler gives instances to a host.
+// Usable reports whether the scheduler can place instances on a service's host: it is up and enabled.
 func Usable(s nova.Service) bool { return s.Up && s.Enabled }
 
-// Destinations returns the other hosts to which the scheduler gives instances, as Nova lists them.
+// Destinations returns the usable hosts other than the fenced one, in Nova's order.
 func (h History) Destinations() []string { return Destinations(h.reader.Services, h.Host) }
 
-// Destinations returns the hosts to which the scheduler gives instances, except the host from.
+// Destinations returns the usable hosts among services, except from.
 func Destinations(services []nova.Service, from string) []string {
 	var hosts []string
 	for _, s := range services {
@@ -250,8 +249,7 @@ func Destinations(services []nova.Service, from string) []string {
 	return hosts
 }
 
-// Requests counts the evacuations of all instances from the host since the fencing, by their destinations. failed
-// counts those among them that came to nothing.
+// Requests counts, by destination, all evacuations from the host since the fencing, and those that failed.
 func (h History) Requests() (all, failed map[string]int) {
 	all, failed = map[string]int{}, map[string]int{}
 	for _, e := range h.reader.evacuations {
@@ -265,20 +263,20 @@ func (h History) Requests() (all, failed map[string]int) {
 	return all, failed
 }
 
-// HasInstance reports whether Nova has an instance on the host.
+// HasInstance reports whether Nova has the given instance on the host.
 func (h History) HasInstance(instance string) bool { return h.onHost[instance] }
 
-// HasRecordsOf reports whether Nova shows any evacuation record of an
-// instance, whatever its hosts. It shows none of a deleted instance.
+// HasRecordsOf reports whether Nova shows any evacuation record of an instance, regardless of host. It shows none for a
+// deleted instance.
 func (h History) HasRecordsOf(instance string) bool { return h.reader.byInstance[instance] != nil }
 
-// Age returns how long ago a moment was.
+// Age returns the time elapsed from t to the snapshot's Now.
 func (h History) Age(t Time) time.Duration { return h.reader.now.Sub(t) }
 
-// HasEvacuationAfter reports whether Nova shows an evacuation from the host that is later than the record with the id after.
+// HasEvacuationAfter reports whether an evacuation from the host since the fencing has a record id greater than after.
 func (i Instance) HasEvacuationAfter(after int) bool { return i.Last != nil && i.Last.ID > after }
 
-// NewestRecordID returns the highest id among the instance's evacuations; 0: it has none.
+// NewestRecordID returns the highest id among the instance's evacuation records, or 0 if it has none.
 func (i Instance) NewestRecordID() int {
 	newest := 0
 	for _, e := range i.Evacuations {
@@ -287,8 +285,8 @@ func (i Instance) NewestRecordID() int {
 	return newest
 }
 
-// Failures counts the evacuations from the host since the fencing that Nova
-// has as failed. It does not count a request that named an unfit host.
+// Failures counts the failed evacuations from the host since the fencing. It excludes requests whose named destination
+// the scheduler rejected.
 func (i Instance) Failures() int {
 	n := 0
 	for _, e := range i.Evacuations {
@@ -299,16 +297,16 @@ func (i Instance) Failures() int {
 	return n
 }
 
-// NoValidHost reports whether the instance's last evacuation ended without a destination. If an earlier
-// record was left accepted, Nova's conductor notes the end there, and the last record stays accepted
-// (nova/db/main/api.py, migration_get_by_instance_and_status). Then the instance's error tells it.
+// NoValidHost reports whether the instance's last evacuation ended without a destination. If an earlier record is still
+// accepted, the conductor records the failure there and the last record remains accepted (nova/db/main/api.py,
+// migration_get_by_instance_and_status). Then only the instance's error state shows it.
 func (i Instance) NoValidHost() bool {
 	return i.Last != nil && i.Last.Dest == "" &&
 		(i.Last.Status == nova.StatusError || i.Last.Status == nova.StatusAccepted && inError(i.Server))
 }
 
-// NoValidHostCount counts the evacuations from the host for which the scheduler has
-// found no host since a moment, by the controller's clock; zero: since the fencing.
+// NoValidHostCount counts the evacuations from the host since t for which the scheduler found no host. t is on the
+// controller's clock; zero means since the fencing.
 func (i Instance) NoValidHostCount(t time.Time) int {
 	n := 0
 	for _, e := range i.Evacuations {
@@ -319,8 +317,8 @@ func (i Instance) NoValidHostCount(t time.Time) int {
 	return n
 }
 
-// FailedOn returns the destination of each rebuild that has failed since a moment, as in NoValidHostCount. It returns none
-// unless the last evacuation is among them, and it leaves out those that an outage of the cloud has failed.
+// FailedOn returns the destination of each rebuild that has failed since t (as in NoValidHostCount), excluding failures
+// caused by a cloud outage. It returns nil unless the last evacuation is such a failure.
 func (i Instance) FailedOn(t time.Time) (hosts []string) {
 	if i.Last == nil || i.Last.Status != nova.StatusFailed || isOutage(i.Server.Fault) {
 		return nil
@@ -333,7 +331,7 @@ func (i Instance) FailedOn(t time.Time) (hosts []string) {
 	return hosts
 }
 
-// Requests counts the evacuations from the host since a moment, as in NoValidHostCount, by their destinations.
+// Requests counts, by destination, the evacuations from the host since t (as in NoValidHostCount).
 func (i Instance) Requests(t time.Time) map[string]int {
 	to := map[string]int{}
 	for _, e := range i.Evacuations {
@@ -344,14 +342,14 @@ func (i Instance) Requests(t time.Time) map[string]int {
 	return to
 }
 
-// MayBeStoppedByCrash reports whether the instance is stopped, and only its actions tell whether Nova's power sync has
-// done that after an earlier start of the host (see Power).
+// MayBeStoppedByCrash reports whether the instance is stopped, possibly by Nova's power sync after an earlier boot of
+// the host. Only its actions can settle that (see Power).
 func (i Instance) MayBeStoppedByCrash() bool {
 	return i.Server.VMState == "stopped" && i.reader.fenced.FirstPossiblyBefore(Stamp(i.Server.Updated))
 }
 
-// DestinationRejected reports whether the last evacuation's request named a host, and the scheduler
-// found that the host will not do (nova/conductor/manager.py, rebuild_instance).
+// DestinationRejected reports whether the last evacuation named a destination that the scheduler rejected
+// (nova/conductor/manager.py, rebuild_instance).
 func (i Instance) DestinationRejected() bool { return i.Last != nil && i.Last.destinationRejected() }
 
 func (e Evacuation) destinationRejected() bool { return e.Dest != "" && e.Status == nova.StatusError }
@@ -367,11 +365,10 @@ func (i Instance) FailedHosts() map[string]bool {
 	return tried
 }
 
-// DiskLost reports whether the instance has lost its disk on the host, or loses it at the next
-// start of the host's nova-compute. Each start destroys the guests and disks of all evacuations
-// that Nova does not have as failed, whatever has become of them (nova/compute/manager.py,
-// _destroy_evacuated_instances). An instance that a destination took before the fencing may
-// have come back since, with a disk, unless that start was after the fencing.
+// DiskLost reports whether the instance has lost its disk on the host, or will when the host's nova-compute next
+// starts. Each start destroys the guests and disks of all evacuations that Nova does not have as failed, whatever their
+// outcome (nova/compute/manager.py, _destroy_evacuated_instances). An instance that a destination took before the
+// fencing may have moved back since, with a disk, unless that start came after the fencing.
 func (i Instance) DiskLost() bool {
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		since := !e.BeforeFencing || e.Dest == "" || i.reader.fenced.proven && i.reader.fenced.CertainlyBefore(e.Updated)

@@ -1,53 +1,53 @@
 package history
 
-// Outcome is what has become of one evacuation, as far as Nova's answers tell.
+// Outcome is the state or result of one evacuation, as far as Nova's API reveals it.
 type Outcome int
 
 // The outcomes of an evacuation of an instance that Nova still has on the host.
 const (
-	// Unknown: Nova tells nothing of it, or shows a status that it does not give to evacuations.
+	// Unknown: Nova reports nothing about it, or a status that evacuations do not have.
 	Unknown Outcome = iota
 
-	// WithConductor: no destination is known yet.
+	// WithConductor: the conductor has the request, and no destination is known yet.
 	WithConductor
-	// Queued: it was sent to its destination, or its request named the destination, which has not taken it yet.
+	// Queued: it was dispatched to a destination, or its request named one, and that host has not started it yet.
 	Queued
-	// QueuedOnDownHost: it is Queued, and the destination is forced down. It is left to the destination
-	// for a while, because a host that is powered on takes the messages that waited for it.
+	// QueuedOnDownHost: it is Queued, and the destination is forced down. It counts as in progress for a while, because
+	// a host that is powered on consumes its queued messages.
 	QueuedOnDownHost
-	// Rebuilding: its destination rebuilds the instance.
+	// Rebuilding: the destination is rebuilding the instance.
 	Rebuilding
-	// StartedAfterFencing: its destination has taken it after that destination's own fencing. So
-	// the destination is on again and rebuilds the instance, although it is forced down.
+	// StartedAfterFencing: the destination started it after being fenced itself. So the destination is powered on and
+	// rebuilding the instance, although it is forced down.
 	StartedAfterFencing
 	// Arriving: the rebuild is done, and Nova has still to change the instance's host, or has
 	// changed it since the instances were listed.
 	Arriving
 
-	// Failed: its record says that it failed.
+	// Failed: its record has the status error or failed.
 	Failed
-	// InError: its instance is in error and has no task. The rebuild has
-	// failed, or an operator has said, by os-resetState, that it is stuck.
+	// InError: the instance is in error and has no task. The rebuild failed, or an operator declared it stuck with
+	// os-resetState.
 	InError
-	// Abandoned: the conductor has given it up because the scheduler
-	// did not answer. Only an event says so (seen on Nova 26.2).
+	// Abandoned: the conductor gave up because the scheduler did not respond. Only an event shows this (seen on Nova
+	// 26.2).
 	Abandoned
-	// MessageLost: its destination has lost the message.
+	// MessageLost: the destination lost the RPC message.
 	MessageLost
-	// DestinationDead: every destination that it can have is forced down. Nova
-	// never ends it (seen on Nova 26.2: the record stays pre-migrating for ever).
+	// DestinationDead: every possible destination is forced down. Nova never ends such an evacuation (seen on Nova
+	// 26.2: the record remains pre-migrating forever).
 	DestinationDead
 	// Stale: its record is accepted, but its destination has
 	// finished with it, and its instance has no task any more.
 	Stale
-	// Obsolete: it began before the fencing, and is not under way. Some records stay accepted
-	// or pre-migrating for ever (seen on Nova 26.2). It may have left a guest all the same.
+	// Obsolete: it began before the fencing and is not in progress. Some records remain accepted or pre-migrating
+	// forever (seen on Nova 26.2). It may still have left a guest behind.
 	Obsolete
 
 	// Arrived: it brought the instance to the host before the host was fenced.
 	Arrived
-	// ArrivedAfterFencing: it brought the instance to the host after the host
-	// was fenced. The host is on again, and the guest runs there.
+	// ArrivedAfterFencing: it brought the instance to the host after the host was fenced. The host is powered on, and
+	// the guest runs there.
 	ArrivedAfterFencing
 	// BetweenOtherHosts: it was an evacuation between other hosts.
 	BetweenOtherHosts

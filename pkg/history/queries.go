@@ -6,49 +6,48 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Intent is what is about to be done with an instance. It decides
-// what has to be asked about the instance's evacuations.
+// Intent is what the caller is about to do with an instance. It determines which Queries are needed.
 type Intent int
 
 const (
-	// Ignore: nothing is to be done with it at this look.
+	// Ignore: nothing is done with the instance in this poll.
 	Ignore Intent = iota
-	// Follow: an evacuation of it is under way, and it may have ended without a word.
+	// Follow: an evacuation is in progress, and may have ended without its record showing it.
 	Follow
-	// Submit: it is among those that may be sent now.
+	// Submit: the instance is a candidate for an evacuation request now.
 	Submit
 )
 
-// Queries are what has to be asked about an instance before anything is decided.
+// Queries lists the additional data that must be fetched about an instance before a decision.
 type Queries struct {
-	// Events are the evacuations whose events have to be asked for (Look.Events).
+	// Events are the evacuations whose events are needed (Snapshot.Events).
 	Events []nova.Migration
-	// AllRecords is true if all evacuation records of the instance have to be asked for,
-	// whatever their hosts (Look.AllRecords).
+	// AllRecords is true if all evacuation records of the instance are needed, regardless of host
+	// (Snapshot.AllRecords).
 	AllRecords bool
-	// Allocations is true if placement has to be asked where it has set room aside for the instance (Look.Allocations).
+	// Allocations is true if the instance's allocations in placement are needed (Snapshot.Allocations).
 	Allocations bool
 }
 
-// IsZero reports whether nothing more has to be asked.
+// IsZero reports whether no query is needed.
 func (q Queries) IsZero() bool { return len(q.Events) == 0 && !q.AllRecords && !q.Allocations }
 
-// Queries returns what has to be asked about the instance.
-func (i Instance) Queries(turn Intent) Queries {
+// Queries returns the queries needed before acting on the instance with the given intent.
+func (i Instance) Queries(intent Intent) Queries {
 	var q Queries
 	for _, e := range i.Evacuations {
-		if i.needsEvents(e, turn) {
+		if i.needsEvents(e, intent) {
 			q.Events = append(q.Events, e.Migration)
 		}
 	}
-	// The destination may have claimed a record that was left over on another host.
-	q.AllRecords = turn == Submit && (inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken())
-	q.Allocations = turn == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead)
+	// The destination may have claimed a stale record of another host.
+	q.AllRecords = intent == Submit && (inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken())
+	q.Allocations = intent == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead)
 	return q
 }
 
-// needsEvents reports whether the events of an evacuation have to be asked for.
-func (i Instance) needsEvents(e Evacuation, turn Intent) bool {
+// needsEvents reports whether the events of an evacuation must be fetched.
+func (i Instance) needsEvents(e Evacuation, intent Intent) bool {
 	completed := e.Status == nova.StatusCompleted
 	switch {
 	case completed && i.arrivalTimeUnknown(e):
@@ -56,19 +55,19 @@ func (i Instance) needsEvents(e Evacuation, turn Intent) bool {
 	case e.Source != i.reader.Host:
 		return false
 	case i.mayHaveFailed(e):
-		return true // whatever the turn: any answer may make the instance the next one to be sent
-	case turn == Submit:
+		return true // whatever the intent: any result may make the instance the next to be submitted
+	case intent == Submit:
 		return completed && (i.Server.VMState == vmError || i.startedJustBeforeFencing(e))
-	case turn == Follow && inError(i.Server):
+	case intent == Follow && inError(i.Server):
 		return e.Open()
-	case turn == Follow:
+	case intent == Follow:
 		return completed || e.Status == nova.StatusAccepted && i.reader.age(e) > schedulerTimeout
 	}
 	return false
 }
 
-// mayHaveFailed reports whether the events of an evacuation may tell why a rebuild of the instance has failed.
-// Records cross, so that is true of each evacuation that was requested before a record was marked as failed.
+// mayHaveFailed reports whether the events of e may explain a failed rebuild of the instance. Records cross, so that
+// holds for every evacuation that was requested before a record was marked as failed.
 func (i Instance) mayHaveFailed(e Evacuation) bool {
 	return slices.ContainsFunc(i.Evacuations, func(failed Evacuation) bool {
 		return failed.Source == i.reader.Host && failed.Status == nova.StatusFailed && failed.Dest != "" &&
@@ -76,13 +75,13 @@ func (i Instance) mayHaveFailed(e Evacuation) bool {
 	})
 }
 
-// arrivalTimeUnknown reports whether a completed record does not tell when the evacuation brought the instance to the host.
+// arrivalTimeUnknown reports whether a completed record does not show when the instance arrived on the host.
 func (i Instance) arrivalTimeUnknown(e Evacuation) bool {
 	return e.Dest == i.reader.Host && i.reader.fenced.CertainlyBefore(e.Updated)
 }
 
-// lacksDestination reports whether an evacuation from the host has a record that names no destination,
-// and that none has taken. Another record may name the destination, because records cross.
+// lacksDestination reports whether an evacuation from the host has an unclaimed record that names no destination.
+// Another record may name it, because records cross.
 func (i Instance) lacksDestination() bool {
 	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		return e.Source == i.reader.Host && e.unclaimed() && e.Dest == ""

@@ -9,31 +9,31 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// reader is a look at Nova, with every time by Nova's clock.
+// reader is an indexed Snapshot, with all times converted to Nova's clock.
 type reader struct {
 	Snapshot
 	began, now  Time
 	fenced      FencingTime
 	services    map[string]nova.Service
 	evacuations []Evacuation
-	byInstance  map[string][]Evacuation // by instance
-	anyDead     bool                    // another host is dead, so it matters where an instance is headed
+	byInstance  map[string][]Evacuation
+	anyDead     bool // another host is dead, so destinations matter
 }
 
-// newReader converts a look's times to Nova's clock. Nothing behind it sees a controller's time.
-func newReader(look Snapshot) *reader {
-	r := &reader{Snapshot: look, began: look.Clock.Time(look.Began), now: look.Clock.Time(look.Now), fenced: look.Fenced,
+// newReader indexes a snapshot and converts its times to Nova's clock, so that later code sees no controller time.
+func newReader(snapshot Snapshot) *reader {
+	r := &reader{Snapshot: snapshot, began: snapshot.Clock.Time(snapshot.Began), now: snapshot.Clock.Time(snapshot.Now), fenced: snapshot.Fenced,
 		services: map[string]nova.Service{}, byInstance: map[string][]Evacuation{}}
-	for _, s := range look.Services {
+	for _, s := range snapshot.Services {
 		r.services[s.Host] = s
-		r.anyDead = r.anyDead || s.Host != look.Host && s.ForcedDown
+		r.anyDead = r.anyDead || s.Host != snapshot.Host && s.ForcedDown
 	}
-	for _, m := range look.records() {
+	for _, m := range snapshot.records() {
 		e := Evacuation{Migration: m, Created: Stamp(m.Created), Updated: Stamp(m.Updated)}
 		e.BeforeFencing = e.Created.Before(r.fenced.Earliest())
-		if c, traced := look.Events[m.ID]; traced {
-			e.Events = RebuildEvents{Fetched: true, FetchedAt: look.Clock.Time(look.EventsFetchedAt[m.ID]), Sent: Stamp(c.Sent), Started: Stamp(c.Started), Ended: Stamp(c.Ended),
-				Host: c.Host, Failed: c.Failed, Failure: c.Failure, Err: c.Err}
+		if events, fetched := snapshot.Events[m.ID]; fetched {
+			e.Events = RebuildEvents{Fetched: true, FetchedAt: snapshot.Clock.Time(snapshot.EventsFetchedAt[m.ID]), Sent: Stamp(events.Sent), Started: Stamp(events.Started), Ended: Stamp(events.Ended),
+				Host: events.Host, Failed: events.Failed, Failure: events.Failure, Err: events.Err}
 		}
 		r.evacuations = append(r.evacuations, e)
 		r.byInstance[m.Instance] = append(r.byInstance[m.Instance], e)
@@ -41,13 +41,13 @@ func newReader(look Snapshot) *reader {
 	return r
 }
 
-// records returns all evacuation records of a look, each once.
-func (l Snapshot) records() []nova.Migration {
-	all, known := l.Evacuations, map[int]bool{}
+// records returns all evacuation records of the snapshot, without duplicates.
+func (s Snapshot) records() []nova.Migration {
+	all, known := s.Evacuations, map[int]bool{}
 	for _, m := range all {
 		known[m.ID] = true
 	}
-	for _, more := range l.AllRecords {
+	for _, more := range s.AllRecords {
 		for _, m := range more {
 			if !known[m.ID] {
 				known[m.ID], all = true, append(slices.Clip(all), m)
@@ -57,7 +57,7 @@ func (l Snapshot) records() []nova.Migration {
 	return all
 }
 
-// instance says what has become of an instance on the host.
+// instance derives the evacuation state of one instance on the host.
 func (r *reader) instance(server nova.Server) Instance {
 	i := Instance{Server: server, Evacuations: r.byInstance[server.ID], NeedsInspection: r.needsInspection(server), reader: r}
 	i.Last = r.last(i.Evacuations)
@@ -76,8 +76,8 @@ func (r *reader) instance(server nova.Server) Instance {
 		e.Outcome = r.outcome(*e, i)
 	}
 	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, r.arrivedAfterFencing)
-	underWay := func(e Evacuation) bool { return r.mayBeCurrent(e, i) && e.Outcome.InProgress() }
-	i.InProgress = slices.ContainsFunc(i.Evacuations, underWay)
+	inProgress := func(e Evacuation) bool { return r.mayBeCurrent(e, i) && e.Outcome.InProgress() }
+	i.InProgress = slices.ContainsFunc(i.Evacuations, inProgress)
 	switch {
 	case i.InProgress:
 		i.Dest, i.Began = r.destination(i)
@@ -88,14 +88,14 @@ func (r *reader) instance(server nova.Server) Instance {
 		i.Guest = r.guest(i)
 	}
 	for n := range i.Evacuations {
-		if e := &i.Evacuations[n]; e.Source == r.Host && e.BeforeFencing && !underWay(*e) {
+		if e := &i.Evacuations[n]; e.Source == r.Host && e.BeforeFencing && !inProgress(*e) {
 			e.Outcome = Obsolete
 		}
 	}
 	return i
 }
 
-// last returns the newest evacuation from the host since the fencing; nil: there is none.
+// last returns the newest evacuation from the host since the fencing, or nil.
 func (r *reader) last(evacuations []Evacuation) *Evacuation {
 	var last *Evacuation
 	for n := range evacuations {
@@ -123,7 +123,8 @@ func (r *reader) movedOnRetry(evacuations []Evacuation) bool {
 // sinceFencing reports whether an evacuation was begun from the host since the fencing.
 func (r *reader) sinceFencing(e Evacuation) bool { return e.Source == r.Host && !e.BeforeFencing }
 
-// startedSince is own for evacuations that were begun after a moment of the controller's clock; zero: after the fencing.
+// startedSince reports whether an evacuation from the host began after both the fencing and t. t is on the controller's
+// clock, and may be zero.
 func (r *reader) startedSince(e Evacuation, t time.Time) bool {
 	return r.sinceFencing(e) && (t.IsZero() || !e.Created.Before(r.Clock.Time(t).Add(-clockMargin)))
 }
@@ -133,17 +134,17 @@ func (r *reader) needsInspection(server nova.Server) bool {
 	return server.Partial || server.TaskState != "" || server.VMState == vmError || r.mayBeOff(server)
 }
 
-// mayBeOff reports whether an instance may be off since the host lost its power. If the instance has changed
-// after the fencing, somebody has had it in hand since. That Nova has it as active proves nothing before its first
-// power sync. One that this has stopped needs no operator: it is started when the host returns.
+// mayBeOff reports whether an instance may have been off since the host lost power. If it changed after the fencing,
+// somebody has handled it since. The state active proves nothing before Nova's first power sync. An instance that the
+// sync has stopped needs no operator: it is started when the host returns to service.
 func (r *reader) mayBeOff(server nova.Server) bool {
 	return server.VMState != "stopped" && !(r.fenced.proven && r.fenced.CertainlyBefore(Stamp(server.Updated)))
 }
 
-// mayBeCurrent reports whether an evacuation can be the one that is under way for an instance. An
-// evacuation from before the fencing was begun by hand, or for an earlier fencing. It can still be
-// under way if no other has begun since, and the instance shows that it is being rebuilt. A user's
-// own rebuild that died with the host shows the same; but nobody works on that, and it has no record.
+// mayBeCurrent reports whether e can be the instance's evacuation in progress. One from before the fencing was started
+// manually or for an earlier fencing. It can still be in progress if no other has begun since and the instance appears
+// to be rebuilding. A user's own rebuild that died with the host appears the same, but nothing works on it and it has
+// no record.
 func (r *reader) mayBeCurrent(e Evacuation, i Instance) bool {
 	switch {
 	case e.Source != r.Host:
@@ -151,59 +152,59 @@ func (r *reader) mayBeCurrent(e Evacuation, i Instance) bool {
 	case r.sinceFencing(e):
 		return true
 	}
-	// Nova changes the instance's host before it marks the record done, and the instance may
-	// have come back since. So a record from before the fencing that is done tells nothing.
+	// Nova changes the instance's host before it marks the record done, and the instance may have moved back since. So
+	// a done record from before the fencing proves nothing.
 	return i.Last == nil && e.Status != nova.StatusDone && (i.mayBeRebuilt() || r.mayStillStart(e) || r.justClaimed(e))
 }
 
-// mayStillStart reports whether a destination may still take an evacuation although the instance shows no task.
-// The failure of a live migration has cleared the task, and the conductor may have been frozen all the time.
+// mayStillStart reports whether a destination may still start an evacuation although the instance has no task. A failed
+// live migration has cleared the task, and the conductor may have been frozen the whole time.
 func (r *reader) mayStillStart(e Evacuation) bool {
 	open := e.Dest == "" || e.Status == nova.StatusAccepted // a completed record that names a host may have been claimed
 	return open && !e.begun() && e.Events.Err == "" && r.age(e) < conductorTimeout
 }
 
-// justClaimed reports whether a destination has claimed an evacuation so recently that it may not have looked at the
-// instance's task yet. Whatever the task is now, a second request would restore it, and both rebuilds would go on.
+// justClaimed reports whether a destination claimed an evacuation so recently that it may not have checked the
+// instance's task yet. Whatever the task is now, a second request would restore it, and both rebuilds would proceed.
 func (r *reader) justClaimed(e Evacuation) bool {
 	return e.Status == nova.StatusPreMigrating && r.now.Sub(e.Updated) < hostUpdateTimeout
 }
 
-// overtakes reports whether an evacuation between two other hosts can be the one that is under way for an instance.
-// Somebody requested it a moment before the instance came here, when Nova still had the instance on its last host.
+// overtakes reports whether an evacuation between two other hosts can be the instance's evacuation in progress. That
+// happens if it was requested just before the instance arrived here, while Nova still had it on its previous host.
 func (r *reader) overtakes(e Evacuation, i Instance) bool {
 	justDone := e.Status == nova.StatusDone && r.now.Sub(e.Updated) < hostUpdateTimeout
 	return i.mayBeOvertaken() && e.Dest != r.Host && r.fenced.recent(e) && (e.Open() || justDone) &&
 		slices.ContainsFunc(i.Evacuations,
-			func(came Evacuation) bool { return came.Dest == r.Host && came.Source == e.Source })
+			func(arrival Evacuation) bool { return arrival.Dest == r.Host && arrival.Source == e.Source })
 }
 
-// mayBeOvertaken reports whether an instance that came to the host by an
-// evacuation may be under another evacuation, from the host that it came from.
+// mayBeOvertaken reports whether an instance that was evacuated to this host may be undergoing a second evacuation from
+// its previous host.
 func (i Instance) mayBeOvertaken() bool {
 	return i.ArrivedBeforeFencing && i.Last == nil && i.mayBeRebuilt() && !inError(i.Server)
 }
 
-// mayBeRebuilt reports whether an instance looks as if it is being evacuated. A moment
-// before the end of its evacuation, it has no task any more and still its old host. If
-// it was stopped, Nova then stops it again, and its user may ask for anything.
+// mayBeRebuilt reports whether an instance appears to be undergoing an evacuation. Just before the evacuation ends, the
+// instance has no task but still has its old host. If it was stopped, Nova then stops it again, and its user may
+// request anything.
 func (i Instance) mayBeRebuilt() bool {
 	return strings.HasPrefix(i.Server.TaskState, "rebuild") || i.reader.now.Sub(Stamp(i.Server.Updated)) < hostUpdateTimeout
 }
 
-// unlisted reports whether an instance may be under an evacuation that another process began between the
-// lists of records and of instances. Only the instance's task shows it, whatever earlier evacuations are
-// listed. A user's own rebuild that died with the host shows the same, but never gets a record.
+// unlisted reports whether another process may have started an evacuation of the instance between the listing of the
+// records and that of the instances. Only the instance's task shows this, whatever earlier evacuations are listed. A
+// user's own rebuild that died with the host appears the same, but never gets a record.
 func (r *reader) unlisted(i Instance) bool {
 	set := Stamp(i.Server.Updated)
 	known := slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool { return r.mayBeCurrent(e, i) && r.setBeforeEnd(set, e) })
 	return !known && strings.HasPrefix(i.Server.TaskState, "rebuild") && r.began.Sub(set) < unlistedTaskMaxAge
 }
 
-// setBeforeEnd reports whether a task was set before a listed evacuation ended, so that it
-// is not a later evacuation's. Stamps are whole seconds, so a task of the same second may
-// be. A rebuild that fails clears its task. If its destination is dead, the task stays; then
-// the stamp of the destination's service counts, which is older than the list of records.
+// setBeforeEnd reports whether a task was set before the listed evacuation e ended, and so does not belong to a later
+// one. Timestamps are whole seconds, so a task of the same second may. A failed rebuild clears its task. If the
+// destination is dead the task remains; then the timestamp of the destination's service is used, which is older than
+// the list of records.
 func (r *reader) setBeforeEnd(set Time, e Evacuation) bool {
 	switch {
 	case e.unsuccessful():
@@ -235,8 +236,8 @@ func (r *reader) destination(i Instance) (dest string, began Time) {
 	return dest, began
 }
 
-// outcome says what has become of one evacuation of an instance on the host.
-func (r *reader) outcome(e Evacuation, of Instance) Outcome {
+// outcome classifies one evacuation of an instance on the host.
+func (r *reader) outcome(e Evacuation, i Instance) Outcome {
 	switch {
 	case e.unsuccessful():
 		return Failed
@@ -244,12 +245,11 @@ func (r *reader) outcome(e Evacuation, of Instance) Outcome {
 		return ArrivedAfterFencing
 	case e.Source != r.Host && e.Dest == r.Host:
 		return Arrived
-	case e.Source != r.Host && !r.overtakes(e, of):
+	case e.Source != r.Host && !r.overtakes(e, i):
 		return BetweenOtherHosts
 	case e.Status == nova.StatusDone:
-		// Nova changes the instance's host before the record, and the look lists
-		// the records first. An instance cannot have come back to a host that is
-		// down, but the look may have missed that the instance's host has changed.
+		// Nova changes the instance's host before the record, and a poll lists the records first. An instance cannot
+		// have moved back to a host that is down, but the poll may have missed the change of host.
 		return Arriving
 	case !e.Open():
 		return Unknown
@@ -257,22 +257,21 @@ func (r *reader) outcome(e Evacuation, of Instance) Outcome {
 		return Abandoned
 	case r.messageLost(e):
 		return MessageLost
-	case r.endedInError(e, of.Server):
+	case r.endedInError(e, i.Server):
 		return InError
 	case e.Dest != "":
-		return r.outcomeWithDestination(e, of.Server)
+		return r.outcomeWithDestination(e, i.Server)
 	}
-	return r.outcomeWithoutDestination(e, of.Server)
+	return r.outcomeWithoutDestination(e, i.Server)
 }
 
-// messageLost reports whether the message of an evacuation was lost with a nova-compute that
-// was stopping when the message came. Nova says nothing of that (seen on Nova 26.2).
+// messageLost reports whether an evacuation's RPC message was lost because it reached a nova-compute that was stopping.
+// Nova does not report that (seen on Nova 26.2).
 //
-// A nova-compute takes messages in the order in which they came. Once it has begun a later one,
-// it does not take this one any more. The message gets redeliveryTimeout all the same, because a broker
-// may deliver it again if it was not acknowledged. A nova-compute that was stopping for minutes
-// (since Nova 33) takes all messages at its next start, and claims one instance after the
-// other. So the events of this evacuation have to be younger than the claim of the later one.
+// A nova-compute consumes messages in order, so once it has started a later one it will not start this one. The message
+// still gets redeliveryTimeout, because a broker may redeliver it if it was not acknowledged. A nova-compute that was
+// stopping for minutes (since Nova 33) consumes all messages at its next start and claims the instances one by one. So
+// this evacuation's events must have been fetched after the later one was claimed.
 func (r *reader) messageLost(e Evacuation) bool {
 	sent := e.Events.Sent
 	return !e.begun() && !sent.IsZero() && r.now.Sub(sent) >= redeliveryTimeout && r.services[e.Target].Up &&
@@ -281,23 +280,22 @@ func (r *reader) messageLost(e Evacuation) bool {
 		})
 }
 
-// startedBetween reports whether an evacuation was sent to host after sent, and was taken there before asked.
-func startedBetween(e Evacuation, host string, sent, asked Time) bool {
-	taken := e.Status == nova.StatusPreMigrating || e.Status == nova.StatusDone
-	return e.Dest == host && taken && e.Created.After(sent.Add(clockMargin)) && asked.Sub(e.Updated) > clockMargin
+// startedBetween reports whether e was created after sent, and was started on host before fetched.
+func startedBetween(e Evacuation, host string, sent, fetched Time) bool {
+	started := e.Status == nova.StatusPreMigrating || e.Status == nova.StatusDone
+	return e.Dest == host && started && e.Created.After(sent.Add(clockMargin)) && fetched.Sub(e.Updated) > clockMargin
 }
 
-// endedInError reports whether the instance itself shows that its evacuation is over.
-// When a rebuild has failed, Nova clears the task and sets the instance to error. An
-// operator does the same, with os-resetState, to say that a rebuild is stuck.
+// endedInError reports whether the instance itself shows that its evacuation is over. When a rebuild fails, Nova clears
+// the task and sets the instance to error. An operator does the same with os-resetState to declare a rebuild stuck.
 func (r *reader) endedInError(e Evacuation, i nova.Server) bool {
 	return inError(i) && (e.Events.Failed || r.age(e) > schedulerTimeout && !r.taskClearedByOther(e, i))
 }
 
-// taskClearedByOther reports whether the end of an instance's task says nothing of an evacuation that no
-// destination has taken yet. Then the failure of another evacuation or of a live migration
-// has cleared the task, which was still under way when this evacuation was accepted. Only an
-// operator can know that the request came to nothing, and is told so after RebuildOverdue.
+// taskClearedByOther reports whether the instance's cleared task says nothing about e, which no destination has
+// started. The task was then cleared by the failure of another evacuation or a live migration that was still in
+// progress when e was accepted. Only an operator can know that the request had no effect, and is notified after
+// RebuildOverdue.
 func (r *reader) taskClearedByOther(e Evacuation, i nova.Server) bool {
 	if e.begun() {
 		return false
@@ -309,7 +307,7 @@ func (r *reader) taskClearedByOther(e Evacuation, i nova.Server) bool {
 }
 
 // outcomeWithDestination returns the outcome of an open evacuation whose record names a destination. If the record is
-// accepted, the request named the destination, and the scheduler has still to look whether it lives.
+// accepted, the request named the destination, and the scheduler has yet to check that it is alive.
 func (r *reader) outcomeWithDestination(e Evacuation, i nova.Server) Outcome {
 	switch dead := r.dead(e.Dest); {
 	case dead && !e.begun() && r.queued(e):
@@ -333,8 +331,8 @@ func (r *reader) outcomeWithoutDestination(e Evacuation, i nova.Server) Outcome 
 		return DestinationDead
 	case e.Status == nova.StatusAccepted && i.TaskState == "" &&
 		r.now.Sub(Stamp(i.Updated)) > hostUpdateTimeout && e.Events.Finished():
-		// A missing task alone says nothing: a live migration that the conductor
-		// gives up clears the task, too (nova/conductor/manager.py, _live_migrate).
+		// A missing task alone proves nothing: a live migration that the conductor abandons clears the task, too
+		// (nova/conductor/manager.py, _live_migrate).
 		return Stale
 	case e.begun():
 		return Rebuilding
@@ -344,8 +342,8 @@ func (r *reader) outcomeWithoutDestination(e Evacuation, i nova.Server) Outcome 
 	return WithConductor
 }
 
-// queued reports whether an evacuation that no destination has taken may still succeed although its
-// destination is dead: the conductor has it, or it waits for the destination and is left there for a while.
+// queued reports whether an evacuation that no destination has started may still succeed although its destination is
+// dead: the conductor still has it, or its message is queued and has not timed out.
 func (r *reader) queued(e Evacuation) bool {
 	switch {
 	case !e.Events.Fetched:
@@ -355,7 +353,7 @@ func (r *reader) queued(e Evacuation) bool {
 	}
 	limit := redeliveryTimeout
 	for _, host := range append(slices.Clone(r.Allocations[e.Instance]), e.Dest) {
-		// If the host is in another cluster, only its heartbeats tell whether it is on.
+		// For a host of another cluster, only its heartbeats show whether it is powered on.
 		if r.PoweredOn[host] || host != r.Host && r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host) {
 			limit = bootTimeout
 		}
@@ -363,41 +361,40 @@ func (r *reader) queued(e Evacuation) bool {
 	return r.now.Sub(e.Events.Sent) < limit
 }
 
-// startedAfterFencing reports whether a destination that is forced down has taken an
-// evacuation after its own fencing. It was powered on again, and its nova-compute
-// has found the message that waited for it and works on it (seen on Nova 26.2).
+// startedAfterFencing reports whether a forced-down destination started an evacuation after its own fencing. It was
+// powered on, and its nova-compute found the queued message and is processing it (seen on Nova 26.2).
 func (r *reader) startedAfterFencing(e Evacuation) bool {
 	fenced, known := r.Clock.fencedBy(r.services[e.Dest].DisabledReason)
 	if !known {
 		// An operator had nova-evac forget this host, and nothing keeps it off.
 		return r.services[e.Dest].DisabledReason == nova.DisownedReason && r.recentlyHeard(e.Dest)
 	}
-	taken := e.Updated
+	started := e.Updated
 	if e.unclaimed() {
-		// The record's last change does not tell when the destination began. The source's nova-compute has made it,
-		// at its start; or records have crossed, and the destination has changed another one. Only the events tell.
+		// The record's last update does not show when the destination started. Either the source's nova-compute made
+		// that update at startup, or records crossed and the destination updated another one. Only the events show it.
 		if !e.Events.Fetched {
-			return e.Status == nova.StatusCompleted && taken.After(fenced.from)
+			return e.Status == nova.StatusCompleted && started.After(fenced.from)
 		}
-		taken = e.Events.Started
+		started = e.Events.Started
 	}
-	// Both stamps are whole seconds. In the same second, the destination may have taken the
-	// evacuation before it died or after, so it is given its time. So it is if it took the
-	// evacuation in one of the seconds in which it may have died, too soon to be on again.
-	switch since := taken.Sub(fenced.from); {
+	// Both timestamps are whole seconds. Within the same second, the destination may have started the evacuation before
+	// or after it died, so it gets a grace period. The same applies if it started in one of the seconds in which it may
+	// have died, too early to have rebooted.
+	switch since := started.Sub(fenced.from); {
 	case fenced.proven && since <= -time.Second:
 		return false
-	case fenced.proven && fenced.CertainlyBefore(taken):
+	case fenced.proven && fenced.CertainlyBefore(started):
 		return true
 	case fenced.proven && since < minRebootTime:
-		return r.now.Sub(taken) < sameSecondGrace
+		return r.now.Sub(started) < sameSecondGrace
 	}
-	// Nova's clocks, or those of two machines, are too far apart to tell.
+	// Nova's clocks, or those of two machines, are too far apart to decide.
 	return r.PoweredOn[e.Dest] || r.recentlyHeard(e.Dest)
 }
 
-// recentlyHeard reports whether a host's nova-compute may still run: Nova has heard from no other one
-// more than serviceDownTime later. Its heartbeats move its stamp even while it is forced down.
+// recentlyHeard reports whether a host's nova-compute may still be running: no other service's last heartbeat is more
+// than serviceDownTime newer than its own. Heartbeats advance updated_at even while a service is forced down.
 func (r *reader) recentlyHeard(host string) bool {
 	last := Stamp(r.services[host].Updated)
 	for _, other := range r.Services {
@@ -408,17 +405,17 @@ func (r *reader) recentlyHeard(host string) bool {
 	return true
 }
 
-// allocatedHost returns the one host besides the source on which an instance has room set aside.
+// allocatedHost returns the only host besides the source on which an instance has an allocation, or "".
 func (r *reader) allocatedHost(instance string) string {
-	headed := r.Allocations[instance]
-	if n := slices.Index(headed, r.Host); n >= 0 && len(headed) == 2 {
-		return headed[1-n]
+	hosts := r.Allocations[instance]
+	if n := slices.Index(hosts, r.Host); n >= 0 && len(hosts) == 2 {
+		return hosts[1-n]
 	}
 	return ""
 }
 
-// allocatedOnDeadHosts reports whether placement has set aside room for an evacuation only
-// on dead hosts, apart from the source. The scheduler is given its time to choose.
+// allocatedOnDeadHosts reports whether all of an evacuation's allocations, apart from the source, are on dead hosts. It
+// is false while the scheduler may still be choosing.
 func (r *reader) allocatedOnDeadHosts(e Evacuation) bool {
 	if r.queued(e) {
 		return false
@@ -436,22 +433,22 @@ func (r *reader) allocatedOnDeadHosts(e Evacuation) bool {
 	return others > 0
 }
 
-// staleAllocation reports whether an instance's room on a host is from an earlier evacuation than the one
-// that was accepted at the given time. An instance keeps its room on the host that it came from until
-// nova-compute runs there again. And a host that was dead at that time cannot be the destination.
+// staleAllocation reports whether an instance's allocation on host predates the evacuation that was accepted at the
+// given time. An instance keeps its allocation on its previous host until nova-compute runs there again, and a host
+// that was already dead cannot be the destination.
 func (r *reader) staleAllocation(host string, accepted Time) bool {
 	return r.dead(host) && Stamp(r.services[host].Updated).Before(accepted.Add(-serviceDownTime))
 }
 
-// dead reports whether a host is forced down. Nova believes that the host is off then, and so does this
-// package, unless the machine says otherwise. A host that merely does not answer may still be at work.
+// dead reports whether a host is forced down and not known to be possibly running. Nova then assumes that the host is
+// off, and so does this package. A host that is merely unreachable may still be rebuilding instances.
 func (r *reader) dead(host string) bool {
 	return host != "" && r.services[host].ForcedDown && !r.MaybeRunning[host]
 }
 
-// arrivedAfterFencing reports whether an evacuation has brought its instance to the host after the host was fenced. The
-// host was powered on again, and took the message that waited for it; the record became done only after that.
-// A completed record was last written by the start of the source's nova-compute, so its events are asked for.
+// arrivedAfterFencing reports whether e brought its instance to the host after the host was fenced: the host was
+// powered on and consumed the queued message, and only then did the record become done. A completed record was last
+// updated by the startup of the source's nova-compute, so its events are used instead.
 func (r *reader) arrivedAfterFencing(e Evacuation) bool {
 	switch {
 	case e.Dest != r.Host, e.unsuccessful(), !r.fenced.CertainlyBefore(e.Updated), !r.fenced.proven:
@@ -459,8 +456,8 @@ func (r *reader) arrivedAfterFencing(e Evacuation) bool {
 	case e.Status != nova.StatusCompleted:
 		return true
 	case e.Events.Ended.IsZero():
-		// Records cross, and these events are another evacuation's. If nobody
-		// has seen the host on since its fencing, no instance has arrived there.
+		// Records crossed, and these events belong to another evacuation. If the host has not been seen powered on
+		// since its fencing, no instance has arrived there.
 		return r.SeenPoweredOn
 	}
 	return r.fenced.CertainlyBefore(e.Events.Ended)
@@ -469,21 +466,21 @@ func (r *reader) arrivedAfterFencing(e Evacuation) bool {
 // age returns how old a record is.
 func (r *reader) age(e Evacuation) time.Duration { return r.now.Sub(e.Created) }
 
-// unsuccessful reports whether the record itself says that its evacuation failed.
+// unsuccessful reports whether the record's status is error or failed.
 func (e Evacuation) unsuccessful() bool {
 	return e.Status == nova.StatusError || e.Status == nova.StatusFailed
 }
 
-// unclaimed reports whether, as far as the record says, no destination has begun.
+// unclaimed reports whether, according to the record, no destination has started the evacuation.
 func (e Evacuation) unclaimed() bool {
 	return e.Status == nova.StatusAccepted || e.Status == nova.StatusCompleted
 }
 
-// begun reports whether a destination has begun by the record or, if they were asked for, by its events.
+// begun reports whether a destination has started the evacuation, according to the record or any fetched events.
 func (e Evacuation) begun() bool { return !e.unclaimed() || !e.Events.Started.IsZero() }
 
-// destroysGuestOnStart reports whether the record is short of completed, so that a start of the source's
-// nova-compute would destroy the instance's guest there.
+// destroysGuestOnStart reports whether the record is neither completed nor failed, so that the source's nova-compute
+// would destroy the instance's guest there at startup.
 func (e Evacuation) destroysGuestOnStart() bool {
 	return e.Status == nova.StatusDone || e.Status == nova.StatusAccepted || e.Status == nova.StatusPreMigrating
 }

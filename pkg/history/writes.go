@@ -6,28 +6,28 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// WriteStallTimeout is how long the looks have to show no write until the database counts
-// as taking none. The longest interval of heartbeats in the field is a minute.
+// WriteStallTimeout is how long polls must show no write before the database counts as stalled. The longest heartbeat
+// interval in the field is a minute.
 const WriteStallTimeout = 2 * time.Minute
 
-// WriteTracker tells whether Nova's database takes writes. While a backup locks the database, or its
-// disk is full, Nova still answers lists. Requests that write hang in the API, and take effect
-// afterwards, even if nobody waits for them any more. Every nova-compute writes its heartbeat
-// to the database (nova/servicegroup/drivers/db.py), so the lists of nova-computes tell.
+// WriteTracker detects whether Nova's database accepts writes. While a backup locks the database or its disk is full,
+// Nova still serves lists. Requests that write hang in the API and take effect later, even if the client is gone. Every
+// nova-compute writes its heartbeat to the database (nova/servicegroup/drivers/db.py), so successive service lists
+// reveal writes. The zero value is ready to use.
 type WriteTracker struct {
-	// Since is a moment after which a write has reached the database; zero: none was seen yet.
+	// Since is a time after which a write is known to have reached the database, or zero if none has been seen.
 	Since time.Time
-	// NoneSince is a moment after which no write was seen.
+	// NoneSince is a time after which no write has been seen.
 	NoneSince time.Time
 
-	began time.Time            // when the last look began
-	beats map[string]time.Time // updated_at of the nova-computes at that look, by host
+	began time.Time            // when the last poll began
+	beats map[string]time.Time // updated_at of each nova-compute at that poll, by host
 }
 
-// StalledFor returns how long the looks have shown no write.
+// StalledFor returns how long the polls have shown no write.
 func (w *WriteTracker) StalledFor() time.Duration { return w.began.Sub(w.NoneSince) }
 
-// Observe takes in the nova-computes that a look has listed. began is when the look began.
+// Observe records the services listed by a poll that started at began.
 func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
 	if w.beats == nil {
 		w.NoneSince = began
@@ -35,7 +35,7 @@ func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
 	beats := map[string]time.Time{}
 	for _, s := range services {
 		if s.Partial {
-			continue // Nova tells nothing of a cell whose database is away
+			continue // Nova has no details for a cell whose database is unavailable
 		}
 		beats[s.Host] = s.Updated
 		if before, known := w.beats[s.Host]; known && !before.Equal(s.Updated) {
@@ -45,30 +45,31 @@ func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
 	w.began, w.beats = began, beats
 }
 
-// InFlightWindow stands for requests that may still take effect although nobody hears of it: one
-// whose answer was lost, or all that a dead owner has sent. The zero Late stands for none.
+// InFlightWindow is the period in which unconfirmed requests may still take effect: one whose response was lost, or any
+// that a dead owner submitted. The zero value is a closed window.
 //
-// A request lives in the API for a limited time. But a database that hangs or is locked by a
-// backup keeps back answers and requests alike, and lets a request go on minutes later. So the
-// time counts from the next write that reaches the database, and another write has to follow it.
+// A request lives in the API for a limited time. But a database that hangs or is locked by a backup delays requests and
+// responses alike, and lets a request proceed minutes later. So the time counts from the next write that reaches the
+// database, and the window closes only after a further write.
 type InFlightWindow struct {
-	// Since is the moment after which no more of the requests are sent.
+	// Since is the time after which none of the requests was submitted.
 	Since time.Time
-	// Until is when the requests are over, if a write follows; zero: no write has reached the database since Since.
+	// Until is when the window closes, provided that a write follows. It is zero until a write has reached the database
+	// after Since.
 	Until time.Time
 }
 
 // Open reports whether a request may still take effect.
-func (l InFlightWindow) Open() bool { return l != InFlightWindow{} }
+func (w InFlightWindow) Open() bool { return w != InFlightWindow{} }
 
-// Advance returns what may still take effect after a look at Nova. lives is how long a request lives in the API.
-func (l InFlightWindow) Advance(w WriteTracker, now time.Time, lives time.Duration) InFlightWindow {
+// Advance returns the window updated after a poll. apiTimeout is how long a request can live in the API.
+func (w InFlightWindow) Advance(writes WriteTracker, now time.Time, apiTimeout time.Duration) InFlightWindow {
 	switch {
-	case !l.Open():
-	case l.Until.IsZero() && !w.Since.Before(l.Since):
-		l.Until = now.Add(lives)
-	case !l.Until.IsZero() && !now.Before(l.Until) && !w.Since.Before(l.Until):
+	case !w.Open():
+	case w.Until.IsZero() && !writes.Since.Before(w.Since):
+		w.Until = now.Add(apiTimeout)
+	case !w.Until.IsZero() && !now.Before(w.Until) && !writes.Since.Before(w.Until):
 		return InFlightWindow{}
 	}
-	return l
+	return w
 }
