@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// noteArrivals finds the instances that have left the host and are to be stopped.
+// noteArrivals adds to e.arrived the instances that this process has moved and that must be stopped.
 func (e *Engine) noteArrivals(s Situation) {
 	for id, a := range s.Attempts {
 		if a.Stop && !s.History.HasInstance(id) && !a.newerThan(s.History.Began) {
@@ -19,11 +19,11 @@ func (e *Engine) noteArrivals(s Situation) {
 	}
 }
 
-// queryArrivals finds the instances of other senders that are to be stopped: an owner may have
-// died before it stopped them. At one look it asks about no more of them than may be under way.
+// queryArrivals adds to e.arrived the instances that other processes have moved and that must be stopped: an owner may
+// have died before stopping them. It gives up for this poll once MaxInFlight of them remain unknown.
 func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 	e.stopUnknown = 0
-	var away error
+	var unreachable error
 	for _, id := range s.History.MovedOnRetry {
 		if _, ours := s.Attempts[id]; ours || e.stopKnown[id] {
 			continue
@@ -31,7 +31,7 @@ func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 		if e.stopUnknown++; e.stopUnknown > e.Policy.MaxInFlight {
 			return
 		}
-		if power, known := e.power(ctx, id, &away); known {
+		if power, known := e.power(ctx, id, &unreachable); known {
 			e.stopKnown[id] = true
 			e.stopUnknown--
 			if power.StaysStopped() {
@@ -41,18 +41,18 @@ func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 	}
 }
 
-// power returns what the actions of an instance say about its guest. known is false if Nova does not answer.
-func (e *Engine) power(ctx context.Context, id string, away *error) (power history.Power, known bool) {
+// power derives the power state of an instance from its actions. known is false if the query failed.
+func (e *Engine) power(ctx context.Context, id string, unreachable *error) (power history.Power, known bool) {
 	var actions []nova.Action
-	asked := query{id, queryActions}
-	e.runQuery(asked, away, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
-	_, silent := e.queryFailures[asked]
-	return history.ReadPower(actions, e.fencing), !silent
+	q := query{id, queryActions}
+	e.runQuery(q, unreachable, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
+	_, failed := e.queryFailures[q]
+	return history.ReadPower(actions, e.fencing), !failed
 }
 
-// noteOrphans finds the instances that their users have deleted during the rebuild. Nova has deleted their records
-// too, but finishes the guest. It runs without an owner until the destination's nova-compute removes it, by default
-// after half an hour (seen on Nova 26.2, case J; nova/compute/manager.py, _cleanup_running_deleted_instances).
+// noteOrphans records the instances that their users deleted during the rebuild. Nova deletes their evacuation records
+// too, but still finishes the guest. The orphaned guest runs until the destination's nova-compute removes it, by
+// default after half an hour (seen on Nova 26.2, case J; nova/compute/manager.py, _cleanup_running_deleted_instances).
 func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
@@ -60,15 +60,14 @@ func (e *Engine) noteOrphans(s Situation) {
 		if i.State != Rebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
 			continue
 		}
-		says := deleted(i)
-		e.orphaned = append(e.orphaned, says)
-		e.Log.WithField("instance", i.ID).Warn(says)
+		message := deleted(i)
+		e.orphaned = append(e.orphaned, message)
+		e.Log.WithField("instance", i.ID).Warn(message)
 	}
 }
 
-// stopArrivals stops the instances that noteArrivals and queryArrivals have found.
-// If Nova refuses, or does not know the instance any more, nothing is left to do.
-// Any other failure is tried again after the next look, and holds up nothing else.
+// stopArrivals stops the instances that noteArrivals and queryArrivals have found. If Nova refuses or no longer knows
+// the instance, it is dropped. Any other failure is retried after the next poll, and blocks nothing else.
 func (e *Engine) stopArrivals(ctx context.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(e.arrived)) {
 		if err := e.CheckQuorum(); err != nil {

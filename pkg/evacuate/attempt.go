@@ -6,70 +6,70 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 )
 
-// Attempt is what this process knows of its requests for one instance. If the
-// process dies that is lost, and the next owner waits (see Situation.InFlight).
+// Attempt is the state of this process's evacuation requests for one instance. It is kept in memory only: if the
+// process dies, the next owner waits instead (see Situation.InFlight).
 type Attempt struct {
-	// Pending is true while the request has no answer.
+	// Pending is true while the request has no response.
 	Pending bool
-	// Answered is when this process noticed the last answer, or its loss.
+	// Answered is when this process noticed the last response, or its loss.
 	Answered time.Time
-	// Lost is not zero if the answer was lost and the request may still take effect.
+	// Lost is open if the response was lost and the request may still take effect.
 	Lost history.InFlightWindow
-	// LastRecord is the highest id among the instance's evacuation records when
-	// the request was sent. A record with a higher id belongs to the request.
+	// LastRecord is the highest id among the instance's evacuation records when the request was submitted. A record
+	// with a higher id belongs to the request.
 	LastRecord int
-	// GuestOn is the host on which a hypervisor has found a guest of the instance that Nova does not know
-	// of. Nova may forget that: a host that takes up an old message overwrites the instance's fault.
+	// GuestOn is the host on which a hypervisor found a guest of the instance that Nova does not know about. It is kept
+	// here because a host that consumes an old message overwrites the instance's fault.
 	GuestOn string
-	// NoGuest is the evacuation whose destination has looked for a guest of the instance,
-	// and has found none. Nor is there one of an earlier evacuation to that host.
+	// NoGuest is the evacuation whose destination checked for a guest of the instance and found none. That also rules
+	// out guests of earlier evacuations to that host.
 	NoGuest history.Evacuation
 	// Stop is true if the instance has to be stopped once it has arrived.
 	Stop bool
-	// Finished is true once what came of the request is known.
+	// Finished is true once the result of the request is known.
 	Finished bool
-	// Failures counts failed attempts that are over.
+	// Failures counts the finished attempts that failed.
 	Failures int
-	// NotBefore is when the instance may be sent again.
+	// NotBefore is the earliest time for a retry.
 	NotBefore time.Time
-	// Refused is true if the last answer was anything but a yes, and Err is that answer,
-	// in Nova's words. Declined is true if Nova has understood the request and said no.
+	// Refused is true if the last request returned any error, and Err is Nova's message for it. Declined is true if
+	// Nova understood the request and rejected it.
 	Refused, Declined bool
 	Err               string
 	// Conflict is true once Nova has refused a request because of the instance's state or task.
 	Conflict bool
-	// RejectedHosts are the hosts that requests have named as the destination and that Nova did not take.
+	// RejectedHosts are the named destinations that Nova did not accept.
 	RejectedHosts []string
 }
 
-// newerThan reports whether a look that began at the given time cannot show
-// what came of the request: the answer came later, or has not come yet.
+// newerThan reports whether the response is pending or came after began, so that a poll that began then cannot show the
+// request's result.
 func (a Attempt) newerThan(began time.Time) bool { return a.Pending || !a.Answered.Before(began) }
 
-// lost reports whether the request may still be under way: its answer was lost, and Nova shows no record of it.
-func (a Attempt) lost(of history.Instance) bool {
-	return a.Lost.Open() && !of.HasEvacuationAfter(a.LastRecord)
+// lost reports whether the request may still be in flight: its response was lost, and Nova shows no record of it.
+func (a Attempt) lost(inst history.Instance) bool {
+	return a.Lost.Open() && !inst.HasEvacuationAfter(a.LastRecord)
 }
 
-// UpdateAttempts returns the attempts, completed by what a new look at Nova shows of them. If an instance is
-// still on the host with nothing under way, its attempt has failed, and the next one has to wait for
-// a pause. If only the destination has died, the attempt counts as no failure, and there is no pause.
+// UpdateAttempts returns s.Attempts updated from the latest snapshot. If an instance remains on the host with no
+// evacuation in progress, its attempt has failed and the retry is delayed by a backoff. If only the destination died,
+// no failure is counted and there is no backoff.
 func UpdateAttempts(s Situation, p Policy) map[string]Attempt {
-	learned := map[string]Attempt{}
+	updated := map[string]Attempt{}
 	for _, i := range s.History.Instances {
 		if a, tried := s.Attempts[i.Server.ID]; tried {
-			learned[i.Server.ID] = a.update(i, s, p)
+			updated[i.Server.ID] = a.update(i, s, p)
 		}
 	}
 	for id, a := range s.Attempts {
 		if !s.History.HasInstance(id) && a.newerThan(s.History.Began) {
-			learned[id] = a
+			updated[id] = a
 		}
 	}
-	return learned
+	return updated
 }
 
-// update returns the attempt, completed by what a look shows of its instance.
+// update returns the attempt updated from the snapshot of its instance.
 func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	if a.newerThan(s.History.Began) || a.Finished || i.Server.Partial {
 		return a
@@ -84,7 +84,7 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 		a.NoGuest = *none
 	}
 	if i.HasEvacuationAfter(a.LastRecord) && i.DestinationRejected() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
-		return a // nova-evac has chosen an unfit host: that is no failure of the instance
+		return a // nova-evac chose an unsuitable host, which is not the instance's failure
 	}
 	if !i.HasEvacuationAfter(a.LastRecord) || i.Failed || i.Last.Events.Err != "" {
 		a.Failures++
@@ -93,7 +93,7 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	return a
 }
 
-// guestOn returns the host on which a hypervisor has found a guest of the instance, or nothing.
+// guestOn returns the host on which a hypervisor has found a guest of the instance, or "".
 func (a Attempt) guestOn(i history.Instance) string {
 	none := i.NoGuestProof()
 	switch {

@@ -9,25 +9,24 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Decide says what to do for a host now. It asks nobody and changes nothing: everything
-// that it needs is in the situation. First it judges each instance by itself, then the
-// host. Then it fills the free slots with the instances whose turn it is.
+// Decide returns the plan for a host in the given situation. It is a pure function. It judges each instance on its own,
+// then the host, and then fills the free slots with instances of the current tier.
 func Decide(s Situation, p Policy) Plan {
 	plan := Plan{Service: s.History.Service}
 	s.AdmitRequested = s.AdmitRequested || s.Source == SourceRuns && s.Heartbeat == history.Alive && keepsAll(s)
 	for _, i := range s.History.Instances {
-		of := judge(i, s, p)
-		if s.AdmitRequested && canRunOnSource(of, i, s) {
-			of.State, of.Reason = reasons[HostAdmitted], HostAdmitted
+		verdict := judge(i, s, p)
+		if s.AdmitRequested && canRunOnSource(verdict, i, s) {
+			verdict.State, verdict.Reason = reasons[HostAdmitted], HostAdmitted
 		}
-		if of.State == Skipped && s.guest(i).LiveMigrating && i.Server.VMState == "active" {
+		if verdict.State == Skipped && s.guest(i).LiveMigrating && i.Server.VMState == "active" {
 			if !s.NeverOff {
-				plan.MarkError = append(plan.MarkError, of.ID)
+				plan.MarkError = append(plan.MarkError, verdict.ID)
 			} else if !s.Source.On() {
 				plan.PowerUnknown = true
 			}
 		}
-		plan.Instances = append(plan.Instances, of)
+		plan.Instances = append(plan.Instances, verdict)
 	}
 	decideHost(&plan, s)
 	chooseTier(&plan, s, p)
@@ -43,15 +42,15 @@ func Decide(s Situation, p Policy) Plan {
 	return plan
 }
 
-// decideHost decides what is to be done about the host itself.
+// decideHost sets the fields of the plan that concern the host itself.
 func decideHost(plan *Plan, s Situation) {
 	service := plan.Service
-	// A heartbeat and a request that changes the service set the same stamp, and Nova does not tell
-	// which it was. So the host counts as off if its nova-compute and its machine are silent now.
+	// A heartbeat and an API request that changes the service both advance updated_at, and Nova does not distinguish
+	// them. So the host counts as off if it sends no heartbeats and its machine is unreachable now.
 	off := s.MachineOff && !service.Up && s.Heartbeat == history.Silent && s.Source == SourceOff
-	// The host's evacuations show that it was forced down before. Now it is up, so somebody has let it in.
-	letIn := !service.ForcedDown && service.Up && s.History.EvacuationStarted
-	plan.Returned = !s.ForcedDownConfirmed && (letIn || s.History.HeartbeatAfterFencing && !off)
+	// The host's evacuations show that it was forced down before. Now it is up, so somebody has returned it to service.
+	backInService := !service.ForcedDown && service.Up && s.History.EvacuationStarted
+	plan.Returned = !s.ForcedDownConfirmed && (backInService || s.History.HeartbeatAfterFencing && !off)
 	plan.ReadyToEnable = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Intact || s.AdmitRequested)
 	disable, needed := service.ForceDownUpdate(s.DisabledReason)
 	plan.Disable, plan.ForceDown = disable, needed && !s.ForcedDownConfirmed && !plan.Returned
@@ -60,19 +59,19 @@ func decideHost(plan *Plan, s Situation) {
 	}
 }
 
-// keepsAll reports whether a host that is on again keeps its instances: none was sent,
-// from it or to it, not even before the fencing. If the host may never have been off,
-// an operator has to look first: its power device may have switched off another host.
+// keepsAll reports whether a host that is powered on again keeps its instances: no evacuation from or to it was
+// requested, not even before the fencing. If the host may never have been off, an operator has to check first, because
+// its fence device may have powered off another host.
 func keepsAll(s Situation) bool {
 	sent := func(i history.Instance) bool { return len(i.Evacuations) > 0 }
 	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
 }
 
-// slotTimeout is the longest time for which a rebuild holds its slot.
-// A longer one goes on, and another instance is sent beside it.
+// slotTimeout is the longest time for which a rebuild holds its slot. A longer rebuild continues, but its slot goes to
+// another instance.
 const slotTimeout = 10 * time.Minute
 
-// busy counts the slots that are taken.
+// busy returns the number of occupied slots.
 func busy(plan Plan, s Situation) int {
 	n := 0
 	for _, i := range plan.Instances {
@@ -82,8 +81,7 @@ func busy(plan Plan, s Situation) int {
 			n++
 		}
 	}
-	// A request without an answer holds its slot even if Nova does not
-	// list its instance any more: only the answer says what became of it.
+	// A pending request holds its slot even if Nova no longer lists its instance: only the response gives its result.
 	for id, a := range s.Attempts {
 		if a.Pending && !s.History.HasInstance(id) {
 			n++
@@ -92,25 +90,25 @@ func busy(plan Plan, s Situation) int {
 	return n
 }
 
-// send adds to the plan the evacuations to send now, at most one for each free slot. It returns how many there are.
+// send appends to plan.Send the evacuations to request now, at most one per free slot, and returns their number.
 func send(plan *Plan, s Situation, slots int) int {
 	router := newRouter(*plan, s)
 	for n, i := range plan.Instances {
 		if i.State == Waiting && plan.hasTurn(i) && len(plan.Send) < slots {
-			of := s.History.Instances[n]
-			fromError := cmp.Or(i.Reset, of.Server.VMState) == "error"
+			inst := s.History.Instances[n]
+			fromError := cmp.Or(i.Reset, inst.Server.VMState) == "error"
 			starts := !s.Facts.CanEvacuateStopped || fromError // Nova will start it
 			plan.Send = append(plan.Send, router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts,
-				Stop:         i.Decision.Stopped && starts || of.Server.VMState == "stopped" && fromError,
-				CheckStopped: mayHaveBeenStopped(of), CheckCrashStop: of.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
-			}, i, of))
+				Stop:         i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
+				CheckStopped: mayHaveBeenStopped(inst), CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
+			}, i, inst))
 		}
 	}
 	return len(plan.Send)
 }
 
-// until returns when the plan changes by itself at the earliest; zero: never.
+// until returns the earliest time at which a timer changes the plan, or zero if there is none.
 func until(plan Plan, s Situation) time.Time {
 	if plan.Returned {
 		return time.Time{}

@@ -1,8 +1,8 @@
 // Package evacuate moves the instances of one dead compute host to other hosts.
 //
-// Package history says what a look at Nova means. From that, the pure function Decide makes
-// a plan. The loop Engine.Run asks Nova and sends the requests. It remembers only its
-// own requests: a new owner needs the host's record and a look at Nova, nothing else.
+// Package history interprets a snapshot of Nova, and the pure function Decide turns the result into a Plan. Engine.Run
+// is the loop that polls Nova and submits the requests. It remembers only its own requests: a new owner needs the
+// host's record and a snapshot of Nova, nothing else.
 package evacuate
 
 import (
@@ -19,9 +19,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Nova is what an evacuation asks of Nova. *nova.Client is one.
+// Nova is the part of the OpenStack API that an evacuation uses. *nova.Client implements it.
 type Nova interface {
-	// Ready prepares the next request, so that it can be sent at once: it gets a token and Nova's version.
+	// Ready gets a token and Nova's version, so that the next request can be sent immediately.
 	Ready(ctx context.Context) error
 	Services(ctx context.Context) ([]nova.Service, error)
 	ForceDown(ctx context.Context, service nova.Service, reason string) error
@@ -44,126 +44,123 @@ type Nova interface {
 	Skew() nova.Skew
 }
 
-// Progress is what an evacuation reports after every look at Nova, and after it has sent more between two looks.
+// Progress is the state of an evacuation. It is reported after every poll, and after submissions between polls.
 type Progress struct {
 	record.Counts
 	InFlight int
-	// Messages is what an operator has to know, the most important first.
+	// Messages are the status messages for the operator, the most important first.
 	Messages []record.Message
-	// Held counts the instances that are not sent because they may run on the host, and
-	// Source says why. Begun is true if other instances were sent in this generation.
+	// Held counts the instances that are not submitted because they may be running on the host, and Source is the power
+	// state that causes this. Begun is true if other instances were submitted in this generation.
 	Held   int
 	Source SourceState
 	Begun  bool
-	// NoCapacity counts the instances that still wait after the scheduler has found no host for them.
+	// NoCapacity counts the instances that are still waiting after the scheduler found no host for them.
 	NoCapacity int
-	// Unanswered counts the instances that were sent and that Nova does not show as under way yet.
-	// Unconfirmed counts those that may have been: an answer was lost, or an earlier owner has died.
+	// Unanswered counts the submitted instances that Nova does not show as in progress yet. Unconfirmed counts those
+	// that may have been submitted: a response was lost, or an earlier owner died.
 	Unanswered, Unconfirmed int
 	// Instances are the verdicts on the instances that are still on the host.
 	Instances []Verdict
-	// Why says, by instance, why an instance is not under way.
+	// Why explains, by instance id, why an instance is not in progress.
 	Why map[string]record.Message
 }
 
-// Engine evacuates one host. Its fields are set before Run.
+// Engine evacuates one host. Set its exported fields before calling Run.
 type Engine struct {
-	// Host is Nova's name of the host, as package hostname has found it.
+	// Host is Nova's name of the host, as resolved by package hostname.
 	Host string
-	// Marker and Doubt are those of the host's record, as claimed. Prior is the claim that the record had before.
+	// Marker and Unconfirmed come from the host's record, as claimed. PriorClaim is the record's previous claim.
 	Marker      record.NovaMarker
 	PriorClaim  string
 	Unconfirmed bool
 
-	// Fenced returns when the host was fenced, by Nova's clock. told is the witness
-	// in Nova's service of the host. nil: this machine has stamped Witness.Since.
-	Fenced func(clock history.Clock, told record.NovaMarker) history.FencingTime
+	// Fenced returns when the host was fenced, on Nova's clock. marker is the one on the host's service in Nova. If
+	// Fenced is nil, Marker.Since must be a time of this machine.
+	Fenced func(clock history.Clock, marker record.NovaMarker) history.FencingTime
 
 	Nova   Nova
 	Policy Policy
-	// PollInterval returns the least pause between two looks at Nova while something is under way.
-	// Run asks before each pause: a supervisor that evacuates many hosts looks less often.
+	// PollInterval returns the minimum interval between polls while evacuations are in progress. Run calls it before
+	// each wait, so that a supervisor that evacuates many hosts can poll less often.
 	PollInterval func() time.Duration
 	// Now returns the time by this machine's clock.
 	Now func() time.Time
-	// CheckQuorum is asked before every request that changes something. An error holds the request back and says why.
+	// CheckQuorum is called before every request that changes something. An error blocks the request.
 	CheckQuorum func() error
-	// BeforeFirstRequest is called once, before the first instance is sent, and
-	// may take long. nil: there is nothing to do first.
+	// BeforeFirstRequest, if not nil, is called once before the first instance is submitted. It may take a long time.
 	BeforeFirstRequest func()
-	// Source returns what is known of the host's power, given what the heartbeats of its nova-compute say. It
-	// is asked at every look and before every request, so it must not wait. nil: only the heartbeats tell.
+	// Source returns the host's power state, given the liveness of its nova-compute. It is called at every poll and
+	// before every request, so it must not block. If nil, the state is derived from heartbeats alone.
 	Source func(history.Liveness) SourceState
-	// Slots returns how many instances of the host may be under way now, if so many
-	// hosts take instances. A lower number than before ends nothing that is under
-	// way. Policy.MaxInFlight is the upper bound, and the number if Slots is nil.
+	// Slots returns how many evacuations from the host may be in flight now, given the number of usable destinations.
+	// Lowering it cancels nothing. Policy.MaxInFlight is the upper limit, and the value if Slots is nil.
 	Slots func(destinations int) int
-	// FencedHosts returns which hosts were fenced, for Look.PoweredOn and Look.MaybeRunning. nil: no such host is known.
-	FencedHosts func([]nova.Service) (back, living map[string]bool)
-	// CanReturn reports whether the host can be powered on after the evacuation. nil: it cannot.
+	// FencedHosts returns the values of history.Snapshot's PoweredOn and MaybeRunning. If nil, both are empty.
+	FencedHosts func([]nova.Service) (poweredOn, maybeRunning map[string]bool)
+	// CanReturn reports whether the host can be powered on after the evacuation. If nil, it cannot.
 	CanReturn func() bool
-	// MachineOff reports whether the host's machine was asked and does not answer. nil: nobody can ask it.
+	// MachineOff reports whether the host's machine was probed and is unreachable. It is nil if it cannot be probed.
 	MachineOff func() bool
 	// AdmitRequested and UnsupportedHypervisor are as in Situation.
 	AdmitRequested        bool
 	UnsupportedHypervisor string
-	// OnProgress is called with all progress.
+	// OnProgress receives every progress report.
 	OnProgress func(Progress)
-	// MarkUnconfirmed is called if Nova names a claim that the record has lost: its owner may have sent
-	// instances. Nothing is sent until MarkUnconfirmed returns nil, which means that the record has the doubt.
+	// MarkUnconfirmed is called if the Nova marker names a claim that the record has lost, whose owner may have
+	// submitted requests. It must set Unconfirmed in the record. Nothing is submitted until it returns nil.
 	MarkUnconfirmed func(ctx context.Context) error
-	// Ledger has the requests that this process has sent for the host; nil: none.
+	// Ledger holds the requests that this process has submitted for the host. If nil, Run creates an empty one.
 	Ledger *Ledger
 	Log    *logrus.Entry
 
-	messages            func(Plan, Situation) []record.Message // Words, or a test's function that makes none
+	messages            func(Plan, Situation) []record.Message // Messages, or a stub in tests
 	fencing             history.FencingTime
 	writes              history.WriteTracker   // to Nova's database
-	inFlight            history.InFlightWindow // what an earlier owner may have sent
-	liveMigrations      map[string]string      // where instances were being live-migrated to; nil: not asked yet
+	inFlight            history.InFlightWindow // for an earlier owner's requests
+	liveMigrations      map[string]string      // destinations, by instance; nil until fetched
 	events              map[int]fetchedEvents  // by the ids of evacuation records
 	queryFailures       map[query]queryFailure
 	aggregates          []nova.Aggregate      // of the host
-	aggregatesFetchedAt time.Time             // when Nova has told the aggregates; zero: it has not
-	images              map[string]nova.Image // the images that rules look at, by id
+	aggregatesFetchedAt time.Time             // zero until the aggregates are fetched
+	images              map[string]nova.Image // the images that rules depend on, by id
 	rootOnVolume        map[string]bool       // by instance
 	usable              map[string]bool
 	capacitySince       time.Time // when Run began, or a compute host last became usable
-	forceDownSent       bool      // Nova was told that the host is down, and our claim
+	forceDownSent       bool      // forced_down and our claim were written to Nova
 	forcedDownConfirmed bool      // both were read back
 	heartbeats          history.Heartbeats
 	heartbeat           history.Liveness
 	tiersBegun          map[int]bool
-	closeUntil          time.Time // until then Run waits for Nova to mark all evacuations done
-	heardUntil          time.Time // until then it is open whether the host's next heartbeat comes; zero before the first look
-	lateUntil           time.Time // until then a request of ours may still move the stamp of the host's service, as a heartbeat does
+	closeUntil          time.Time // deadline for Nova to mark all evacuations done
+	heardUntil          time.Time // until then the host's next heartbeat may still come; zero before the first poll
+	lateUntil           time.Time // until then a request of ours may advance the service's updated_at, like a heartbeat
 	powerUnknownUntil   time.Time // until then it is unclear whether the host has run since its fencing
-	compared            bool      // the witness in Nova was compared with the claim
-	lastError           string    // the last message about looks that fail
+	compared            bool      // the Nova marker was compared with the claim
+	lastError           string    // the last message about failing polls
 	last                Progress
-	// sending is the context of the requests that are on their way.
-	// It outlives Run's context, and ends when abandon is called.
+	// sending is the context of the requests in flight. It outlives Run's context, and is canceled by abandon.
 	sending     context.Context
 	abandon     context.CancelFunc
-	arrived     map[string]bool  // instances that have left the host and are to be stopped
-	stopKnown   map[string]bool  // instances of other senders of which it is known whether they are to be stopped
-	stopUnknown int              // how many there are of which that is not known yet
+	arrived     map[string]bool  // moved instances that must be stopped
+	stopKnown   map[string]bool  // instances moved by other processes whose wanted power state is known
+	stopUnknown int              // number of those whose wanted power state is not known yet
 	orphaned    []record.Message // about deleted instances whose guest may still run on the destination
 }
 
-// fetchedEvents is what the events of an evacuation said at a moment.
+// fetchedEvents holds the events of an evacuation, and when they were fetched.
 type fetchedEvents struct {
 	events nova.RebuildEvents
 	at     time.Time
-	failed bool // its record or its events say so
+	failed bool // according to its record or its events
 }
 
-// final reports whether the events say how the evacuation has ended, so that they do not change any more.
+// final reports whether the events show how the evacuation ended, and so will not change.
 func (t fetchedEvents) final() bool {
 	return t.events.Failed || !t.events.Ended.IsZero() || t.failed && t.events.Err != ""
 }
 
-// query is a question about one instance, or about the host.
+// query identifies a supplementary query about one instance or about the host.
 type query struct {
 	instance string
 	kind     queryKind
@@ -181,38 +178,39 @@ const (
 	queryRootDisk
 )
 
-// queryFailure is the last failure of a question.
+// queryFailure is the latest failure of a query.
 type queryFailure struct {
 	err   error
 	at    time.Time
 	since time.Time // when it failed first
 }
 
-// Bounds of the loop.
+// Intervals and timeouts of the loop.
 const (
-	// queryRetryInterval is the least time between two questions for the events of
-	// one evacuation, and before a question that failed is asked again.
+	// queryRetryInterval is the minimum interval between two fetches of an evacuation's events, and before a failed
+	// query is retried.
 	queryRetryInterval = 15 * time.Second
-	// idlePollInterval is the pause between two looks while all remaining instances wait for
-	// their pauses to end. It is short, so that new capacity is noticed within seconds.
+	// idlePollInterval is the poll interval while all remaining instances are in backoff. It is short, so that new
+	// capacity is noticed within seconds.
 	idlePollInterval = 3 * time.Second
 	// finalizeTimeout is how long Run waits at the end for Nova to mark all evacuations done. That takes moments,
 	// or half a minute on a busy destination. An end that Nova's database has missed stays open for ever.
 	finalizeTimeout = time.Minute
-	// maxErrorBackoff is the longest pause between two looks that fail.
+	// maxErrorBackoff is the longest backoff between failing polls.
 	maxErrorBackoff = 10 * time.Second
-	// drainTimeout is how long a stopped evacuation waits for the answers to its requests.
-	// It has to fit into the agent's stop, which has 20 seconds in the field.
+	// drainTimeout is how long a stopped evacuation waits for responses to its requests. It has to fit into the agent's
+	// stop timeout, which is 20 seconds in the field.
 	drainTimeout = 8 * time.Second
 	// cancelTimeout is how long the evacuation then waits for the requests that it cancels.
 	cancelTimeout = time.Second
 )
 
-// ErrUnanswered is part of Run's error if requests are still without
-// an answer: the next owner must expect that they take effect.
+// ErrUnanswered is wrapped in Run's error if requests still have no response. The next owner must expect them to take
+// effect.
 var ErrUnanswered = errors.New("requests are still without an answer")
 
-// SupersededError is Run's error if Nova names a later fencing or another owner's claim, which the record has lost.
+// SupersededError is returned by Run if the Nova marker names a later fencing or another owner's claim, which the
+// record has lost.
 type SupersededError struct {
 	Host  string
 	Found record.NovaMarker
@@ -224,12 +222,12 @@ func (e *SupersededError) Error() string {
 		e.Host, e.Found.Gen, e.Found.Claim)
 }
 
-// ErrReturned is Run's error if the host was on again before Nova was told that it
-// is down, or if the host was let in meanwhile. The host only has to be enabled.
+// ErrReturned is returned by Run if the host came back up before forced_down was set, or was returned to service
+// meanwhile. The host only has to be enabled.
 var ErrReturned = errors.New("the host is up, and nothing is left to evacuate")
 
-// Run evacuates the host, and returns nil when nothing is left to do. It never gives a
-// host up: it ends early only with ErrReturned, with a SupersededError, or when ctx ends.
+// Run evacuates the host, and returns nil when nothing remains to be done. It retries indefinitely, and ends early only
+// with ErrReturned, with a SupersededError, or when ctx is done.
 func (e *Engine) Run(ctx context.Context) error {
 	if e.messages == nil {
 		e.messages = Messages
@@ -247,25 +245,25 @@ func (e *Engine) Run(ctx context.Context) error {
 	}
 	failed := 0
 	for {
-		pause, settled, err := e.step(ctx)
+		delay, done, err := e.step(ctx)
 		var superseded *SupersededError
 		switch {
 		case errors.As(err, &superseded), errors.Is(err, ErrReturned):
 			return errors.Join(err, e.drained())
 		case ctx.Err() != nil:
 			return e.stopped(ctx)
-		case settled:
+		case done:
 			return nil
 		case err != nil:
-			pause = max(min(e.PollInterval()<<min(failed, 8), maxErrorBackoff), e.PollInterval())
+			delay = max(min(e.PollInterval()<<min(failed, 8), maxErrorBackoff), e.PollInterval())
 			failed++
 			e.reportError(err)
 		default:
 			failed = 0
 			e.reportError(nil)
-			pause = e.fillSlots(ctx, pause)
+			delay = e.fillSlots(ctx, delay)
 		}
-		if !e.wait(ctx, pause) {
+		if !e.wait(ctx, delay) {
 			return e.stopped(ctx)
 		}
 	}
@@ -274,8 +272,9 @@ func (e *Engine) Run(ctx context.Context) error {
 // InFlightWindowClosed reports whether no request of an earlier owner can take effect any more.
 func (e *Engine) InFlightWindowClosed() bool { return !e.inFlight.Open() }
 
-// step looks once and acts on it. It returns the pause until the next look.
-func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, err error) {
+// step polls once and executes the resulting plan. It returns the delay until the next poll, and whether the evacuation
+// is finished.
+func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err error) {
 	began := e.Now()
 	s, err := e.situation(ctx)
 	if err != nil {
@@ -287,12 +286,12 @@ func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, e
 	}
 	if !e.forcedDownConfirmed && plan.Service.ForcedDown && !plan.ForceDown {
 		e.forcedDownConfirmed = true
-		e.heartbeats = history.Heartbeats{} // telling Nova may have moved updated_at until now
+		e.heartbeats = history.Heartbeats{} // our own requests may have advanced updated_at until now
 	}
 	if plan.MaySend && plan.Count(Waiting) > 0 && e.BeforeFirstRequest != nil {
 		e.BeforeFirstRequest()
 		e.BeforeFirstRequest = nil
-		return 0, false, nil // First may have taken long: the plan is old
+		return 0, false, nil // the callback may have taken long, so the plan is stale
 	}
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
@@ -307,16 +306,16 @@ func (e *Engine) step(ctx context.Context) (pause time.Duration, settled bool, e
 	}
 	if plan.ForceDown && !e.forceDownSent {
 		e.forceDownSent = true
-		return 0, false, nil // read back at once
+		return 0, false, nil // read back immediately
 	}
 	return e.nextPollDelay(plan, e.Now().Sub(began)), e.finished(plan.Finished && len(e.arrived) == 0, s.History), nil
 }
 
-// finished reports whether the evacuation is over. settled says that nothing
-// is left to do: then Nova has finalizeTimeout to mark the evacuations done.
-func (e *Engine) finished(settled bool, h history.History) bool {
+// finished reports whether the evacuation is over. Once done is true, meaning that nothing remains to be done, Nova has
+// finalizeTimeout to mark the evacuations done.
+func (e *Engine) finished(done bool, h history.History) bool {
 	switch {
-	case !settled:
+	case !done:
 		e.closeUntil = time.Time{}
 		return false
 	case e.closeUntil.IsZero():
@@ -325,7 +324,7 @@ func (e *Engine) finished(settled bool, h history.History) bool {
 	return h.UnfinalizedCount+e.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
 }
 
-// report reports what a plan means, in numbers and in words.
+// report builds the Progress for a plan and emits it.
 func (e *Engine) report(plan Plan, s Situation) {
 	p := Progress{
 		Counts: record.Counts{Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
@@ -344,7 +343,7 @@ func (e *Engine) report(plan Plan, s Situation) {
 	if n := len(e.arrived); n > 0 {
 		p.Messages = append(p.Messages, stoppingMessage(n))
 	}
-	// An instance that failed and is sent again still counts as failed.
+	// An instance that is being retried still counts as failed.
 	for _, i := range plan.Instances {
 		if i.State == Waiting && s.Attempts[i.ID].Failures > 0 {
 			p.Failed++
@@ -353,7 +352,7 @@ func (e *Engine) report(plan Plan, s Situation) {
 	e.emit(p)
 }
 
-// emit reports progress. An instance that was sent after the last look counts as Sent.
+// emit passes p to OnProgress. Instances submitted since the last poll are reported as Sent.
 func (e *Engine) emit(p Progress) {
 	p.Instances = slices.Clone(p.Instances)
 	for n, i := range p.Instances {
@@ -366,7 +365,7 @@ func (e *Engine) emit(p Progress) {
 	e.OnProgress(p)
 }
 
-// reportError logs and reports why looks fail, once for each reason.
+// reportError reports a failed poll as progress, and logs each distinct error once. A nil err logs the recovery.
 func (e *Engine) reportError(err error) {
 	text := ""
 	if err != nil {
@@ -385,35 +384,35 @@ func (e *Engine) reportError(err error) {
 	}
 }
 
-// nextPollDelay returns how long to wait before the next look. It is at least as long
-// as the last look took: a big host must not keep nova-api busy with lists.
+// nextPollDelay returns how long to wait before the next poll. It is at least as long as the last poll took, so that a
+// large host does not keep nova-api busy with lists.
 func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
-	pause := max(e.PollInterval(), took)
+	delay := max(e.PollInterval(), took)
 	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 {
-		pause = max(pause, idlePollInterval)
+		delay = max(delay, idlePollInterval)
 	}
 	if plan.Count(Waiting, Unconfirmed, Failed) == len(plan.Send) {
-		// All remaining instances are under way, and none waits for a slot.
-		pause = max(pause, min(e.Ledger.typicalDuration/2, idlePollInterval))
+		// All remaining instances are in progress, and none waits for a slot.
+		delay = max(delay, min(e.Ledger.typicalDuration/2, idlePollInterval))
 	}
 	if !plan.ChangesAt.IsZero() {
-		pause = min(pause, max(plan.ChangesAt.Sub(e.Now()), e.PollInterval()))
+		delay = min(delay, max(plan.ChangesAt.Sub(e.Now()), e.PollInterval()))
 	}
-	return pause
+	return delay
 }
 
-// wait takes in answers for the given time, and at least those
-// that are there already. It returns false if ctx has ended.
-func (e *Engine) wait(ctx context.Context, pause time.Duration) bool {
+// wait processes responses for the given time, and at least those that have already arrived. It returns false if ctx is
+// done.
+func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 	for len(e.Ledger.answers) > 0 {
 		e.answered(<-e.Ledger.answers)
 	}
-	timer := time.NewTimer(pause)
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	for {
 		select {
-		case got := <-e.Ledger.answers:
-			e.answered(got)
+		case response := <-e.Ledger.answers:
+			e.answered(response)
 		case <-timer.C:
 			return ctx.Err() == nil
 		case <-ctx.Done():
@@ -422,15 +421,15 @@ func (e *Engine) wait(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
-// answered notes and logs the answer to a request.
-func (e *Engine) answered(got reply) {
-	e.Ledger.answered(got, e.Policy, e.Now())
-	log := e.Log.WithField("instance", got.id)
-	if got.request != "" {
-		log = log.WithField("request_id", got.request)
+// answered records and logs the response to a request.
+func (e *Engine) answered(response reply) {
+	e.Ledger.answered(response, e.Policy, e.Now())
+	log := e.Log.WithField("instance", response.id)
+	if response.request != "" {
+		log = log.WithField("request_id", response.request)
 	}
-	if got.err != nil {
-		log.Warn(got.err)
+	if response.err != nil {
+		log.Warn(response.err)
 		return
 	}
 	log.Info("evacuation accepted")
@@ -441,7 +440,8 @@ func (e *Engine) stopped(ctx context.Context) error {
 	return errors.Join(fmt.Errorf("evacuate host %s: %w", e.Host, ctx.Err()), e.drained())
 }
 
-// drained waits for the answers to the requests for at most drain. Then it cancels the requests that are left.
+// drained waits up to drainTimeout for pending responses, and then cancels the remaining requests. It returns
+// ErrUnanswered if any may still take effect.
 func (e *Engine) drained() error {
 	e.await(drainTimeout)
 	e.abandon()
@@ -452,14 +452,14 @@ func (e *Engine) drained() error {
 	return nil
 }
 
-// await waits for the missing answers, at most for the limit.
+// await waits up to limit for the pending responses.
 func (e *Engine) await(limit time.Duration) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	for e.Ledger.pending > 0 {
 		select {
-		case got := <-e.Ledger.answers:
-			e.answered(got)
+		case response := <-e.Ledger.answers:
+			e.answered(response)
 		case <-timer.C:
 			return
 		}

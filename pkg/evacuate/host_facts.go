@@ -12,32 +12,32 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// hostFacts returns the facts about the host by which instances are chosen. It asks only for those that decide about an
-// instance: for the aggregates once in a while, and for each image and root disk once.
-func (e *Engine) hostFacts(ctx context.Context, look history.Snapshot) (rules.HostFacts, error) {
-	service, _ := history.ServiceOf(look.Services, e.Host)
-	able, err := e.Nova.CanEvacuateStopped(ctx)
+// hostFacts returns the facts about the host that the rules need. It fetches only those that affect an instance: the
+// aggregates periodically, and each image and root disk once.
+func (e *Engine) hostFacts(ctx context.Context, snapshot history.Snapshot) (rules.HostFacts, error) {
+	service, _ := history.ServiceOf(snapshot.Services, e.Host)
+	canStop, err := e.Nova.CanEvacuateStopped(ctx)
 	if err != nil {
 		return rules.HostFacts{}, err
 	}
 	if e.images == nil {
 		e.images, e.rootOnVolume = map[string]nova.Image{}, map[string]bool{}
 	}
-	on := rules.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: able}
+	facts := rules.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: canStop}
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		on.Aggregates, on.HasAggregates = e.hostAggregates(ctx, service, look.Servers, on)
-		e.fetchImages(ctx, look.Servers, on)
+		facts.Aggregates, facts.HasAggregates = e.hostAggregates(ctx, service, snapshot.Servers, facts)
+		e.fetchImages(ctx, snapshot.Servers, facts)
 	}
-	e.fetchRootDisks(ctx, look.Servers, on)
-	return on, nil
+	e.fetchRootDisks(ctx, snapshot.Servers, facts)
+	return facts, nil
 }
 
-// fetchImages asks for the images that decide about instances, for each image once.
-func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, on rules.HostFacts) {
-	var away error
+// fetchImages fetches each image on which a rule's decision depends, once.
+func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
+	var unreachable error
 	for _, s := range servers {
-		if e.Policy.Rules.Of(s, on).Missing == rules.Image {
-			e.runQuery(query{imageKey(s.Image), queryImage}, &away, func() error {
+		if e.Policy.Rules.Of(s, facts).Missing == rules.Image {
+			e.runQuery(query{imageKey(s.Image), queryImage}, &unreachable, func() error {
 				image, err := e.Nova.Image(ctx, s.Image)
 				if err == nil {
 					e.images[s.Image] = image
@@ -51,22 +51,22 @@ func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, on rule
 // imageKey returns the key of an image in Situation.QueryErrors.
 func imageKey(id string) string { return "image " + id }
 
-// hostAggregates returns the aggregates of the host, if they decide about
-// an instance. told is false if they do not, or if Nova does not answer.
+// hostAggregates returns the aggregates of the host if a decision depends on them. known is false if none does, or if
+// the query failed.
 func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
-	on rules.HostFacts) (all []nova.Aggregate, told bool) {
-	on.Aggregates, on.HasAggregates = nil, false
+	facts rules.HostFacts) (all []nova.Aggregate, known bool) {
+	facts.Aggregates, facts.HasAggregates = nil, false
 	undecided := func(s nova.Server) bool {
-		_, missing := on.SharesDiskOf(s)
-		return missing == rules.Aggregates || e.Policy.Rules.Of(s, on).Missing == rules.Aggregates
+		_, missing := facts.SharesDiskOf(s)
+		return missing == rules.Aggregates || e.Policy.Rules.Of(s, facts).Missing == rules.Aggregates
 	}
 	if !slices.ContainsFunc(servers, undecided) {
 		return nil, false
 	}
 	if e.Now().Sub(e.aggregatesFetchedAt) > queryRetryInterval {
 		e.aggregates, e.aggregatesFetchedAt = nil, time.Time{}
-		var away error
-		e.runQuery(query{"", queryAggregates}, &away, func() error {
+		var unreachable error
+		e.runQuery(query{"", queryAggregates}, &unreachable, func() error {
 			all, err := e.Nova.Aggregates(ctx)
 			if err == nil {
 				e.aggregates, e.aggregatesFetchedAt = rules.FactsOf(service, all).Aggregates, e.Now()
@@ -77,18 +77,18 @@ func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, serve
 	return e.aggregates, !e.aggregatesFetchedAt.IsZero()
 }
 
-// rootDiskConcurrency is how many instances are asked about concurrently.
+// rootDiskConcurrency limits the concurrent root disk queries.
 const rootDiskConcurrency = 8
 
-// fetchRootDisks asks whether root disks are volumes, where that decides about an instance.
-func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, on rules.HostFacts) {
-	open := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
-		return e.Policy.Rules.Missing(s, on) != rules.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
+// fetchRootDisks queries whether root disks are volumes, for the instances whose decision depends on it.
+func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
+	needed := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
+		return e.Policy.Rules.Missing(s, facts) != rules.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
 	})
-	onVolume, errs := make([]bool, len(open)), make([]error, len(open))
+	onVolume, errs := make([]bool, len(needed)), make([]error, len(needed))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(rootDiskConcurrency)
-	for n, s := range open {
+	for n, s := range needed {
 		group.Go(func() error {
 			if onVolume[n], errs[n] = e.Nova.RootOnVolume(ctx, s); nova.IsUnreachable(errs[n]) {
 				return errs[n] // the others would wait as long
@@ -97,7 +97,7 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, on r
 		})
 	}
 	_ = group.Wait() // errs has the errors
-	for n, s := range open {
+	for n, s := range needed {
 		if e.recordResult(query{rootDiskKey(s.ID), queryRootDisk}, errs[n]); errs[n] == nil {
 			e.rootOnVolume[s.ID] = onVolume[n]
 		}

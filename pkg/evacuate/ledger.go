@@ -10,41 +10,41 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Ledger has the requests that this process has sent for the instances of one
-// host. It alone says whether a slot is free and whether an instance may be sent.
+// Ledger tracks the requests that this process has submitted for the instances of one host. It is the sole authority on
+// whether a slot is free and whether an instance may be submitted.
 //
-// An evacuation that ends leaves its open requests in the ledger, for the next
-// evacuation of the same host. If the process dies, the ledger is lost, and the next
-// owner waits (see Situation.InFlight). Only one evacuation at a time uses a ledger.
+// Open requests remain in the ledger when an evacuation ends, for the next evacuation of the same host. If the process
+// dies, the ledger is lost, and the next owner waits (see Situation.InFlight). Only one evacuation at a time may use a
+// ledger.
 type Ledger struct {
 	attempts map[string]Attempt   // by instance
-	sent     map[string]bool      // all instances that were sent, also those that have left
-	slots    map[string]time.Time // when this process has sent each instance that has a slot; zero: another process has
-	limit    int                  // how many slots there were at the last look
-	newest   map[string]int       // the newest evacuation record of each instance at the last look
-	queue    []Send               // what may be sent before the next look, in order
+	sent     map[string]bool      // all submitted instances, including those that have moved
+	slots    map[string]time.Time // submission time of each slot's instance; zero if another process submitted it
+	limit    int                  // number of slots at the last poll
+	newest   map[string]int       // newest evacuation record id of each instance at the last poll
+	queue    []Send               // what may be submitted before the next poll, in order
 	answers  chan reply
-	pending  int  // requests without an answer
-	refused  bool // since the last look, an answer was not a yes
-	// typicalDuration is how long an instance stays in its slot, smoothed.
+	pending  int  // requests without a response
+	refused  bool // a request has failed since the last poll
+	// typicalDuration is a moving average of how long an instance holds its slot.
 	typicalDuration time.Duration
 }
 
-// reply is what came of a request.
+// reply is the result of an evacuation request.
 type reply struct {
 	id      string
-	dest    string // the host that the request named; empty: none
-	request string // Nova's id of the request; empty: there was no answer
+	dest    string // the destination that the request named, if any
+	request string // Nova's request id; empty if there was no response
 	err     error
 }
 
-// NewLedger returns an empty ledger for evacuations by a policy.
+// NewLedger returns an empty ledger sized for p.MaxInFlight.
 func NewLedger(p Policy) *Ledger {
 	return &Ledger{attempts: map[string]Attempt{}, sent: map[string]bool{}, slots: map[string]time.Time{},
 		answers: make(chan reply, p.MaxInFlight)}
 }
 
-// Open reports whether a request may still be under way.
+// Open reports whether any request may still be in flight.
 func (l *Ledger) Open() bool {
 	for _, a := range l.attempts {
 		if a.open() {
@@ -54,18 +54,18 @@ func (l *Ledger) Open() bool {
 	return l.pending > 0
 }
 
-// open reports whether the request has no answer, or may be under way although its answer
-// was lost.
+// open reports whether the request is pending, or may still take effect after its response was lost.
 func (a Attempt) open() bool { return a.Pending || a.Lost.Open() }
 
-// begin opens the ledger for another evacuation. It forgets the
-// requests that are over, as a new owner knows nothing of them either.
+// begin prepares the ledger for another evacuation. It drops finished requests, which a new owner would not know about
+// either.
 func (l *Ledger) begin() {
 	l.slots, l.queue, l.refused = map[string]time.Time{}, nil, false
 	maps.DeleteFunc(l.attempts, func(_ string, a Attempt) bool { return !a.open() })
 }
 
-// observePlan takes in a look and its plan: which slots are taken, and what may be sent as soon as one is free.
+// observePlan rebuilds, from a poll and its plan, the occupied slots and the queue of instances to submit as slots
+// become free.
 func (l *Ledger) observePlan(plan Plan, s Situation) {
 	before, router := l.slots, newRouter(plan, s)
 	l.slots, l.newest, l.queue, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, nil, false, plan.Slots
@@ -78,27 +78,27 @@ func (l *Ledger) observePlan(plan Plan, s Situation) {
 		l.slots[send.ID] = before[send.ID]
 	}
 	for n, i := range plan.Instances {
-		of := s.History.Instances[n]
-		l.newest[i.ID] = of.NewestRecordID()
+		inst := s.History.Instances[n]
+		l.newest[i.ID] = inst.NewestRecordID()
 		_, taken := l.slots[i.ID]
 		switch {
 		case states[i.State].holdsSlot:
 			l.slots[i.ID] = before[i.ID]
 		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.MaySend:
-		case l.firstAttempt(i) && !mayHaveBeenStopped(of) && !of.MayBeStoppedByCrash() && of.Queries(history.Submit).IsZero():
-			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, of))
+		case l.firstAttempt(i) && !mayHaveBeenStopped(inst) && !inst.MayBeStoppedByCrash() && inst.Queries(history.Submit).IsZero():
+			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, inst))
 		}
 	}
 }
 
-// firstAttempt reports whether a waiting instance has had no failure
-// and needs no reset. Any other instance is sent only after a look.
+// firstAttempt reports whether a waiting instance has had no failure and needs no reset. Any other instance is
+// submitted only after a full poll.
 func (l *Ledger) firstAttempt(i Verdict) bool {
 	return l.attempts[i.ID].Failures == 0 && i.Reason == NoReason && i.Reset == ""
 }
 
-// observeRebuilding takes in which instances of the host Nova was rebuilding at a moment. Any other instance
-// whose request was answered before has left its slot. The next look tells what became of it.
+// observeRebuilding frees slots, given the instances that Nova was rebuilding at the given time. Any other instance
+// whose request was answered before then releases its slot. The next poll shows its result.
 func (l *Ledger) observeRebuilding(rebuilding []string, at time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(l.slots)) {
 		if a, tried := l.attempts[id]; slices.Contains(rebuilding, id) || tried && (a.newerThan(at) || a.open()) {
@@ -111,11 +111,11 @@ func (l *Ledger) observeRebuilding(rebuilding []string, at time.Time) {
 	}
 }
 
-// more reports whether anything may be sent before the next look.
+// more reports whether anything may be submitted before the next poll.
 func (l *Ledger) more() bool { return len(l.queue) > 0 && !l.refused }
 
-// next takes the next instance to send now off the queue. found is false if there is none.
-// rebuilding are the instances that Nova is rebuilding: another process may have sent them.
+// next dequeues the next instance to submit; found is false if none may be submitted now. It skips the instances in
+// rebuilding, which another process may have submitted.
 func (l *Ledger) next(rebuilding []string) (send Send, found bool) {
 	for l.more() && len(l.slots) < l.limit {
 		send, l.queue = l.queue[0], l.queue[1:]
@@ -129,8 +129,8 @@ func (l *Ledger) next(rebuilding []string) (send Send, found bool) {
 // maySend reports whether this process knows of no open request for an instance.
 func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 
-// send notes that a request is sent; its answer comes through answers.
-// stop says whether the instance is to be stopped after its arrival.
+// send records that a request is being submitted; its response arrives on l.answers. stop is true if the instance must
+// be stopped after its arrival.
 func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
@@ -139,28 +139,28 @@ func (l *Ledger) send(id string, stop bool, now time.Time) {
 	l.pending++
 }
 
-// answered notes the answer to a request, and now as the time at which it was noticed.
-func (l *Ledger) answered(got reply, p Policy, now time.Time) {
+// answered records the response to a request, noticed at now.
+func (l *Ledger) answered(response reply, p Policy, now time.Time) {
 	l.pending--
-	a := l.attempts[got.id]
+	a := l.attempts[response.id]
 	a.Pending, a.Answered = false, now
-	if got.err != nil {
-		a = a.refused(got.err, got.dest, p, now)
+	if response.err != nil {
+		a = a.refused(response.err, response.dest, p, now)
 		l.refused = true
 	}
-	l.attempts[got.id] = a
+	l.attempts[response.id] = a
 }
 
-// refused returns the attempt after an answer that was not a yes. dest is the host that the request
-// named. Nova does not find a host of another cell or one that is not discovered yet, or fails over it.
+// refused returns the attempt updated for a request that returned err. dest is the destination that the request named.
+// Nova does not find a host of another cell or one that is not discovered yet, or returns an error for it.
 func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attempt {
 	a.Refused, a.Err = true, errorText(err)
-	if nova.IsConflict(err) && !a.Conflict { // no pause: if a task is in the way, the next request ends it first
+	if nova.IsConflict(err) && !a.Conflict { // no backoff: if a task blocks it, the next request clears it first
 		a.Finished, a.Conflict = true, true
 		return a
 	}
-	// A 404 may be about the named host. If it is about the instance, that is deleted and the next look does not list
-	// it, or the user's role may list it and not touch it.
+	// A 404 may refer to the named host. If it refers to the instance, either the instance is deleted and the next poll
+	// will not list it, or the user's role may list it but not modify it.
 	unknownHost := errors.Is(err, nova.ErrNotFound) && dest != "" && !slices.Contains(a.RejectedHosts, dest)
 	if dest != "" && (errors.Is(err, nova.ErrNotFound) || errors.Is(err, nova.ErrAnswered) ||
 		errors.Is(err, nova.ErrRefused)) {
@@ -169,9 +169,9 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	switch {
 	case errors.Is(err, nova.ErrUnknownOutcome):
 		a.Lost = history.InFlightWindow{Since: now}
-	case errors.Is(err, nova.ErrAnswered): // the next look tells what came of it
+	case errors.Is(err, nova.ErrAnswered): // the next poll shows the result
 	case unknownHost, errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
-		// The instance is not at fault, so its pause does not grow.
+		// The instance is not at fault, so its backoff does not grow.
 		a.Finished, a.NotBefore = true, now.Add(p.RetryMin)
 	default:
 		a.Finished, a.Declined = true, true

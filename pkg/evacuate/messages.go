@@ -17,30 +17,30 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Messages says what an operator has to know about an evacuation, the most important first. Nothing parses it.
+// Messages returns the operator's status messages for a plan, the most important first. Nothing parses them.
 func Messages(plan Plan, s Situation) []record.Message {
 	if plan.Returned {
 		return []record.Message{returnedMessage(plan, s)}
 	}
-	says := []record.Message{forceDownMessage(plan, s.History.Host), splitBrainMessage(plan, s)}
+	messages := []record.Message{forceDownMessage(plan, s.History.Host), splitBrainMessage(plan, s)}
 	if len(plan.Instances) > plan.Count(Skipped) {
-		says = append(says, writeStallMessage(s.Writes))
+		messages = append(messages, writeStallMessage(s.Writes))
 	}
-	says = append(says, overdueMessage(plan, s))
+	messages = append(messages, overdueMessage(plan, s))
 	for _, state := range []State{Failed, Unconfirmed, Skipped} {
-		says = append(says, stateSummary(plan, s, state))
+		messages = append(messages, stateSummary(plan, s, state))
 	}
-	return append(says, progressMessage(plan), tierMessage(plan))
+	return append(messages, progressMessage(plan), tierMessage(plan))
 }
 
-// forceDownMessage says why Nova does not have the host as down, if it does not.
+// forceDownMessage explains why the host is not forced down in Nova. It returns the zero Message if it is.
 func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
 		return record.NoActionNeeded(record.ReasonNotForcedDown, fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
 	case !plan.Service.ForcedDown:
-		// Somebody has cleared forced_down, and so believes that the host is alive.
-		// Its instances may run there: nothing is sent until forced_down is set again.
+		// Somebody has cleared forced_down, and so believes that the host is alive. Its instances may be running there,
+		// so nothing is submitted until forced_down is set again.
 		return record.Message{
 			Reason:  record.ReasonNotForcedDown,
 			Problem: fmt.Sprintf("forced_down of %s was cleared in Nova while instances are still on it.", host),
@@ -51,15 +51,16 @@ func forceDownMessage(plan Plan, host string) record.Message {
 	return record.Message{}
 }
 
-// forceDown returns the command that tells Nova that a host is down.
+// forceDown returns the command that sets forced_down for a host.
 func forceDown(host string) string {
 	return "openstack compute service set --down " + host + " nova-compute"
 }
 
-// BootTimeout is more than a host takes to boot and to start its services.
+// BootTimeout is an upper bound on the time that a host needs to boot and start its services.
 const BootTimeout = 15 * time.Minute
 
-// splitBrainMessage says what may happen because a host is on while instances have still to leave it.
+// splitBrainMessage describes the risk from a host that is powered on while instances still have to move off it. It
+// returns the zero Message if there is no such risk.
 func splitBrainMessage(plan Plan, s Situation) record.Message {
 	host, signs := s.History.Host, "is on again"
 	switch {
@@ -101,7 +102,7 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 	}
 }
 
-// writeStallMessage says that Nova's database seems to take no writes, if that is so.
+// writeStallMessage reports that Nova's database seems to accept no writes, or returns the zero Message.
 func writeStallMessage(w history.WriteTracker) record.Message {
 	if w.StalledFor() <= history.WriteStallTimeout {
 		return record.Message{}
@@ -114,8 +115,7 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 	}
 }
 
-// overdueMessage names the instances that have been starting for too
-// long, the oldest first, and says what to do about the oldest.
+// overdueMessage lists the instances whose rebuild is overdue, oldest first, with advice for the oldest.
 func overdueMessage(plan Plan, s Situation) record.Message {
 	var slow []Verdict
 	for _, i := range plan.Instances {
@@ -132,11 +132,11 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	for _, i := range slow {
 		names = append(names, displayName(i))
 	}
-	says, long := "%s has been starting on %s for more than %d minutes.", int(history.RebuildOverdue.Minutes())
+	format, minutes := "%s has been starting on %s for more than %d minutes.", int(history.RebuildOverdue.Minutes())
 	if len(slow) > 1 {
-		says = "%s have been starting, the first on %s, for more than %d minutes."
+		format = "%s have been starting, the first on %s, for more than %d minutes."
 	}
-	problem := fmt.Sprintf(says, abridged(names), dest, long)
+	problem := fmt.Sprintf(format, abridged(names), dest, minutes)
 	if service, known := s.History.ServiceOf(oldest.Dest); known && !service.Up && !service.ForcedDown {
 		return record.Message{
 			Reason:  record.ReasonRebuildOverdue,
@@ -154,7 +154,7 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	}
 }
 
-// progressMessage says how many instances are under way, and how many are queued behind them.
+// progressMessage reports how many instances are in progress, and how many are queued.
 func progressMessage(plan Plan) record.Message {
 	where := map[string]int{}
 	for _, i := range plan.Instances {
@@ -182,7 +182,7 @@ func progressMessage(plan Plan) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress, "Instances: "+strings.Join(parts, ", ")+".", "")
 }
 
-// tierMessage says what the instances of later tiers wait for.
+// tierMessage explains what the instances of later tiers are waiting for.
 func tierMessage(plan Plan) record.Message {
 	n := plan.laterTierCount()
 	if n == 0 || plan.Held > 0 {
@@ -208,7 +208,7 @@ func tierMessage(plan Plan) record.Message {
 	)
 }
 
-// plural counts one or more.
+// plural formats n followed by the singular or the plural phrase.
 func plural(n int, one, more string) string {
 	if n == 1 {
 		more = one
@@ -219,7 +219,7 @@ func plural(n int, one, more string) string {
 // displayName returns an instance's name, or its id if it has none.
 func displayName(i Verdict) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
-// stateSummary says how many instances are in a state, and why the most urgent one is.
+// stateSummary reports how many instances are in a state, with the explanation for the most urgent one.
 func stateSummary(plan Plan, s Situation, state State) record.Message {
 	n := plan.Count(state)
 	if n == 0 {
@@ -246,7 +246,7 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", s.History.Host))
 }
 
-// instanceMessages says, by instance, why an instance is not under way.
+// instanceMessages returns, by instance id, the message of each failed, unconfirmed or skipped instance.
 func instanceMessages(plan Plan, s Situation) map[string]record.Message {
 	all := map[string]record.Message{}
 	for n, i := range plan.Instances {
@@ -257,11 +257,11 @@ func instanceMessages(plan Plan, s Situation) map[string]record.Message {
 	return all
 }
 
-// instanceMessage says why an instance is in its state, what comes next, and what can be done.
-func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message {
+// instanceMessage explains why an instance is in its state, what happens next, and what an operator can do.
+func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Message {
 	name, host := displayName(i), s.History.Host
-	// An instance that stays runs again when its host does.
-	stays := func(problem string, args ...any) record.Message {
+	// A skipped instance runs again when its host does.
+	skipped := func(problem string, args ...any) record.Message {
 		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
 		if !s.CanReturn {
 			return m.Requiring(fmt.Sprintf("To start it, power %s on when all others have left.", host))
@@ -279,7 +279,7 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 	case NotEvacuable:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
-				name, host, of.Server.VMState),
+				name, host, inst.Server.VMState),
 			"When the host is back, nova-evac names the command that starts it there.",
 		)
 	case BeingDeleted:
@@ -288,25 +288,25 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 			"An evacuation would bring it back, so it stays.",
 		)
 	case LocalDisk:
-		return stays("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
+		return skipped("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
 	case FailsEverywhere:
-		return stays("%s cannot be rebuilt on other hosts (%s).", name,
-			record.Foreign(cmp.Or(of.Server.FaultCause(), of.Last.Events.Failure, "Nova does not say why")))
+		return skipped("%s cannot be rebuilt on other hosts (%s).", name,
+			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova does not say why")))
 	case NoCapacity:
 		if i.SharedDisk {
-			return stays("%s", noPeer(name, s))
+			return skipped("%s", noPeer(name, s))
 		}
-		return stays("No other host takes %s (%s).", name, cmp.Or(record.Foreign(of.Server.Fault), "No valid host was found"))
+		return skipped("No other host takes %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
 	case AlwaysRefused:
-		return stays("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
+		return skipped("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case UnsupportedHypervisor:
-		return stays("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.UnsupportedHypervisor)
+		return skipped("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.UnsupportedHypervisor)
 	case HostAdmitted:
-		return stays("%s stays: %s returns to service with it.", name, host)
+		return skipped("%s stays: %s returns to service with it.", name, host)
 	case SkippedByRule:
-		return stays("%s stays, as instance_rules says (%s).", name, i.Decision.Rule)
+		return skipped("%s stays, as instance_rules says (%s).", name, i.Decision.Rule)
 	case CannotStop:
-		return stays("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
+		return skipped("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
 			name, i.Decision.Rule)
 	case AnswerLost:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
@@ -320,25 +320,25 @@ func instanceMessage(i Verdict, of history.Instance, s Situation) record.Message
 			fmt.Sprintf("That is known %s.", windowEnd(s.InFlight, s.Now)),
 		)
 	}
-	return failureMessage(i, of, s)
+	return failureMessage(i, inst, s)
 }
 
-// windowEnd says when it will be known whether a request has taken effect.
-func windowEnd(l history.InFlightWindow, now time.Time) string {
-	if !l.Until.After(now) {
+// windowEnd returns a phrase for when an in-flight window closes.
+func windowEnd(window history.InFlightWindow, now time.Time) string {
+	if !window.Until.After(now) {
 		return "some time after Nova's database takes a write"
 	}
-	return "at " + formatClock(l.Until)
+	return "at " + formatClock(window.Until)
 }
 
-// evacuateExplanation says why an instance is sent.
-func evacuateExplanation(i Verdict, of history.Instance, s Situation) string {
-	switch state := of.Server.VMState; {
+// evacuateExplanation explains why an instance would be evacuated.
+func evacuateExplanation(i Verdict, inst history.Instance, s Situation) string {
+	switch state := inst.Server.VMState; {
 	case i.Reason != NoReason:
-		return instanceMessage(i, of, s).Description()
+		return instanceMessage(i, inst, s).Description()
 	case i.Decision.Stopped:
 		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Decision.Rule)
-	case state == "stopped" && of.Server.Starting():
+	case state == "stopped" && inst.Server.Starting():
 		return "stopped, and its user has asked for a start: evacuated, and runs"
 	case i.Reset != "":
 		return fmt.Sprintf("%s, and reset_states has it: reset to error, and booted", state)
@@ -353,19 +353,19 @@ func evacuateExplanation(i Verdict, of history.Instance, s Situation) string {
 	}
 }
 
-// skipExplanation says why an instance is not sent.
-func skipExplanation(i Verdict, of history.Instance, s Situation) string {
+// skipExplanation explains why an instance would not be submitted.
+func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 	if i.State == Rebuilding {
 		return "Nova is rebuilding it already: what comes of that is waited for"
 	}
-	return instanceMessage(i, of, s).Description()
+	return instanceMessage(i, inst, s).Description()
 }
 
-// failureMessage says why the last attempt to evacuate an instance came to nothing.
-func failureMessage(i Verdict, of history.Instance, s Situation) record.Message {
+// failureMessage explains why the last attempt to evacuate an instance failed.
+func failureMessage(i Verdict, inst history.Instance, s Situation) record.Message {
 	name := displayName(i)
 	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
-	if max(s.Attempts[i.ID].Failures, of.Failures()) >= maxAttempts {
+	if max(s.Attempts[i.ID].Failures, inst.Failures()) >= maxAttempts {
 		m = m.Requiring("Find out what is wrong: nova-evac check")
 	}
 	switch i.Reason {
@@ -373,26 +373,26 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
 		at := ""
-		if of.Last.Dest != "" {
-			at = " on " + of.Last.Dest
+		if inst.Last.Dest != "" {
+			at = " on " + inst.Last.Dest
 		}
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
-			name, at, cmp.Or(record.Foreign(of.Server.FaultCause()), "the evacuation ended as "+string(of.Last.Status)))
-		if strings.HasPrefix(of.Server.Fault, "No valid host") && m.NeedsOperator() {
+			name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
+		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() {
 			m.Action = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
-			if of.Guest.Host != "" {
+			if inst.Guest.Host != "" {
 				m.Action = fmt.Sprintf("Make room on %s: it may have a guest of %s, so no other host can start that.",
-					of.Guest.Host, name)
+					inst.Guest.Host, name)
 			}
 		}
-		if of.Guest.Exists && of.Last.Dest != "" {
+		if inst.Guest.Exists && inst.Last.Dest != "" {
 			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
 			m = m.Requiring(fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
-				of.Last.Dest, i.ID))
+				inst.Last.Dest, i.ID))
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)
-		if !s.CanReturn || !intact(of, s) {
+		if !s.CanReturn || !intact(inst, s) {
 			m = m.Requiring(providePeer(s))
 		}
 	case QueryFailed:
@@ -401,7 +401,7 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 		return record.Message{
 			Reason: record.ReasonInstancesFailed,
 			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
-				name, s.History.Host, cmp.Or(record.Foreign(of.Server.Fault), "its cell does not answer")),
+				name, s.History.Host, cmp.Or(record.Foreign(inst.Server.Fault), "its cell does not answer")),
 			Next:   "The host stays off until Nova does.",
 			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
@@ -413,7 +413,7 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 		if i.Decision.Missing == rules.Image {
 			return queryFailedMessage(
 				fmt.Sprintf("Glance does not answer about the image of %s, by which a rule decides", name),
-				s.QueryErrors[imageKey(of.Server.Image)],
+				s.QueryErrors[imageKey(inst.Server.Image)],
 			)
 		}
 		return queryFailedMessage(
@@ -421,11 +421,11 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 			s.QueryErrors[""],
 		)
 	case Abandoned:
-		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, record.Foreign(of.Last.Events.Err))
+		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, record.Foreign(inst.Last.Events.Err))
 	case MessageLost:
-		m.Problem = fmt.Sprintf("%s lost the request to start %s.", of.Last.Target, name)
+		m.Problem = fmt.Sprintf("%s lost the request to start %s.", inst.Last.Target, name)
 	case NoResult:
-		m.Problem = fmt.Sprintf("Nova shows no result of the start of %s on %s.", name, of.Guest.Host)
+		m.Problem = fmt.Sprintf("Nova shows no result of the start of %s on %s.", name, inst.Guest.Host)
 	}
 	if i.GuestAt != "" {
 		m.Next = fmt.Sprintf(
@@ -434,13 +434,13 @@ func failureMessage(i Verdict, of history.Instance, s Situation) record.Message 
 		)
 		m = m.Requiring(fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt))
 	}
-	if m.NeedsOperator() && intact(of, s) {
+	if m.NeedsOperator() && intact(inst, s) {
 		m.Action = record.Steps(m.Action, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
 	}
 	return m
 }
 
-// noPeer says why an instance with a shared disk has no destination.
+// noPeer explains why an instance with a shared disk has no destination.
 func noPeer(name string, s Situation) string {
 	if peers := s.peers(); len(peers) > 0 {
 		return fmt.Sprintf("No host that shares the disk of %s takes it (%s).", name, abridged(peers))
@@ -448,8 +448,8 @@ func noPeer(name string, s Situation) string {
 	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
 }
 
-// providePeer returns what to do for an instance that cannot go home either. A fenced peer may stay off because of this
-// very instance, if the request to rebuild it waits in that peer's queue.
+// providePeer returns the advice for an instance that has no peer and cannot run on its own host either. A fenced peer
+// may be kept off because of this very instance, if the request to rebuild it is in that peer's queue.
 func providePeer(s Situation) string {
 	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
 		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.DisabledByUs() && len(s.peers()) == 0 {
@@ -459,7 +459,7 @@ func providePeer(s Situation) string {
 	return "Make room on one of them, or enable one: openstack compute service list"
 }
 
-// queryFailedMessage says that a question about an instance needs an answer first.
+// queryFailedMessage reports that a failed query blocks an instance.
 func queryFailedMessage(problem string, err error) record.Message {
 	if err != nil {
 		problem += " (" + record.Foreign(errorText(err)) + ")"
@@ -472,7 +472,7 @@ func queryFailedMessage(problem string, err error) record.Message {
 	}
 }
 
-// returnedMessage says why nothing is done about a host that was on again after its fencing.
+// returnedMessage explains why a host that came back up after its fencing is not evacuated.
 func returnedMessage(plan Plan, s Situation) record.Message {
 	service := plan.Service
 	if !service.Up {
@@ -502,7 +502,7 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
 }
 
-// ErrorMessage says why an evacuation cannot go on: Nova, Keystone or the cluster did not answer as it should.
+// ErrorMessage returns the status message for an error of Nova, Keystone or the cluster that blocks an evacuation.
 func ErrorMessage(err error) record.Message {
 	var e *nova.Error
 	switch {
@@ -550,7 +550,7 @@ func ErrorMessage(err error) record.Message {
 	}
 }
 
-// deleted says that a user has deleted an instance during its rebuild.
+// deleted reports that a user deleted an instance during its rebuild.
 func deleted(i Verdict) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s was deleted while it was being started.", displayName(i)),
@@ -558,7 +558,7 @@ func deleted(i Verdict) record.Message {
 	)
 }
 
-// finalizingMessage says that Nova has not marked some evacuations done yet.
+// finalizingMessage reports that Nova has not marked some evacuations done yet.
 func finalizingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s arrived; Nova is still writing that down.", plural(count, "instance has", "instances have")),
@@ -566,7 +566,7 @@ func finalizingMessage(count int) record.Message {
 	)
 }
 
-// stoppingMessage says that instances which were stopped when the host died are being stopped again.
+// stoppingMessage reports that instances that were stopped when the host died are being stopped again.
 func stoppingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s being stopped again, as before the host died.", plural(count, "instance is", "instances are")),
@@ -574,7 +574,7 @@ func stoppingMessage(count int) record.Message {
 	)
 }
 
-// orphans makes one message of those that deleted has returned.
+// orphans merges the messages that deleted has returned into one.
 func orphans(all []record.Message) record.Message {
 	m := all[0]
 	if len(all) > 1 {
@@ -596,5 +596,5 @@ func errorText(err error) string {
 // abridged lists up to three names, and counts the others.
 func abridged(names []string) string { return hostname.Abridged(names, 3) }
 
-// formatClock formats a time as a record shows since and updated.
+// formatClock formats the time of day in UTC.
 func formatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }

@@ -48,7 +48,7 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 	return plan.Instances, instanceMessages(plan, s), nil
 }
 
-// adjust corrects a verdict for what only the owner knows: that a failed instance is in its backoff, or was given up.
+// adjust corrects a verdict for what only the owner knows: that a failed instance is in backoff, or was abandoned.
 func (o Observation) adjust(i *Verdict) {
 	switch {
 	case i.State != Waiting && i.State != Failed:

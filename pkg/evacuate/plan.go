@@ -9,81 +9,80 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Verdict says what is to become of one instance.
+// Verdict is the decision about one instance on the host.
 type Verdict struct {
 	ID, Name string
 	State    State
 	Reason   Reason
-	// Tier is the instance's tier. Awaited is true if later tiers wait for the instance.
+	// Tier is the instance's tier. BlocksLaterTiers is true if later tiers wait for the instance.
 	Tier             int
 	BlocksLaterTiers bool
 	// GuestAt is an unusable host on which a guest of the instance may run. The instance is Failed for that reason.
 	GuestAt string
 	// Dest is the host on which Nova rebuilds the instance, if known.
 	Dest string
-	// Reset is the vm_state to which the instance has to be reset before it is sent; empty: it needs no reset.
+	// Reset is the vm_state to which the instance must be reset before its evacuation, or empty for no reset.
 	Reset string
-	// SharedDisk is true if the instance has a disk that only some hosts reach. It is sent to one of them by name.
+	// SharedDisk is true if the instance has a disk that only some hosts can access. Its request names one of them.
 	SharedDisk bool
-	// Decision is what the operator has chosen for the instance.
+	// Decision is the result of the operator's rules for the instance.
 	Decision rules.Decision
-	// Began is when the current evacuation began, by Nova's clock; zero: none is under way.
+	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.
 	Began history.Time
 }
 
-// Plan is what to do now. It holds no sentence: Words puts it in words.
+// Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
 type Plan struct {
-	// ForceDown is true if Nova has to be told first that the host
-	// is down. Nothing is sent until that was read back.
+	// ForceDown is true if forced_down must be set in Nova first. Nothing is submitted until it has been read back.
 	ForceDown bool
-	// Disable is the disabled_reason to set at the same time; empty: an operator has disabled the service.
+	// Disable is the disabled_reason to set with it. It is empty if an operator has disabled the service.
 	Disable string
 	// Service is the host's nova-compute, as read.
 	Service nova.Service
-	// MaySend is true if more may be sent as slots become free.
+	// MaySend is true if more instances may be submitted as slots become free.
 	MaySend bool
-	// Slots is how many instances of the host may be under way at once now.
+	// Slots is the current limit on concurrent evacuations from the host.
 	Slots int
-	// Send holds the evacuations to send now, in order.
+	// Send holds the evacuations to request now, in order.
 	Send []Send
-	// MarkError names the instances that stay on the host although a live migration may have switched their guests over
-	// to another one. nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the
-	// host starts them a second time (nova/compute/manager.py, _init_instance).
+	// MarkError lists the skipped instances whose guests a live migration may have switched over to another host.
+	// nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the host would start a
+	// second copy (nova/compute/manager.py, _init_instance).
 	MarkError []string
-	// PowerUnknown is true until it is known whether the host was off, and so whether there is anything to Keep.
+	// PowerUnknown is true until it is known whether the host was off, which decides whether MarkError applies.
 	PowerUnknown bool
-	// Tier is the tier whose turn it is: later ones wait.
-	// TierBegins is when its first instance may be sent; zero: now.
+	// Tier is the current tier; later ones wait. TierBegins is when its first instance may be submitted, or zero for
+	// now.
 	Tier       int
 	TierBegins time.Time
 	// Instances are the verdicts on the instances of the history, in the same order.
 	Instances []Verdict
-	// Finished is true when nothing is left to do.
+	// Finished is true when nothing remains to be done.
 	Finished bool
-	// Returned is true if the host was on again before Nova was told that it is down, or
-	// if somebody has let it in. Nova has it as not forced down, and nothing is sent.
+	// Returned is true if the host came back up before forced_down was set, or if somebody has returned it to service.
+	// It is not forced down, and nothing is submitted.
 	Returned bool
 	// ReadyToEnable is true if a returned host only has to be enabled.
 	ReadyToEnable bool
-	// Held counts the instances that are not sent because they may run on the host.
+	// Held counts the instances that are not submitted because they may be running on the host.
 	Held int
-	// ChangesAt is when the plan changes by itself at the earliest; zero: only Nova can change it.
+	// ChangesAt is the earliest time at which a timer changes the plan, or zero if only Nova can change it.
 	ChangesAt time.Time
 }
 
-// Send is one evacuation to be sent.
+// Send describes one evacuation request to submit.
 type Send struct {
 	ID string
-	// Dest is the host to send the instance to; empty: the scheduler chooses.
+	// Dest is the destination host, or empty to let the scheduler choose.
 	Dest string
-	// PreviousHosts are the hosts to which the instance may have been sent before, whatever Nova's records say. If placement
-	// has set room aside for the instance on one of them, the instance is sent there, whatever Dest is.
+	// PreviousHosts are the hosts to which the instance may have been evacuated before, whatever Nova's records show.
+	// If it has an allocation in placement on one of them, that host overrides Dest.
 	PreviousHosts []string
 	// CheckStopped is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
-	// Nova would start it: if its actions say that it was stopped, it is stopped after its arrival.
+	// Nova would start it, so if its actions show that it was stopped, it is stopped after its arrival.
 	CheckStopped bool
-	// CheckCrashStop is true if the instance is stopped, and Nova's power sync may have done that (see history.Power). If its
-	// actions say so, it is reset to active first, and runs on its new host.
+	// CheckCrashStop is true if the instance is stopped, possibly by Nova's power sync (see history.Power). If its
+	// actions confirm that, it is reset to active first, and runs on its new host.
 	CheckCrashStop bool
 	// Reset is as in Verdict. A reset also ends the instance's task.
 	Reset string
@@ -92,7 +91,7 @@ type Send struct {
 	Stopped, Stop bool
 }
 
-// withPower returns the request of an instance with Again or Revive, given what its actions say.
+// withPower resolves CheckStopped or CheckCrashStop, given the power state from the instance's actions.
 func (s Send) withPower(power history.Power) Send {
 	switch {
 	case s.CheckStopped:
@@ -114,11 +113,11 @@ func (p Plan) Count(states ...State) int {
 	return n
 }
 
-// count returns how many instances are in a state with the given meaning.
-func (p Plan) count(such func(stateTraits) bool) int {
+// count returns how many instances are in a state whose traits satisfy match.
+func (p Plan) count(match func(stateTraits) bool) int {
 	n := 0
 	for _, i := range p.Instances {
-		if such(states[i.State]) {
+		if match(states[i.State]) {
 			n++
 		}
 	}
@@ -136,12 +135,12 @@ func (p Plan) laterTierCount() int {
 	return n
 }
 
-// hasTurn reports whether an instance's tier lets it be sent now.
+// hasTurn reports whether an instance's tier may be submitted now.
 func (p Plan) hasTurn(i Verdict) bool {
 	return i.Tier < p.Tier || i.Tier == p.Tier && p.TierBegins.IsZero()
 }
 
-// countNoCapacity counts the instances that are still to be sent and for which the scheduler found no host the last time.
+// countNoCapacity counts the instances that still have to move and for which no host was found at the last attempt.
 func countNoCapacity(plan Plan, h history.History) int {
 	n := 0
 	for at, i := range plan.Instances {

@@ -6,30 +6,30 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Policy is what an operator can choose about evacuations.
+// Policy holds the operator's settings for evacuations.
 type Policy struct {
-	// MaxInFlight is how many instances of one host may be under way at once. An
-	// instance is under way from its request until Nova has finished its evacuation.
+	// MaxInFlight limits the concurrent evacuations from one host. An evacuation is in flight from its request until
+	// Nova has finished it.
 	MaxInFlight int
-	// Total and PerDestination bound how many instances of all hosts may be under
-	// way at once: altogether, and for each host that takes instances. 0: no bound.
+	// Total and PerDestination limit the concurrent evacuations from all hosts: overall, and per usable destination. 0
+	// means no limit.
 	Total, PerDestination int
-	// APITimeout is how long the cloud's API can hold a request that still
-	// takes effect: the longest time limit of its proxies and workers.
+	// APITimeout is how long the cloud's API can hold a request that still takes effect: the longest timeout of its
+	// proxies and workers.
 	APITimeout time.Duration
-	// RetryMin and RetryMax bound the pause before an instance that failed is sent
-	// again; it doubles from failure to failure.
+	// RetryMin and RetryMax are the first and the longest backoff before a failed instance is retried. The backoff
+	// doubles with each failure.
 	RetryMin, RetryMax time.Duration
-	// LeaveError leaves the instances on the host that were in error when the
-	// host died. By default nova-evac evacuates them, and they run afterwards.
+	// LeaveError skips the instances that were in error when the host died. By default they are evacuated, and run
+	// afterwards.
 	LeaveError bool
 	// ResetStates are vm_states that Nova does not evacuate. nova-evac resets an instance in such
 	// a state to error first. It is then booted on another host, and its old state is forgotten.
 	ResetStates []string
-	// Rules says which instances are evacuated at all, and in which order.
+	// Rules selects the instances to evacuate, and their order.
 	Rules rules.Set
-	// TierDelay is the least time from the return of a tier's last instance to the first
-	// request for the next tier. Meanwhile the services in the returned instances start.
+	// TierDelay is the minimum time from the arrival of a tier's last instance to the first request for the next tier.
+	// It lets the services in the moved instances start.
 	TierDelay time.Duration
 }
 
@@ -43,7 +43,7 @@ var DefaultPolicy = Policy{
 	RetryMax:       5 * time.Minute,
 }
 
-// Backoff is the pause after the given number of failures, 1 and up.
+// Backoff returns the delay before a retry after the given number of failures, which must be at least 1.
 func (p Policy) Backoff(failures int) time.Duration {
 	return min(p.RetryMin<<min(failures-1, 20), p.RetryMax)
 }

@@ -12,29 +12,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// situation looks at Nova, and asks what the look leaves open. It returns all that a decision needs.
+// situation polls Nova, runs the follow-up queries, and returns the input of Decide.
 func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
-	look, err := e.poll(ctx)
+	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return s, err
 	}
-	e.writes.Observe(look.Services, look.Began)
+	e.writes.Observe(snapshot.Services, snapshot.Began)
 	e.inFlight = e.inFlight.Advance(e.writes, e.Now(), e.Policy.APITimeout)
-	service, _ := history.ServiceOf(look.Services, e.Host)
+	service, _ := history.ServiceOf(snapshot.Services, e.Host)
 	if err := e.compareMarker(ctx, service); err != nil {
 		return s, err
 	}
 	e.noteHeartbeats(service)
 	if e.FencedHosts != nil {
-		look.PoweredOn, look.MaybeRunning = e.FencedHosts(look.Services)
+		snapshot.PoweredOn, snapshot.MaybeRunning = e.FencedHosts(snapshot.Services)
 	}
-	look.Events, look.EventsFetchedAt = eventsOf(e.failedEvents())
+	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
-	look.Now, look.Clock, look.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
+	snapshot.Now, snapshot.Clock, snapshot.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
-		Now: look.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
+		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
 		InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent, ForcedDownConfirmed: e.forcedDownConfirmed, Writes: e.writes,
-		History: history.Read(look), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
+		History: history.Read(snapshot), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
 	}
 	if e.Slots != nil {
 		s.SlotsLent = max(e.Policy.MaxInFlight-e.Slots(len(s.History.Destinations())), 0)
@@ -43,7 +43,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	e.queryArrivals(ctx, s)
 	e.noteOrphans(s)
 	s.Attempts = UpdateAttempts(s, e.Policy)
-	if e.moreCapacity(look.Services) {
+	if e.moreCapacity(snapshot.Services) {
 		e.capacitySince = e.Now()
 		for id, a := range s.Attempts {
 			a.NotBefore = time.Time{} // the new host may take it now
@@ -51,46 +51,46 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 		}
 	}
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
-	s.NeverOff, s.AdmitRequested = look.MaybeRunning[e.Host], e.AdmitRequested
+	s.NeverOff, s.AdmitRequested = snapshot.MaybeRunning[e.Host], e.AdmitRequested
 	s.CapacitySince, s.UnsupportedHypervisor, s.CanReturn = e.capacitySince, e.UnsupportedHypervisor, e.CanReturn != nil && e.CanReturn()
 	e.Ledger.attempts = maps.Clone(s.Attempts)
-	return e.runQueries(ctx, look, s)
+	return e.runQueries(ctx, snapshot, s)
 }
 
-// runQueries asks what a situation leaves open, and returns the situation with
-// the answers. A question without an answer holds up its instance alone.
-func (e *Engine) runQueries(ctx context.Context, look history.Snapshot, s Situation) (_ Situation, err error) {
-	// The order of sending depends on this, and the next questions follow that order.
-	if s.Facts, err = e.hostFacts(ctx, look); err != nil {
+// runQueries runs the follow-up queries for a situation, and returns it updated with the results. A failed query blocks
+// only its own instance.
+func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (_ Situation, err error) {
+	// The order of submission depends on the facts, and the next queries follow that order.
+	if s.Facts, err = e.hostFacts(ctx, snapshot); err != nil {
 		return s, err
 	}
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
-	questions := PendingQueries(s, e.Policy)
-	if len(questions.Allocations)+len(questions.Events)+len(questions.AllRecords) == 0 {
+	queries := PendingQueries(s, e.Policy)
+	if len(queries.Allocations)+len(queries.Events)+len(queries.AllRecords) == 0 {
 		return s, nil
 	}
-	look.Allocations = each(ctx, e, queryAllocations, questions.Allocations, e.Nova.AllocatedHosts)
-	look.AllRecords = each(ctx, e, queryRecords, questions.AllRecords, e.Nova.EvacuationsOf)
-	e.fetchEvents(ctx, questions.Events)
-	look.Events, look.EventsFetchedAt = eventsOf(e.events)
+	snapshot.Allocations = each(ctx, e, queryAllocations, queries.Allocations, e.Nova.AllocatedHosts)
+	snapshot.AllRecords = each(ctx, e, queryRecords, queries.AllRecords, e.Nova.EvacuationsOf)
+	e.fetchEvents(ctx, queries.Events)
+	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.events)
 	if err := ctx.Err(); err != nil {
 		return s, err
 	}
-	s.History = history.Read(look)
+	s.History = history.Read(snapshot)
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
 	s.Attempts = UpdateAttempts(s, e.Policy)
 	e.Ledger.attempts = maps.Clone(s.Attempts)
 	return s, nil
 }
 
-// clock returns how to convert a time of this machine to Nova's clock.
+// clock returns the converter from this machine's time to Nova's.
 func (e *Engine) clock() history.Clock { return history.ClockOf(e.Nova.Skew()) }
 
-// noteHeartbeats notes what the heartbeats of the host's nova-compute say.
+// noteHeartbeats updates e.heartbeat, the liveness of the host's nova-compute.
 func (e *Engine) noteHeartbeats(service nova.Service) {
 	late := e.Now().Before(e.lateUntil)
 	if !late && !e.lateUntil.IsZero() {
-		e.heartbeats, e.lateUntil = history.Heartbeats{}, time.Time{} // what was seen until now may have been our requests
+		e.heartbeats, e.lateUntil = history.Heartbeats{}, time.Time{} // earlier changes may have been our own requests
 	}
 	e.heartbeat = e.heartbeats.Observe(service, e.Marker.Since, e.Now())
 	if late {
@@ -101,12 +101,12 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 			e.heardUntil = e.heardUntil.Add(history.HeartbeatTimeout)
 		}
 	}
-	// Nova knows only what the hook told it, and yet updated_at is much later than the fencing. A
-	// heartbeat has moved it, or somebody's request: it is unclear whether the host has run. A late
-	// request of the hook may even come after our claim, so nothing is concluded once e.told is true.
-	told, ours := record.ParseMarker(service.DisabledReason)
+	// The marker is still the hook's, yet updated_at is much later than the fencing. Either a heartbeat or somebody's
+	// request advanced it, so it is unknown whether the host has run. A late request of the hook may even land after
+	// our claim, so nothing is concluded once e.forceDownSent is true.
+	marker, ours := record.ParseMarker(service.DisabledReason)
 	moved := e.fencing.CertainlyBeforeBy(e.Policy.APITimeout, history.Stamp(service.Updated))
-	if !e.forceDownSent && !e.forcedDownConfirmed && service.ForcedDown && ours && told.Claim == "" && moved {
+	if !e.forceDownSent && !e.forcedDownConfirmed && service.ForcedDown && ours && marker.Claim == "" && moved {
 		e.powerUnknownUntil = e.Now().Add(history.HeartbeatTimeout)
 	}
 	if e.Now().Before(e.heardUntil) {
@@ -130,8 +130,8 @@ func (e *Engine) source() SourceState {
 	return SourceOff
 }
 
-// compareMarker compares this owner's claim with the one that Nova's service of the host names. It
-// returns a SupersededError if Nova's is later, and notes a doubt if the record has lost an earlier one.
+// compareMarker compares this owner's claim with the Nova marker on the host's service. It returns a SupersededError if
+// the marker is later, and opens the in-flight window if the record has lost an earlier claim.
 func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error {
 	found, _ := record.ParseMarker(service.DisabledReason)
 	superseded, lost := e.compareClaim(found)
@@ -149,32 +149,32 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 	return nil
 }
 
-// compareClaim compares the claim with what Nova names. superseded is true if Nova knows of a later fencing or claim.
-// lost is true if Nova names an earlier claim that the record has lost.
-func (e *Engine) compareClaim(told record.NovaMarker) (superseded, lost bool) {
-	another := told.Claim != "" && told.Claim != e.Marker.Claim
+// compareClaim compares this owner's claim with a marker read from Nova. superseded is true if the marker names a later
+// fencing or claim. lost is true if it names an earlier claim that the record has lost.
+func (e *Engine) compareClaim(marker record.NovaMarker) (superseded, lost bool) {
+	another := marker.Claim != "" && marker.Claim != e.Marker.Claim
 	switch {
-	case e.Marker.LaterThan(told):
+	case e.Marker.LaterThan(marker):
 		return false, false
-	case told.LaterThan(e.Marker), another && e.forcedDownConfirmed: // Nova has named our claim before
+	case marker.LaterThan(e.Marker), another && e.forcedDownConfirmed: // Nova has named our claim before
 		return true, false
 	}
-	return false, another && !e.compared && told.Claim != e.PriorClaim
+	return false, another && !e.compared && marker.Claim != e.PriorClaim
 }
 
-// noteFencing notes when the host was fenced. A proven moment is not replaced: Nova is told it once.
+// noteFencing updates e.fencing. A proven time is never replaced, because it is written to Nova only once.
 func (e *Engine) noteFencing(service nova.Service) {
 	switch {
 	case e.fencing.Proven():
 	case e.Fenced == nil:
 		e.fencing = e.clock().LocalFencing(e.Marker.Since)
 	default:
-		told, _ := record.ParseMarker(service.DisabledReason)
-		e.fencing = e.Fenced(e.clock(), told)
+		marker, _ := record.ParseMarker(service.DisabledReason)
+		e.fencing = e.Fenced(e.clock(), marker)
 	}
 }
 
-// poll asks Nova for the services, evacuation records and instances. history.Snapshot says why in this order.
+// poll lists Nova's services, evacuation records and instances. history.Snapshot explains the order.
 func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 	s := history.Snapshot{Began: e.Now()}
 	services, err := e.Nova.Services(ctx)
@@ -202,50 +202,50 @@ func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 	return s, err
 }
 
-// each asks one question about several instances, and returns the answers by instance.
-func each[Answer any](ctx context.Context, e *Engine, kind queryKind, ids []string,
-	ask func(context.Context, string) (Answer, error)) map[string]Answer {
-	answers := map[string]Answer{}
-	var away error
+// each runs one kind of query for several instances, and returns the results by instance.
+func each[Result any](ctx context.Context, e *Engine, kind queryKind, ids []string,
+	fetch func(context.Context, string) (Result, error)) map[string]Result {
+	results := map[string]Result{}
+	var unreachable error
 	for _, id := range ids {
-		e.runQuery(query{id, kind}, &away, func() error {
-			answer, err := ask(ctx, id)
+		e.runQuery(query{id, kind}, &unreachable, func() error {
+			result, err := fetch(ctx, id)
 			if err == nil || errors.Is(err, nova.ErrNotFound) {
-				answers[id] = answer
+				results[id] = result
 			}
 			return err
 		})
 	}
-	return answers
+	return results
 }
 
-// fetchEvents asks for the events of evacuations: for each at most every queryRetryInterval, and not again once they say
-// how it has ended. It forgets the events of other evacuations, but for failed ones.
+// fetchEvents fetches the events of evacuations: for each at most every queryRetryInterval, and not again once they are
+// final. It drops the cached events of all other evacuations, except failed ones.
 func (e *Engine) fetchEvents(ctx context.Context, evacuations []nova.Migration) {
-	was := e.events
+	previous := e.events
 	e.events = e.failedEvents()
-	var away error
+	var unreachable error
 	for _, m := range evacuations {
-		known, is := was[m.ID]
-		if !is || !known.final() && e.Now().Sub(known.at) > queryRetryInterval {
-			e.runQuery(query{m.Instance, queryEvents}, &away, func() error {
+		known, cached := previous[m.ID]
+		if !cached || !known.final() && e.Now().Sub(known.at) > queryRetryInterval {
+			e.runQuery(query{m.Instance, queryEvents}, &unreachable, func() error {
 				at := e.Now() // the answer may lack what begins while Nova makes it
-				course, err := e.Nova.RebuildEvents(ctx, m.Instance, m.Created)
+				events, err := e.Nova.RebuildEvents(ctx, m.Instance, m.Created)
 				if err == nil || errors.Is(err, nova.ErrNotFound) {
-					known, is = fetchedEvents{events: course, at: at}, true
+					known, cached = fetchedEvents{events: events, at: at}, true
 				}
 				return err
 			})
 		}
-		if is {
+		if cached {
 			known.failed = known.events.Failed || m.Status == nova.StatusFailed || m.Status == nova.StatusError
 			e.events[m.ID] = known
 		}
 	}
 }
 
-// failedEvents returns what is known of the events of failed evacuations. Every look
-// begins with that: it tells where an instance may have a guest, long after the failure.
+// failedEvents returns the cached events of failed evacuations. Every snapshot starts with them, because they show
+// where an instance may have a guest, long after the failure.
 func (e *Engine) failedEvents() map[int]fetchedEvents {
 	failed := map[int]fetchedEvents{}
 	for id, known := range e.events {
@@ -256,39 +256,39 @@ func (e *Engine) failedEvents() map[int]fetchedEvents {
 	return failed
 }
 
-// eventsOf returns traces as a look has them.
-func eventsOf(traces map[int]fetchedEvents) (map[int]nova.RebuildEvents, map[int]time.Time) {
-	all, asked := map[int]nova.RebuildEvents{}, map[int]time.Time{}
-	for id, known := range traces {
-		all[id], asked[id] = known.events, known.at
+// eventsOf converts cached events to the Events and EventsFetchedAt of a history.Snapshot.
+func eventsOf(cache map[int]fetchedEvents) (map[int]nova.RebuildEvents, map[int]time.Time) {
+	all, fetchedAt := map[int]nova.RebuildEvents{}, map[int]time.Time{}
+	for id, known := range cache {
+		all[id], fetchedAt[id] = known.events, known.at
 	}
-	return all, asked
+	return all, fetchedAt
 }
 
-// runQuery asks a question and notes a failure. It does nothing if the question
-// failed a moment ago. A question that reached nobody sets away. Then the others
-// of its kind are not asked, because each could take as long as a request may.
-func (e *Engine) runQuery(q query, away *error, runQuery func() error) {
+// runQuery calls run and records its result, unless q failed too recently to be retried. If the API is unreachable, it
+// stores the error in *unreachable. Later queries that share that pointer fail without running, because each could take
+// a full request timeout.
+func (e *Engine) runQuery(q query, unreachable *error, run func() error) {
 	if !e.due(q) {
 		return
 	}
-	err := *away
+	err := *unreachable
 	if err == nil {
-		err = runQuery()
+		err = run()
 	}
 	if nova.IsUnreachable(err) {
-		*away = err
+		*unreachable = err
 	}
 	e.recordResult(q, err)
 }
 
-// due reports whether a question may be asked: it has not failed a moment ago.
+// due reports whether a query may run: it has not failed within queryRetryInterval.
 func (e *Engine) due(q query) bool {
 	before, failed := e.queryFailures[q]
 	return !failed || e.Now().Sub(before.at) > queryRetryInterval
 }
 
-// recordResult notes what came of a question.
+// recordResult records the success or failure of a query, and logs each new error.
 func (e *Engine) recordResult(q query, err error) {
 	if err == nil || errors.Is(err, nova.ErrNotFound) {
 		delete(e.queryFailures, q)
@@ -300,26 +300,26 @@ func (e *Engine) recordResult(q query, err error) {
 	}
 	since := e.Now()
 	if noted && since.Sub(before.at) <= 2*queryRetryInterval {
-		since = before.since // it was asked again as soon as it could be
+		since = before.since // it has failed at every retry
 	}
 	e.queryFailures[q] = queryFailure{err, e.Now(), since}
 }
 
-// queryErrors returns the errors of the questions that failed a moment ago and hold up instances.
-// mute holds those that have failed for longer than queryTimeout. Questions about room at placement are
-// left out: they only tell that an evacuation is over, and without an answer it counts as under way.
-func (e *Engine) queryErrors() (errs map[string]error, mute map[string]bool) {
-	errs, mute = map[string]error{}, map[string]bool{}
+// queryErrors returns the errors of the recently failed queries that block instances. timedOut marks those that have
+// been failing for longer than queryTimeout. Allocation queries are excluded: they can only show that an evacuation is
+// over, and without a result it counts as in progress.
+func (e *Engine) queryErrors() (errs map[string]error, timedOut map[string]bool) {
+	errs, timedOut = map[string]error{}, map[string]bool{}
 	for q, n := range e.queryFailures {
 		if q.kind != queryAllocations && e.Now().Sub(n.at) <= queryRetryInterval {
 			errs[q.instance] = n.err
-			mute[q.instance] = mute[q.instance] || e.Now().Sub(n.since) > queryTimeout
+			timedOut[q.instance] = timedOut[q.instance] || e.Now().Sub(n.since) > queryTimeout
 		}
 	}
-	return errs, mute
+	return errs, timedOut
 }
 
-// moreCapacity reports whether a compute host is usable now that was not at the last look.
+// moreCapacity reports whether a compute host has become usable since the last poll.
 func (e *Engine) moreCapacity(services []nova.Service) bool {
 	now, more := map[string]bool{}, false
 	for _, s := range services {

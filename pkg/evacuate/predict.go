@@ -16,38 +16,38 @@ import (
 
 // Prediction is what would be done with one instance if its host died now.
 type Prediction struct {
-	// Verdict says what would become of the instance. Server is the instance as Nova shows it.
+	// Verdict is the decision about the instance. Server is the instance as Nova shows it.
 	Verdict
 	Server nova.Server
-	// Turn is its place in the order of sending, from 1; 0: it would not be sent.
+	// Turn is its position in the order of submission, starting at 1, or 0 if it would not be submitted.
 	Turn int
-	// To is the host that the request would name; empty: the scheduler chooses.
+	// To is the destination that the request would name, or empty if the scheduler would choose.
 	To string
-	// Rule says why the instance would be sent, or why not.
+	// Rule explains why the instance would be evacuated, or why not.
 	Rule string
 }
 
-// Predict says what would be done with the instances of a host if the host died now. host is its name
-// in Nova. Foresee takes a look at Nova, sets the host down in it, and asks Decide. It changes nothing.
+// Predict returns what would be done with each instance of a host if the host died now. host is its name in Nova.
+// Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing.
 func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time.Time) ([]Prediction, error) {
 	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
-	look, err := e.poll(ctx)
+	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for i := range look.Services {
-		if s := &look.Services[i]; s.Host == host {
+	for i := range snapshot.Services {
+		if s := &snapshot.Services[i]; s.Host == host {
 			if s.Partial {
 				return nil, fmt.Errorf("foresee the evacuation of host %s: its cell does not answer, and Nova tells nothing of its instances", host)
 			}
 			s.Up, s.ForcedDown = false, true
 		}
 	}
-	s, err := e.observed(ctx, look)
+	s, err := e.observed(ctx, snapshot)
 	if err != nil {
 		return nil, err
 	}
-	// The whole order is wanted, not only what is sent first.
+	// Compute the whole order, not only the first batch.
 	p.MaxInFlight = math.MaxInt32
 	plan := Decide(s, p)
 	plan.Tier, plan.TierBegins, plan.Send = math.MaxInt, time.Time{}, nil
@@ -55,31 +55,31 @@ func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time
 	return predictions(plan, s), nil
 }
 
-// observer returns an evacuation that only looks.
+// observer returns an Engine for read-only use.
 func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func() time.Time) *Engine {
-	silent := logrus.New()
-	silent.SetOutput(io.Discard)
+	discard := logrus.New()
+	discard.SetOutput(io.Discard)
 	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Marker: fencing,
-		Ledger: NewLedger(p), Log: logrus.NewEntry(silent), queryFailures: map[query]queryFailure{}}
+		Ledger: NewLedger(p), Log: logrus.NewEntry(discard), queryFailures: map[query]queryFailure{}}
 }
 
-// observed returns the situation after a look by a process that has sent nothing.
-func (e *Engine) observed(ctx context.Context, look history.Snapshot) (Situation, error) {
-	look.Now, look.Clock = e.Now(), e.clock()
-	return e.runQueries(ctx, look, Situation{Now: look.Now, ForcedDownConfirmed: true, History: history.Read(look)})
+// observed returns the situation for a snapshot, as seen by a process that has submitted nothing.
+func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
+	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
+	return e.runQueries(ctx, snapshot, Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot)})
 }
 
-// predictions returns the instances of a plan: first those that are sent, in order, and then the others.
+// predictions converts a plan: first the instances to be submitted, in order, and then the others.
 func predictions(plan Plan, s Situation) []Prediction {
 	var sent, others []Prediction
 	for n, i := range plan.Instances {
-		of := s.History.Instances[n]
-		f := Prediction{Verdict: i, Server: of.Server}
+		inst := s.History.Instances[n]
+		f := Prediction{Verdict: i, Server: inst.Server}
 		if turn := len(sent); turn < len(plan.Send) && plan.Send[turn].ID == i.ID {
-			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, evacuateExplanation(i, of, s)
+			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, evacuateExplanation(i, inst, s)
 			sent = append(sent, f)
 		} else {
-			f.Rule = skipExplanation(i, of, s)
+			f.Rule = skipExplanation(i, inst, s)
 			others = append(others, f)
 		}
 	}

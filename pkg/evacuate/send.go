@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// act carries out a plan: it tells Nova that the host is down, or sends the instances.
+// act executes a plan: it sets forced_down, or submits the evacuation requests.
 func (e *Engine) act(ctx context.Context, plan Plan) error {
 	if plan.ForceDown {
 		if err := e.CheckQuorum(); err != nil {
@@ -31,10 +31,10 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 			return err
 		}
 	}
-	var away error
+	var unreachable error
 	for _, send := range plan.Send {
 		if send.CheckCrashStop || send.CheckStopped && !send.Stop && !send.Stopped {
-			power, known := e.power(ctx, send.ID, &away)
+			power, known := e.power(ctx, send.ID, &unreachable)
 			if !known {
 				continue // whether it was stopped is not known yet
 			}
@@ -44,16 +44,16 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 			return err
 		}
 		if !e.source().Safe() {
-			return nil // the next look says why
+			return nil // the next poll reports why
 		}
 		e.send(send)
 	}
 	return nil
 }
 
-// send sends one evacuation in the background, unless a request for the instance may still be under way.
-// The request outlives Run's context, because its answer is worth waiting for. What has not left this
-// process when Run returns is not sent any more. Login, reset and evacuation have one time limit together.
+// send submits one evacuation in the background, unless a request for the instance may still be in flight. The request
+// outlives Run's context, because its response is worth waiting for. A request that has not been transmitted when Run
+// returns is dropped. Login, reset and evacuation share one timeout.
 func (e *Engine) send(send Send) {
 	if !e.Ledger.maySend(send.ID) {
 		return
@@ -66,15 +66,15 @@ func (e *Engine) send(send Send) {
 		if len(send.PreviousHosts) > 0 {
 			send.Dest = cmp.Or(e.previousDestination(ctx, send), send.Dest)
 		}
-		got := reply{id: send.ID, dest: send.Dest}
-		got.err = e.post(ctx, send, &got.request)
-		answers <- got
+		response := reply{id: send.ID, dest: send.Dest}
+		response.err = e.post(ctx, send, &response.request)
+		answers <- response
 	}()
 }
 
-// previousDestination returns the host of Send.PreviousHosts on which placement has set room aside for an instance, or nothing.
-// Placement gets a tenth of the request's time. Without its answer the instance is sent all the same: in some clouds
-// only Nova can reach placement.
+// previousDestination returns the host among Send.PreviousHosts on which the instance has an allocation, or "".
+// Placement gets a tenth of the request's timeout. If it does not respond, the instance is submitted anyway: in some
+// clouds only Nova can reach placement.
 func (e *Engine) previousDestination(ctx context.Context, send Send) string {
 	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITimeout/10)
 	defer cancel()
@@ -93,8 +93,8 @@ func (e *Engine) previousDestination(ctx context.Context, send Send) string {
 	return ""
 }
 
-// post sends the requests for one instance. A login or a reset takes time, so post asks
-// May again right before the evacuation. request gets Nova's id of the evacuation request.
+// post makes the API requests for one instance, and stores Nova's id of the evacuation request in *request. A login or
+// a reset takes time, so it checks quorum again right before the evacuation.
 func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
@@ -115,35 +115,35 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 }
 
 const (
-	// minSlotPollInterval is the least pause between two glances. slotPollsPerSnapshot is how many
-	// glances there are between two looks. After a slow glance, the pause is slotPollBackoffFactor
-	// times as long as the glance took: a busy Nova has instances to bring back.
+	// minSlotPollInterval is the minimum interval between slot polls (see fillSlots). slotPollsPerSnapshot is the
+	// number of slot polls between two full polls. After a slow slot poll, the interval is slotPollBackoffFactor times
+	// its duration, so that a busy Nova can spend its time on the rebuilds.
 	minSlotPollInterval   = 400 * time.Millisecond
 	slotPollsPerSnapshot  = 12
 	slotPollBackoffFactor = 4
 )
 
-// fillSlots fills the slots that become free between two looks. A look lists everything; a glance asks only
-// which instances of the host Nova is rebuilding. An instance that is not among them has left its slot, and
-// the next look tells what became of it. fillSlots returns when a look is due, with the pause until then.
-func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Duration {
+// fillSlots refills the slots that become free between two full polls. It uses slot polls, which list only the host's
+// instances that Nova is rebuilding. Any other instance has released its slot, and the next full poll shows its result.
+// fillSlots returns the delay until that poll is due.
+func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Duration {
 	if !e.Ledger.more() {
-		return pause
+		return delay
 	}
-	interval := max(min(e.Ledger.typicalDuration/12, pause*5), minSlotPollInterval, e.PollInterval()/2)
-	due := e.Now().Add(max(pause, slotPollsPerSnapshot*interval))
-	for rest := interval; e.Ledger.more(); {
-		if left := due.Sub(e.Now()); left < rest {
-			return max(left, 0)
+	interval := max(min(e.Ledger.typicalDuration/12, delay*5), minSlotPollInterval, e.PollInterval()/2)
+	due := e.Now().Add(max(delay, slotPollsPerSnapshot*interval))
+	for sleep := interval; e.Ledger.more(); {
+		if remaining := due.Sub(e.Now()); remaining < sleep {
+			return max(remaining, 0)
 		}
-		if !e.wait(ctx, rest) {
+		if !e.wait(ctx, sleep) {
 			return 0
 		}
 		began := e.Now()
 		rebuilding, err := e.Nova.Rebuilding(ctx, e.Host)
-		rest = max(interval, slotPollBackoffFactor*e.Now().Sub(began))
+		sleep = max(interval, slotPollBackoffFactor*e.Now().Sub(began))
 		if err != nil || len(rebuilding) == 0 && len(e.Ledger.slots) > 0 {
-			break // the look tells: the list is also empty if Nova's database has lost a query
+			break // defer to the full poll: the list is also empty if Nova's database has lost a query
 		}
 		e.Ledger.observeRebuilding(rebuilding, began)
 		sent := false
@@ -153,7 +153,7 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 				break
 			}
 			if e.CheckQuorum() != nil || !e.source().Safe() {
-				return 0 // the look will say why
+				return 0 // the full poll reports why
 			}
 			e.send(send)
 			sent = true
@@ -163,5 +163,5 @@ func (e *Engine) fillSlots(ctx context.Context, pause time.Duration) time.Durati
 			e.emit(p)
 		}
 	}
-	return max(min(pause, due.Sub(e.Now())), 0)
+	return max(min(delay, due.Sub(e.Now())), 0)
 }

@@ -7,53 +7,53 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Situation is all that a decision rests on.
+// Situation is the complete input of Decide, apart from the Policy.
 type Situation struct {
-	// Now is the present. This and every other time.Time here is by this machine's clock.
+	// Now is the current time. Every time.Time here is on this machine's clock.
 	Now time.Time
-	// InFlight stands for requests of a dead owner that Nova does not show yet. While they
-	// are possible, nova-evac only follows the evacuations that Nova shows as under way.
+	// InFlight covers a dead owner's requests that Nova does not show yet. While it is open, nova-evac only follows the
+	// evacuations that Nova shows as in progress.
 	InFlight history.InFlightWindow
-	// TakenOver is true if the host was claimed before. Sent holds all instances that this evacuation has sent.
+	// TakenOver is true if the host was claimed before. Sent holds all instances that this evacuation has submitted.
 	TakenOver bool
 	Sent      map[string]bool
-	// Writes tells whether Nova's database takes writes.
+	// Writes tracks whether Nova's database accepts writes.
 	Writes history.WriteTracker
 	// DisabledReason is the disabled_reason that names this owner's claim.
 	DisabledReason string
 	// ForcedDownConfirmed is true once this run has read forced_down and DisabledReason back from Nova.
 	ForcedDownConfirmed bool
-	// Heartbeat is what the heartbeats of the host's nova-compute
-	// say. Source is what all signs together say of the host's power.
+	// Heartbeat is the liveness of the host's nova-compute. Source is the host's power state, from all evidence
+	// combined.
 	Heartbeat history.Liveness
 	Source    SourceState
-	// SlotsLent is how many of the host's slots other hosts have for now (see Engine.Slots).
+	// SlotsLent is how many of the host's slots are currently assigned to other hosts (see Engine.Slots).
 	SlotsLent int
-	// QueryErrors has, by instance, the error of a question that was not answered. The instance waits, and the
-	// others of its tier do not wait for it. Questions about aggregates and images have keys of their own.
+	// QueryErrors holds, by instance, the error of a failed query. The instance waits without blocking the rest of its
+	// tier. Queries for aggregates and images have keys of their own.
 	QueryErrors map[string]error
-	// QueryTimedOut holds the keys of QueryErrors that have been there for so
-	// long that later tiers do not wait for them any more.
+	// QueryTimedOut marks the keys of QueryErrors that have been failing for so long that later tiers no longer wait
+	// for them.
 	QueryTimedOut map[string]bool
 	// TiersBegun holds the tiers that have had their turn in this run.
 	TiersBegun map[int]bool
-	// CanReturn is true if the host can be powered on after its evacuation: an instance that no
-	// other host takes runs there again. CapacitySince is when this run began, or a compute
-	// host last became usable: only the failures since then count for that.
+	// CanReturn is true if the host can be powered on after its evacuation, so that an instance that no other host
+	// accepts can run there again. CapacitySince is when this run began or a compute host last became usable; only
+	// failures since then count toward giving up on an instance.
 	CanReturn     bool
 	CapacitySince time.Time
-	// AdmitRequested is true if an operator wants the host back with the instances
-	// that are still on it. Only those leave that cannot run there again.
+	// AdmitRequested is true if an operator wants the host returned to service with its remaining instances. Only those
+	// that cannot run there are evacuated.
 	AdmitRequested bool
-	// MachineOff is true if the host's machine was asked and does not answer.
+	// MachineOff is true if the host's machine was probed and is unreachable.
 	MachineOff bool
-	// NeverOff is true if the host may have run on, with its instances, although it was fenced.
+	// NeverOff is true if the host and its instances may have kept running despite the fencing.
 	NeverOff bool
-	// UnsupportedHypervisor names the host's kind of hypervisor if Nova evacuates nothing from that kind.
+	// UnsupportedHypervisor is the host's hypervisor type if Nova cannot evacuate from it, and empty otherwise.
 	UnsupportedHypervisor string
-	// Facts has the facts about the host by which instances are chosen.
+	// Facts are the facts about the host that the rules need.
 	Facts rules.HostFacts
-	// History is what a look at Nova means. Attempts are this process's own requests, by instance.
+	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt
 }

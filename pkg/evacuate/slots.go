@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// Limit returns how many instances of all hosts together may be under way at once, given how many
-// hosts take instances. Nova itself does not limit how many instances a destination rebuilds at once.
+// Limit returns the maximum number of concurrent evacuations from all hosts, given the number of usable destinations.
+// Nova itself does not limit the concurrent rebuilds on a destination.
 func (p Policy) Limit(destinations int) int {
-	bound := math.MaxInt32
+	limit := math.MaxInt32
 	if p.PerDestination > 0 {
-		bound = p.PerDestination * max(destinations, 1)
+		limit = p.PerDestination * max(destinations, 1)
 	}
 	if p.Total > 0 {
-		bound = min(bound, p.Total)
+		limit = min(limit, p.Total)
 	}
-	return bound
+	return limit
 }
 
-// Share divides slots among several hosts. wants says how many each host can use. The hosts
-// that want least are served first, so that a small host does not wait for a big one. Each
-// host gets one slot at least, even if there are more hosts than slots. Otherwise two
-// supervisors with different settings or records could leave the slot to each other for ever.
+// Share divides slots among hosts, given how many each can use, and returns the shares in the order of wants. The
+// smallest demands are served first, so that a small host does not wait for a large one. Each host that wants a slot
+// gets at least one, even if there are more hosts than slots. Otherwise two supervisors with different settings or
+// records could yield the slot to each other forever.
 func Share(slots int, wants []int) []int {
 	order := make([]int, len(wants))
 	for n := range order {

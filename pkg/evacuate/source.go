@@ -1,25 +1,25 @@
 package evacuate
 
-// SourceState is what is known of the power of the host that is being evacuated. It
-// decides whether instances may be sent: Nova also evacuates an instance whose
-// guest runs on the host, and then the guest runs twice (seen on Nova 26.2).
+// SourceState is the known power state of the host that is being evacuated. It decides whether instances may be
+// submitted: Nova also evacuates an instance whose guest is still running, which causes split brain (seen on Nova
+// 26.2).
 type SourceState int
 
 const (
-	// SourceOff: nothing says that the host is on.
+	// SourceOff: nothing indicates that the host is powered on.
 	SourceOff SourceState = iota
-	// SourceGated: the host is on, and a gate that runs there holds its nova-compute back.
+	// SourceGated: the host is powered on, and a gate on it keeps nova-compute from starting.
 	SourceGated
-	// SourceUnknown: there was something that may be a sign of life. Nothing is sent until that is clear.
+	// SourceUnknown: there was a possible sign of life. Nothing is submitted until that is resolved.
 	SourceUnknown
-	// SourceOn: the host is on, and no gate says that it holds its nova-compute back.
+	// SourceOn: the host is powered on, and no gate reports that it blocks nova-compute.
 	SourceOn
-	// SourceRuns: its nova-compute was seen to run.
+	// SourceRuns: the host's nova-compute was seen running.
 	SourceRuns
 )
 
-// Safe reports whether instances may be sent from the host, because no guest can run there.
+// Safe reports whether instances may be evacuated from the host, because no guest can be running there.
 func (s SourceState) Safe() bool { return s == SourceOff || s == SourceGated }
 
-// On reports whether the host is on, and no gate holds its nova-compute back.
+// On reports whether the host is powered on and no gate blocks its nova-compute.
 func (s SourceState) On() bool { return s == SourceOn || s == SourceRuns }

@@ -1,36 +1,36 @@
 package evacuate
 
-// State is the verdict on one instance.
+// State is the evacuation state of an instance that is still on the host.
 type State string
 
-// The states of an instance. An instance has left the host only when Nova does not list it
-// there any more. Neither the status of an evacuation record nor a missing task proves it.
+// The states of an instance. An instance has moved only when Nova no longer lists it on the host. Neither the status of
+// an evacuation record nor a cleared task proves it.
 const (
-	// Waiting: to be sent as soon as a slot is free.
+	// Waiting: it is submitted as soon as a slot is free.
 	Waiting State = "waiting"
-	// Sent: its request has no answer yet, or Nova does not show it yet.
+	// Sent: its request has no response yet, or Nova does not show it yet.
 	Sent State = "sent"
-	// Rebuilding: Nova is working on it.
+	// Rebuilding: Nova is evacuating it.
 	Rebuilding State = "rebuilding"
-	// Unconfirmed: a request for it may be under way that Nova does not show.
+	// Unconfirmed: a request that Nova does not show may be in flight.
 	Unconfirmed State = "doubtful"
-	// Failed: it cannot be sent now. It is sent as soon as it can be.
+	// Failed: it cannot be submitted now, and is retried as soon as possible.
 	Failed State = "failed"
-	// Skipped: it stays on the host.
+	// Skipped: it remains on the host.
 	Skipped State = "skipped"
 )
 
-// stateTraits is what a state means for the host, and for other instances.
+// stateTraits is what a state implies for the host and for other instances.
 type stateTraits struct {
-	// holdsSlot: it takes one of the host's slots.
+	// holdsSlot: the instance occupies one of the host's slots.
 	holdsSlot bool
-	// mustMove: it has still to leave the host. Later tiers and the end of the evacuation wait for it.
+	// mustMove: it still has to move off the host. Later tiers and the end of the evacuation wait for it.
 	mustMove bool
-	// mayRunOnSource: Nova does not show it on its way to another host. If its own host is on, it may run there.
+	// mayRunOnSource: Nova does not show it as moving to another host. If its own host is on, it may run there.
 	mayRunOnSource bool
 }
 
-// states has a row for each state. Nothing else says what a state means.
+// states is the only definition of each state's traits.
 var states = map[State]stateTraits{
 	Waiting:     {mustMove: true, mayRunOnSource: true},
 	Sent:        {mustMove: true, holdsSlot: true},
@@ -40,69 +40,69 @@ var states = map[State]stateTraits{
 	Skipped:     {},
 }
 
-// Reason is why an instance is in its state, if there is something to say.
+// Reason explains why an instance is in its state.
 type Reason string
 
 const (
-	// NoReason: there is nothing to say.
+	// NoReason: the state needs no explanation.
 	NoReason Reason = ""
 
-	// RequestFailed: the answer to its last request was not a yes.
+	// RequestFailed: its last request returned an error.
 	RequestFailed Reason = "request failed"
 	// RebuildFailed: its last evacuation has failed.
 	RebuildFailed Reason = "rebuild failed"
-	// Abandoned: Nova's conductor has given up its last evacuation.
+	// Abandoned: Nova's conductor gave up its last evacuation.
 	Abandoned Reason = "given up"
-	// MessageLost: the destination of its last evacuation has lost it.
+	// MessageLost: the destination of its last evacuation lost the RPC message.
 	MessageLost Reason = "lost"
-	// NoResult: an evacuation of it has no end in Nova, and may have left a guest.
+	// NoResult: Nova shows no result for one of its evacuations, which may have left a guest behind.
 	NoResult Reason = "no end"
-	// NoPeer: its disk is shared, and no host that shares it is usable, or takes it.
+	// NoPeer: its disk is shared, and no host that shares it is usable or accepts the instance.
 	NoPeer Reason = "no peer"
 
-	// QueryFailed: a question about it has no answer yet, from Nova or placement.
+	// QueryFailed: a query about it to Nova or placement has not succeeded yet.
 	QueryFailed Reason = "not told"
 	// NotListed: the host's hypervisor names it, and Nova neither lists nor shows it.
 	NotListed Reason = "not shown"
-	// RuleInputMissing: whether or where it is evacuated depends on aggregates,
-	// its image or its volumes, and Nova or Glance has not told them.
+	// RuleInputMissing: whether or where it is evacuated depends on aggregates, its image or its volumes, which Nova or
+	// Glance has not returned.
 	RuleInputMissing Reason = "choice not told"
 
-	// AnswerLost: the answer to its request was lost.
+	// AnswerLost: the response to its request was lost.
 	AnswerLost Reason = "answer lost"
-	// MayBeInFlight: an earlier owner may have sent it.
+	// MayBeInFlight: an earlier owner may have submitted it.
 	MayBeInFlight Reason = "sent before"
 
-	// ArrivedAfterFencing: it has come to the host after the host was fenced.
+	// ArrivedAfterFencing: it arrived on the host after the host was fenced.
 	ArrivedAfterFencing Reason = "came since"
-	// SkippedInError: it was in error, and stays by Policy.LeaveError.
+	// SkippedInError: it was in error, and Policy.LeaveError is set.
 	SkippedInError Reason = "left in error"
 	// NotEvacuable: Nova does not evacuate an instance in its vm_state.
 	NotEvacuable Reason = "not evacuable"
-	// BeingDeleted: its user has asked for its deletion.
+	// BeingDeleted: its user has requested its deletion.
 	BeingDeleted Reason = "being deleted"
 	// LocalDisk: its disk is on the host, and an evacuation would destroy it.
 	LocalDisk Reason = "local disk"
-	// NoCapacity: no other host takes it, again and again.
+	// NoCapacity: repeated attempts have found no host that accepts it.
 	NoCapacity Reason = "no room"
 	// FailsEverywhere: its rebuild fails on one host after the other.
 	FailsEverywhere Reason = "fails everywhere"
-	// AlwaysRefused: Nova refuses to evacuate it, again and again.
+	// AlwaysRefused: Nova has repeatedly refused to evacuate it.
 	AlwaysRefused Reason = "refused for good"
-	// UnsupportedHypervisor: Nova evacuates nothing from the host's kind of hypervisor.
+	// UnsupportedHypervisor: Nova cannot evacuate from the host's hypervisor type.
 	UnsupportedHypervisor Reason = "no such evacuation"
 	// HostAdmitted: the host returns to service with the instance.
 	HostAdmitted Reason = "host wanted back"
-	// SkippedByRule: a rule of the operator says that it stays.
+	// SkippedByRule: one of the operator's rules skips it.
 	SkippedByRule Reason = "left by rule"
 	// CannotStop: a rule wants it evacuated and stopped, and this version of Nova would start it.
 	CannotStop Reason = "cannot stop"
 )
 
-// reasons has the state that follows from each reason. With Failed and Doubtful the evacuation of the host goes
-// on until the reason is gone. With Skipped it ends without the instance, which runs again when its host is back.
+// reasons maps each reason to its state. With Failed and Unconfirmed, the host's evacuation continues until the reason
+// is gone. With Skipped it ends without the instance, which runs again when its host returns to service.
 var reasons = map[Reason]State{
-	// These instances are sent again when their pause is over.
+	// These instances are retried after their backoff.
 	RequestFailed: Failed, RebuildFailed: Failed, Abandoned: Failed, MessageLost: Failed, NoResult: Failed, NoPeer: Failed,
 	QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
 	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed,

@@ -9,27 +9,27 @@ import (
 )
 
 const (
-	// tierFailureLimit is how many failed evacuations of an instance
-	// end the wait of later tiers for it. It is still tried again.
+	// tierFailureLimit is the number of failed evacuations after which an instance no longer blocks later tiers. It is
+	// still retried.
 	tierFailureLimit = 2
-	// queryTimeout is how long later tiers wait for an instance about which Nova does not answer a question.
+	// queryTimeout is how long later tiers wait for an instance whose queries keep failing.
 	queryTimeout = 5 * time.Minute
 )
 
-// chooseTier decides which tier's turn it is: the first one with an instance that is still awaited.
-// A new owner sees all the facts for this in Nova; at worst it waits for tier_delay once more.
+// chooseTier sets the current tier: the first with an instance that blocks later tiers. A new owner can derive this
+// from Nova alone; at worst it waits for tier_delay once more.
 func chooseTier(plan *Plan, s Situation, p Policy) {
 	plan.Tier = math.MaxInt
 	for n := range plan.Instances {
-		i, of := &plan.Instances[n], s.History.Instances[n]
+		i, inst := &plan.Instances[n], s.History.Instances[n]
 		if i.Tier > plan.Tier {
 			break
 		}
-		if blocksLaterTiers(*i, of, s) {
+		if blocksLaterTiers(*i, inst, s) {
 			i.BlocksLaterTiers, plan.Tier = true, i.Tier
 		}
 	}
-	sent := func(of history.Instance) bool { return of.Tier == plan.Tier && of.Last != nil }
+	sent := func(inst history.Instance) bool { return inst.Tier == plan.Tier && inst.Last != nil }
 	// The first tier has no earlier one to wait for.
 	begun := s.History.LastArrival.IsZero() || s.TiersBegun[plan.Tier] || slices.ContainsFunc(s.History.Instances, sent)
 	if wait := p.TierDelay - s.History.Age(s.History.LastArrival); wait > 0 && !begun && plan.Tier != math.MaxInt {
@@ -37,18 +37,18 @@ func chooseTier(plan *Plan, s Situation, p Policy) {
 	}
 }
 
-// blocksLaterTiers reports whether later tiers wait for an instance. They wait for none that stays
-// on the host, and give up on one that fails again and again or whose rebuild does not end.
-func blocksLaterTiers(i Verdict, of history.Instance, s Situation) bool {
+// blocksLaterTiers reports whether later tiers wait for an instance. They do not wait for one that is skipped, fails
+// repeatedly, or whose rebuild is overdue.
+func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 	began := i.Began
-	if of.Last != nil && began.IsZero() {
-		began = of.Last.Created
+	if inst.Last != nil && began.IsZero() {
+		began = inst.Last.Created
 	}
 	if began.IsZero() {
-		began = s.guest(of).RecordUpdated // an evacuation from before this fencing may have left a guest
+		began = s.guest(inst).RecordUpdated // an evacuation from before this fencing may have left a guest
 	}
 	switch {
-	case !states[i.State].mustMove, max(s.Attempts[i.ID].Failures, of.Failures()) >= tierFailureLimit:
+	case !states[i.State].mustMove, max(s.Attempts[i.ID].Failures, inst.Failures()) >= tierFailureLimit:
 		return false
 	case i.Reason == NotListed: // its tier is not known either
 		return false
@@ -58,7 +58,7 @@ func blocksLaterTiers(i Verdict, of history.Instance, s Situation) bool {
 		return !s.QueryTimedOut[""]
 	case i.State == Rebuilding, i.GuestAt != "":
 		return s.History.Age(began) < history.RebuildOverdue
-	case i.State == Failed: // it is sent after its pause; without a pause, nobody knows when
+	case i.State == Failed: // it is retried after its backoff; without one, the time is unknown
 		return s.Now.Before(s.Attempts[i.ID].NotBefore)
 	}
 	return true
