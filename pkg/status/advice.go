@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// advice gives the lines below a host: what is wrong, what comes next and what to do.
+// advice renders the lines below a host: what is wrong, what happens next and what to do.
 func advice(h Host, view Viewer) string {
 	var b strings.Builder
 	for _, line := range h.advice(view) {
@@ -19,7 +19,8 @@ func advice(h Host, view Viewer) string {
 	return b.String()
 }
 
-// advice has each command at the end of a line, and on a line of its own if it has no room beside its purpose.
+// advice splits the host's status text into lines. Each command ends a line, and gets a line of its own if it does not
+// fit beside its purpose.
 func (h Host) advice(view Viewer) []string {
 	var lines []string
 	for _, message := range record.Lines(h.textAt(view.Now)) {
@@ -38,7 +39,7 @@ func (h Host) advice(view Viewer) []string {
 	return lines
 }
 
-// adviceStyle is red if instances may run twice.
+// adviceStyle returns red if there is a risk of split brain.
 func adviceStyle(h Host) screen.Style {
 	if h.Phase == Unfenced || h.Phase == Held && h.Power != "off" {
 		return screen.Red
@@ -46,10 +47,10 @@ func adviceStyle(h Host) screen.Style {
 	return screen.Plain
 }
 
-// states are the states of instances, the most urgent first, as people read them.
+// states lists the instance states with their labels, the most urgent first.
 var states = []struct {
 	state evacuate.State
-	words string
+	label string
 	style screen.Style
 }{
 	{evacuate.Failed, "failed", screen.Red},
@@ -60,7 +61,7 @@ var states = []struct {
 	{evacuate.Waiting, "queued", screen.Plain},
 }
 
-// instances names the instances that are still on a host, if the reader has asked for them.
+// instances renders the instances that remain on a host, if they were requested.
 func instances(h Host, view Viewer) string {
 	var b strings.Builder
 	if down, _ := h.down(); view.Instances && len(h.Instances) == 0 && down > 0 {
@@ -73,12 +74,12 @@ func instances(h Host, view Viewer) string {
 		state   screen.Cell
 	}
 	var rows []row
-	width := 0 // of the states
+	width := 0 // of the state column
 	for _, i := range h.Instances {
 		r := row{Instance: i, urgency: len(states), state: plain(screen.OneLine(string(i.State)))}
 		for n, s := range states {
 			if s.state == i.State {
-				r.urgency, r.state = n, screen.Cell{Text: s.words, Style: s.style}
+				r.urgency, r.state = n, screen.Cell{Text: s.label, Style: s.style}
 			}
 		}
 		if h.mayRun() && i.State == evacuate.Waiting {
@@ -87,8 +88,8 @@ func instances(h Host, view Viewer) string {
 		rows, width = append(rows, r), max(width, screen.Width(r.state.Text))
 	}
 	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.urgency, b.urgency) })
-	room := max(view.Width-len(screen.Indent)-width-screen.Gap, 8)
-	first := map[string]string{} // the first instance with a reason
+	textWidth := max(view.Width-len(screen.Indent)-width-screen.Gap, 8)
+	first := map[string]string{} // name of the first instance with each reason
 	for _, r := range rows {
 		if r.Name != "" && r.Why != "" {
 			name := record.QuoteName(r.Name)
@@ -98,12 +99,12 @@ func instances(h Host, view Viewer) string {
 				first[reason] = name
 			}
 		}
-		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, room}))
+		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, textWidth}))
 	}
 	return b.String()
 }
 
-// text says all that is known of an instance but its state.
+// text describes an instance, except for its state.
 func (i Instance) text() string {
 	text := record.QuoteName(i.Name) + " " + i.ID
 	if i.Dest != "" {

@@ -1,5 +1,5 @@
-// Package status describes the hosts that are down. `nova-evac status` shows them as a table, as a live
-// view, as lines and as JSON. The package is pure: it reads no clock, asks nobody and writes nothing.
+// Package status describes the hosts that are down. `nova-evac status` shows them as a table, as a live view, as lines
+// and as JSON. The package is pure: it reads no clock and does no I/O.
 package status
 
 import (
@@ -9,10 +9,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Host is what is known of one host, as `status --output json` prints it.
+// Host is the status of one host, as `status --output json` prints it.
 type Host struct {
 	Host string `json:"host"`
-	// Node is the cluster's name of the host, if that is another one.
+	// Node is the host's name in the cluster, if it differs from Host.
 	Node string `json:"node,omitempty"`
 	// Phase is that of the record, or one of the phases below.
 	Phase record.Phase `json:"phase"`
@@ -20,7 +20,7 @@ type Host struct {
 	Cause Cause  `json:"cause,omitempty"`
 	Gen   int    `json:"gen"`
 	Owner string `json:"owner"`
-	// Power is off, on, or running: nova-compute was seen to run there.
+	// Power is "off", "on", or "running" if nova-compute was seen running.
 	Power string `json:"power"`
 	record.Counts
 	Since   time.Time `json:"since"`
@@ -30,22 +30,22 @@ type Host struct {
 	Reason         record.Reason  `json:"reason,omitempty"`
 	Urgency        record.Urgency `json:"urgency"`
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
-	// Instances are those that are still on the host, if somebody asked for them.
+	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 }
 
-// The phases that a record does not have.
+// Phases that exist only in status output, never in a record.
 const (
 	// Held: the host has a record, and its evacuation is held.
 	Held record.Phase = "held"
-	// Malformed: nobody can read the record of the host.
+	// Malformed: the host's record cannot be parsed.
 	Malformed record.Phase = "malformed"
 	// Unfenced: the cluster has lost or fenced the host, and the host has no record.
 	Unfenced record.Phase = "unfenced"
 	// Unprotected: under the cluster's configuration the host would not be evacuated. It has no record.
 	Unprotected record.Phase = "unprotected"
-	// Asked: the host fell silent together with others, and fence_nova_patience asks it before its power is
-	// cut. The host has no record.
+	// Asked: the host became unreachable together with others, and fence_nova_patience is probing it before its power
+	// is cut. The host has no record.
 	Asked record.Phase = "asked"
 	// Disarmed: an operator does not want the host to be evacuated. The host has no record.
 	Disarmed record.Phase = "disarmed"
@@ -54,19 +54,19 @@ const (
 // Cause is why a host has no record, or would get none.
 type Cause string
 
-// The causes. Their names never change.
+// The causes. Their values are stable.
 const (
-	// FencingFailed: no device could cut the host's power.
+	// FencingFailed: no fence device could cut the host's power.
 	FencingFailed Cause = "fencing_failed"
-	// FencingOff: the cluster fences nobody.
+	// FencingOff: fencing is disabled in the cluster.
 	FencingOff Cause = "fencing_off"
-	// NoQuorum: this part of the cluster may not fence.
+	// NoQuorum: this partition of the cluster has no quorum, and may not fence.
 	NoQuorum Cause = "no_quorum"
 	// NoHook: the fencing succeeds without a call of the hook.
 	NoHook Cause = "no_hook"
-	// Watchdog: the watchdog's time is over, but not everything agrees that the host is off.
+	// Watchdog: the watchdog timeout has expired, but not all evidence agrees that the host is off.
 	Watchdog Cause = "watchdog"
-	// Rebooted: the host is back, and its guests are off.
+	// Rebooted: the host is up again, and its guests are off.
 	Rebooted Cause = "rebooted"
 )
 
@@ -74,15 +74,15 @@ const (
 type Instance struct {
 	ID   string `json:"id"`
 	Name string `json:"name,omitempty"`
-	// Why says in words how the instance came to its state.
+	// State is the instance's evacuation state, and Why explains it.
 	State evacuate.State `json:"state"`
 	Why   string         `json:"why,omitempty"`
-	// Dest is the host that rebuilds the instance, and Began is when it began, by Nova's clock.
+	// Dest is the host that is rebuilding the instance, and Began is when that began, on Nova's clock.
 	Dest  string `json:"dest,omitempty"`
 	Began string `json:"began,omitempty"`
 }
 
-// OfRecord gives a host as its record describes it. malformed is the reason if nobody can read the record.
+// OfRecord returns the status of a host according to its record. malformed is the record's parse error, if any.
 func OfRecord(r record.Record, malformed error) Host {
 	if malformed != nil {
 		return Host{Host: r.Host, Phase: Malformed, Reason: record.ReasonMalformed, WaitingFor: malformed.Error()}
@@ -107,15 +107,15 @@ func (h Host) WithStatus(s record.Status) Host {
 	return h
 }
 
-// underWay is true while the host is to be evacuated, and nothing holds that up.
-func (h Host) underWay() bool { return h.Phase == record.Fenced || h.Phase == record.Evacuating }
+// inProgress reports whether the host is due for evacuation or being evacuated, and not held.
+func (h Host) inProgress() bool { return h.Phase == record.Fenced || h.Phase == record.Evacuating }
 
-// down is how many instances are down with the host; counted is false if nobody has counted them yet.
+// down returns how many of the host's instances are down. counted is false if they have not been counted yet.
 func (h Host) down() (n int, counted bool) {
 	switch {
 	case h.Phase == Disarmed, h.Phase == Unprotected:
 		return 0, true
-	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these do not run
+	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true
 	case h.Phase == record.Evacuated, h.Phase == record.Returning:
 		return max(h.Skipped, len(h.Instances)), true
@@ -125,7 +125,7 @@ func (h Host) down() (n int, counted bool) {
 	return max(h.Total-h.Done, len(h.Instances)), h.Total > 0
 }
 
-// mayRun is true if nobody knows whether the instances run: the host could not be powered off, or is on again.
+// mayRun reports whether the instances may be running: the host has not been powered off, or is powered on again.
 func (h Host) mayRun() bool {
 	return h.Phase == Asked || h.Phase == Unfenced && h.Cause != Rebooted ||
 		h.Phase == Held && (h.Power == "on" || h.Power == "running")

@@ -8,15 +8,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Newest are the hosts on record, and the unfenced ones. known are the hosts as the supervisor on this
-// machine knows them. Its counts are newer than those in the records, and only it knows the unfenced hosts.
+// Newest returns the latest status of the recorded hosts, followed by the unfenced ones. known is the local
+// supervisor's view: its counts are newer than those in the records, and only it knows the unfenced hosts.
 func Newest(records []cib.Stored, known []Host) []Host {
 	hosts := []Host{}
 	for _, r := range records {
 		h := OfRecord(r.Record, r.Err)
 		for _, k := range known {
 			if k.Host == h.Host && k.Gen == h.Gen && k.Phase == h.Phase && k.Owner == h.Owner {
-				if k.Reason == "" { // it is of an earlier version, or has nothing to say
+				if k.Reason == "" { // from an earlier version, or without a status
 					k = k.WithStatus(r.Status)
 				}
 				h = k
@@ -33,8 +33,8 @@ func Newest(records []cib.Stored, known []Host) []Host {
 	return WithUnfenced(hosts, unfenced)
 }
 
-// WithUnfenced adds hosts without a record to those on record. If a host is in both lists, the record counts
-// while the host is being evacuated.
+// WithUnfenced adds hosts without a record to the recorded ones. If a host is in both lists, its record wins unless it
+// is evacuated or returning.
 func WithUnfenced(recorded, unfenced []Host) []Host {
 	all := slices.Clone(recorded)
 	for _, u := range unfenced {
@@ -49,7 +49,7 @@ func WithUnfenced(recorded, unfenced []Host) []Host {
 	return all
 }
 
-// WithUnprotected adds those of the known hosts that are unprotected. Whatever else is said of a host is more urgent.
+// WithUnprotected adds the unprotected hosts among known, except those already listed with a more urgent status.
 func WithUnprotected(hosts, known []Host) []Host {
 	for _, k := range known {
 		if k.Phase == Unprotected && len(Named(hosts, k.Host)) == 0 {
@@ -59,8 +59,8 @@ func WithUnprotected(hosts, known []Host) []Host {
 	return hosts
 }
 
-// WithDisarmed adds what an operator has disarmed: hosts, or the whole cloud. A host on record says itself
-// what it waits for.
+// WithDisarmed adds an entry for each maintenance window, of a host or of the whole cloud. A host that is already
+// listed keeps its own status.
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	for _, d := range disarmed {
 		if len(Named(hosts, d.Host)) == 0 {
@@ -70,8 +70,8 @@ func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	return hosts
 }
 
-// Named are the hosts that one of the names fits, and all hosts if no names are given. A name may be Nova's
-// or the cluster's, with or without its domain.
+// Named returns the hosts that match one of the names, or all hosts if no names are given. A name may be Nova's or the
+// cluster's, with or without its domain.
 func Named(hosts []Host, names ...string) []Host {
 	if len(names) == 0 {
 		return hosts
@@ -80,22 +80,22 @@ func Named(hosts []Host, names ...string) []Host {
 	for _, h := range hosts {
 		all = append(all, hostname.Names{Host: h.Host, Node: h.Node})
 	}
-	fits := map[int]bool{}
+	matches := map[int]bool{}
 	for _, name := range names {
 		for _, n := range hostname.Pick(all, name) {
-			fits[n] = true
+			matches[n] = true
 		}
 	}
 	var named []Host
 	for n, h := range hosts {
-		if fits[n] {
+		if matches[n] {
 			named = append(named, h)
 		}
 	}
 	return named
 }
 
-// find is the host of exactly this name.
+// find returns the host with exactly this name.
 func find(hosts []Host, name string) (h Host, found bool) {
 	n := slices.IndexFunc(hosts, func(h Host) bool { return h.Host == name })
 	if n < 0 {

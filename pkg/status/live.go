@@ -9,15 +9,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// Live is the view of hosts for somebody who watches them for a while.
+// Live is the state of a continuously updated view of hosts. The zero value is ready to use.
 type Live struct {
 	pace  Pace
 	hosts []Host
-	// gone are the hosts that were shown before, as they were last.
+	// gone holds the last status of the hosts that are no longer listed.
 	gone []Host
 }
 
-// Saw takes in the hosts as they are now.
+// Saw updates the view with the current status of the hosts.
 func (l *Live) Saw(hosts []Host, now time.Time) {
 	l.pace = l.pace.Saw(hosts, now)
 	l.gone = slices.DeleteFunc(append(l.gone, l.hosts...), func(h Host) bool {
@@ -27,7 +27,7 @@ func (l *Live) Saw(hosts []Host, now time.Time) {
 	l.hosts = hosts
 }
 
-// Picture shows the hosts: how far each one is, how fast it goes on, who evacuates it, and what to do.
+// Picture renders the view: each host's progress, rate and owner, and what an operator has to do.
 func (l *Live) Picture(view Viewer) string {
 	var parts []string
 	switch {
@@ -62,25 +62,25 @@ func (l *Live) picture(h Host, view Viewer) string {
 		advice(h, view) + instances(h, view)
 }
 
-// bar draws how many of a host's instances are back (#), and how many stay on it (x).
+// bar renders a progress bar of a host's instances: # for moved, x for skipped.
 func bar(h Host, terminal screen.Terminal) string {
 	const widest = 50 // a wider bar shows nothing more
 	counts := fmt.Sprintf("%d of %d", h.Done, h.Total)
-	room := widest
+	width := widest
 	if terminal.Width > 0 {
-		room = min(widest, terminal.Width-len(screen.Indent)-len("[] ")-len(counts)-len(" 100%"))
+		width = min(widest, terminal.Width-len(screen.Indent)-len("[] ")-len(counts)-len(" 100%"))
 	}
-	if room < 4 {
+	if width < 4 {
 		return screen.Abridge(counts, max(terminal.Width-len(screen.Indent), 1))
 	}
-	done := room * min(h.Done, h.Total) / h.Total
-	stay := min(room*h.Skipped/h.Total, room-done)
+	done := width * min(h.Done, h.Total) / h.Total
+	skipped := min(width*h.Skipped/h.Total, width-done)
 	return fmt.Sprintf("[%s%s%s] %s %3d%%", terminal.Paint(screen.Green, strings.Repeat("#", done)),
-		strings.Repeat("-", room-done-stay), terminal.Paint(screen.Yellow, strings.Repeat("x", stay)), counts,
+		strings.Repeat("-", width-done-skipped), terminal.Paint(screen.Yellow, strings.Repeat("x", skipped)), counts,
 		100*h.Done/h.Total)
 }
 
-// progress says how fast the instances come back, and which ones do not.
+// progress describes the evacuation rate, the remaining time, and the failed and skipped instances.
 func (l *Live) progress(h Host, now time.Time) []string {
 	var parts []string
 	if left, known := l.pace.remaining(h, now); known {
@@ -99,7 +99,7 @@ func (l *Live) progress(h Host, now time.Time) []string {
 	return parts
 }
 
-// circumstances say who evacuates a host, since when it is down, and whether it is off.
+// circumstances describes a host's owner, how long it has been down, and its power state.
 func circumstances(h Host, now time.Time) []string {
 	switch h.Phase {
 	case Asked:
@@ -116,7 +116,7 @@ func circumstances(h Host, now time.Time) []string {
 	switch {
 	case h.Owner != "":
 		parts = append(parts, "evacuated by "+h.Owner)
-	case h.underWay():
+	case h.inProgress():
 		parts = append(parts, "no controller evacuates it yet")
 	}
 	if h.Gen > 0 {
@@ -132,7 +132,7 @@ func circumstances(h Host, now time.Time) []string {
 	return parts
 }
 
-// Changes has one line for each host that is not as it was before, for a reader that keeps all lines.
+// Changes returns one line for each host whose status differs between two polls, for append-only output.
 func Changes(before, now []Host) []string {
 	var lines []string
 	for _, h := range now {
@@ -148,7 +148,7 @@ func Changes(before, now []Host) []string {
 	return lines
 }
 
-// line is the state of a host in one line.
+// line formats the status of a host on one line.
 func line(h Host) string {
 	text := h.Host + ": " + string(h.Phase)
 	if h.Total > 0 && h.Phase != Unfenced {
@@ -166,7 +166,7 @@ func line(h Host) string {
 	return screen.OneLine(text)
 }
 
-// gone says why a host is not shown any more, and what can be done now.
+// gone explains why a host is no longer listed, and what can be done now.
 func gone(h Host) string {
 	host := screen.OneLine(h.Host)
 	switch h.Phase {

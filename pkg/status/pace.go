@@ -7,68 +7,68 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Pace is how fast hosts are evacuated, measured from look to look. The zero Pace has no looks.
-type Pace struct{ seen map[fencing][]sight }
+// Pace measures evacuation rates over successive polls. The zero Pace has no samples.
+type Pace struct{ seen map[fencing][]sample }
 
 type fencing struct {
 	host string
 	gen  int
 }
 
-// sight is how many instances of a host were back at a moment.
-type sight struct {
+// sample is the number of a host's instances that had moved at a point in time.
+type sample struct {
 	at   time.Time
 	done int
 }
 
 const (
-	// paceWindow is how far back the pace looks: long enough for some rebuilds to end.
+	// paceWindow is the period over which the rate is measured: long enough for several rebuilds to finish.
 	paceWindow = 2 * time.Minute
-	// paceLeast is how long a host has to be watched before the looks tell its pace.
-	paceLeast = 20 * time.Second
+	// minPaceSpan is the minimum time that a host's samples must span before they are used.
+	minPaceSpan = 20 * time.Second
 )
 
-// Saw is the pace after another look at the hosts.
+// Saw returns the pace with a new sample of each host. It does not modify p.
 func (p Pace) Saw(hosts []Host, now time.Time) Pace {
-	next := Pace{map[fencing][]sight{}}
+	next := Pace{map[fencing][]sample{}}
 	for _, h := range hosts {
-		of := fencing{h.Host, h.Gen}
-		seen := p.seen[of]
+		key := fencing{h.Host, h.Gen}
+		seen := p.seen[key]
 		if n := len(seen); n > 0 && h.Done < seen[n-1].done {
-			seen = nil // a new owner counts from its own first look at Nova
+			seen = nil // a new owner counts from its own first poll of Nova
 		}
 		for len(seen) > 1 && now.Sub(seen[1].at) >= paceWindow {
 			seen = seen[1:]
 		}
-		next.seen[of] = append(seen[:len(seen):len(seen)], sight{now, h.Done})
+		next.seen[key] = append(seen[:len(seen):len(seen)], sample{now, h.Done})
 	}
 	return next
 }
 
-// perMinute is how many instances of a host come back in a minute; 0 if that is unknown. They come back in
-// groups. So the average since the fencing counts until the host was watched long enough.
+// perMinute returns how many of a host's instances move per minute, or 0 if unknown. They arrive in batches, so the
+// average since the fencing is used until the samples span minPaceSpan.
 func (p Pace) perMinute(h Host, now time.Time) float64 {
-	back, took := h.Done, now.Sub(h.Since)
+	moved, took := h.Done, now.Sub(h.Since)
 	if seen := p.seen[fencing{h.Host, h.Gen}]; len(seen) > 0 {
 		first, last := seen[0], seen[len(seen)-1]
-		if watched := last.at.Sub(first.at); watched >= paceLeast {
-			back, took = last.done-first.done, watched
+		if watched := last.at.Sub(first.at); watched >= minPaceSpan {
+			moved, took = last.done-first.done, watched
 		}
 	}
-	if back <= 0 || took <= 0 || h.Since.IsZero() {
+	if moved <= 0 || took <= 0 || h.Since.IsZero() {
 		return 0
 	}
-	return float64(back) / took.Minutes()
+	return float64(moved) / took.Minutes()
 }
 
-// remaining is how long the rest of a host's evacuation takes; false if that is unknown.
+// remaining estimates the remaining time of a host's evacuation. It returns false if there is no estimate.
 func (p Pace) remaining(h Host, now time.Time) (time.Duration, bool) {
 	instances, perMinute := h.Total-h.Done-h.Skipped, p.perMinute(h, now)
 	if h.Phase != record.Evacuating || instances <= 0 || perMinute <= 0 {
 		return 0, false
 	}
-	// Instances that were sent together come back together. After the first one of twenty, the others seemed to
-	// need 44 minutes, and needed two.
+	// Instances that were submitted together arrive together. After the first of twenty, the estimate for the others
+	// was 44 minutes, and they needed two.
 	if h.Done < min(instances, evacuate.DefaultPolicy.MaxInFlight) {
 		return 0, false
 	}

@@ -16,26 +16,26 @@ const (
 		"First look at the status on another controller. If none has quorum, start the controllers that are down."
 )
 
-// sum adds up what the summary says of hosts.
+// sum aggregates the hosts for Summary.
 type sum struct {
 	toAct     []string // hosts that need an operator
 	deferred  bool     // instances are down, and wait because an operator or a user has chosen so
 	unknown   bool     // a host is returning whose instances were never counted
 	spared    []string // hosts in their grace period before fencing
-	down      int      // instances
-	mayRun    int      // instances of which nobody knows whether they run
+	down      int      // number of instances that are down
+	mayRun    int      // number of instances that may be running
 	mayRunOn  []string // their hosts
 	downOn    []string // hosts with instances that are down
-	uncounted []string // hosts whose instances nobody has counted yet
-	// back is how long it takes until the last instance is back, if that is known.
-	back      time.Duration
-	backKnown bool
-	// waits is true if a host waits for something. Its own lines say until when.
+	uncounted []string // hosts whose instances have not been counted yet
+	// eta is the estimated time until the last instance runs again. It is valid if etaKnown is true.
+	eta      time.Duration
+	etaKnown bool
+	// waits is true if a host is waiting for something. Its own lines say until when.
 	waits bool
 }
 
 func sumOf(hosts []Host, pace Pace, now time.Time) sum {
-	s := sum{backKnown: true}
+	s := sum{etaKnown: true}
 	for _, h := range hosts {
 		name := screen.Abridge(screen.OneLine(h.Host), screen.Widest)
 		if h.Host == record.AllHosts {
@@ -59,18 +59,18 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 			s.down += down
 			s.downOn = append(s.downOn, name)
 		}
-		back, known := pace.remaining(h, now)
+		eta, known := pace.remaining(h, now)
 		known = known && h.Skipped == 0 && !h.NeedsOperator(now)
 		if known {
-			s.back = max(s.back, back)
+			s.eta = max(s.eta, eta)
 		}
-		s.backKnown = s.backKnown && (known || counted && down == 0)
-		s.waits = s.waits || !h.underWay()
+		s.etaKnown = s.etaKnown && (known || counted && down == 0)
+		s.waits = s.waits || !h.inProgress()
 	}
 	return s
 }
 
-// Summary tells somebody who was woken: do I have to act, what is down, and when is it back?
+// Summary returns the headline of the status: whether an operator has to act, what is down, and for how long.
 func Summary(hosts []Host, pace Pace, view Viewer) string {
 	switch {
 	case view.NoQuorum:
@@ -81,43 +81,43 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 		return nobody
 	}
 	s := sumOf(hosts, pace, view.Now)
-	says := "Nothing to do."
+	text := "Nothing to do."
 	switch {
 	case len(s.toAct) > 0:
-		says = fmt.Sprintf("YOU HAVE TO ACT for %s.", some(s.toAct))
+		text = fmt.Sprintf("YOU HAVE TO ACT for %s.", some(s.toAct))
 	case s.deferred:
-		says = "Waiting, as configured."
+		text = "Waiting, as configured."
 	}
 	if len(s.spared) > 0 {
-		says += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))
+		text += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))
 	}
 	if s.mayRun > 0 {
-		says += fmt.Sprintf(" Nobody knows whether %s of %s run.", instancesOf(s.mayRun), some(s.mayRunOn))
+		text += fmt.Sprintf(" Nobody knows whether %s of %s run.", instancesOf(s.mayRun), some(s.mayRunOn))
 	}
 	switch {
 	case len(s.downOn)+len(s.uncounted) == 0 && (s.mayRun+len(s.spared) > 0 || s.unknown):
-		return says
+		return text
 	case len(s.downOn)+len(s.uncounted) == 0:
-		return says + " No instances are down."
+		return text + " No instances are down."
 	case len(s.downOn) == 0:
-		says += fmt.Sprintf(" The instances of %s are down", some(s.uncounted))
+		text += fmt.Sprintf(" The instances of %s are down", some(s.uncounted))
 	default:
-		says += fmt.Sprintf(" Down: %s of %s", instancesOf(s.down), some(s.downOn))
+		text += fmt.Sprintf(" Down: %s of %s", instancesOf(s.down), some(s.downOn))
 		if len(s.uncounted) > 0 {
-			says += ", and all of " + some(s.uncounted)
+			text += ", and all of " + some(s.uncounted)
 		}
 	}
 	switch {
-	case s.backKnown:
-		return says + ", back in about " + roughly(s.back) + "."
+	case s.etaKnown:
+		return text + ", back in about " + roughly(s.eta) + "."
 	case len(s.toAct) > 0: // for how long depends on the operator
-		return says + "."
+		return text + "."
 	case s.waits:
-		return says + "; see below until when."
+		return text + "; see below until when."
 	case len(s.uncounted) == 0:
-		return says + "; they are being started on other hosts."
+		return text + "; they are being started on other hosts."
 	}
-	return says + "; how long is not known yet."
+	return text + "; how long is not known yet."
 }
 
 func instancesOf(n int) string {
@@ -129,7 +129,7 @@ func instancesOf(n int) string {
 
 func some(hosts []string) string { return hostname.Abridged(hosts, 3) }
 
-// roughly is a duration without a precision that nobody can know.
+// roughly formats an estimate, rounded to 5 seconds or, from a minute on, to minutes.
 func roughly(d time.Duration) string {
 	switch {
 	case d < time.Minute:

@@ -11,15 +11,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// Viewer is how and when somebody looks at hosts.
+// Viewer holds the settings and circumstances with which a status is rendered.
 type Viewer struct {
 	screen.Terminal
 	Now time.Time
-	// Instances is true if the reader has asked for the instances of the hosts.
+	// Instances is true if the hosts' instances were requested.
 	Instances bool
-	// NoQuorum is true if the part of the cluster that was asked has no quorum.
+	// NoQuorum is true if the queried partition of the cluster has no quorum.
 	NoQuorum bool
-	// NoSupervisor is true if no supervisor has answered. Only a supervisor knows of lost hosts without a record.
+	// NoSupervisor is true if no supervisor responded. Only a supervisor knows of lost hosts without a record.
 	NoSupervisor bool
 }
 
@@ -47,8 +47,7 @@ var columns = []column{
 	{"UPDATED", func(h Host, now time.Time) screen.Cell { return plain(ago(now, h.Updated)) }},
 }
 
-// dropped are the columns that a narrow terminal does without, in this order. What they have to say stands
-// below the row then.
+// dropped is the order in which columns are dropped on a narrow terminal. Their values move below the row.
 var dropped = []string{"UPDATED", "GEN", "SINCE", "POWER", "STAY", "FAILED", "OWNER"}
 
 func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
@@ -68,7 +67,7 @@ func phaseStyle(h Host) screen.Style {
 	return screen.Red
 }
 
-// done is how many instances are back; a dash until they are counted.
+// done formats the moved and total instances, or a dash until they are counted.
 func done(h Host) string {
 	if h.Total == 0 && h.Phase != record.Evacuated && h.Phase != record.Returning {
 		return "-"
@@ -76,7 +75,7 @@ func done(h Host) string {
 	return fmt.Sprintf("%d/%d", h.Done, h.Total)
 }
 
-// count is a number that stands out if it is not zero.
+// count returns a cell for n, in style s unless n is zero.
 func count(n int, s screen.Style) screen.Cell {
 	if n == 0 {
 		s = screen.Plain
@@ -84,7 +83,7 @@ func count(n int, s screen.Style) screen.Cell {
 	return screen.Cell{Text: fmt.Sprint(n), Style: s}
 }
 
-// ago is the time since t, in whole seconds.
+// ago formats the time since t in whole seconds, or a dash if t is zero.
 func ago(now, t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -92,8 +91,8 @@ func ago(now, t time.Time) string {
 	return max(now.Sub(t).Round(time.Second), 0).String() + " ago"
 }
 
-// Table shows each host in a row. What has no room beside the others stands below the row. Without a
-// terminal, each host has one line, for programs and for grep.
+// Table renders the summary and one row per host. Values that do not fit go below the row. Without a terminal, each
+// host takes one line, for scripts and grep.
 func Table(hosts []Host, view Viewer) string {
 	summary := Summary(hosts, Pace{}, view)
 	if len(hosts) == 0 {
@@ -156,14 +155,14 @@ func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
 		case view.Width == 0 || total <= view.Width || len(shown) == 1:
 			return shown, widths
 		case n == len(dropped):
-			shown = shown[:1] // not even the phase has room beside the name
+			shown = shown[:1] // not even the phase fits beside the name
 		default:
 			shown = slices.DeleteFunc(shown, func(c column) bool { return c.title == dropped[n] })
 		}
 	}
 }
 
-// rest is what the columns say that are not shown.
+// rest formats the values of the columns that are not shown.
 func rest(h Host, shown []column, now time.Time) string {
 	var parts []string
 	for _, c := range columns {

@@ -7,7 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// silenceTimeout is how long a host under evacuation may have no status until an operator has to look.
+// silenceTimeout is how long a host under evacuation may have no status before it needs an operator.
 const silenceTimeout = 2 * time.Minute
 
 // noAnswerYet stands in for the status of a host whose owner has not counted its instances.
@@ -29,14 +29,14 @@ func (h Host) withDefaultStatus() Host {
 
 func (h Host) timeout() time.Duration { return time.Duration(h.TimeoutSeconds) * time.Second }
 
-// overdue returns the time limit that the host has exceeded since its last change, or zero. While instances are down,
-// there always is a limit: "nothing to do" claims that they are on their way back, whatever a status has promised.
+// overdue returns the time limit that the host has exceeded since its last change, or zero. While instances are down
+// there is always a limit: "nothing to do" claims that they are being recovered, whatever a status has promised.
 func (h Host) overdue(now time.Time) time.Duration {
 	h = h.withDefaultStatus()
 	limit := h.timeout()
 	switch down, counted := h.down(); {
 	case limit > 0, h.Urgency != record.NoAction:
-	case h.WaitingFor == "" && h.underWay():
+	case h.WaitingFor == "" && h.inProgress():
 		limit = silenceTimeout
 	case down > 0, !counted:
 		limit = history.RebuildOverdue
