@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// AllHosts is the Host of a Disarmed for the whole cloud. No host has this name.
+// AllHosts is the Host of a Disarmed that covers the whole cloud. No host has this name.
 const AllHosts = "*"
 
-// Disarmed is an operator's maintenance window. Hosts that die
-// in it are fenced and recorded, and evacuated when it is over.
+// Disarmed is an operator's maintenance window. Hosts that die during it are fenced and recorded, and evacuated when it
+// ends.
 type Disarmed struct {
 	// Host is one of the names of the host, or AllHosts.
 	Host string
-	// At is when the operator began the window, and Until when it ends, both by the clock of By. Until is zero
-	// if somebody has edited it so that it cannot be read. Then the window ends when an operator ends it.
+	// At is when the window began, and Until is when it ends, both on the clock of By. Until is zero if the stored
+	// value cannot be parsed; the window then lasts until an operator ends it.
 	At, Until time.Time
 	// By is the machine on which the operator began the window.
 	By string
-	// Reason tells other operators why.
+	// Reason is the operator's note to other operators.
 	Reason string
 
-	read bool   // it comes from a store,
-	raw  string // which has this value
+	read bool   // parsed from a store
+	raw  string // the stored value, if read is true
 }
 
-// Encode returns the value: one line of key=value pairs, the reason last.
+// Encode returns the value to store: one line of key=value pairs, the reason last.
 func (d Disarmed) Encode() string {
 	if d.read {
 		return d.raw
@@ -38,8 +38,8 @@ func (d Disarmed) Encode() string {
 	return value + " reason=" + escape(normalize(d.Reason))
 }
 
-// ParseDisarmed reads a value that Encode wrote. It leaves out what it cannot read, and the host still counts as
-// disarmed: a host that waits, and says why, is better than one that is evacuated against an operator's word.
+// ParseDisarmed parses a value that Encode wrote. It ignores what it cannot parse, and the host still counts as
+// disarmed: a host that waits with a stated reason is better than one evacuated against an operator's instruction.
 func ParseDisarmed(host, value string) Disarmed {
 	d := Disarmed{Host: host, read: true, raw: value}
 	fields, reason, _ := strings.Cut(" "+value, " reason=")
@@ -60,13 +60,14 @@ func ParseDisarmed(host, value string) Disarmed {
 	return d
 }
 
-// MaxClockSkew is how far apart the clocks of two controllers are taken to be at most.
+// MaxClockSkew is the largest assumed difference between the clocks of two controllers.
 const MaxClockSkew = 30 * time.Minute
 
-// Expired reports whether the window has ended for sure. now is the time by the clock of machine,
-// and seen is when machine saw the window appear, by the same clock; zero: it did not. If it did,
-// machine measures how long ago that was, however wrong its clock is. The machine on which the
-// window was begun has the right time by definition. Any other one waits for MaxClockSkew more.
+// Expired reports whether the window has certainly ended. now is the time on machine's clock, and seen is when machine
+// saw the window appear, on the same clock, or zero if it did not.
+//
+// A machine that saw it appear measures the elapsed time, however wrong its clock is. The machine on which the window
+// began has the right time by definition. Any other waits an additional MaxClockSkew.
 func (d Disarmed) Expired(now time.Time, machine string, seen time.Time) bool {
 	switch {
 	case d.Until.IsZero():
@@ -79,7 +80,7 @@ func (d Disarmed) Expired(now time.Time, machine string, seen time.Time) bool {
 	return now.Sub(d.Until) >= MaxClockSkew
 }
 
-// Message says what becomes of a host that dies in the window.
+// Message describes what happens to a host that dies during the window.
 func (d Disarmed) Message() Message {
 	host, command := d.Host, "nova-evac arm "+d.Host
 	if host == AllHosts {

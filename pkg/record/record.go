@@ -16,123 +16,122 @@ import (
 	"time"
 )
 
-// Phase is how far the evacuation of a host is.
+// Phase is the stage that a host's evacuation has reached.
 type Phase string
 
 const (
-	// Fenced: the host is off for sure, and nobody evacuates it yet.
+	// Fenced: the host is known to be off, and its evacuation has not begun.
 	Fenced Phase = "fenced"
-	// Evacuating: an owner evacuates the host.
+	// Evacuating: an owner is evacuating the host.
 	Evacuating Phase = "evacuating"
 	// Evacuated: every instance is on another host or has a stated reason not to be.
 	Evacuated Phase = "evacuated"
-	// Returning: the host was powered on again and waits to be let in.
+	// Returning: the host is powered on again and waits to return to service.
 	Returning Phase = "returning"
 )
 
-// Hold keeps a host's evacuation from beginning or going on.
+// Hold is a reason why a host's evacuation may not begin or continue, or an operator's override of one.
 type Hold string
 
 const (
-	// HeldByGuard: too many hosts are down at once, so that something else than
-	// the hosts may be broken. The evacuation goes on by itself when that is over.
+	// HeldByGuard: so many hosts are down that the fault may lie elsewhere. The evacuation resumes automatically when
+	// that is over.
 	HeldByGuard Hold = "guard"
 	// HeldByOperator: the evacuation waits until an operator resumes it.
 	HeldByOperator Hold = "operator"
-	// HeldBySource: the host is on again, and no gate holds its nova-compute back. Instances that were
-	// not sent may run there, so no more are sent. Those that were sent are followed to their end.
+	// HeldBySource: the host is powered on, and no gate blocks its nova-compute. Instances that were not submitted may
+	// be running there, so no more are submitted. Evacuations in progress are followed to their end.
 	HeldBySource Hold = "source"
-	// HeldByName: it is not clear which host in Nova the record is
-	// about. The evacuation goes on by itself when that is clear.
+	// HeldByName: it is unclear which host in Nova the record refers to. The evacuation resumes automatically when that
+	// is resolved.
 	HeldByName Hold = "name"
-	// Resumed: an operator wants the evacuation to go on in spite of
-	// the guard, or of signs that the host is on (see Overruled).
+	// Resumed: an operator wants the evacuation to continue despite the guard, or despite signs that the host is
+	// powered on (see Record.PowerOverridden).
 	Resumed Hold = "resumed"
 )
 
-// OperatorRequest is what an operator wants to become of a host besides its evacuation. The
-// supervisors carry it out. If they cannot, they take it off the record, and Wait says why.
-// A wish ends with its generation. An older version keeps it, and does nothing about it.
+// OperatorRequest is an action that an operator has requested for a host. The supervisors execute it; if they cannot,
+// they remove it from the record and explain why in Status. A request expires with its generation. Older versions
+// preserve it, and ignore it.
 type OperatorRequest string
 
 const (
-	// RequestAdmit: let the host in with the instances that are still on it.
+	// RequestAdmit: return the host to service with its remaining instances.
 	RequestAdmit OperatorRequest = "admit"
-	// RequestForget: delete the record. In Nova the host stays down, in the operator's name.
+	// RequestForget: delete the record. The host remains down in Nova, as if the operator had set that.
 	RequestForget OperatorRequest = "forget"
 )
 
-// PowerSeen is the strongest sign of life that was seen of a host since
-// it was fenced. Until the next fencing, only WentOff takes it back.
+// PowerSeen is the strongest sign of life observed from a host since its fencing. Until the next fencing, only
+// Record.WentOff lowers it.
 type PowerSeen string
 
 const (
-	// PowerOff: nothing says that the host is on.
+	// PowerOff: nothing indicates that the host is powered on.
 	PowerOff PowerSeen = ""
 	// PowerOn: the host was powered on.
 	PowerOn PowerSeen = "yes"
-	// ComputeRunning: its nova-compute was seen to run. Guests that were not
-	// evacuated by then may run there, even after nova-compute has stopped again.
+	// ComputeRunning: its nova-compute was seen running. Guests that were not evacuated by then may be running there,
+	// even after nova-compute has stopped again.
 	ComputeRunning PowerSeen = "running"
 )
 
-// StrongerThan reports whether b says more than other.
+// StrongerThan reports whether b is a stronger sign of life than other.
 func (b PowerSeen) StrongerThan(other PowerSeen) bool {
 	return b != other && (other == PowerOff || b == ComputeRunning)
 }
 
-// Counts count the instances of a host.
+// Counts holds the numbers of a host's instances by state.
 type Counts struct {
-	// Total counts all instances, and Done those on another host.
+	// Total counts all instances, and Done those that have moved to another host.
 	Total int `json:"total"`
 	Done  int `json:"done"`
-	// Failed counts the instances that have failed and are tried
-	// again, and Skipped those that stay, each with a reason.
+	// Failed counts the instances that failed and are being retried, and Skipped those that remain on the host for a
+	// stated reason.
 	Failed  int `json:"failed"`
 	Skipped int `json:"skipped"`
 }
 
-// Record is all that is kept of one host. Everything else is asked of Nova, so a new
-// owner needs only the record and a look at Nova to go on.
+// Record is all the persistent state of one host's evacuation. Everything else is queried from Nova, so a new owner
+// needs only the record and a snapshot of Nova to continue.
 type Record struct {
-	// Host is the name under which the host was recorded: the plug that the fence
-	// hook got. It is the record's key. Package hostname finds Nova's name by it.
+	// Host is the record's key: the plug that was passed to the fence hook. Package hostname resolves it to Nova's
+	// name.
 	Host string
-	// Node is the cluster's name of the host; empty: it is Host.
+	// Node is the host's name in the cluster, or empty if that is Host.
 	Node string
-	// NameConfirmed is true if an operator has said that Host is the host's name in
-	// Nova. Nova's service of that name was silent long before the fencing.
+	// NameConfirmed is true if an operator has confirmed that Host is the host's name in Nova, although the service of
+	// that name had no heartbeat for a long time before the fencing.
 	NameConfirmed bool
 	Phase         Phase
-	// Gen rises with every fencing of the host, from 1.
+	// Gen is the generation. It starts at 1 and increases with every fencing of the host.
 	Gen int
-	// ID tells the record from every other record of the host, because the clocks of
-	// two controllers do not tell which one is later. It is made when a host without
-	// a record is fenced, and all generations keep it. An older version makes none.
+	// ID distinguishes this record from the host's other records, which controllers' clocks cannot order. It is
+	// assigned when a host without a record is fenced, and kept by all generations. Older versions assign none.
 	ID string
-	// StampedBy is the machine whose clock has stamped Since; empty: it is not known.
+	// StampedBy is the machine whose clock produced Since, or empty if unknown.
 	StampedBy string
-	// Owner evacuates the host. It is the supervisor on the cluster node of this
-	// name, or "shell@node", a nova-evac that an operator runs. Empty: nobody does.
+	// Owner is who evacuates the host: the supervisor on the cluster node of this name, or "shell@node" for a nova-evac
+	// that an operator runs. It is empty if the record has no owner.
 	Owner string
-	// Claim identifies the owner's claim, or the last one. The owner writes it into
-	// Nova, too (see Witness). That shows whether the record has gone back in time.
+	// Claim identifies the current or last owner's claim. The owner also writes it to Nova (see NovaMarker), so that a
+	// rollback of the record can be detected.
 	Claim string
-	// Unconfirmed is true if a dead owner may have sent instances that Nova does not show yet.
+	// Unconfirmed is true if a dead owner may have submitted requests that Nova does not show yet.
 	Unconfirmed bool
-	// Since is when this generation began, by the clock of By.
+	// Since is when this generation began, on the clock of StampedBy.
 	Since time.Time
 	Counts
 	// Updated is when the record was last written.
 	Updated time.Time
-	// Power is what was seen of the host in this generation.
+	// Power is the strongest sign of life from the host in this generation.
 	Power PowerSeen
-	// Refenced is the generation in which nova-evac decided to fence the host
-	// again, because it was on before its instances had left; 0: it never did.
+	// Refenced is the generation in which nova-evac decided to fence the host again, because it was powered on before
+	// its instances had moved. It is 0 if that never happened.
 	Refenced int
-	// Hold says whether the evacuation may begin and go on.
+	// Hold controls whether the evacuation may begin or continue.
 	Hold Hold
-	// Request is what an operator wants to become of the host; empty: nothing but its evacuation.
+	// Request is the pending operator request, if any.
 	Request OperatorRequest
 	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
 	PurgedUnder string
@@ -143,7 +142,7 @@ type Record struct {
 	Status Status
 }
 
-// timeFormat has whole seconds: no more is needed, and people read it.
+// timeFormat has whole seconds, which is precise enough and easy to read.
 const timeFormat = time.RFC3339
 
 // Encode returns the record's value: one line of key=value pairs without quotes, so that `crm configure
@@ -224,9 +223,9 @@ const forOlder = "for_older"
 // ErrMalformed is the error of Parse, wrapped with the reason.
 var ErrMalformed = errors.New("malformed record")
 
-// Parse reads a value that Encode wrote, or that an operator edited: keys in any
-// order, unknown keys kept (a newer version may write them), waiting_for last. With an error
-// it returns what it could read.
+// Parse parses a value that Encode wrote or an operator edited. Keys may be in any order, except that waiting_for is
+// last. Unknown keys are preserved, because a newer version may have written them. On an error, Parse also returns what
+// it could read.
 func Parse(host, value string) (Record, error) {
 	r := Record{Host: host}
 	var bad error
@@ -253,8 +252,8 @@ func Parse(host, value string) (Record, error) {
 		bad = cmp.Or(bad, err)
 	}
 	r.Since, r.Updated, r.Status = r.Since.UTC(), r.Updated.UTC(), status.of(r)
-	wish, gen, _ := strings.Cut(string(r.Request), "/")
-	if r.Request = OperatorRequest(wish); gen != strconv.Itoa(r.Gen) { // an older version has kept the wish of an earlier generation
+	request, gen, _ := strings.Cut(string(r.Request), "/")
+	if r.Request = OperatorRequest(request); gen != strconv.Itoa(r.Gen) { // an older version kept an earlier generation's request
 		r.Request = ""
 	}
 	if r.Node == r.Host {
@@ -315,7 +314,7 @@ func (r *Record) set(key, val string) (err error) {
 	return err
 }
 
-// check returns an error if a value is one that no record has.
+// check returns an error if a field has an invalid value.
 func (r Record) check() error {
 	switch {
 	case r.Phase == "":

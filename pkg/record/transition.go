@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// RepeatedFencingWindow is how long after a fencing another `off` counts as its repetition, if the host was
-// not seen back. Pacemaker repeats a fencing up to ten times in a row when a device of the level
-// fails. No compute host boots, takes up instances, fails and is fenced again in less time.
+// RepeatedFencingWindow is how long after a fencing another `off` counts as a repetition of it, unless the host was
+// seen powered on. Pacemaker repeats a fencing up to ten times in a row when a device of the level fails. No compute
+// host boots, receives instances, fails and is fenced again in less time.
 const RepeatedFencingWindow = time.Minute
 
-// clockStep is the most that a clock is set back at once while something like NTP keeps its time.
+// clockStep is the largest backward step expected of a clock that NTP or the like keeps in sync.
 const clockStep = 5 * time.Second
 
-// Stamp is a time by the clock of a machine.
+// Stamp is a timestamp together with the machine whose clock produced it.
 type Stamp struct {
 	At time.Time
-	// By names the machine; empty: it is not known.
+	// By names the machine, or is empty if unknown.
 	By string
 }
 
@@ -30,8 +30,8 @@ func NewlyFenced(host, node string, now Stamp) Record {
 		Since: now.At, Updated: now.At}
 }
 
-// newID returns an ID that no other record of the host has, because
-// no two are made within a nanosecond. It does not tell which of two records is the later one.
+// newID returns an ID that is unique among the host's records, since no two are created within a nanosecond. IDs do not
+// order records.
 func newID(now time.Time) string { return strconv.FormatInt(now.UnixNano(), 36) }
 
 // FirstFenced returns when the record's first generation began, by the clock of some controller. Without an ID it
@@ -43,12 +43,11 @@ func (r Record) FirstFenced() time.Time {
 	return r.Since
 }
 
-// FencedAgain returns the record after another `off` of the host. It returns false if nothing
-// changes, because the call belongs to the recorded fencing. A later fencing begins a new
-// generation, even while the host is still being evacuated for the earlier one. The host may
-// have been on in between, unseen, and may have taken up instances and lost them again.
+// FencedAgain returns the record after another `off` of the host, and false if the call repeats the recorded fencing
+// and changes nothing. A later fencing begins a new generation, even while the evacuation for the earlier one is in
+// progress: the host may have been powered on unnoticed, and may have received instances and lost them again.
 func (r Record) FencedAgain(node string, now Stamp) (Record, bool) {
-	// If another machine's clock has stamped Since, the difference does not tell how long ago that was.
+	// If Since is from another machine's clock, the difference is not the elapsed time.
 	ago := now.At.Sub(r.Since)
 	same := r.Power == PowerOff && r.StampedBy == now.By && ago >= -clockStep && ago < RepeatedFencingWindow
 	if same && r.Unfinished() {
@@ -59,13 +58,13 @@ func (r Record) FencedAgain(node string, now Stamp) (Record, bool) {
 		r.Node, r.Updated = node, now.At
 		return r, true
 	}
-	// If the host is evacuated, this is most likely the same fencing. If it is another one, the host was on
-	// again, unseen. Instances that came to it then must not be missed: a new generation looks once more.
+	// For an evacuated host this is most likely the same fencing. If not, the host was powered on unnoticed, and
+	// instances that arrived then must not be missed. A new generation checks again.
 	return r.NextGeneration(node, now), true
 }
 
-// FencedUnreadable returns the record after another `off` of a host whose record can be read only in
-// part. It keeps what was read: an owner may be at work. Under any claim, instances may have been sent.
+// FencedUnreadable returns the record after another `off` of a host whose record could be parsed only in part. It keeps
+// what was parsed, because an owner may be active, and treats any claim as having unconfirmed requests.
 func (r Record) FencedUnreadable(node string, now Stamp) Record {
 	next := r.NextGeneration(node, now)
 	next.Unconfirmed = r.Unconfirmed || r.Owner != "" || r.Claim != ""
@@ -74,27 +73,27 @@ func (r Record) FencedUnreadable(node string, now Stamp) Record {
 
 // NextGeneration returns the record of the host's next fencing.
 func (r Record) NextGeneration(node string, now Stamp) Record {
-	hold, wait := r.Hold, r.Status
+	hold, status := r.Hold, r.Status
 	switch {
 	case hold != HeldByOperator:
-		hold, wait = "", Status{} // the hold was about the last fencing
-	case !r.OnHold() || wait.IsZero(): // the text was about an operator's wish
-		wait = Join(OperatorHoldMessage(r.Host, ""))
+		hold, status = "", Status{} // the hold applied to the previous fencing
+	case !r.OnHold() || status.IsZero(): // the status described an operator request
+		status = Join(OperatorHoldMessage(r.Host, ""))
 	}
 	since := now.At
-	if r.ID == "" && !since.After(r.Since) { // without an ID, only Since tells the generations apart: see Later
+	if r.ID == "" && !since.After(r.Since) { // without an ID, only Since orders generations: see NovaMarker.LaterThan
 		since = r.Since.Add(time.Second)
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
-		Updated: now.At, Hold: hold, Status: wait,
+		Updated: now.At, Hold: hold, Status: status,
 		Refenced: r.Refenced, Extra: r.Extra, NameConfirmed: r.NameConfirmed,
-		// An owner that is still at work keeps the host, and the doubt about
-		// its requests. Without them another owner could begin beside it.
+		// An active owner keeps the host, and its requests remain unconfirmed.
+		// Otherwise a second owner could start concurrently.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
 }
 
-// WithPhase returns the record in a phase. Nothing else changes the
-// phase of a record. An evacuated host that is on is Returning.
+// WithPhase returns the record in the given phase, or in Returning instead of Evacuated if the host is powered on. All
+// phase changes go through it.
 func (r Record) WithPhase(phase Phase) Record {
 	if phase == Evacuated && r.Power != PowerOff {
 		phase = Returning
@@ -103,13 +102,13 @@ func (r Record) WithPhase(phase Phase) Record {
 	return r
 }
 
-// WithPowerSeen notes a sign that the host is on. It returns false if the sign is known
-// already. It ends an operator's Resumed, which was about a host that was off.
-func (r Record) WithPowerSeen(back PowerSeen, now time.Time) (Record, bool) {
-	if !back.StrongerThan(r.Power) {
+// WithPowerSeen records a sign that the host is powered on, and returns false if it is no stronger than the recorded
+// one. It clears an operator's Resumed, which applied to a host that was off.
+func (r Record) WithPowerSeen(power PowerSeen, now time.Time) (Record, bool) {
+	if !power.StrongerThan(r.Power) {
 		return r, false
 	}
-	r.Power, r.Updated = back, now
+	r.Power, r.Updated = power, now
 	r = r.WithPhase(r.Phase)
 	if r.Hold == Resumed {
 		r.Hold = ""
@@ -120,47 +119,47 @@ func (r Record) WithPowerSeen(back PowerSeen, now time.Time) (Record, bool) {
 // PowerOverridden reports whether an operator wants the host evacuated although it is known to be on.
 func (r Record) PowerOverridden() bool { return r.Power != PowerOff && r.Hold == Resumed }
 
-// WentOff notes that a host which was known to be on is off.
-// An operator's Resumed stays until the host is seen on again.
+// WentOff records that a host that was known to be powered on is off. An operator's Resumed is kept until the host is
+// seen powered on again.
 func (r Record) WentOff(now time.Time) Record {
 	r.Power, r.Updated = PowerOff, now
 	return r
 }
 
-// Refencing notes that the host is to be fenced again in this generation.
-// It returns false if that was already done in an earlier generation.
-func (r Record) Refencing(back PowerSeen, now time.Time) (Record, bool) {
+// Refencing records that the host is to be fenced again in this generation. It returns false if that was already done
+// in an earlier generation.
+func (r Record) Refencing(power PowerSeen, now time.Time) (Record, bool) {
 	if r.Refenced != 0 && r.Refenced != r.Gen {
 		return r, false
 	}
-	r, _ = r.WithPowerSeen(back, now)
+	r, _ = r.WithPowerSeen(power, now)
 	r.Refenced, r.Updated = r.Gen, now
 	return r, true
 }
 
-// Claimed returns the record with a new owner. inDoubt is true if
-// the last owner may have sent instances that Nova does not show.
-func (r Record) Claimed(owner string, inDoubt bool, now time.Time) Record {
+// Claimed returns the record with a new owner and claim. unconfirmed is true if the previous owner may have submitted
+// requests that Nova does not show.
+func (r Record) Claimed(owner string, unconfirmed bool, now time.Time) Record {
 	r = r.WithPhase(Evacuating)
-	r.Unconfirmed = r.Unconfirmed || inDoubt
+	r.Unconfirmed = r.Unconfirmed || unconfirmed
 	r.Owner, r.Updated = owner, now
 	// No owner claims one host twice within a millisecond.
 	r.Claim = fmt.Sprintf("%s/%s/%d", owner, strconv.FormatInt(now.UnixMilli(), 36), allInstances)
 	return r
 }
 
-// CorrectedFrom returns the record of a host for which Nova names a later claim or a later
-// fencing. It has no owner, and a doubt: instances may have been sent that Nova does not show.
+// CorrectedFrom returns the record updated from a Nova marker that names a later claim or fencing. The result has no
+// owner and is Unconfirmed, because requests may have been submitted that Nova does not show.
 func (r Record) CorrectedFrom(found NovaMarker, now time.Time) Record {
-	if back := r.Power; found.LaterThan(r.NovaMarker()) || found.OtherRecord(r.NovaMarker()) && !r.Unfinished() {
+	if power := r.Power; found.LaterThan(r.NovaMarker()) || found.OtherRecord(r.NovaMarker()) && !r.Unfinished() {
 		other := found.OtherRecord(r.NovaMarker())
 		r = r.NextGeneration(cmp.Or(found.Node, r.Node), Stamp{now, ""})
 		r.Gen = found.Gen
 		if !found.Since.IsZero() {
 			r.Since = found.Since
 		}
-		if other { // nobody knows which of the two fencings is the later one
-			r.ID, r.Power, r.Refenced = found.ID, back, 0
+		if other { // the order of the two fencings is unknown
+			r.ID, r.Power, r.Refenced = found.ID, power, 0
 		}
 	}
 	r.Owner, r.Claim, r.Updated = "", found.Claim, now
@@ -168,8 +167,8 @@ func (r Record) CorrectedFrom(found NovaMarker, now time.Time) Record {
 	return r
 }
 
-// FromMarker returns a record for a host whose record is lost, made from its witness in
-// Nova. If the witness names a claim, any of the host's instances may have been sent.
+// FromMarker reconstructs a lost record from the host's Nova marker. If the marker names a claim, the record is
+// Unconfirmed: any of the host's instances may have been submitted.
 func FromMarker(host string, found NovaMarker, now time.Time) Record {
 	r := NewlyFenced(host, found.Node, Stamp{now, ""})
 	r.Gen, r.ID, r.Claim = max(found.Gen, 1), found.ID, found.Claim
@@ -180,11 +179,11 @@ func FromMarker(host string, found NovaMarker, now time.Time) Record {
 	return r
 }
 
-// Released returns the record after its owner has stopped in good order before the end: each of the owner's
-// requests was answered. doubtOver says that no request of an earlier owner can be under way any more either.
-func (r Record) Released(doubtOver bool, now time.Time) Record {
+// Released returns the record after its owner has stopped cleanly before the end, with all its requests answered.
+// windowClosed is true if no request of an earlier owner can still take effect either.
+func (r Record) Released(windowClosed bool, now time.Time) Record {
 	r.Owner, r.Updated = "", now
-	if doubtOver {
+	if windowClosed {
 		r.Unconfirmed = false
 	}
 	if !r.OnHold() {
@@ -193,8 +192,8 @@ func (r Record) Released(doubtOver bool, now time.Time) Record {
 	return r
 }
 
-// Disowned returns the record without its dead owner. If the host was not
-// evacuated, the owner may have sent instances that Nova does not show.
+// Disowned returns the record without its dead owner. An unfinished record becomes Unconfirmed, because the owner may
+// have submitted requests that Nova does not show.
 func (r Record) Disowned(now time.Time) Record {
 	r.Owner, r.Updated = "", now
 	r.Unconfirmed = r.Unconfirmed || r.Unfinished()
@@ -204,17 +203,17 @@ func (r Record) Disowned(now time.Time) Record {
 	return r
 }
 
-// Finished returns the record when nothing is left to evacuate.
+// Finished returns the record once nothing remains to be evacuated.
 func (r Record) Finished(now time.Time) Record {
 	r = r.WithPhase(Evacuated)
 	r.Owner, r.Unconfirmed, r.Updated = "", false, now
-	if r.Hold != Resumed { // an operator's wish may have ended the evacuation in spite of a hold
+	if r.Hold != Resumed { // an operator request may have ended the evacuation despite a hold
 		r.Hold = ""
 	}
 	return r
 }
 
-// Reopened returns the record of an evacuated host from which more instances leave.
+// Reopened returns the record of an evacuated host from which more instances have to be moved.
 func (r Record) Reopened(now time.Time) Record {
 	r = r.WithPhase(Evacuating)
 	r.Updated, r.Status = now, AwaitingOwner
@@ -227,8 +226,8 @@ func (r Record) WithOwner(owner string, now time.Time) Record {
 	return r
 }
 
-// Returned returns the record of a host that is on again and was evacuated,
-// or is back with its instances. owner, if any, is about to let it in.
+// Returned returns the record of a powered-on host that was evacuated or has kept its instances. owner, if not empty,
+// is about to return it to service.
 func (r Record) Returned(owner string, now time.Time) Record {
 	r, _ = r.WithPowerSeen(PowerOn, now)
 	r = r.WithPhase(Returning)
@@ -236,29 +235,29 @@ func (r Record) Returned(owner string, now time.Time) Record {
 	return r
 }
 
-// Held returns the record with a hold and the reason for it. The record's owner, if
-// there is one, then releases it. A host that the guard holds counts as not begun. An
-// earlier wish ends, except for the wish to forget a host whose name in Nova is unclear.
-func (r Record) Held(by Hold, why Status, now time.Time) Record {
+// Held returns the record with a hold and the status that explains it. The record's owner, if any, then releases it. A
+// host that the guard holds goes back to Fenced. A pending operator request is dropped, except for a request to forget
+// a host whose name in Nova is unclear.
+func (r Record) Held(by Hold, status Status, now time.Time) Record {
 	if by == HeldByGuard {
 		r = r.WithPhase(Fenced)
 	}
 	if by != HeldByName || r.Request != RequestForget {
 		r.Request = ""
 	}
-	r.Hold, r.Status, r.Updated = by, why, now
+	r.Hold, r.Status, r.Updated = by, status, now
 	return r
 }
 
-// WithRequest returns the record with an operator's wish, which counts more than
-// any hold. An empty wish takes the last one back, and the hold counts again.
-func (r Record) WithRequest(wish OperatorRequest, now time.Time) Record {
-	r.Request, r.Updated = wish, now
+// WithRequest returns the record with an operator request, which overrides any hold. An empty request withdraws the
+// previous one, and the hold applies again.
+func (r Record) WithRequest(request OperatorRequest, now time.Time) Record {
+	r.Request, r.Updated = request, now
 	return r
 }
 
-// WithSourceHold sets HeldBySource if source says that instances may
-// run on the host, and clears it if not. Any other hold stays.
+// WithSourceHold sets HeldBySource if source is true, meaning that instances may be running on the host, and clears it
+// otherwise. Any other hold is kept.
 func (r Record) WithSourceHold(source bool) Record {
 	switch {
 	case source && r.Hold == "":
@@ -269,8 +268,8 @@ func (r Record) WithSourceHold(source bool) Record {
 	return r
 }
 
-// OnHold reports whether no owner may evacuate the host now. A host with
-// HeldBySource has an owner, which follows the instances that were sent.
+// OnHold reports whether no owner may evacuate the host now. It is false for HeldBySource: such a host has an owner,
+// which follows the evacuations in progress.
 func (r Record) OnHold() bool {
 	if r.Request == RequestAdmit || r.Request == RequestForget {
 		return false
@@ -285,13 +284,13 @@ func (r Record) QueuePurged() bool { return r.PurgedUnder != "" && r.PurgedUnder
 // Unfinished reports whether there may still be something to evacuate.
 func (r Record) Unfinished() bool { return r.Phase == Fenced || r.Phase == Evacuating }
 
-// NodeName is the cluster's name of the host.
+// NodeName returns the host's name in the cluster.
 func (r Record) NodeName() string { return cmp.Or(r.Node, r.Host) }
 
 // shellPrefix marks an owner that is a nova-evac in an operator's shell.
 const shellPrefix = "shell@"
 
-// ShellOwner returns the owner's name of a nova-evac that an operator runs on node.
+// ShellOwner returns the owner name for a nova-evac that an operator runs on node.
 func ShellOwner(node string) string { return shellPrefix + node }
 
 // OwnerNode returns the node in an owner's name, and whether the owner is a shell.
