@@ -146,7 +146,7 @@ func (h foundHost) grant(c *cli.Context, name string,
 	o.Notice = func(text string) { fmt.Fprintln(c.App.Writer, text) }
 	end := func() error { return nil }
 	if !supervised(view) {
-		o.Work = func() error {
+		o.StartSupervisor = func() error {
 			_, stop, err := h.superviseHere(c, []string{h.record.Host, h.service.Host}, c.App.ErrWriter)
 			if err == nil {
 				end = stop

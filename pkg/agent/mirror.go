@@ -142,7 +142,7 @@ func (m *Mirror) act(ctx context.Context, host string, h mirrored, view cluster.
 // record records a host whose attribute has this value, so that the supervisors evacuate it.
 func (m *Mirror) record(ctx context.Context, host, value string) error {
 	hand := m.Hand
-	hand.Unseen = true // an older agent may have sent instances: it writes yes again if it fails half-way
+	hand.Unconfirmed = true // an older agent may have sent instances: it writes yes again if it fails half-way
 	recorded, err := hand.Record(ctx, host)
 	var up *operator.HostUpError
 	switch {

@@ -11,23 +11,23 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// found is what Nova and the records say of a host that an operator has named.
-type found struct {
+// lookupResult is what Nova and the records contain about a host that an operator has named.
+type lookupResult struct {
 	cloud hostname.Directory
-	// match says which host in Nova has the name.
+	// match is the host in Nova that the name resolves to.
 	match hostname.Match
-	// record is the host's record. If Nova does not tell which host is meant, it is the record with the
-	// name. nil: there is none.
+	// record is the host's record, or nil. If the name resolves to no unique host in Nova, it is the record of that
+	// name.
 	record *cib.Stored
-	// others are further records of the host: see the supervisor's otherFirst.
+	// others are duplicate records of the host; see precedingRecord in package supervisor.
 	others []cib.Stored
-	// unclear is another record, which is held because nobody knows which host it is about. It may be about
-	// this one. nil: there is none.
-	unclear *cib.Stored
+	// unresolved is another record that is held because its name is unresolved, and that may belong to this host. It is
+	// nil if there is none.
+	unresolved *cib.Stored
 }
 
-// findHost finds a host by any of its names.
-func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, domain string) (f found, err error) {
+// findHost looks a host up by any of its names.
+func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, domain string) (f lookupResult, err error) {
 	services, err := n.Services(ctx)
 	if err != nil {
 		return f, err
@@ -40,20 +40,20 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 	f.match = f.cloud.Named(name)
 	named := hostname.Recorded(all, name)
 	if f.match.State == hostname.Unknown && len(named) == 1 && hostname.Of(named[0].Record).Is(name) {
-		// Only the record knows the name: it may be the node's.
+		// Only the record has this name, which may be the node's.
 		if m := f.cloud.Of(named[0].Record); m.State == hostname.Unique {
 			f.match = m
 		}
 	}
 	inNova := f.match.State == hostname.Unique
 	if inNova {
-		if of := f.cloud.ByHost(all)[f.match.Service.Host]; len(of) > 0 {
-			first := max(slices.IndexFunc(of, func(r cib.Stored) bool { return r.Owner != "" }), 0)
-			f.record, f.others = &of[first], slices.Concat(of[:first], of[first+1:])
+		if hostRecords := f.cloud.ByHost(all)[f.match.Service.Host]; len(hostRecords) > 0 {
+			first := max(slices.IndexFunc(hostRecords, func(r cib.Stored) bool { return r.Owner != "" }), 0)
+			f.record, f.others = &hostRecords[first], slices.Concat(hostRecords[:first], hostRecords[first+1:])
 		}
 		for _, r := range all {
 			if r.Host != name && f.mayBe(r, name) {
-				f.unclear = &r
+				f.unresolved = &r
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 		return f.cloud.Of(r.Record).State == hostname.Unique || inNova && r.Host != name
 	})
 	if len(named) > 1 {
-		return f, severalMeant(name, named)
+		return f, ambiguousNameError(name, named)
 	}
 	if len(named) == 1 {
 		f.record = &named[0]
@@ -72,13 +72,13 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 	return f, nil
 }
 
-// mayBe returns whether a record is held because nobody knows which host it is about, and may be about the host
-// that was found under name.
-func (f found) mayBe(r cib.Stored, name string) bool {
+// mayBe reports whether r is held because its name is unresolved, and may belong to the host that was looked up as
+// name.
+func (f lookupResult) mayBe(r cib.Stored, name string) bool {
 	if r.Err != nil || r.Hold != record.HeldByName || !r.Unfinished() || r.Owner != "" {
 		return false
 	}
 	m := f.cloud.Of(r.Record)
-	fits := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
-	return m.State != hostname.Unique && fits
+	matches := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
+	return m.State != hostname.Unique && matches
 }

@@ -305,7 +305,7 @@ func TestAnOperatorsWordCountsForBothRecordsOfAHost(t *testing.T) {
 		})
 		both(t, func(w *world) {
 			o := w.operator()
-			o.Work = func() error { w.start("ctl1"); return nil }
+			o.StartSupervisor = func() error { w.start("ctl1"); return nil }
 			w.must(o.Forget(w.Context(), name))
 			time.Sleep(time.Hour)
 			w.onceEach(0)
