@@ -15,23 +15,23 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// Why the work under a claim ends before it is done.
+// Causes for which the work under a claim is canceled.
 var (
 	errStopping       = errors.New("the supervisor is stopping")
 	errLost           = errors.New("the record has another owner now")
 	errRefenced       = errors.New("the host was fenced again")
 	errHeld           = errors.New("the host is held")
 	errRequestChanged = errors.New("an operator wants something else of the host")
-	// errForgotten: an operator wants the host forgotten, and no request of a dead owner can take effect any more.
+	// errForgotten means that an operator has run forget, and the in-flight window of any dead owner has closed.
 	errForgotten = errors.New("the host is forgotten")
 )
 
-// claim is a record that this supervisor has claimed for one piece of work: to evacuate its host, to power it on, or to
-// return it to service.
+// claim is a record that this supervisor has claimed for one task, such as evacuating its host, powering it on or
+// returning it to service.
 type claim struct {
 	s      *Supervisor
 	host   string
-	prior  string // the claim that the record had before
+	prior  string // the record's previous claim
 	log    *logrus.Entry
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -39,10 +39,10 @@ type claim struct {
 
 	mu       sync.Mutex
 	record   cib.Stored // as it was last seen in the store
-	deleting bool       // the work deletes the record: if it is gone, it was not lost
-	// releasing is true while the work takes its owner off the record: if there is none, it was not lost.
+	deleting bool       // the task is deleting the record, so its absence is not a lost write
+	// releasing is true while the task removes the record's owner, so a missing owner is not a lost write.
 	releasing bool
-	// evacuator is the work, if that is an evacuation; nil: it is another kind of work.
+	// evacuator is the task if that is an evacuation, and nil otherwise.
 	evacuator *evacuator
 }
 
@@ -59,12 +59,12 @@ func newClaim(s *Supervisor, claimed cib.Stored, prior string) *claim {
 	return c
 }
 
-// perform does what the record was claimed for, and ends the claim.
-func (c *claim) perform(do func()) {
+// perform runs the task for which the record was claimed, then ends the claim.
+func (c *claim) perform(task func()) {
 	defer close(c.ended)
 	defer c.s.claims.remove(c)
 	defer c.cancel(nil)
-	do()
+	task()
 }
 
 func (c *claim) setRecord(r cib.Stored) {
@@ -87,7 +87,7 @@ func (c *claim) stored() cib.Stored {
 
 func (c *claim) node() string { return c.stored().NodeName() }
 
-// current returns the record with the work's progress.
+// current returns the record with the task's latest progress.
 func (c *claim) current() record.Record {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +97,7 @@ func (c *claim) current() record.Record {
 	return c.evacuator.withProgress(c.record.Record)
 }
 
-// listed returns the instances that are still on the host, if the work knows them.
+// listed returns the instances that remain on the host, or nil if the task is not an evacuation.
 func (c *claim) listed() []status.Instance {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,7 +113,8 @@ func (c *claim) snapshot() claimSnapshot {
 	return claimSnapshot{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing}
 }
 
-// follow compares the record in the store with the claim. It ends the work if the claim is lost.
+// follow compares the stored record with the claim. It restores the record if the store has lost a write, and cancels
+// the task if the claim is no longer valid.
 func (c *claim) follow(r cib.Stored, found bool) {
 	lost, ended := c.snapshot().compare(r, found)
 	switch {
@@ -127,14 +128,14 @@ func (c *claim) follow(r cib.Stored, found bool) {
 		return
 	case ended != nil:
 		c.cancel(ended)
-	case r.Unfinished() && r.Request != c.stored().Request: // the next claim fulfils the wish
+	case r.Unfinished() && r.Request != c.stored().Request: // the next claim carries out the request
 		c.cancel(errRequestChanged)
 	}
 	c.setRecord(r)
 }
 
-// restore writes the record again. The record is gone, or went back in time to old: when two partitions of a cluster
-// merge, the CIB loses the writes of one.
+// restore rewrites a record that has vanished or was rolled back to old. When two partitions of a cluster merge, the
+// CIB loses the writes of one.
 func (c *claim) restore(old cib.Stored, found bool) {
 	if c.ctx.Err() != nil || c.s.CheckQuorum() != nil {
 		return
@@ -143,7 +144,7 @@ func (c *claim) restore(old cib.Stored, found bool) {
 	defer cancel()
 	r := c.current()
 	r.Updated = c.s.Now()
-	if !found { // a record from before the host was last let in may be there again in its place
+	if !found { // the record of an earlier outage may have reappeared in its place
 		old, found = cib.Find(c.s.cache.reappearedRecords(), c.host)
 	}
 	var s cib.Stored
@@ -161,16 +162,16 @@ func (c *claim) restore(old cib.Stored, found bool) {
 	c.setRecord(s)
 }
 
-// update changes the record. It returns errLost if the claim is lost.
+// update applies change to the stored record. It returns errLost if the claim is lost.
 func (c *claim) update(which generation, change func(*record.Record)) error {
 	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
-	mine, lost := c.snapshot(), false
+	claimed, lost := c.snapshot(), false
 	_, _, err := cib.Modify(ctx, c.s.Records, c.host, func(r cib.Stored, found bool) (record.Record, bool) {
-		if lost = !mine.mayWrite(r, found, which); !lost {
+		if lost = !claimed.mayWrite(r, found, which); !lost {
 			change(&r.Record)
 		}
 		return r.Record, !lost
@@ -181,7 +182,7 @@ func (c *claim) update(which generation, change func(*record.Record)) error {
 	return err
 }
 
-// release changes the record and takes the owner off it. It returns false if that has failed.
+// release applies change to the record and removes its owner. It reports whether the write succeeded.
 func (c *claim) release(which generation, change func(*record.Record)) bool {
 	err := c.update(which, func(r *record.Record) {
 		change(r)
@@ -201,13 +202,13 @@ func (c *claim) deleteRecord() error {
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	c.mu.Lock()
-	mine := c.record
+	stored := c.record
 	c.deleting = true
 	c.mu.Unlock()
-	return c.s.Records.Delete(ctx, mine)
+	return c.s.Records.Delete(ctx, stored)
 }
 
-// claims are the claims of this supervisor, by the hosts of their records.
+// claims is the set of this supervisor's claims, keyed by the records' host names.
 type claims struct {
 	mu     sync.Mutex
 	byHost map[string]*claim

@@ -7,31 +7,30 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// Commands are commands of the operator, which a supervisor runs before and after the evacuation of a host. The work
-// goes on only when the command has succeeded: until then the supervisor repeats it. nil: there is none.
+// Commands are operator-defined commands that a supervisor runs before and after the evacuation of a host. Each is
+// retried until it succeeds, and the evacuation waits for it. Either may be nil.
 type Commands struct {
-	// Before runs before anything is sent from a host, After when nothing is left to be sent.
+	// Before runs before the first evacuation request, After when no instance remains to be submitted.
 	Before, After Command
 }
 
-// Command runs a command, and ends it when ctx ends. It returns the last lines that the command has printed.
+// Command runs a command, which is terminated when ctx ends. It returns the last lines of the command's output.
 type Command func(ctx context.Context, about CommandHost) (lines []string, err error)
 
-// QueuePurged is the line by which the command After reports that it has purged the host's RPC queue. Without it the
-// host stays off while a user's request may wait there.
+// QueuePurged is the line that Commands.After prints to report that it has purged the host's RPC queue. Without it, the
+// host remains off while a user's RPC message may be queued.
 const QueuePurged = "nova-evac: queue purged"
 
-// CommandHost tells a command which host it is called for.
+// CommandHost describes the host for which a Command runs.
 type CommandHost struct {
-	// Host is Nova's name of the host, and Node the cluster's.
+	// Host is the host's name in Nova, and Node its name in the cluster.
 	Host, Node string
-	// Again is true if the command may have run already, whole or in part, since the host was last let in. It has
+	// Again is true if the command may already have run, fully or in part, since the host last returned to service: it
 	// failed, the host was fenced again, or the record was claimed before.
 	Again bool
 }
 
-// Program makes a Command of an operator's command line, which may run for as long as limit. For an
-// empty line it returns nil.
+// Program returns a Command that runs an operator's command line with the timeout limit, or nil if line is empty.
 func Program(line pacemaker.Line, limit time.Duration) Command {
 	if len(line) == 0 {
 		return nil
@@ -46,11 +45,11 @@ func Program(line pacemaker.Line, limit time.Duration) Command {
 	}
 }
 
-// commandMin and commandMax bound the pauses between two tries of a command. They grow.
+// commandMin and commandMax limit the exponential backoff between retries of a command.
 const commandMin, commandMax = 5 * time.Second, time.Minute
 
-// runUntilSuccess runs a command until it succeeds, and returns what it has printed then. ok is false if the work ends before
-// that. parameter is the name of the parameter that has the command.
+// runUntilSuccess retries a command until it succeeds, and returns the output of that run. ok is false if the claim
+// ends first. parameter names the configuration parameter that defines the command.
 func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) (lines []string, ok bool) {
 	if run == nil {
 		return nil, true
@@ -58,7 +57,7 @@ func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) 
 	defer e.setCommandStatus(blocker{})
 	e.setCommandStatus(commandRuns(parameter))
 	again := e.prior != ""
-	for pause := commandMin; e.ctx.Err() == nil; pause = min(2*pause, commandMax) {
+	for backoff := commandMin; e.ctx.Err() == nil; backoff = min(2*backoff, commandMax) {
 		began, err := e.s.Now(), e.s.CheckQuorum()
 		if err == nil {
 			lines, err = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again})
@@ -77,15 +76,15 @@ func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) 
 		}
 		e.log.Warnf("%s: %v; trying again", parameter, err)
 		e.setCommandStatus(commandFails(parameter, err))
-		if !sleep(e.ctx, pause) {
+		if !sleep(e.ctx, backoff) {
 			break
 		}
 	}
 	return nil, false
 }
 
-// setCommandStatus has the record say what the evacuation waits for, in place of what its instances wait for.
-// The zero obstacle ends that.
+// setCommandStatus makes the record show the status of a command in place of that of the instances. The zero blocker
+// clears it.
 func (e *evacuator) setCommandStatus(what blocker) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

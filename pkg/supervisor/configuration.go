@@ -9,17 +9,17 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// configuration is what the watch knows of the cluster's configuration besides the records. The watch reads it again
-// each time after the records were read, and after its own changes.
+// configuration is the watch's copy of the cluster configuration, apart from the records. It is reloaded after each
+// read of the records, and after the watch has changed it.
 type configuration struct {
-	// reads is how often the records had been read when the configuration was read; -1: it has to be read again.
+	// reads is the record cache's read count when this copy was loaded; -1 forces a reload.
 	reads int
-	// banned are the nodes that are kept apart from the cluster.
+	// banned are the remote nodes to which the cluster may not connect.
 	banned []string
-	// unrecorded has those of them that have had no record since, and when this process first saw each kept apart.
+	// unrecorded maps each node that has had no record since it was banned to when this process first saw the ban.
 	unrecorded map[string]time.Time
-	// disarmed are the maintenance windows, and appeared is when this process saw each of them appear, by host and
-	// value; zero: before its first look.
+	// disarmed are the maintenance windows. appeared is when this process saw each appear, keyed by host and encoded
+	// value; zero if the window existed at the first poll.
 	disarmed []record.Disarmed
 	appeared map[[2]string]time.Time
 }
@@ -59,8 +59,8 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 	return nil
 }
 
-// endMaintenance arms hosts again when their maintenance is over. Every supervisor does so as soon as it can tell by
-// its clock: see record.Disarmed.Expired.
+// endMaintenance re-arms the hosts whose maintenance window has expired. Every supervisor does so as soon as its own
+// clock proves the expiry; see record.Disarmed.Expired.
 func (w *watch) endMaintenance(ctx context.Context) error {
 	for _, d := range w.configuration.disarmed {
 		appeared := w.configuration.appeared[[2]string{d.Host, d.Encode()}]
@@ -79,11 +79,11 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 	return nil
 }
 
-// maintenance returns the maintenance window, if any, that keeps the evacuation of a record's host from beginning. host
-// is Nova's name of the host, empty if that is not known.
+// maintenance returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
+// name in Nova, or "" if unknown.
 func maintenance(disarmed []record.Disarmed, r record.Record, host string) blocker {
 	for _, d := range disarmed {
-		// A short name may fit two hosts. Then neither is evacuated.
+		// A short name may match two hosts. Then neither is evacuated.
 		if d.Host == record.AllHosts || hostname.Of(r).Matches(d.Host) || hostname.Matches(d.Host, host) {
 			return duringMaintenance(d)
 		}

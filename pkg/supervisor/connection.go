@@ -11,12 +11,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// reconnect keeps the cluster from connecting to nodes that are off, and lets it connect as soon as their
-// pacemaker_remote answers. It notes in the records which hosts are on again. All supervisors do this, so that it is
-// done even if one dies. To do it twice changes nothing.
+// reconnect bans the remote nodes that are off, and unbans them as soon as their pacemaker_remote accepts connections.
+// It also records which hosts are powered on. It is idempotent and runs on every supervisor, so it survives the death
+// of one.
 func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
-	apart, nodes := w.configuration.banned, map[string]string{}
-	for _, node := range apart {
+	banned, nodes := w.configuration.banned, map[string]string{}
+	for _, node := range banned {
 		nodes[node] = ""
 	}
 	for _, r := range records {
@@ -26,28 +26,28 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 	off := slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
 		return r.Err != nil || r.Power != record.PowerOff
 	})
-	answers, err := w.s.probeAll(ctx, nodes)
+	results, err := w.s.probeAll(ctx, nodes)
 	if err != nil {
 		return err
 	}
 	var errs []error
-	connectable := slices.DeleteFunc(slices.Clone(apart), func(node string) bool {
-		return answers[node] != cluster.Connectable || w.mayBeFencedByHand(node)
+	connectable := slices.DeleteFunc(slices.Clone(banned), func(node string) bool {
+		return results[node] != cluster.Connectable || w.mayBeFencedManually(node)
 	})
 	if len(connectable) > 0 {
 		errs = append(errs, w.unban(ctx, connectable))
 	}
 	for _, r := range off {
-		answer := answers[r.NodeName()]
-		silent := w.s.probes.isOff(r.NodeName(), w.s.Now())
-		w.s.probes.observeFenced(r.Record, answer.On(), silent, w.s.cannotBeBack(r.Record), w.s.Now())
-		errs = append(errs, w.connection(ctx, r, answer, slices.Contains(apart, r.NodeName())))
+		outcome := results[r.NodeName()]
+		unreachable := w.s.probes.isOff(r.NodeName(), w.s.Now())
+		w.s.probes.observeFenced(r.Record, outcome.On(), unreachable, w.s.tooEarlyToBoot(r.Record), w.s.Now())
+		errs = append(errs, w.connection(ctx, r, outcome, slices.Contains(banned, r.NodeName())))
 	}
 	return errors.Join(errs...)
 }
 
-// unban lets the cluster connect to nodes, but not to a node that may be fenced again: that
-// would break the connection.
+// unban lets the cluster connect to nodes. It skips any node that may be fenced again, which would break the
+// connection.
 func (w *watch) unban(ctx context.Context, nodes []string) error {
 	if err := w.s.ensureQuorum(ctx); err != nil { // this may take a while, so the records are read after it
 		return err
@@ -67,18 +67,18 @@ func (w *watch) unban(ctx context.Context, nodes []string) error {
 	return errors.Join(errs...)
 }
 
-// manualFencingTimeout is how long a node that is kept apart without a record may be waiting for its fencing: disconnectTime,
-// the two minutes that stonith_admin gives a device, and some more.
+// manualFencingTimeout is how long a banned node without a record may be waiting for its fencing: disconnectTime, the
+// two minutes that stonith_admin gives a device, and a margin.
 const manualFencingTimeout = 3 * time.Minute
 
-// mayBeFencedByHand returns whether 'nova-evac host --fence' may be at work on a node. That command keeps the node
-// apart while it still answers, and the record comes only after the power is cut: see Fence.
-func (w *watch) mayBeFencedByHand(node string) bool {
+// mayBeFencedManually reports whether 'nova-evac host --fence' may be in progress for a node. That command bans the
+// node while it is still reachable, and the record appears only after the power is cut; see Fence.
+func (w *watch) mayBeFencedManually(node string) bool {
 	since, unrecorded := w.configuration.unrecorded[node]
 	return unrecorded && w.s.Now().Sub(since) < manualFencingTimeout
 }
 
-// mayBeRefenced returns whether a node will or may be fenced again: see Record.Refencing.
+// mayBeRefenced reports whether a node will or may be fenced again; see record.Record.Refencing.
 func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
 	return w.s.Refence && slices.ContainsFunc(records, func(r cib.Stored) bool {
 		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.fencedBy(r.Record)) < minBootTime
@@ -86,16 +86,16 @@ func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
 	})
 }
 
-// connection looks after a host that is off by its record. If the machine answers, connection corrects the record. If
-// not, it keeps the cluster from connecting to the host, unless the host is kept apart already.
-func (w *watch) connection(ctx context.Context, r cib.Stored, answer cluster.ProbeResult, apart bool) error {
+// connection handles a host that is off according to its record. If the machine is reachable, it corrects the record.
+// Otherwise it bans the node, unless that is banned already.
+func (w *watch) connection(ctx context.Context, r cib.Stored, outcome cluster.ProbeResult, banned bool) error {
 	switch {
-	case answer.On() && w.s.cannotBeBack(r.Record):
-	case answer.On() && r.Owner == "":
+	case outcome.On() && w.s.tooEarlyToBoot(r.Record):
+	case outcome.On() && r.Owner == "":
 		w.s.Log.WithField("host", r.Host).Info("the machine answers: the host is on again")
 		next, _ := r.WithPowerSeen(record.PowerOn, w.s.Now())
 		return w.s.change(ctx, r, next)
-	case !answer.On() && !apart:
+	case !outcome.On() && !banned:
 		if err := w.s.ensureQuorum(ctx); err != nil {
 			return err
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// stuckAfter is how old the loop's last round may be before monitor has to fail. The time limits of cibadmin and
-// crm_mon, 10 seconds each, bound a round.
+// stuckAfter is the age of the main loop's last heartbeat at which monitor fails. A round is limited by the timeouts of
+// cibadmin and crm_mon, 10 seconds each.
 const stuckAfter = 30 * time.Second
 
 // Handle answers one request on the control socket.
@@ -40,9 +40,8 @@ func (s *Supervisor) Healthy() error {
 	return nil
 }
 
-// Degraded returns why the supervisor can evacuate nothing, although its loop runs: Keystone refuses
-// the login. An older token may still serve for a while. If all is well, Degraded returns an empty
-// string. A restart would not help.
+// Degraded returns why the supervisor cannot evacuate although its loop runs, or "" if it can. The only such cause is
+// that Keystone refuses the login; an older token may still work for a while. A restart would not help.
 func (s *Supervisor) Degraded() string {
 	if s.LoginRefused == nil {
 		return ""
@@ -53,11 +52,11 @@ func (s *Supervisor) Degraded() string {
 	return ""
 }
 
-// Status returns the state of all hosts, as their records have it. For a host on which this supervisor works,
-// it has the latest progress.
+// Status returns the state of all hosts according to their records. Hosts that this supervisor has claimed show their
+// latest progress.
 func (s *Supervisor) Status() []status.Host { return s.status(context.Background(), false) }
 
-// status is Status, with the instances of the hosts if instances is true.
+// status is like Status, but also lists the hosts' instances if instances is true.
 func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 	hosts := []status.Host{}
 	for _, r := range s.cache.all() {
@@ -86,8 +85,8 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 	return status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
 }
 
-// instancesOn asks Nova for the instances of a host: those that are down if it is in service, and otherwise all that
-// have not moved. The owner asks as every other supervisor does, so that all give the same answer.
+// instancesOn lists a host's instances from Nova: those that are down if the host is in service, otherwise all that
+// have not moved. The owner queries Nova like any other supervisor, so that all report the same.
 func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status.Instance, error) {
 	if !r.Unfinished() && r.Total > 0 && r.Failed+r.Skipped == 0 {
 		return nil, nil
@@ -122,5 +121,5 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 	return instances, err
 }
 
-// observeTimeout bounds the wait for Nova when somebody wants to see instances.
+// observeTimeout is the timeout for querying Nova about a host's instances.
 const observeTimeout = 8 * time.Second

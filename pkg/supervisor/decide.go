@@ -10,31 +10,33 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file decides what is done for a host, from its fencing until it is back in service. Its evacuation is held, or
-// begins; then the host is powered on; then it is let in. decide asks nobody and changes nothing. It returns one
-// step, or a question. The caller carries out the step, or answers the question and calls decide again.
+// This file decides the next step for a host, from its fencing until its return to service: the evacuation is held or
+// starts, the host is powered on, and it returns to service. decide does no I/O and changes nothing. It returns one
+// step or one query. The caller carries out the step, or runs the query and calls decide again. Its input and output
+// types are in host_state.go.
 
 const (
-	// powerOnRetryInterval is the pause between two tries to power a host on.
+	// powerOnRetryInterval is the interval between attempts to power a host on.
 	powerOnRetryInterval = 30 * time.Second
-	// powerOnTimeout is how long a host that is on by its record may be silent, before it is powered on once more. When
-	// Pacemaker reboots a host, it ignores that a power device fails to switch the host on, and goes on to the hook,
-	// which notes that the host is on (seen on 2.1.5).
+	// powerOnTimeout is how long a host that is recorded as powered on may be unreachable before it is powered on once
+	// more. When Pacemaker reboots a host, it ignores a fence device's failure to power the host on and proceeds to the
+	// hook, which records the host as on (seen on 2.1.5).
 	powerOnTimeout = 5 * time.Minute
-	// migrationTimeout is how long a live migration to a dead host can go on. Nova ends it after rpc_response_timeout, which is
-	// a minute by default.
+	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after rpc_response_timeout,
+	// which is a minute by default.
 	migrationTimeout = 5 * time.Minute
-	// skippedRecheckInterval is the pause between two looks at the instances that stayed on a host that is off. Somebody may have
-	// made room for them, or a user may have changed their state.
+	// skippedRecheckInterval is the interval at which the skipped instances of a powered-off host are checked again.
+	// Capacity may have been freed, or a user may have changed their state.
 	skippedRecheckInterval = 10 * time.Minute
-	// computeStartTime is how long the nova-compute of a host may be silent after the host has joined the cluster, before
+	// computeStartTime is how long nova-compute may send no heartbeat after its host has joined the cluster before
 	// forced_down is cleared for it. One that starts with its host is seen alive well within that time.
 	computeStartTime = 2 * time.Minute
-	// forceUpRetry is the pause between two such attempts. Since Xena, Nova refuses them until nova-compute has started.
+	// forceUpRetry is the interval between attempts to clear forced_down early. Since Xena, Nova refuses them until
+	// nova-compute has started.
 	forceUpRetry = 10 * time.Minute
 )
 
-// decide returns the next step for a host, or the question that the step depends on.
+// decide returns the next step for a host, or a step with only the query whose result is needed first.
 func decide(h hostState) step {
 	if s := h.decide(); h.pendingQuery == "" {
 		return s
@@ -56,7 +58,7 @@ func (h *hostState) decide() step {
 	case h.Unfinished() && h.Hold == record.HeldByName:
 		return h.holdOrRelease(record.HeldByName, h.resultOf(queryNameConflict).blocker)
 	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "" && h.computeAlive && h.Gen == 1:
-		return h.planReturn() // the host is back with its instances: none was ever sent from it
+		return h.planReturn() // the host is up with its instances; no evacuation was ever requested
 	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "":
 		return h.holdOrRelease(record.HeldByGuard, h.guard.blockerFor(h.Record, h.match.Service.Host))
 	case h.Unfinished():
@@ -81,8 +83,8 @@ func (h *hostState) decide() step {
 	return h.planReturn()
 }
 
-// planEvacuation claims the host for its evacuation. If no owner has looked at Nova yet, the evacuation begins, and
-// the guard is asked first.
+// planEvacuation claims the host for its evacuation. If no owner has polled Nova yet, the action is begin, which
+// consults the guard first.
 func (h *hostState) planEvacuation() step {
 	s := step{do: resume, log: fmt.Sprintf("%s evacuates the host (fencing no. %d)", h.options.Owner, h.Gen)}
 	if h.Owner != "" {
@@ -95,13 +97,13 @@ func (h *hostState) planEvacuation() step {
 	return s
 }
 
-// planPowerOn powers on an evacuated host. When its nova-compute starts, it carries out all requests that wait in its
-// queue, even outdated ones. So the host stays off while one of them would do harm.
+// planPowerOn powers on an evacuated host. A starting nova-compute executes every RPC message in its queue, even
+// outdated ones, so the host remains off while one of them would do harm.
 func (h *hostState) planPowerOn() step {
 	switch {
 	case h.admitRequested(): // the operator overrules all of this
 	case h.options.KeepOff:
-		return h.waitQuietly(powerOnByHand(h.NodeName()))
+		return h.waitQuietly(manualPowerOn(h.NodeName()))
 	case h.view.Maintenance:
 		return h.waitQuietly(powerInMaintenance())
 	case !h.resultOf(queryQueuedRebuilds).blocker.IsZero():
@@ -112,7 +114,7 @@ func (h *hostState) planPowerOn() step {
 		return step{}
 	case !h.fresh:
 		return step{query: queryCluster}
-	case h.Phase == record.Returning: // an operator wants the host back, and nobody has had it evacuated
+	case h.Phase == record.Returning: // an operator admits a host that was never evacuated
 		if on := h.resultOf(queryOutboundEvacuations).blocker; !on.IsZero() {
 			return h.wait(on)
 		}
@@ -125,21 +127,21 @@ func (h *hostState) planPowerOn() step {
 	switch {
 	case !h.inboundMigration().IsZero():
 		return h.wait(h.inboundMigration())
-	case h.mayHaveMessages() && !h.resultOf(queryQueuedRPCs).blocker.IsZero():
+	case h.mayHaveQueuedRPCs() && !h.resultOf(queryQueuedRPCs).blocker.IsZero():
 		return withoutRequest(h.wait(h.resultOf(queryQueuedRPCs).blocker))
 	}
 	return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn}
 }
 
-// reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: somebody else has
-// requested them, or Nova's database was restored. A start of the host's nova-compute would destroy those instances.
+// reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party
+// requested them, or Nova's database was restored. Starting the host's nova-compute would destroy those instances.
 func (h *hostState) reopenForOthers() step {
 	return step{next: h.Reopened(h.now), warn: true, log: "somebody else evacuates instances that were left on the host: " +
 		"they are followed before it is powered on"}
 }
 
-// inboundMigration returns an obstacle while Nova may still end a move to the host that the host's death has cut off. Nova has
-// the instance on this host then, and its guest is gone.
+// inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
+// interrupted. Nova then has the instance on this host, and its guest is gone.
 func (h *hostState) inboundMigration() blocker {
 	if h.now.Sub(h.fenced) > migrationTimeout {
 		return blocker{}
@@ -147,36 +149,36 @@ func (h *hostState) inboundMigration() blocker {
 	return h.resultOf(queryInboundMigrations).blocker
 }
 
-// powerOnFailed returns whether the host is on by its record, and its machine has been silent since before that, or an
-// operator wants the host back. Each supervisor powers such a host on once. Any other silent host is left alone:
-// somebody may be at work on the machine.
+// powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
+// that was recorded or while an operator requests admit. Each supervisor powers such a host on once. Any other
+// unreachable host is not touched, because somebody may be working on the machine.
 func (h *hostState) powerOnFailed() bool {
 	return h.longUnreachable() && (h.unreachableSince.Before(h.Updated) || h.admitRequested()) && !h.view.Maintenance &&
 		(!h.options.KeepOff || h.admitRequested()) && h.now.Sub(h.Updated) >= powerOnTimeout && h.retried != fencingOf(h.Record)
 }
 
-// longUnreachable returns whether the host is on by its record, and its machine has not answered for long.
+// longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
 func (h *hostState) longUnreachable() bool {
 	return h.Power == record.PowerOn && !h.computeAlive && !h.unreachableSince.IsZero() && h.now.Sub(h.unreachableSince) >= powerOnTimeout
 }
 
-// mayHaveMessages returns whether a user's request may wait in the host's queue. The operator's command
-// after_evacuation may have emptied the queue. An operator who admits the host has emptied it, if the record asked for that.
-func (h *hostState) mayHaveMessages() bool {
+// mayHaveQueuedRPCs reports whether a user's RPC message may be queued for the host. The queue counts as empty if the
+// after_evacuation command purged it, or if an operator admits the host after the record required a purge.
+func (h *hostState) mayHaveQueuedRPCs() bool {
 	if h.admitRequested() {
-		return !h.asksToPurge()
+		return !h.requiresPurge()
 	}
 	return !h.QueuePurged()
 }
 
-// asksToPurge returns whether the record asks an operator to empty the host's queue. The record goes on to say that
-// while the host is off, whatever else the host waits for.
-func (h *hostState) asksToPurge() bool {
+// requiresPurge reports whether the record instructs an operator to purge the host's RPC queue. The record keeps that
+// status while the host is off, whatever else blocks the host.
+func (h *hostState) requiresPurge() bool {
 	return h.Power == record.PowerOff && h.Status.Reason == record.ReasonQueuedRPC
 }
 
-// planReturn returns the host to service if it is on, and if nothing speaks against it. A host that was on again before
-// Nova was told of its death has never left service. Its evacuation deletes the record, so planReturn does not see it.
+// planReturn returns the host to service if it is powered on and nothing blocks it. A host that was powered on before
+// forced_down was set never went out of service: its evacuation deletes the record, so planReturn does not see it.
 func (h *hostState) planReturn() step {
 	name := h.match.Service.Host
 	switch {
@@ -203,7 +205,7 @@ func (h *hostState) planReturn() step {
 	case h.admitRequested(): // the operator overrules what follows
 		return h.returnStep()
 	case h.options.ManualReturn:
-		return h.waitQuietly(admitByHand(h.Host))
+		return h.waitQuietly(manualAdmit(h.Host))
 	case !h.options.Flapping.check(h.Host, name, h.resultOf(queryEvacuations).evacuations).IsZero():
 		return h.waitQuietly(h.options.Flapping.check(h.Host, name, h.resultOf(queryEvacuations).evacuations))
 	case h.resultOf(queryHealthyDelay).ok:
@@ -212,15 +214,16 @@ func (h *hostState) planReturn() step {
 	return h.returnStep()
 }
 
-// mayAwaitForceUp returns whether the host's nova-compute may be waiting for forced_down to be cleared, as it does behind
-// TripleO's check-run-nova-compute. The host has to be disabled: then the scheduler ignores it until returnToService enables it.
+// mayAwaitForceUp reports whether the host's nova-compute may be waiting for forced_down to be cleared, as it does
+// behind TripleO's check-run-nova-compute. The host must be disabled, so that the scheduler ignores it until
+// returnToService enables it.
 func (h *hostState) mayAwaitForceUp() bool {
 	booted := h.Power != record.PowerOff && h.unreachableSince.IsZero() && h.view.Nodes[h.NodeName()].Live()
 	return booted && !h.computeAlive && h.Failed == 0 && h.match.Service.ForcedDown && !h.match.Service.Enabled
 }
 
-// planForceUp clears forced_down before nova-compute runs. That may start nova-compute, so it waits for whatever a start
-// would harm, as planPowerOn does. It also waits for the evacuations to the host, which count as over only while the host
+// planForceUp clears forced_down before nova-compute runs. That may start nova-compute, so like planPowerOn it waits
+// for whatever a start would harm. It also waits for evacuations to the host, which count as ended only while the host
 // is forced down.
 func (h *hostState) planForceUp() step {
 	purged := h.QueuePurged() || h.admitRequested() && h.Status.Reason == record.ReasonQueuedRPC
@@ -244,8 +247,8 @@ func (h *hostState) planForceUp() step {
 		log: "the host is on, and its nova-compute is silent: clearing forced_down, for which it may wait; the host stays disabled"}
 }
 
-// planRestart looks after a host that is in service, with instances that were down. It is let in once more if that
-// starts one of them, or ends the record.
+// planRestart handles a host that is in service with instances that were down. It repeats the return to service if that
+// would start one of them or delete the record.
 func (h *hostState) planRestart() step {
 	off := h.resultOf(queryDownInstances)
 	switch {
@@ -259,7 +262,8 @@ func (h *hostState) planRestart() step {
 	return s
 }
 
-// returnStep lets the host in: nothing speaks against it.
+// returnStep returns the step that returns an unblocked host to service, once it is this supervisor's turn and the
+// cluster view is fresh.
 func (h *hostState) returnStep() step {
 	switch {
 	case !h.resultOf(queryTurn).ok:
@@ -270,7 +274,7 @@ func (h *hostState) returnStep() step {
 	return step{next: h.Returned(h.options.Owner, h.now), do: returnToService}
 }
 
-// planForget drops the record of a host that nobody evacuates. A host that somebody evacuates is forgotten by its owner.
+// planForget deletes the record of a host that is not being evacuated. During an evacuation, the owner does that.
 func (h *hostState) planForget() step {
 	if !h.resultOf(queryTurn).ok {
 		return step{}
@@ -278,7 +282,7 @@ func (h *hostState) planForget() step {
 	return step{next: h.WithOwner(h.options.Owner, h.now), do: forget}
 }
 
-// admitRequested returns whether an operator wants the host let in.
+// admitRequested reports whether an operator has requested the host's return to service.
 func (h *hostState) admitRequested() bool { return h.Request == record.RequestAdmit }
 
 func (h *hostState) isNode() bool {
@@ -287,7 +291,7 @@ func (h *hostState) isNode() bool {
 }
 
 // openEvacuations returns the instances whose evacuations from the host are not completed in Nova. When the host's
-// nova-compute starts, it destroys their guests there, even the guest of an instance that has come back since.
+// nova-compute starts, it destroys their guests there, even that of an instance that has since moved back.
 func (h *hostState) openEvacuations() (instances []string) {
 	open := []nova.Status{nova.StatusAccepted, nova.StatusPreMigrating, nova.StatusDone}
 	for _, m := range h.resultOf(queryEvacuations).evacuations {
@@ -298,10 +302,10 @@ func (h *hostState) openEvacuations() (instances []string) {
 	return instances
 }
 
-// holdOrRelease keeps the evacuation from beginning if there is an obstacle, and has it begin otherwise.
-func (h *hostState) holdOrRelease(by record.Hold, because blocker) step {
-	if !because.IsZero() {
-		return step{next: held(h.Record, by, because, h.now), turn: because}
+// holdOrRelease holds the evacuation for cause, or releases the hold if cause is zero.
+func (h *hostState) holdOrRelease(by record.Hold, cause blocker) step {
+	if !cause.IsZero() {
+		return step{next: held(h.Record, by, cause, h.now), turn: cause}
 	}
 	s := step{turn: by, log: "the evacuation is not held any more"}
 	if by == record.HeldByName {
@@ -314,165 +318,40 @@ func (h *hostState) holdOrRelease(by record.Hold, because blocker) step {
 	return s
 }
 
-// held returns a record that says why its evacuation is held.
-func held(r record.Record, by record.Hold, because blocker, now time.Time) record.Record {
+// held returns r with the given hold, and with cause as its status.
+func held(r record.Record, by record.Hold, cause blocker, now time.Time) record.Record {
 	if by == record.HeldByGuard {
-		because = resumable(because, r.Host)
+		cause = resumable(cause, r.Host)
 	}
-	return r.Held(by, record.Join(because), now)
+	return r.Held(by, record.Join(cause), now)
 }
 
-// waitQuietly has the record say what the host waits for, unless the record says why instances stayed on the
-// host. That text is worth more while the host is off, or boots.
-func (h *hostState) waitQuietly(because blocker) step {
+// waitQuietly is like wait, but keeps a status that explains why instances were skipped. That status is more useful
+// while the host is off or booting.
+func (h *hostState) waitQuietly(cause blocker) step {
 	if h.Skipped > 0 && !h.computeAlive && !h.longUnreachable() && h.Request == "" {
 		return step{}
 	}
-	return h.wait(because)
+	return h.wait(cause)
 }
 
-// wait has the record say what the host waits for. If the nova-compute of the host runs, the record
-// says that the host returns.
-func (h *hostState) wait(because blocker) step {
-	next, wait := h.Record, record.Join(because)
+// wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
+// the record to the phase returning.
+func (h *hostState) wait(cause blocker) step {
+	next, wait := h.Record, record.Join(cause)
 	switch {
 	case h.computeAlive:
 		next = next.Returned("", h.now)
-	case h.asksToPurge() && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
+	case h.requiresPurge() && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
 		return step{}
 	}
 	next.Status, next.Owner, next.Updated = wait, "", h.now
-	return step{next: next, turn: because}
+	return step{next: next, turn: cause}
 }
 
-// withoutRequest takes an operator's wish off the record, because only the operator can remove the obstacle. The operator's
-// command shows the text of the record, and ends.
+// withoutRequest removes the operator request from a step's record, for a blocker that only the operator can remove.
+// The operator's command then prints the record's status and exits.
 func withoutRequest(s step) step {
 	s.next.Request = ""
 	return s
 }
-
-type hostState struct {
-	record.Record
-	options *Options
-	snapshot
-	// match is the host in Nova.
-	match hostname.Match
-	// duplicateOf is the name of another record of the same host, which has to be finished before this one; empty:
-	// there is none.
-	duplicateOf string
-	hostMemory
-	now time.Time
-	// claimed is true if this supervisor works on the host. owner says whether another one does.
-	claimed          bool
-	owner            ownership
-	computeAlive     bool      // its nova-compute runs
-	unreachableSince time.Time // since when its machine does not answer; zero: the machine answers, or nobody asks it
-	fenced           time.Time // the earliest moment at which it can have been fenced
-
-	results map[query]result
-	// pendingQuery is the first question without an answer that the decision depends on.
-	pendingQuery query
-}
-
-// hostMemory is what the watch remembers of a host from one look to the next.
-type hostMemory struct {
-	// powerOnTried is when this supervisor last tried to power the host on. retried is the fencing after which it has done so
-	// although the host was on by its record.
-	powerOnTried time.Time
-	retried      fencing
-	// forcedUp is when this supervisor last tried to clear forced_down for a silent nova-compute.
-	forcedUp time.Time
-	// movableCheckedAt is when Nova was last asked whether instances that stayed on the host can leave it now.
-	movableCheckedAt time.Time
-	// since is when each question was first asked, if every look since then has asked it, too (see lasts).
-	since map[query]time.Time
-	// down is the answer to queryDownInstances as of downCheckedAt. startable identifies the instances that a supervisor could start
-	// then, and restarted those for which this one has last let the host in.
-	down                 result
-	downCheckedAt        time.Time
-	startable, restarted string
-	// followed is the ID of the newest evacuation by somebody else for which the record was opened again.
-	followed int
-	// queueEmptyAt is the host's newest evacuation when its queue was last found to have no users' requests.
-	queueEmptyAt nova.Migration
-}
-
-// pendingFor returns for how long every look has asked a question. decide asks some questions only while a condition
-// holds. For these, lasts tells how long the condition has held without a break.
-func (m *hostMemory) pendingFor(q query, now time.Time) time.Duration {
-	if m.since[q].IsZero() {
-		m.since[q] = now
-	}
-	return now.Sub(m.since[q])
-}
-
-// query is something that decide needs to know only for some hosts, because the answer costs a request.
-type query string
-
-const (
-	queryTurn                query = "is it this supervisor that acts?"
-	queryCluster             query = "what does the cluster say at this moment?"
-	queryNameConflict        query = "what keeps it from being known which of Nova's hosts it is?"
-	queryMovableInstances    query = "can instances leave it now that could not before?"
-	queryQueuedRebuilds      query = "which evacuation of another host may wait for it as a message?"
-	queryForeignEvacuations  query = "does somebody else evacuate instances that were left there?"
-	queryLateArrivals        query = "have instances come to it since?"
-	queryInboundMigrations   query = "which instance was being moved to it when it died?"
-	queryQueuedRPCs          query = "which message of a user's waits for it?"
-	queryEvacuations         query = "which evacuations from it or to it does Nova know?"
-	queryInboundEvacuations  query = "which instance of another host is still headed for it, and is that host evacuated?"
-	queryHealthyDelay        query = "has it been well for less than healthy_delay?"
-	queryOutboundEvacuations query = "how many of its instances are on their way elsewhere?"
-	queryDownInstances       query = "which of its instances are off, although it is in service, and can one be started now?"
-	queryComputeSilent       query = "is its nova-compute silent long after an operator has wanted it let in?"
-
-	queryComputeOverdue query = "is its nova-compute silent long after the host has joined the cluster?"
-)
-
-// result is the answer to a question. Each question uses some of the fields.
-type result struct {
-	blocker     blocker
-	ok          bool
-	count       int
-	evacuations []nova.Migration
-}
-
-// resultOf returns the answer to a question. If there is none yet, decide returns the question instead of a step.
-func (h *hostState) resultOf(q query) result {
-	a, known := h.results[q]
-	if !known && h.pendingQuery == "" {
-		h.pendingQuery = q
-	}
-	return a
-}
-
-// step is what is to be done for a host next. The zero step is nothing.
-type step struct {
-	// query is a question that has to be answered before anything is done.
-	query query
-	// next is the record as it has to be, and do what is done for the host under a claim.
-	next record.Record
-	do   action
-	// turn is what the supervisors take turns for (see turns); nil: each does it at once.
-	turn any
-	// log is the line for the log. It is a warning if warn is true.
-	log  string
-	warn bool
-}
-
-// isZero returns whether there is nothing to do, or nothing before a question is answered.
-func (s step) isZero() bool { return s.next == (record.Record{}) }
-
-// action is something that is done for a host under a claim.
-type action int
-
-const (
-	write  action = iota // write the record, and nothing else: no claim is needed
-	begin                // begin the evacuation, if operators and the guard let it
-	resume               // go on with the evacuation
-	powerOn
-	returnToService
-	forget
-	clearForcedDown
-)

@@ -102,7 +102,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 
 		// The host is evacuated, and off.
 		{"it is powered on", off, nil, nil, by, powerOn, blocker{}},
-		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, powerOnByHand("compute-1")},
+		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1")},
 		{"the cluster is in maintenance mode", off, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, powerInMaintenance()},
 		{"the reason for what was left is worth more", off + " skipped=2", func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
 		{"a message waits that another host's evacuation has left", off, nil, because(queryQueuedRebuilds), "", write, cellDown("compute-1")},
@@ -150,7 +150,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b"})},
 		{"an instance of another host is headed for it", on, nil, because(queryInboundEvacuations), "", write, cellDown("compute-1")},
 		{"it has rebooted while an instance was being moved to it", on, nil, because(queryInboundMigrations), "", write, cellDown("compute-1")},
-		{"an operator lets it in", on, func(h *hostState) { h.options.ManualReturn = true }, nil, "", write, admitByHand("compute-1")},
+		{"an operator lets it in", on, func(h *hostState) { h.options.ManualReturn = true }, nil, "", write, manualAdmit("compute-1")},
 		{"it was fenced too often", on, func(h *hostState) { h.options.Flapping = Flapping{1, time.Hour} }, from("compute-1", nova.StatusCompleted), "", write, flaps("compute-1", 1, time.Hour)},
 		{"it has not been well for long", on, nil, yes(queryHealthyDelay), "", write, healthyDelayPending("compute-1", 0)},
 		{"another supervisor lets it in", on, nil, map[query]result{queryTurn: {}}, "", write, blocker{}},
@@ -178,11 +178,11 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		// An operator has a wish for the host.
 		{"an operator wants it back: it is powered on, whatever speaks against it", off + wish, func(h *hostState) { h.options.KeepOff, h.view.Maintenance = true, true }, because(queryQueuedRebuilds), by + wish, powerOn, blocker{}},
 		{"an operator wants it back that had no record", "phase=returning" + wish, func(h *hostState) { h.computeAlive = false }, nil, "phase=returning owner=ctl1" + wish, powerOn, blocker{}},
-		{"and somebody evacuates it", "phase=returning" + wish, func(h *hostState) { h.computeAlive = false }, map[query]result{queryOutboundEvacuations: {blocker: leaving(2, "compute-1")}}, "", write, leaving(2, "compute-1")},
+		{"and somebody evacuates it", "phase=returning" + wish, func(h *hostState) { h.computeAlive = false }, map[query]result{queryOutboundEvacuations: {blocker: outboundEvacuations(2, "compute-1")}}, "", write, outboundEvacuations(2, "compute-1")},
 		{"an operator wants it back that is on", on + wish, func(h *hostState) { away(h); h.options.ManualReturn = true }, yes(queryHealthyDelay), on + " owner=ctl1" + wish, returnToService, blocker{}},
 		{"an instance is headed for it whose own host somebody evacuates", on + wish, nil,
 			map[query]result{queryInboundEvacuations: {blocker: cellDown("compute-1"), ok: true}}, "", write, cellDown("compute-1")},
-		{"and instances are on their way from it", on + wish, nil, map[query]result{queryOutboundEvacuations: {blocker: leaving(2, "compute-1")}}, "", write, leaving(2, "compute-1")},
+		{"and instances are on their way from it", on + wish, nil, map[query]result{queryOutboundEvacuations: {blocker: outboundEvacuations(2, "compute-1")}}, "", write, outboundEvacuations(2, "compute-1")},
 		{"an operator who wants it back has to restart its nova-compute", on + wish, nil, from("compute-1", nova.StatusDone),
 			on + " waiting_for=" + stored(record.Join(evacuationsOpen("compute-1", record.PowerOn, []string{"a"}))), write, evacuationsOpen("compute-1", record.PowerOn, []string{"a"})},
 		{"an operator who wants it back has to switch it on", "phase=returning" + wish, func(h *hostState) { h.view.Nodes, h.computeAlive = nil, false }, yes(queryComputeSilent),

@@ -19,23 +19,23 @@ import (
 // evacuator evacuates one claimed host, and writes its record.
 type evacuator struct {
 	*claim
-	fresh   bool             // the evacuation has not begun before, so the guard is asked
+	fresh   bool             // the evacuation has not started before, so the guard is consulted
 	claimed record.Record    // the record as it was claimed
-	warned  record.PowerSeen // what the log has said of the host's power
-	latency *latency         // how long it took until the first instance was sent
-	purged  bool             // the command after the evacuation has purged the host's RPC queue
+	warned  record.PowerSeen // the power state that was last logged
+	latency *latency         // the time until the first evacuation request
+	purged  bool             // the after_evacuation command has purged the host's RPC queue
 
-	// A host can have a second record: see snapshot.otherFirst.
+	// A host can have a duplicate record; see snapshot.precedingRecord.
 
-	// unconfirmed is true if the second record says that instances may have been sent unseen.
+	// unconfirmed is true if a duplicate record has unconfirmed requests.
 	unconfirmed bool
-	// others is what the records said of the host's return when the work began, by their names.
+	// others is the power state in each of the host's records when the evacuation started, by record name.
 	others map[string]record.PowerSeen
 
-	// The claim's mutex guards these.
+	// The claim's mutex guards the following fields.
 
 	progress evacuate.Progress
-	reported bool // there is progress
+	reported bool // progress has been set
 	power    sourcePower
 	command  blocker // the operator's command for which the evacuation waits
 }
@@ -48,41 +48,41 @@ func newEvacuator(c *claim, steps *latency) *evacuator {
 	return e
 }
 
-// run evacuates the host, until nothing is left to do or the claim ends.
+// run evacuates the host until nothing remains to be done or the claim ends.
 func (e *evacuator) run() {
 	working, done := context.WithCancel(e.ctx)
 	defer done()
-	looked := make(chan struct{})
-	var beside sync.WaitGroup
-	beside.Go(func() { e.writeProgress(working) })
-	beside.Go(func() { e.watchSource(working, looked) })
-	advised := make(chan guardResult, 1)
-	if e.fresh { // the guard is asked while the host is identified
-		beside.Go(func() {
-			a, _ := e.s.guardResults.get(e.ctx) // passes asks again if this failed
-			advised <- a
+	probed := make(chan struct{})
+	var background sync.WaitGroup
+	background.Go(func() { e.writeProgress(working) })
+	background.Go(func() { e.watchSource(working, probed) })
+	prefetched := make(chan guardResult, 1)
+	if e.fresh { // evaluate the guard while the host is being identified
+		background.Go(func() {
+			g, _ := e.s.guardResults.get(e.ctx) // awaitGuard retries if this failed
+			prefetched <- g
 		})
 	}
 	host, ledger := e.identify()
 	if ledger == nil {
 		cause := context.Cause(e.ctx)
 		e.cancel(nil)
-		beside.Wait()
-		if cause != nil { // nothing was sent
+		background.Wait()
+		if cause != nil { // nothing was submitted
 			e.end(cause, cause, false)
 		}
 		return
 	}
 	e.latency.mark("name", e.s.Now())
-	if e.fresh && !e.awaitGuard(host, advised) {
+	if e.fresh && !e.awaitGuard(host, prefetched) {
 		e.s.ledgers.release(host)
 		e.cancel(nil)
-		beside.Wait()
+		background.Wait()
 		return
 	}
 	e.latency.mark("guard", e.s.Now())
-	<-looked // before that the engine would send nothing, and look again only seconds later
-	beside.Go(func() { e.enableReserve(working, host) })
+	<-probed // until then the engine would submit nothing, and poll again only seconds later
+	background.Go(func() { e.enableReserve(working, host) })
 	engine := e.engine(host, ledger)
 	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.SupportsEvacuation() {
 		engine.UnsupportedHypervisor = h.Type
@@ -98,13 +98,13 @@ func (e *evacuator) run() {
 	}
 	cause := context.Cause(e.ctx)
 	done()
-	beside.Wait()
+	background.Wait()
 	if returned {
 		e.log.Warn("the host was on again before any instance was moved: its record is deleted")
 		e.admit()
 		return
 	}
-	e.cancel(nil) // the loop leaves the record alone from here on
+	e.cancel(nil) // from here on the main loop does not restore the record
 	e.end(err, cause, engine.Unconfirmed && engine.InFlightWindowClosed())
 }
 
@@ -122,35 +122,36 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			return e.s.slots(claimed.Host, destinations)
 		},
 		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.markUnconfirmed,
-		FencedHosts: func(services []nova.Service) (back, living map[string]bool) {
-			// The doubt is lost with the record, and the host may be recorded again at once. So
-			// the doubt has to be over.
+		FencedHosts: func(services []nova.Service) (poweredOn, running map[string]bool) {
+			// The unconfirmed flag is deleted with the record, and the host may be recorded again immediately. So the
+			// in-flight window has to close first.
 			if forgets && engine.InFlightWindowClosed() {
 				e.cancel(errForgotten)
 			}
 			cloud := e.s.cloud(services)
 			e.mergeDuplicates(cloud, host)
-			back, living = e.s.poweredOn(cloud), e.s.maybeRunning(cloud)
-			living[host] = e.neverOff()
-			return back, living
+			poweredOn, running = e.s.poweredOn(cloud), e.s.maybeRunning(cloud)
+			running[host] = e.neverOff()
+			return poweredOn, running
 		},
 		Ledger: ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
-		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) } // the engine sees if the work ends
+		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) } // the engine notices a canceled claim
 	}
 	return engine
 }
 
-// neverOff returns whether the host seems to have run on since its fencing. A gate that holds proves that it has booted.
+// neverOff reports whether the host appears to have kept running since its fencing. A gate that holds proves that it
+// has rebooted.
 func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.s.Power != nil && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
 }
 
-// canReturn reports whether a node is powered on and returns to service after its evacuation.
+// canReturn reports whether a node will be powered on and returned to service after its evacuation.
 func (s *Supervisor) canReturn(node string) bool {
 	view := s.cluster.last()
 	_, member := view.Nodes[node]
@@ -167,9 +168,10 @@ func (s *Supervisor) fencingTime(r record.Record, clock history.Clock, marker re
 	return clock.RecordedFencing(r, marker, s.Machine, s.cache.firstSeen(r))
 }
 
-// end writes into the record how the work has ended. err is the engine's, and cause is why the claim ended, if it did.
-// doubtOver is true if the doubt with which the engine began is over.
-func (e *evacuator) end(err, cause error, doubtOver bool) {
+// end writes the outcome of the evacuation to the record. err is the engine's result, and cause is why the claim was
+// canceled, or nil. windowClosed is true if the engine started with unconfirmed requests whose in-flight window has
+// since closed.
+func (e *evacuator) end(err, cause error, windowClosed bool) {
 	unanswered := errors.Is(err, evacuate.ErrUnanswered)
 	var superseded *evacuate.SupersededError
 	switch {
@@ -188,13 +190,13 @@ func (e *evacuator) end(err, cause error, doubtOver bool) {
 	case errors.Is(cause, errRefenced):
 		e.log.Info("stopped: the host was fenced again; its evacuation starts over")
 		if !unanswered {
-			e.releaseClaim(anyGeneration, doubtOver)
+			e.releaseClaim(anyGeneration, windowClosed)
 		}
 	case unanswered:
-		// The claim is not released, so that the next owner waits until no request can take effect any more.
+		// Keep the claim, so that the next owner waits for the in-flight window to close.
 		e.log.Warnf("stopped, and no other controller may continue yet: %v", err)
 	default:
-		e.releaseClaim(sameGeneration, doubtOver)
+		e.releaseClaim(sameGeneration, windowClosed)
 	}
 }
 
@@ -214,13 +216,12 @@ func (e *evacuator) report(p evacuate.Progress) {
 	}
 }
 
-// setStatus has the record say what the evacuation waits for.
+// setStatus reports m as what the evacuation is waiting for.
 func (e *evacuator) setStatus(m record.Message) {
 	e.report(evacuate.Progress{Messages: []record.Message{m}})
 }
 
-// withProgress returns the record with the latest progress, and with what was seen of the host's power. The
-// caller holds the claim's mutex.
+// withProgress returns r with the latest progress and the observed power state. The caller must hold the claim's mutex.
 func (e *evacuator) withProgress(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
@@ -236,7 +237,7 @@ func (e *evacuator) withProgress(r record.Record) record.Record {
 	return r
 }
 
-// listed returns instances as 'nova-evac status' shows them.
+// listed converts verdicts to the instances that 'nova-evac status' shows.
 func listed(instances []evacuate.Verdict, why map[string]record.Message) []status.Instance {
 	var all []status.Instance
 	for _, i := range instances {
@@ -249,15 +250,16 @@ func listed(instances []evacuate.Verdict, why map[string]record.Message) []statu
 	return all
 }
 
-// markUnconfirmed notes in the record that another owner may have sent instances.
+// markUnconfirmed records that another owner may have submitted requests that Nova does not show yet.
 func (e *evacuator) markUnconfirmed(context.Context) error {
 	return e.update(sameGeneration, func(r *record.Record) { r.Unconfirmed = true })
 }
 
-// writeProgress writes the record every few seconds while it changes, and less often with many hosts.
+// writeProgress writes changed progress to the record every progressWriteInterval, or less often with many claims,
+// until ctx ends.
 func (e *evacuator) writeProgress(ctx context.Context) {
 	written := e.s.Now()
-	var unwritten failureLog
+	var writeErrors failureLog
 	for range every(ctx, progressWriteInterval, afterInterval) {
 		e.mu.Lock()
 		old := e.record
@@ -272,22 +274,21 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 		}
 		written = e.s.Now()
 		next.Updated = e.s.Now()
-		// After a conflict the next round of the loop tells whether the record is still ours.
+		// After a conflict, the next round of the main loop determines whether the record is still ours.
 		s, err := e.s.Records.Replace(ctx, old, next)
 		if err == nil {
 			e.setRecord(s)
 		}
 		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
-			unwritten.observe(err, e.log, "the progress is not written")
+			writeErrors.observe(err, e.log, "the progress is not written")
 		}
 	}
 }
 
-// finish writes that the host is evacuated. It tries until it succeeds, the record has another owner, or the supervisor
-// stops.
+// finish records that the host is evacuated. It retries until it succeeds, the claim is lost, or the supervisor stops.
 func (e *evacuator) finish() {
 	final := e.current()
-	var unwritten failureLog
+	var writeErrors failureLog
 	for {
 		withdrawn := false
 		err := e.update(sameGeneration, func(r *record.Record) {
@@ -296,7 +297,7 @@ func (e *evacuator) finish() {
 			if e.purged {
 				r.PurgedUnder = r.Claim
 			}
-			// Under admit the engine has left instances on the host, which the operator wants evacuated after all.
+			// Under admit the engine skipped instances that the operator now wants evacuated after all.
 			if withdrawn = e.claimed.Request != "" && r.Request != e.claimed.Request; withdrawn {
 				*r = r.Released(false, e.s.Now())
 			} else {
@@ -318,19 +319,19 @@ func (e *evacuator) finish() {
 			e.log.Warnf("the host is evacuated, but its record could not be written: %v", err)
 			return
 		}
-		unwritten.observe(err, e.log, "the host is evacuated, but the record cannot say so yet")
+		writeErrors.observe(err, e.log, "the host is evacuated, but the record cannot say so yet")
 		if !sleep(e.s.running, time.Second) {
 			return
 		}
 	}
 }
 
-// releaseClaim gives the claim back. doubtOver does not count if the host was fenced again since.
-func (e *evacuator) releaseClaim(which generation, doubtOver bool) {
+// releaseClaim saves the counts and releases the claim. windowClosed is ignored if the host has been fenced again.
+func (e *evacuator) releaseClaim(which generation, windowClosed bool) {
 	now := e.current()
 	if e.release(which, func(r *record.Record) {
 		r.Counts = now.Counts
-		*r = r.Released(doubtOver && r.Gen == now.Gen, e.s.Now())
+		*r = r.Released(windowClosed && r.Gen == now.Gen, e.s.Now())
 	}) {
 		e.log.Info("another controller may continue")
 	}

@@ -46,22 +46,22 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	}{
 		{"all agrees", func(*unfencedHost) {}, confirmedOff},
 		{"nobody has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30") }, unconfirmed},
-		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.answer = tried(t, "F30"), cluster.Reachable }, unconfirmedAnswers},
+		{"nobody has confirmed, and it answers", func(l *unfencedHost) { l.fencings, l.probe = tried(t, "F30"), cluster.Reachable }, unconfirmedReachable},
 		{"no fencing has failed", func(l *unfencedHost) { l.fencings = tried(t, "H300") }, notRecorded},
 		{"a human has confirmed before it failed", func(l *unfencedHost) { l.fencings = tried(t, "H20 F30") }, unconfirmed},
 		{"the cluster has tried again since", func(l *unfencedHost) { l.fencings = tried(t, "F30 H300 F310") }, confirmedOff},
 		{"a second try has succeeded", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90") }, notRecorded},
 		{"a device has succeeded before a human has confirmed", func(l *unfencedHost) { l.fencings = tried(t, "F30 S90 H300") }, notRecorded},
 		{"a device has succeeded, and then it failed", func(l *unfencedHost) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
-		{"its machine answers", func(l *unfencedHost) { l.answer = cluster.Connectable }, confirmedAnswers},
-		{"its kernel alone answers", func(l *unfencedHost) { l.answer = cluster.Reachable }, confirmedAnswers},
-		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, confirmedEarly},
-		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, confirmedUnprobeable},
+		{"its machine answers", func(l *unfencedHost) { l.probe = cluster.Connectable }, confirmedReachable},
+		{"its kernel alone answers", func(l *unfencedHost) { l.probe = cluster.Reachable }, confirmedReachable},
+		{"its machine was asked once", func(l *unfencedHost) { l.unreachable = false }, confirmedEarly},
+		{"nobody knows its address", func(l *unfencedHost) { l.probe = cluster.NotProbed }, confirmedUnprobeable},
 		{"Nova does not answer", func(l *unfencedHost) { l.novaAnswered = false }, confirmedNovaUnavailable},
 		{"Nova does not know it", func(l *unfencedHost) { l.nova = hostname.Match{} }, confirmedNovaUnavailable},
 		{"its cell does not answer", func(l *unfencedHost) { l.nova.Service.Partial = true }, confirmedNovaUnavailable},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, confirmedEarly},
-		{"Nova has heard from it after the failure", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, confirmedHeard},
+		{"Nova has heard from it after the failure", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, confirmedHeartbeat},
 		{"it has failed and was confirmed since Nova has heard from it", func(l *unfencedHost) {
 			l.nova.Service.Updated, l.fencings = after(60), tried(t, "F30 F140 H300")
 		}, confirmedOff},
@@ -71,9 +71,9 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"it is forced down, and Nova has heard from it a moment ago", func(l *unfencedHost) {
 			l.now, l.nova.Service.Updated, l.fencings = after(150), after(138), tried(t, "F140 H145")
 		}, confirmedEarly},
-		{"Nova's clock may be a minute behind", func(l *unfencedHost) { l.clock = history.Clock{Ahead: -time.Minute} }, confirmedHeard},
+		{"Nova's clock may be a minute behind", func(l *unfencedHost) { l.clock = history.Clock{Ahead: -time.Minute} }, confirmedHeartbeat},
 		{"the cluster is connected to it", func(l *unfencedHost) {
-			l.node, l.answer = cluster.Node{Remote: true, Online: true}, cluster.Connectable
+			l.node, l.probe = cluster.Node{Remote: true, Online: true}, cluster.Connectable
 		}, notUnfenced},
 		{"the cluster tries to connect to it, and shows it as online", func(l *unfencedHost) { l.node = cluster.Node{Remote: true, Online: true} }, confirmedOff},
 		{"it is a full member that is online", func(l *unfencedHost) { l.node = cluster.Node{Online: true} }, notUnfenced},
@@ -91,7 +91,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "F30 H300"), node: cluster.Node{Remote: true, Unclean: true},
-				answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
+				probe: cluster.Unreachable, quorum: true, unreachable: true, novaAnswered: true, now: after(500),
 				nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
 			got := l.judge()
@@ -114,8 +114,8 @@ func TestAnUnfencedHostIsNamedWithWhatIsDownAndTheCommandLast(t *testing.T) {
 		{unconfirmed, 12, "The cluster could not cut the power of node-1. 12 instances are on it. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
 		{unconfirmed, 1, "The cluster could not cut the power of node-1. 1 instance is on it. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
 		{unconfirmed, -1, "The cluster could not cut the power of node-1. It may have instances. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{confirmedAnswers, 12, "An operator has confirmed that node-1 is off, but it answers. nova-evac leaves its 12 instances there, since they may run. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{confirmedHeard, 12, "An operator has confirmed that node-1 is off, but Nova has heard from it since its fencing failed. nova-evac leaves its 12 instances there, since they may run. If its power is off, run: nova-evac host --i-have-powered-it-off compute-1"},
+		{confirmedReachable, 12, "An operator has confirmed that node-1 is off, but it answers. nova-evac leaves its 12 instances there, since they may run. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
+		{confirmedHeartbeat, 12, "An operator has confirmed that node-1 is off, but Nova has heard from it since its fencing failed. nova-evac leaves its 12 instances there, since they may run. If its power is off, run: nova-evac host --i-have-powered-it-off compute-1"},
 	} {
 		if got := c.stand.message("node-1", "compute-1", c.instances); got.String() != c.want {
 			t.Errorf("%s\nexpected: %s", got, c.want)
@@ -143,21 +143,21 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"the watchdog's time is not over", func(l *unfencedHost) { l.fencings = nil }, notUnfenced},
 		{"it has no watchdog", func(l *unfencedHost) { l.cover.Watchdog = false }, notRecorded},
 		{"a human has ended the wait", func(l *unfencedHost) { l.fencings = tried(t, "H30") }, notRecorded},
-		{"its kernel answers", func(l *unfencedHost) { l.answer = cluster.Reachable }, resetAlive},
-		{"its machine has answered since", func(l *unfencedHost) { l.answered = true }, resetAlive},
-		{"its machine was asked once", func(l *unfencedHost) { l.silent = false }, resetUnproven},
-		{"nobody knows its address", func(l *unfencedHost) { l.answer = cluster.NotProbed }, resetUnproven},
+		{"its kernel answers", func(l *unfencedHost) { l.probe = cluster.Reachable }, resetAlive},
+		{"its machine has answered since", func(l *unfencedHost) { l.reachableAfterFencing = true }, resetAlive},
+		{"its machine was asked once", func(l *unfencedHost) { l.unreachable = false }, resetUnproven},
+		{"nobody knows its address", func(l *unfencedHost) { l.probe = cluster.NotProbed }, resetUnproven},
 		{"the cluster wants to fence it again", func(l *unfencedHost) { l.node.Unclean = true }, resetUnproven},
 		{"Nova does not answer", func(l *unfencedHost) { l.novaAnswered = false }, resetUnproven},
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
-		{"Nova stores no host's heartbeats", func(l *unfencedHost) { l.othersHeard = false }, resetUnproven},
+		{"Nova stores no host's heartbeats", func(l *unfencedHost) { l.othersAlive = false }, resetUnproven},
 		{"Nova has it up, shortly after", func(l *unfencedHost) { l.nova.Service.Up, l.now = true, after(50) }, awaited},
 		{"Nova has heard from it since", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, resetAlive},
 		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},
-			cover: cluster.Cover{Watchdog: true}, answer: cluster.Unreachable, quorum: true, silent: true, novaAnswered: true, now: after(500),
-			othersHeard: true, nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
+			cover: cluster.Cover{Watchdog: true}, probe: cluster.Unreachable, quorum: true, unreachable: true, novaAnswered: true, now: after(500),
+			othersAlive: true, nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judge() != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, l.judge(), c.want)
 		}

@@ -7,24 +7,24 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Flapping says which hosts only an operator lets in: those that were fenced Fencings times Within a time, the last
-// fencing included. 0 Fencings is no bound.
+// Flapping defines which hosts only an operator may return to service: those that were fenced at least Fencings times
+// within the period Within, the last fencing included. Zero Fencings disables the limit.
 type Flapping struct {
 	Fencings int
 	Within   time.Duration
 }
 
-// fencings counts how often a host was fenced, evacuated and on again, within a time before it was last on. It counts
-// by Nova's own records and stamps, which outlive the host's record and the cluster.
+// fencings counts how often a host was fenced, evacuated and powered on in the period within before it last came up. It
+// uses Nova's evacuation records and timestamps, which outlive the host's record and the cluster.
 //
-// When nova-compute starts, it marks all evacuations from its host as completed, and Nova does not let the host in
-// before. So the evacuations of the next fencing have later stamps. One fencing may need two starts, if an evacuation
-// ended after the first start.
+// A starting nova-compute marks all evacuations from its host as completed, and Nova does not let the host return to
+// service before that. So the evacuations of the next fencing have later timestamps. One fencing may need two starts,
+// if an evacuation ended after the first.
 func fencings(evacuations []nova.Migration, host string, within time.Duration) int {
 	from := slices.DeleteFunc(slices.Clone(evacuations),
 		func(m nova.Migration) bool { return m.Source != host || m.Status != nova.StatusCompleted })
 	slices.SortFunc(from, func(a, b nova.Migration) int { return a.Created.Compare(b.Created) })
-	var on []time.Time // when the host was on again, after each fencing
+	var on []time.Time // when the host came up after each fencing
 	for _, m := range from {
 		switch last := len(on) - 1; {
 		case last < 0 || m.Created.After(on[last]):
@@ -42,7 +42,7 @@ func fencings(evacuations []nova.Migration, host string, within time.Duration) i
 	return count
 }
 
-// check returns what keeps a host from service that was fenced too often.
+// check returns a blocker if the host was fenced too often. record is its name in the record, and host that in Nova.
 func (f Flapping) check(record, host string, evacuations []nova.Migration) blocker {
 	if f.Fencings == 0 {
 		return blocker{}

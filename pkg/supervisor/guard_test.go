@@ -148,8 +148,8 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
 		{"too many were a moment ago", func(s *Supervisor, _ *snapshot) {
 			s.Guard.Cooldown = time.Minute
-			s.stormed.Store(t0.Add(-time.Second).UnixNano())
-		}, stormedLately(time.Minute)},
+			s.lastStorm.Store(t0.Add(-time.Second).UnixNano())
+		}, stormCooldown(time.Minute)},
 		{"no conductor runs", func(s *Supervisor, _ *snapshot) { s.Nova = lacking{services: []string{"nova-conductor"}} },
 			serviceMissing([]string{"nova-conductor"})},
 	} {
@@ -157,7 +157,7 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 			s, now := &Supervisor{Options: Options{Nova: lacking{}, Now: func() time.Time { return t0 }}}, snapshot{}
 			s.aliveComputes.Store(&map[string]bool{})
 			c.known(s, &now)
-			if got, err := s.mayBegin(t.Context(), now); got != c.waits || err != nil {
+			if got, err := s.guardBlocker(t.Context(), now); got != c.waits || err != nil {
 				t.Errorf("%#v, %v; expected %#v", got, err, c.waits)
 			}
 		})

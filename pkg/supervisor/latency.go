@@ -8,16 +8,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 )
 
-// latency are the times that the steps of an evacuation take until its first instance is sent. They are logged once. Only
-// the goroutine of the evacuation uses them.
+// latency measures the steps of an evacuation up to its first request, and logs them once. Only the evacuation's
+// goroutine may use it.
 type latency struct {
 	began, last time.Time
 	took        logrus.Fields
 	logged      bool
 }
 
-// newLatency begins with a claim. read is when the records were asked for that showed a host without an owner, free is
-// when the supervisor saw that, and claimed is when the claim was written.
+// newLatency starts a measurement at a claim. read is when the records that showed the host without an owner were
+// queried, free is when the supervisor saw that, and claimed is when the claim was written.
 func newLatency(read, free, claimed time.Time) *latency {
 	if free.Before(read) { // it was seen in an earlier round
 		read = free
@@ -33,7 +33,7 @@ func (s *latency) mark(step string, now time.Time) {
 	s.last = now
 }
 
-// onProgress notes the progress of the evacuation, and logs the steps when the first instance is under way.
+// onProgress logs the steps' durations when the first evacuation is in flight.
 func (s *latency) onProgress(p evacuate.Progress, log *logrus.Entry, now time.Time) {
 	if s.logged || p.InFlight == 0 {
 		return

@@ -7,16 +7,17 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// When every gives its first turn.
+// Values for the parameter first of every.
 const (
 	immediately   = true
 	afterInterval = false
 )
 
-// every is a loop with a turn after each pause, until ctx ends.
-func every(ctx context.Context, pause time.Duration, first bool) func(func() bool) {
-	return func(turn func() bool) {
-		tick := time.NewTicker(pause)
+// every returns an iterator that yields once per interval until ctx ends. first selects whether the first iteration
+// runs immediately or after one interval.
+func every(ctx context.Context, interval time.Duration, first bool) func(func() bool) {
+	return func(yield func() bool) {
+		tick := time.NewTicker(interval)
 		defer tick.Stop()
 		for now := first; ; now = false {
 			if !now {
@@ -26,14 +27,14 @@ func every(ctx context.Context, pause time.Duration, first bool) func(func() boo
 				case <-tick.C:
 				}
 			}
-			if !turn() {
+			if !yield() {
 				return
 			}
 		}
 	}
 }
 
-// sleep waits. It returns false if ctx has ended.
+// sleep waits for d or until ctx ends. It returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -42,7 +43,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// wakeup tells one goroutine that something has happened. Several wakeups before it looks are one.
+// wakeup notifies one goroutine of an event. Signals that arrive before it receives are coalesced.
 type wakeup chan struct{}
 
 func (w wakeup) signal() {
@@ -52,11 +53,12 @@ func (w wakeup) signal() {
 	}
 }
 
-// failureLog is true while something fails that is tried again and again. Only the first failure is logged: a night
-// without quorum would give tens of thousands of lines.
+// failureLog is true while a retried operation keeps failing. Only the first failure of a series is logged: a night
+// without quorum would otherwise produce tens of thousands of lines.
 type failureLog bool
 
-// observe notes how an attempt has ended, and logs the first failure. what says for the log what was attempted.
+// observe takes the result of an attempt, and logs it if it is the first failure of a series. what describes the
+// operation in the log.
 func (t *failureLog) observe(err error, log *logrus.Entry, what string) {
 	if err != nil && !bool(*t) {
 		log.Warnf("%s: %v; trying again", what, err)

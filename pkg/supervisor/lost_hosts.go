@@ -20,89 +20,90 @@ import (
 )
 
 const (
-	// lossPollInterval is the pause between two looks at hosts that lack a record. lossIdleInterval is the pause if all hosts that are
-	// away have one. Such a host may come back and die again: then nova-evac has to have seen that it was back.
+	// lossPollInterval is the poll interval while hosts lack a record. lossIdleInterval applies if all offline hosts
+	// have one: such a host may come up and die again, and nova-evac must have seen it online in between.
 	lossPollInterval, lossIdleInterval = 5 * time.Second, 30 * time.Second
-	// minLossPollInterval is the least time from one look to the next, however many alerts come.
+	// minLossPollInterval is the minimum time between polls, however many alerts arrive.
 	minLossPollInterval = 500 * time.Millisecond
-	// countMaxAge is how long the number of instances on a dead host is kept.
+	// countMaxAge is how long the number of instances on a dead host is cached.
 	countMaxAge = time.Minute
 	// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off. Nova's
 	// report_interval is 10 seconds by default.
 	missedBeats = 25 * time.Second
 )
 
-// OnFencingEnded takes in an alert that a fencing is over. The supervisor asks the cluster how the fencing has ended.
+// OnFencingEnded handles an alert that a fencing has ended. The supervisor then queries the cluster for the outcome.
 func (s *Supervisor) OnFencingEnded() { s.fencingEnded.signal() }
 
-// changed notes that the cluster's configuration or its membership may have changed.
+// changed signals that the cluster's configuration or membership may have changed.
 func (s *Supervisor) changed() {
 	s.coverageStale.Store(true)
 	s.clusterChanged.signal()
 }
 
-// lossWatch looks after the compute hosts that the cluster has lost or fenced, and that have no record. It names them to
-// operators, and records a host that is off for sure.
+// lossWatch monitors the compute hosts that the cluster has lost or fenced, and that have no record. It reports them to
+// operators, and records a host once it is certainly off.
 type lossWatch struct {
 	s *Supervisor
-	// alive is, by node, the end of the last fencing that was known when the node was seen alive. settled is the end of
-	// the last success that needs nothing more, and answered that of the last one after which the machine has answered.
-	alive, settled, answered map[string]time.Time
-	// lost are the nodes that the cluster has lost, and that have not been back since.
+	// These map a node to the completion time of a fencing. For alive it is the last fencing known when the node was
+	// seen alive, for settled the last success that needs no further action, and for reachable the last success after
+	// which the machine responded to a probe.
+	alive, settled, reachable map[string]time.Time
+	// lost are the nodes that the cluster has lost, and that have not been online since.
 	lost map[string]loss
 	// reboots are the hosts whose guests may be off, by node.
 	reboots map[string]*reboot
-	// coverage is the cluster's configuration as it was at covered. disarmed is read when it is needed; nil: not yet.
-	coverage cluster.Coverage
-	covered  time.Time
-	disarmed []record.Disarmed
-	counts   map[string]instanceCount
-	// heartbeats are those of the other hosts, by the node of a host with a watchdog.
+	// coverage is the cluster's configuration as of coverageReadAt. disarmed is read on demand, and nil until then.
+	coverage       cluster.Coverage
+	coverageReadAt time.Time
+	disarmed       []record.Disarmed
+	counts         map[string]instanceCount
+	// heartbeats tracks the other hosts' heartbeats, separately for each lost node that has a watchdog.
 	heartbeats map[string]history.Heartbeats
-	// away is true while a host is not back that the watch has looked at. awaits is true while one may soon be named.
-	away, awaits bool
-	// states are the states of the nodes at the last look; nil: there was none.
+	// anyOffline is true while a monitored host is offline. anyAwaited is true while one may soon need to be reported.
+	anyOffline, anyAwaited bool
+	// states are the states of the reported nodes at the last poll; nil before the first poll.
 	states map[string]unfenced
 }
 
-// instanceCount is how many instances Nova had on a host at a moment, and how many of them it took for running.
+// instanceCount is how many instances Nova had on a host at a given time, and how many of them it considered running.
 type instanceCount struct {
 	n, running int
 	at         time.Time
 }
 
-// watchUnfenced looks after the hosts that lack a record until ctx ends: when an alert says that a fencing
-// is over, soon after another change, and now and then.
+// watchUnfenced monitors the hosts that lack a record until ctx ends. It polls when an alert reports the end of a
+// fencing, soon after any other change, and periodically.
 func (s *Supervisor) watchUnfenced(ctx context.Context) {
-	w := &lossWatch{s: s, alive: map[string]time.Time{}, settled: map[string]time.Time{}, answered: map[string]time.Time{},
+	w := &lossWatch{s: s, alive: map[string]time.Time{}, settled: map[string]time.Time{}, reachable: map[string]time.Time{},
 		lost: map[string]loss{}, reboots: map[string]*reboot{}, counts: map[string]instanceCount{},
 		heartbeats: map[string]history.Heartbeats{}}
-	var failing failureLog
-	for told := (time.Time{}); ; {
-		looked := s.Now()
+	var failures failureLog
+	for lastAlert := (time.Time{}); ; {
+		polledAt := s.Now()
 		err := w.poll(ctx)
-		failing.observe(err, s.Log, "look after hosts that the cluster has lost")
-		if w.awaitWakeup(ctx, w.pause(err, told)) {
-			told = s.Now()
+		failures.observe(err, s.Log, "look after hosts that the cluster has lost")
+		if w.awaitWakeup(ctx, w.nextPollDelay(err, lastAlert)) {
+			lastAlert = s.Now()
 		}
-		// Pacemaker may repeat a fencing that is refused at once, again and again without a pause.
-		if !sleep(ctx, minLossPollInterval-s.Now().Sub(looked)) {
+		// Pacemaker may retry an immediately refused fencing in a tight loop.
+		if !sleep(ctx, minLossPollInterval-s.Now().Sub(polledAt)) {
 			return
 		}
 	}
 }
 
-// awaitWakeup waits until the pause is over, or busyPollInterval if the cluster changes: an evacuation changes the CIB every few
-// seconds. It returns true at once if a fencing ends.
-func (w *lossWatch) awaitWakeup(ctx context.Context, pause time.Duration) (ended bool) {
+// awaitWakeup waits for delay, or returns true as soon as a fencing ends. Any other change in the cluster only caps the
+// delay at busyPollInterval, because an evacuation changes the CIB every few seconds.
+func (w *lossWatch) awaitWakeup(ctx context.Context, delay time.Duration) (ended bool) {
 	began, changes := w.s.Now(), w.s.clusterChanged
 	for {
 		select {
 		case <-w.s.fencingEnded:
 			return true
 		case <-changes:
-			pause, changes = min(pause, busyPollInterval), nil
-		case <-time.After(pause - w.s.Now().Sub(began)):
+			delay, changes = min(delay, busyPollInterval), nil
+		case <-time.After(delay - w.s.Now().Sub(began)):
 			return false
 		case <-ctx.Done():
 			return false
@@ -110,19 +111,19 @@ func (w *lossWatch) awaitWakeup(ctx context.Context, pause time.Duration) (ended
 	}
 }
 
-// pause returns the pause until the next look, if no alert comes. err is the last look's error, and told is
-// when the last alert came.
-func (w *lossWatch) pause(err error, told time.Time) time.Duration {
+// nextPollDelay returns the time until the next poll if no alert arrives. err is the last poll's error, and lastAlert
+// is when the last alert arrived.
+func (w *lossWatch) nextPollDelay(err error, lastAlert time.Time) time.Duration {
 	switch {
-	case w.s.Now().Sub(told) < settling:
+	case w.s.Now().Sub(lastAlert) < settling:
 		return minLossPollInterval // the cluster may not show all of it yet
-	case err != nil, w.awaits, len(*w.s.unfenced.Load()) > 0:
+	case err != nil, w.anyAwaited, len(*w.s.unfenced.Load()) > 0:
 		return lossPollInterval
-	case len(w.reboots) > 0, !w.s.cluster.receivesAlerts() && !w.away:
+	case len(w.reboots) > 0, !w.s.cluster.receivesAlerts() && !w.anyOffline:
 		return busyPollInterval
 	case w.fencingImpossible(): // only the controller that has its connection gets an alert of a remote node's death
 		return busyPollInterval
-	case w.away:
+	case w.anyOffline:
 		return lossIdleInterval
 	}
 	return idlePollInterval
@@ -134,57 +135,57 @@ func (w *lossWatch) fencingImpossible() bool {
 }
 
 func (w *lossWatch) poll(ctx context.Context) error {
-	first := w.covered.IsZero()
+	first := w.coverageReadAt.IsZero()
 	if err := w.readCoverage(ctx); err != nil {
 		return err
 	}
 	if first {
 		w.suspectMembers()
 	}
-	w.awaits = false
+	w.anyAwaited = false
 	all, err := w.gather(ctx, "")
 	if err != nil {
 		return err
 	}
 	var hosts []status.Host
 	var errs []error
-	states, away := map[string]unfenced{}, map[string]bool{}
+	states, offline := map[string]unfenced{}, map[string]bool{}
 	name := func(node string, state unfenced, h status.Host) {
 		states[node], hosts = state, append(hosts, h)
 		w.notify(node, state, h)
 	}
-	w.away = false
+	w.anyOffline = false
 	for _, l := range all {
-		away[l.name] = !l.online()
-		w.away = w.away || !l.online()
+		offline[l.name] = !l.online()
+		w.anyOffline = w.anyOffline || !l.online()
 		state := l.judge()
 		if before := w.states[l.name]; state == awaited && before > awaited && before != rebooted {
 			state = before // Pacemaker fences a dead remote node again after each attempt to connect
 		}
 		if state.off() {
-			errs = append(errs, w.record(ctx, l.name, state)) // the other hosts are named all the same
+			errs = append(errs, w.record(ctx, l.name, state)) // on error, still report the other hosts
 		}
 		switch {
 		case state == notUnfenced, state > awaited && w.excused(ctx, l):
 		case state == awaited, state == resetOff && errs[len(errs)-1] == nil:
-			w.awaits = true
+			w.anyAwaited = true
 		default:
 			name(l.name, state, w.status(ctx, l, state))
 		}
 	}
-	off, err := w.pollReboots(ctx, away)
+	off, err := w.pollReboots(ctx, offline)
 	for _, node := range slices.Sorted(maps.Keys(off)) {
 		name(node, rebooted, off[node])
 	}
-	maps.DeleteFunc(w.heartbeats, func(node string, _ history.Heartbeats) bool { return !away[node] })
+	maps.DeleteFunc(w.heartbeats, func(node string, _ history.Heartbeats) bool { return !offline[node] })
 	w.states = states
 	w.s.unfenced.Store(&hosts)
 	return errors.Join(append(errs, err)...)
 }
 
-// excused reports whether an operator has said that a host is being worked on, or has shut it down. Without fencing,
-// Pacemaker soon shows a remote node that was shut down just like one that died: its connection fails to start (seen on
-// 2.1.5). So a host counts as shut down if no instance was left running on it.
+// excused reports whether a host is in maintenance or was shut down deliberately. Without fencing, Pacemaker soon shows
+// a remote node that was shut down just like one that died: its connection fails to start (seen on 2.1.5). So a host
+// counts as shut down if Nova has no running instance on it.
 func (w *lossWatch) excused(ctx context.Context, l unfencedHost) bool {
 	if l.judge() == lostWithoutFencing {
 		if known := w.count(ctx, l); !known.at.IsZero() && known.running == 0 {
@@ -194,19 +195,19 @@ func (w *lossWatch) excused(ctx context.Context, l unfencedHost) bool {
 	return w.s.cluster.last().Maintenance || l.node.Maintenance || w.isDisarmed(ctx, l.plug, l.name)
 }
 
-// notify tells operators about a host whose state has changed since the last look, if they can help.
+// notify logs and reports a host whose state has changed since the last poll, if an operator can do something about it.
 func (w *lossWatch) notify(node string, state unfenced, h status.Host) {
 	if state == w.states[node] || state == confirmedEarly || state == confirmedOff {
 		return
 	}
 	w.s.Log.WithField("host", h.Host).Warn(h.WaitingFor)
 	if w.s.Observer != nil {
-		// If the outage has stopped all supervisors, none has told of it.
+		// If the outage stopped all supervisors, none has reported it yet.
 		w.s.Observer.Unfenced(h, w.states == nil && state < awaited)
 	}
 }
 
-// fenced returns the nodes with a fencing that needs a look, with their fencings since they were last seen alive.
+// fenced returns the nodes that have an unsettled fencing, each with its fencings since it was last seen alive.
 func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 	var all []unfencedHost
 	for _, f := range history {
@@ -224,9 +225,9 @@ func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 			return false
 		}
 		f, _ := l.fenced()
-		if of := cib.Plugged(w.s.cache.all(), w.coverage.Nodes[l.name].Plug, l.name); len(of) > 0 {
-			// The ordinary case. A supervisor that starts cannot tell which of two clocks has stamped what.
-			if l.record = &of[0]; l.recorded() || f.Completed.Before(w.s.began) {
+		if hostRecords := cib.Plugged(w.s.cache.all(), w.coverage.Nodes[l.name].Plug, l.name); len(hostRecords) > 0 {
+			// The normal case. A supervisor that has just started cannot tell which of two clocks made which timestamp.
+			if l.record = &hostRecords[0]; l.recorded() || f.Completed.Before(w.s.began) {
 				w.settled[l.name] = f.Completed
 			}
 		}
@@ -234,8 +235,8 @@ func (w *lossWatch) fenced(history []cluster.Fencing) []unfencedHost {
 	})
 }
 
-// missed adds the nodes that the cluster may have lost without a fencing. It asks nothing where the cluster fences
-// every compute host that it loses.
+// missed appends the nodes that the cluster may have lost without fencing them. It makes no request if the cluster
+// fences every compute host that it loses.
 func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedHost, error) {
 	members := slices.ContainsFunc(slices.Collect(maps.Values(w.coverage.Nodes)), func(c cluster.Cover) bool { return c.Member })
 	maps.DeleteFunc(w.lost, func(node string, _ loss) bool { _, compute := w.coverage.Nodes[node]; return !compute })
@@ -248,18 +249,18 @@ func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedH
 	}
 	var services []nova.Service
 	if w.coverage.FencingOff {
-		services, _ = w.s.Nova.Services(ctx) // without them the cluster's view has to do
+		services, _ = w.s.Nova.Services(ctx) // on error, rely on the cluster's view
 	}
 	cloud := w.s.cloud(services)
 	for _, node := range slices.Sorted(maps.Keys(w.coverage.Nodes)) {
 		// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
 		m, n := cloud.Named(w.coverage.Nodes[node].Plug), view.Nodes[node]
-		mute := m.State == hostname.Unique && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
+		noHeartbeat := m.State == hostname.Unique && n.Remote && cloud.Clock.Time(w.s.Now()).Sub(history.Stamp(m.Service.Updated)) > missedBeats
 		if n.Maintenance { // probes would fill the backlog of a pacemaker_remote that is blocked
 			continue
 		}
 		before, known := w.lost[node]
-		if n.Unclean || w.coverage.FencingOff && (!n.Online || mute) {
+		if n.Unclean || w.coverage.FencingOff && (!n.Online || noHeartbeat) {
 			w.lost[node], known = loss{cmp.Or(before.at, w.s.Now()), before.fencingOff || w.coverage.FencingOff}, true
 		}
 		if known && !slices.ContainsFunc(all, func(l unfencedHost) bool { return l.name == node }) {
@@ -269,8 +270,8 @@ func (w *lossWatch) missed(ctx context.Context, all []unfencedHost) ([]unfencedH
 	return all, nil
 }
 
-// gather asks for all that is known of the nodes that may lack a record. If only names a node, gather asks about
-// that node alone, and uses no older answer of the cluster.
+// gather collects the evidence about the nodes that may lack a record. If only is not empty, it does so for that node
+// alone, and bypasses all cached cluster state.
 func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, error) {
 	fresh := only != ""
 	if fresh {
@@ -290,93 +291,93 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	}
 	var view cluster.View
 	var services []nova.Service
-	var unasked error
-	records, most := w.s.cache.all(), busyPollInterval
+	var novaErr error
+	records, maxAge := w.s.cache.all(), busyPollInterval
 	if fresh {
-		most = 0
+		maxAge = 0
 	}
-	first, now := errgroup.WithContext(ctx)
-	first.Go(func() (err error) { view, err = w.s.view(now, most); return err })
-	first.Go(func() error { services, unasked = w.s.Nova.Services(now); return nil })
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.Go(func() (err error) { view, err = w.s.view(groupCtx, maxAge); return err })
+	group.Go(func() error { services, novaErr = w.s.Nova.Services(groupCtx); return nil })
 	if fresh {
-		first.Go(func() (err error) { records, err = w.s.Records.Query(now); return err })
+		group.Go(func() (err error) { records, err = w.s.Records.Query(groupCtx); return err })
 	}
-	if err := first.Wait(); err != nil {
+	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	cloud, nodes := w.s.cloud(services), map[string]string{}
 	for n := range all {
 		l := &all[n]
 		l.cover, l.lost, l.quorum = w.coverage.Nodes[l.name], w.lost[l.name], view.Quorum
-		l.plug, l.node, l.novaAnswered, l.clock = l.cover.Plug, view.Nodes[l.name], unasked == nil, cloud.Clock
+		l.plug, l.node, l.novaAnswered, l.clock = l.cover.Plug, view.Nodes[l.name], novaErr == nil, cloud.Clock
 		l.now = w.s.Now()
 		l.nova = cloud.Named(l.plug)
-		l.othersHeard = l.cover.Watchdog && l.novaKnows() && w.othersHeard(l.name, l.nova.Service, services)
-		if of := cib.Plugged(records, l.plug, l.name); len(of) > 0 {
-			l.record = &of[0]
+		l.othersAlive = l.cover.Watchdog && l.novaKnows() && w.othersAlive(l.name, l.nova.Service, services)
+		if hostRecords := cib.Plugged(records, l.plug, l.name); len(hostRecords) > 0 {
+			l.record = &hostRecords[0]
 		}
 		nodes[l.name] = ""
 		if l.nova.State == hostname.Unique {
 			nodes[l.name] = l.nova.Service.Host
 		}
 	}
-	answers, err := w.s.probeAll(ctx, nodes)
+	results, err := w.s.probeAll(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
 	for n := range all {
 		l := &all[n]
-		l.answer, l.silent = answers[l.name], w.s.probes.isOff(l.name, w.s.Now())
+		l.probe, l.unreachable = results[l.name], w.s.probes.isOff(l.name, w.s.Now())
 		w.remember(l)
 	}
 	return all, nil
 }
 
-// othersHeard observes the heartbeats of all other hosts. It reports whether one of them is proven alive by heartbeats
+// othersAlive observes the heartbeats of all other hosts. It reports whether one of them is proven alive by heartbeats
 // that came after the last one of the lost host.
-func (w *lossWatch) othersHeard(node string, lost nova.Service, services []nova.Service) (heard bool) {
+func (w *lossWatch) othersAlive(node string, lost nova.Service, services []nova.Service) (alive bool) {
 	if w.heartbeats[node] == nil {
 		w.heartbeats[node] = history.Heartbeats{}
 	}
 	for _, other := range services {
 		if other.Host != lost.Host && w.heartbeats[node].Observe(other, lost.Updated, w.s.Now()) == history.Alive {
-			heard = true
+			alive = true
 		}
 	}
-	return heard
+	return alive
 }
 
-// remember keeps of a look at a host what later looks cannot see any more.
+// remember saves the observations about a host that later polls can no longer make.
 func (w *lossWatch) remember(l *unfencedHost) {
 	f, fenced := l.fenced()
 	old := fenced && f.Completed.Before(w.s.began)
-	if fenced && l.answer.On() {
-		w.answered[l.name] = f.Completed
+	if fenced && l.probe.On() {
+		w.reachable[l.name] = f.Completed
 	}
-	l.answered = fenced && w.answered[l.name].Equal(f.Completed)
+	l.reachableAfterFencing = fenced && w.reachable[l.name].Equal(f.Completed)
 	switch {
 	case l.online():
 		_, named := w.states[l.name]
 		mayHaveBooted := named || fenced && !old || l.cover.Member && !l.lost.at.IsZero()
 		if mayHaveBooted && l.record == nil && w.reboots[l.name] == nil {
-			w.reboots[l.name] = &reboot{lost: l.since(), back: l.now}
+			w.reboots[l.name] = &reboot{lost: l.since(), onlineAt: l.now}
 		}
 		if len(l.fencings) > 0 {
 			w.alive[l.name] = l.fencings[0].Completed
 		}
 		delete(w.lost, l.name)
 	case !l.failed().IsZero():
-	case l.recorded(), l.takenCareOf():
+	case l.recorded(), l.handledByOperator():
 		delete(w.lost, l.name)
 		fallthrough
-	case old && l.heardSince(f), fenced && f.MayRun && !f.Confirmed && l.answer.On():
+	case old && l.heartbeatAfter(f), fenced && f.MayRun && !f.Confirmed && l.probe.On():
 		if len(l.fencings) > 0 {
 			w.settled[l.name], l.fencings = l.fencings[0].Completed, nil
 		}
 	}
 }
 
-// since returns when the host's trouble began: its first failed fencing, or else its last fencing or its loss.
+// since returns when the host's outage began: its first failed fencing, or else its last fencing or its loss.
 func (u unfencedHost) since() time.Time {
 	if f, fenced := u.fenced(); fenced && u.failed().IsZero() {
 		return f.Completed
@@ -384,16 +385,16 @@ func (u unfencedHost) since() time.Time {
 	return cmp.Or(u.failed(), u.lost.at)
 }
 
-// count returns the instances that Nova has on a host; zero: nobody knows.
+// count returns the host's instance counts from Nova, or the zero value if they are unknown.
 func (w *lossWatch) count(ctx context.Context, l unfencedHost) instanceCount {
 	if !l.novaAnswered || l.nova.State != hostname.Unique {
 		return instanceCount{}
 	}
 	host := l.nova.Service.Host
 	if w.s.Now().Sub(w.counts[host].at) >= countMaxAge {
-		if there, err := w.s.Nova.Servers(ctx, host); err == nil {
-			n := len(there)
-			running := slices.DeleteFunc(there, func(i nova.Server) bool { return !i.Partial && i.VMState != "active" })
+		if servers, err := w.s.Nova.Servers(ctx, host); err == nil {
+			n := len(servers)
+			running := slices.DeleteFunc(servers, func(i nova.Server) bool { return !i.Partial && i.VMState != "active" })
 			w.counts[host] = instanceCount{n, len(running), w.s.Now()}
 		}
 	}
@@ -420,8 +421,8 @@ func (w *lossWatch) status(ctx context.Context, l unfencedHost, state unfenced) 
 	return h
 }
 
-// record records a host that is off for sure, as the hook does. First it asks for everything again: the judgement may
-// be old, and another supervisor may have been quicker.
+// record records a host that is certainly off, as the hook would. It first gathers the evidence again, because state
+// may be stale and another supervisor may have been faster.
 func (w *lossWatch) record(ctx context.Context, node string, state unfenced) error {
 	again, err := w.gather(ctx, node)
 	if err != nil || len(again) != 1 || again[0].judge() != state {

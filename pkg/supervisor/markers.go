@@ -18,16 +18,17 @@ import (
 
 const (
 	// markerInterval is the interval at which the records are compared with Nova's services. It matters only for a loss
-	// that this supervisor has not noticed, and a list of services every half minute is nothing to Nova.
+	// that this supervisor has not noticed, and one service list every half minute is a negligible load on Nova.
 	markerInterval = 30 * time.Second
-	// restoreDelay is how long a vanished record is left to its owner, which knows it best. It is also the retry interval.
+	// restoreDelay is how long the owner, which has the most recent copy, is given to restore a vanished record. It is
+	// also the retry interval.
 	restoreDelay = 2 * claimTick
 )
 
-// watchMarkers restores records that the CIB has lost, from memory or from their witnesses in Nova.
+// watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, until ctx ends.
 func (s *Supervisor) watchMarkers(ctx context.Context) {
 	compared, foreign := s.Fencings == nil, map[string]record.NovaMarker{}
-	var failing failureLog
+	var failures failureLog
 	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
 		vanished := s.cache.vanishedRecords()
@@ -40,7 +41,7 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 			s.cache.onVanish.signal()
 		}
 		if ctx.Err() == nil {
-			failing.observe(err, s.Log, "compare the records with Nova")
+			failures.observe(err, s.Log, "compare the records with Nova")
 		}
 		select {
 		case <-ctx.Done():
@@ -51,12 +52,12 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 	}
 }
 
-// missedSince is how old a fencing may be that compareHistory warns of.
+// missedSince is the maximum age of a fencing that compareHistory warns about.
 const missedSince = time.Hour
 
-// compareHistory warns of hosts that were fenced, have been silent since, and have no record. Either the hook was not
-// called, or its record was lost before Nova was told. The supervisors do not evacuate these hosts unasked: if a
-// fencing level lacks the hook, its operator does not want the host evacuated.
+// compareHistory warns about fenced hosts that have no record and have sent no heartbeat since. Either the hook was not
+// called, or its record was lost before forced_down was set. Such hosts are not evacuated automatically: if a fencing
+// level lacks the hook, its operator does not want the host evacuated.
 func (s *Supervisor) compareHistory(ctx context.Context) error {
 	fencings, err := s.Fencings(ctx)
 	if err != nil {
@@ -71,14 +72,14 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		return err
 	}
 	cloud := s.cloud(services)
-	of := cloud.ByHost(all)
+	hostRecords := cloud.ByHost(all)
 	for _, f := range fencings {
 		m := cloud.Named(f.Target)
 		service := m.Service
 		switch {
-		case !f.CutPower(), m.State != hostname.Unique, len(of[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
+		case !f.CutPower(), m.State != hostname.Unique, len(hostRecords[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
 			s.Now().Sub(f.Completed) > missedSince:
-		// the host is back, or an operator has changed its service
+		// The host is up again, or an operator has changed its service.
 		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
 		default:
 			s.Log.WithField("host", service.Host).Warnf("the host was fenced at %s and has been silent since, but has no record. If it is off, run: nova-evac host %s",
@@ -88,9 +89,9 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 	return nil
 }
 
-// compareMarkers compares once. It asks Nova first: the hook writes the record before it tells Nova, so every witness
-// that Nova shows had a record. vanished are the records that this supervisor has seen disappear. foreign has, by
-// host, the witnesses of other clusters that the log has named.
+// compareMarkers compares the records with the Nova markers once, and restores what was lost. It queries Nova first:
+// the hook writes the record before the marker, so every marker in Nova had a record. vanished are the records that
+// this supervisor saw disappear. foreign holds, by host, the markers of other clusters that were already logged.
 func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
@@ -98,7 +99,7 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 	}
 	cloud := s.cloud(services)
 	lastSeen := cloud.ByHost(vanished)
-	// If the records that were read last agree with Nova, the store need not be asked.
+	// If the cached records agree with Nova, the store need not be queried.
 	if len(lostRecords(services, cloud.ByHost(s.cache.all()), lastSeen)) == 0 {
 		return nil
 	}
@@ -135,7 +136,7 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 		err = s.restore(ctx, lost, view)
 		switch {
 		case errors.Is(err, cib.ErrExists), errors.Is(err, cib.ErrConflict), errors.Is(err, errReturned):
-			continue // another supervisor was quicker, or the host was let in
+			continue // another supervisor was faster, or the host returned to service
 		case err != nil:
 			return err
 		}
@@ -144,34 +145,34 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 	return nil
 }
 
-// ownMarker reports whether a witness is of this cluster: the host, or the controller of the owner that has claimed
-// it, is one of the nodes. Several clusters may share one Nova. A host that another cluster evacuates has no record
+// ownMarker reports whether a Nova marker belongs to this cluster: the host, or the controller of the owner that
+// claimed it, is one of nodes. Several clusters may share one Nova. A host that another cluster evacuates has no record
 // here, and none was lost.
-func ownMarker(w record.NovaMarker, host string, nodes []string) bool {
-	owner, _, _ := strings.Cut(w.Claim, "/")
+func ownMarker(marker record.NovaMarker, host string, nodes []string) bool {
+	owner, _, _ := strings.Cut(marker.Claim, "/")
 	ownerNode, _ := record.OwnerNode(owner)
-	return slices.Contains(nodes, ownerNode) || w.Node != "" && slices.Contains(nodes, w.Node) ||
+	return slices.Contains(nodes, ownerNode) || marker.Node != "" && slices.Contains(nodes, marker.Node) ||
 		hostname.NodeOf(nodes, host) != ""
 }
 
-// lostRecord is a record of which Nova's witness knows more than the store.
+// lostRecord is a record that is missing from the store, or is behind its Nova marker.
 type lostRecord struct {
 	host   string // Nova's name
 	reason string // the disabled_reason of its service
 	marker record.NovaMarker
-	stored *cib.Stored // nil: the store has no record of the host
-	// lastSeen is the record as it was before it vanished; nil: this supervisor did not see that, or Nova knows more.
+	stored *cib.Stored // nil if the store has no record of the host
+	// lastSeen is the record before it vanished; nil if this supervisor did not see that, or the marker is more recent.
 	lastSeen *cib.Stored
 }
 
-// lostRecords returns the records that are gone, went back in time, or lack only the cluster's name of the host.
-// records are the stored ones and vanished those that have disappeared, both by Nova's names of the hosts.
+// lostRecords returns the records that are gone, were rolled back, or lack only the host's node name. records are the
+// stored ones and vanished those that have disappeared, both by the hosts' names in Nova.
 func lostRecords(services []nova.Service, records, vanished map[string][]cib.Stored) []lostRecord {
 	var lost []lostRecord
 	for _, service := range services {
-		witness, fenced := service.FencingMarker()
-		one, of := lostRecord{host: service.Host, reason: service.DisabledReason, marker: witness}, records[service.Host]
-		if last := vanished[service.Host]; len(of) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
+		marker, fenced := service.FencingMarker()
+		one, hostRecords := lostRecord{host: service.Host, reason: service.DisabledReason, marker: marker}, records[service.Host]
+		if last := vanished[service.Host]; len(hostRecords) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
 			one.marker, one.lastSeen = last[0].NovaMarker(), &last[0]
 			lost = append(lost, one)
 			continue
@@ -179,13 +180,13 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 		if !fenced {
 			continue
 		}
-		if len(of) == 0 {
+		if len(hostRecords) == 0 {
 			lost = append(lost, one)
 			continue
 		}
-		r := of[0]
-		nameless := r.Node == "" && witness.Node != "" && witness.Node != r.Host && witness.SameFencing(r.NovaMarker())
-		if r.Err == nil && (nameless || laterInNova(witness, r.Record)) {
+		r := hostRecords[0]
+		nameless := r.Node == "" && marker.Node != "" && marker.Node != r.Host && marker.SameFencing(r.NovaMarker())
+		if r.Err == nil && (nameless || laterInNova(marker, r.Record)) {
 			one.stored = &r
 			lost = append(lost, one)
 		}
@@ -193,22 +194,22 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 	return lost
 }
 
-// stillCurrent reports whether a record that has vanished still describes its host: Nova has the host down for that
-// very fencing and claim. If Masakari has overwritten the witness, nothing else tells of the fencing.
+// stillCurrent reports whether a vanished record still describes its host: Nova has the host down for the same fencing
+// and claim. If Masakari has overwritten the marker, the vanished record is the only trace of the fencing.
 func stillCurrent(r record.Record, service nova.Service) bool {
-	witness, fenced := service.FencingMarker()
+	marker, fenced := service.FencingMarker()
 	// While a host returns, forced_down may be cleared long before the host is enabled: see planForceUp.
-	if returning := witness.Gen > 0 && r.Phase == record.Returning; !fenced && !returning {
+	if returning := marker.Gen > 0 && r.Phase == record.Returning; !fenced && !returning {
 		return service.ForcedDown && service.DisabledReason == nova.MasakariReason
 	}
-	return witness.SameFencing(r.NovaMarker()) && (witness.Claim == "" || witness.Claim == r.Claim)
+	return marker.SameFencing(r.NovaMarker()) && (marker.Claim == "" || marker.Claim == r.Claim)
 }
 
-// laterInNova returns whether a witness in Nova may be of a later fencing than the host's record. If the two have
-// different ids, nothing tells which is the later one. Then a host whose record is finished is evacuated once more. A
-// record that is not finished has an evacuation anyway, whose owner finds the claim in Nova and waits.
-func laterInNova(w record.NovaMarker, r record.Record) bool {
-	return w.LaterThan(r.NovaMarker()) || w.OtherRecord(r.NovaMarker()) && !r.Unfinished()
+// laterInNova reports whether a Nova marker may belong to a later fencing than the host's record. If their IDs differ,
+// their order is unknown, and a host with a finished record is evacuated once more. An unfinished record has an
+// evacuation anyway, whose owner finds the claim in Nova and waits.
+func laterInNova(marker record.NovaMarker, r record.Record) bool {
+	return marker.LaterThan(r.NovaMarker()) || marker.OtherRecord(r.NovaMarker()) && !r.Unfinished()
 }
 
 func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.View) error {
@@ -219,7 +220,7 @@ func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.
 	if err := s.stillFenced(ctx, lost); err != nil {
 		return err
 	}
-	if lost.lastSeen != nil { // unlike the witness, it has an operator's hold, and tells whether the host is on
+	if lost.lastSeen != nil { // unlike the marker, it has any operator's hold and the power state
 		_, err := s.Records.Create(ctx, lost.lastSeen.Record)
 		return err
 	}
@@ -231,11 +232,11 @@ func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.
 	return err
 }
 
-// errReturned: the witness that was read is not in Nova any more.
+// errReturned means that the marker that was read is no longer in Nova.
 var errReturned = errors.New("the host was let in meanwhile")
 
-// stillFenced asks Nova again, and returns errReturned if the host has returned to service. The host may have done so
-// after Nova was asked and before the records were read. Then its record is rightly gone.
+// stillFenced queries Nova again, and returns errReturned if the host has returned to service. That may have happened
+// between the first query of Nova and the read of the records, in which case the record was rightly deleted.
 func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// blocker tells an operator what keeps something from being done for a host. The zero obstacle is none, and equal
-// obstacles compare as equal. No decision depends on the words.
+// blocker explains to an operator why an action for a host cannot proceed. The zero value means that nothing blocks it.
+// Blockers are comparable, and no decision depends on their wording.
 type blocker = record.Message
 
-// resumable adds to the obstacle of a held host the command that starts its evacuation all the same.
-func resumable(o blocker, host string) blocker {
-	return o.WithCommand("start now", "nova-evac resume "+host)
+// resumable adds to the blocker of a held host the command that starts its evacuation regardless.
+func resumable(b blocker, host string) blocker {
+	return b.WithCommand("start now", "nova-evac resume "+host)
 }
 
-// What may stand in the way of a new evacuation. A held record shows these obstacles with the command of resumable.
+// Blockers of a new evacuation. A held record shows them with the command that resumable adds.
 
 func inMaintenance() blocker {
 	return blocker{Reason: record.ReasonMaintenance,
@@ -36,7 +36,7 @@ func tooManyHosts(o outage, hosts int) blocker {
 	return tooManyDown(o, fmt.Sprintf("%d (storm_hosts)", hosts))
 }
 
-// tooManyDown: so many compute hosts are down that something else may be broken.
+// tooManyDown reports a storm: so many compute hosts are down that something else may be broken.
 func tooManyDown(o outage, limit string) blocker {
 	names := ""
 	if len(o.hosts) > 0 {
@@ -49,12 +49,12 @@ func tooManyDown(o outage, limit string) blocker {
 	}
 }
 
-func stormedLately(calm time.Duration) blocker {
+func stormCooldown(cooldown time.Duration) blocker {
 	return record.NoActionNeeded(record.ReasonStorm, "Too many compute hosts were down a moment ago.",
-		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", formatDuration(calm)))
+		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", formatDuration(cooldown)))
 }
 
-// duringMaintenance: an operator does not want a host to be evacuated now.
+// duringMaintenance reports that the host died within an operator's maintenance window.
 func duringMaintenance(d record.Disarmed) blocker {
 	died := fmt.Sprintf("The host died during maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Until.IsZero() {
@@ -67,32 +67,32 @@ func duringMaintenance(d record.Disarmed) blocker {
 		Problem: died, Next: "Evacuation starts when an operator ends that."}
 }
 
-// serviceMissing: Nova lacks live services without which no evacuation succeeds.
+// serviceMissing reports that Nova services are down without which no evacuation succeeds.
 func serviceMissing(names []string) blocker {
 	return blocker{Reason: record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
 		Next:    "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
 }
 
-// What may keep a host from being evacuated under its record.
+// Blockers that arise from resolving a record's name to a host in Nova.
 
-// hostUnknown: Nova knows no such host. maybe are the hosts that it can be.
-func hostUnknown(host string, maybe []string) blocker {
-	do := record.Steps("Find its name in Nova: openstack compute service list", "Then evacuate it: nova-evac host NAME")
+// hostUnknown reports that Nova has no such host. candidates are the hosts that may be meant.
+func hostUnknown(host string, candidates []string) blocker {
+	action := record.Steps("Find its name in Nova: openstack compute service list", "Then evacuate it: nova-evac host NAME")
 	switch {
-	case len(maybe) == 1:
-		do = fmt.Sprintf("If it is %s: nova-evac host %[1]s", maybe[0])
-	case len(maybe) > 1:
-		do = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
-			hostname.Abridged(maybe, maxNamed))
+	case len(candidates) == 1:
+		action = fmt.Sprintf("If it is %s: nova-evac host %[1]s", candidates[0])
+	case len(candidates) > 1:
+		action = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
+			hostname.Abridged(candidates, maxNamed))
 	}
 	return blocker{Reason: record.ReasonHostUnknown,
 		Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
-		Action: record.Steps(do,
+		Action: record.Steps(action,
 			"Correct pcmk_host_map of the fence device. Then drop this record: nova-evac forget "+host)}
 }
 
-// ambiguous: several hosts of Nova's fit.
+// ambiguous reports that the name matches several hosts in Nova.
 func ambiguous(m hostname.Match) blocker {
 	names := m.Names()
 	return blocker{
@@ -104,13 +104,13 @@ func ambiguous(m hostname.Match) blocker {
 	}
 }
 
-// stale: the service that fits best was silent long before the fencing, another was not.
+// stale reports that the best match stopped sending heartbeats long before the fencing, while another match did not.
 func stale(m hostname.Match) blocker {
 	host, other := m.Service.Host, m.Names()[1]
 	return blocker{
 		Reason: record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
-			m.Name, host, silentSince(m), other),
+			m.Name, host, lastHeartbeat(m), other),
 		Next: "Nothing is evacuated yet.",
 		Action: record.Steps(
 			fmt.Sprintf("If it is %s: nova-evac host %[1]s", other),
@@ -119,14 +119,14 @@ func stale(m hostname.Match) blocker {
 	}
 }
 
-func silentSince(m hostname.Match) string { return m.Service.Updated.UTC().Format(time.RFC3339) }
+func lastHeartbeat(m hostname.Match) string { return m.Service.Updated.UTC().Format(time.RFC3339) }
 
-// hostEmpty: the only service that fits was silent long before the fencing, and has no instances.
+// hostEmpty reports that the only match stopped sending heartbeats long before the fencing, and has no instances.
 func hostEmpty(m hostname.Match) blocker {
 	return blocker{
 		Reason: record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
-			m.Service.Host, silentSince(m)),
+			m.Service.Host, lastHeartbeat(m)),
 		Next: "It may have another name there now.",
 		Action: record.Steps(
 			"If so, evacuate it by that name: nova-evac host NAME",
@@ -135,15 +135,15 @@ func hostEmpty(m hostname.Match) blocker {
 	}
 }
 
-// sameHost: the host has another record, which goes first.
+// sameHost reports that the host has another record, which takes precedence.
 func sameHost(recorded, other string) blocker {
 	return record.NoActionNeeded(record.ReasonDuplicateRecord, fmt.Sprintf("%s and %s are the same host.", recorded, other),
 		fmt.Sprintf("This record waits until %s is finished.", other))
 }
 
-// What may stand in the way of powering an evacuated host on.
+// Blockers of powering on an evacuated host.
 
-func powerOnByHand(node string) blocker {
+func manualPowerOn(node string) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: node + " is evacuated, and off.",
@@ -159,21 +159,21 @@ func powerInMaintenance() blocker {
 	)
 }
 
-// queuedHere: a request to rebuild an instance of another host may wait in this host's queue.
-func queuedHere(instance, source, host string) blocker {
+// rebuildQueuedOnHost reports that a request to rebuild another host's instance may be in this host's RPC queue.
+func rebuildQueuedOnHost(instance, source, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
 		"An older request to rebuild that instance here may still be queued.",
 	).WithCommand("power it on at once", "nova-evac admit "+host)
 }
 
-// comingHere: an instance was being moved to the host when the host died.
-func comingHere(instance, from, host string) blocker {
+// migrationToHost reports that an instance was being migrated to the host when the host died.
+func migrationToHost(instance, from, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance, fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
 		"The host stays out of service until Nova has ended that move.")
 }
 
-// queuedUserRequest: a user's request for an instance waits in the host's queue.
+// queuedUserRequest reports that a user's request for an instance is in the host's RPC queue.
 func queuedUserRequest(recorded, host, instance, action string) blocker {
 	return blocker{
 		Reason:  record.ReasonQueuedRPC,
@@ -185,9 +185,9 @@ func queuedUserRequest(recorded, host, instance, action string) blocker {
 		)}
 }
 
-// What may stand in the way of the return of a host.
+// Blockers of a host's return to service.
 
-// notListed: Nova lists no host that fits the record, or several.
+// notListed reports that the record matches no host in Nova, or several.
 func notListed(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonHostUnknown,
@@ -206,7 +206,7 @@ func cellDown(host string) blocker {
 	}
 }
 
-// notMember: the host's node is no live member of the cluster.
+// notMember reports that the host's node is not a live member of the cluster.
 func notMember(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
@@ -214,7 +214,7 @@ func notMember(node string) blocker {
 	).Unless(evacuate.BootTimeout, "check its power, and pacemaker_remote there.")
 }
 
-// notStarted: the host's nova-compute does not run.
+// notStarted reports that the host's nova-compute does not run.
 func notStarted(host string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
@@ -222,11 +222,11 @@ func notStarted(host string) blocker {
 	).Unless(evacuate.BootTimeout, "run there: systemctl start nova-compute")
 }
 
-// maxNamed is how many hosts or instances a sentence names.
+// maxNamed is the maximum number of hosts or instances that a message lists by name.
 const maxNamed = 3
 
-// evacuationsOpen: evacuations of these instances are not completed in Nova.
-func evacuationsOpen(host string, back record.PowerSeen, instances []string) blocker {
+// evacuationsOpen reports that the evacuations of these instances are not completed in Nova.
+func evacuationsOpen(host string, power record.PowerSeen, instances []string) blocker {
 	m := blocker{
 		Reason: record.ReasonEvacuationsOpen,
 		Problem: fmt.Sprintf(
@@ -237,7 +237,7 @@ func evacuationsOpen(host string, back record.PowerSeen, instances []string) blo
 		Next:   "The host returns to service after that.",
 		Action: "Run there: systemctl restart nova-compute",
 	}
-	if back == record.ComputeRunning { // nova-compute may have started guests there before their instances were sent
+	if power == record.ComputeRunning { // nova-compute may have started guests there before they were evacuated
 		m.Problem = fmt.Sprintf("DANGER: instances may run twice, on %s and elsewhere: %s.",
 			host, hostname.Abridged(instances, maxNamed))
 		m.Next = "A start of nova-compute ends those on this host."
@@ -245,17 +245,17 @@ func evacuationsOpen(host string, back record.PowerSeen, instances []string) blo
 	return m
 }
 
-// sentHere: an evacuation of another host has sent an instance here, and is still open.
-func sentHere(instance, source string) blocker {
+// evacuationTargetsHost reports that an open evacuation from another host has this host as its destination.
+func evacuationTargetsHost(instance, source string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
 		"The host returns to service when that instance was sent elsewhere.",
 	)
 }
 
-// sentFromWaiting: as sentHere, but nobody evacuates the other host now. Its evacuation is held, or the host was
-// forgotten.
-func sentFromWaiting(instance, source, host string) blocker {
+// stalledEvacuationTargetsHost is like evacuationTargetsHost for a source that is not being evacuated now: its
+// evacuation is held, or it was forgotten.
+func stalledEvacuationTargetsHost(instance, source, host string) blocker {
 	return blocker{
 		Reason:  record.ReasonInboundInstance,
 		Problem: fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
@@ -264,23 +264,23 @@ func sentFromWaiting(instance, source, host string) blocker {
 	}
 }
 
-// queryFailed: Nova or placement did not answer a question that has to be answered first.
-func queryFailed(question, answer string) blocker {
+// queryFailed reports that a required query of Nova or placement failed.
+func queryFailed(op, message string) blocker {
 	return blocker{Reason: record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", question, record.Foreign(answer)),
+		Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", op, record.Foreign(message)),
 		Next:    "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
 }
 
-// leaving: instances are on their way from a host that an operator wants back. The start of its nova-compute would
-// destroy their disks there.
-func leaving(count int, host string) blocker {
+// outboundEvacuations reports evacuations in progress from a host that an operator admits. Starting its nova-compute
+// would destroy the instances' disks there.
+func outboundEvacuations(count int, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
 }
 
-func admitByHand(host string) blocker {
+func manualAdmit(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonAwaitingAdmit,
 		Problem: host + " is ready.",
@@ -291,7 +291,7 @@ func admitByHand(host string) blocker {
 	)
 }
 
-// flaps: the host was fenced so often that an operator has to look at it.
+// flaps reports that the host was fenced so often that an operator has to investigate.
 func flaps(host string, times int, within time.Duration) blocker {
 	return blocker{
 		Reason:  record.ReasonAwaitingAdmit,
@@ -301,7 +301,7 @@ func flaps(host string, times int, within time.Duration) blocker {
 	}
 }
 
-// healthyDelayPending: the host has to be well for a while.
+// healthyDelayPending reports that the host has not yet been healthy for healthy_delay.
 func healthyDelayPending(host string, delay time.Duration) blocker {
 	return record.AsConfigured(record.ReasonDelay,
 		host+" is ready.",
@@ -309,7 +309,7 @@ func healthyDelayPending(host string, delay time.Duration) blocker {
 	)
 }
 
-// formatDuration is a time as people write it: 5m, and not 5m0s.
+// formatDuration formats d without trailing zero units: 5m rather than 5m0s.
 func formatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
@@ -321,33 +321,33 @@ func formatDuration(d time.Duration) string {
 	return text
 }
 
-// What may keep an evacuation from going on.
+// Blockers of an evacuation that is claimed.
 
-// delayed: the evacuation begins so long after the fencing.
+// delayed reports that the evacuation is waiting for evacuate_delay.
 func delayed(delay time.Duration) blocker {
 	return record.AsConfigured(record.ReasonDelay, fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", formatDuration(delay)), "")
 }
 
-// otherHostsUnreachable: hosts may have died of which the cluster or Nova does not know yet.
-func otherHostsUnreachable(others unnoticed, until time.Time) blocker {
+// otherHostsUnreachable reports that hosts may have died without the cluster or Nova having detected it yet.
+func otherHostsUnreachable(others undetectedFailures, until time.Time) blocker {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
-	case others.silent == 0:
+	case others.unreachable == 0:
 		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
 	case others.storm:
 		return record.NoActionNeeded(record.ReasonStorm,
 			fmt.Sprintf("%d more hosts do not respond; with them, too many are down to start (storm_share, storm_hosts).",
-				others.silent),
+				others.unreachable),
 			fmt.Sprintf("nova-evac decides by %s.", by),
 		)
 	}
 	return record.NoActionNeeded(record.ReasonStorm,
-		fmt.Sprintf("Other hosts do not respond (%d), and Nova would still start instances there.", others.silent),
+		fmt.Sprintf("Other hosts do not respond (%d), and Nova would still start instances there.", others.unreachable),
 		fmt.Sprintf("Evacuation starts when they respond or are fenced, by %s at the latest.", by),
 	)
 }
 
-// commandRuns and commandFails: an operator's command has to succeed first.
+// commandRuns and commandFails report that an operator's command has to succeed first.
 func commandRuns(parameter string) blocker {
 	return record.NoActionNeeded(record.ReasonCommand,
 		fmt.Sprintf("The command of %s is running.", parameter),
@@ -364,36 +364,36 @@ func commandFails(parameter string, err error) blocker {
 	}
 }
 
-// fencingTime is more than a cluster takes to fence a node if its devices work.
+// fencingTime is an upper estimate of how long a cluster with working fence devices takes to fence a node.
 const fencingTime = 2 * time.Minute
 
-// ownerUnsure: the controller that evacuates a host may be alive or not.
+// ownerUnsure reports that it is unknown whether the controller that owns an evacuation is alive.
 func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 	node, _ := record.OwnerNode(owner)
-	o := blocker{
+	b := blocker{
 		Reason:  record.ReasonOwnerUnreachable,
 		Problem: fmt.Sprintf("%s was evacuating %s.", node, host),
 		Next:    "Another controller continues as soon as the cluster says that it is off.",
 	}
 	switch state {
 	case cluster.OwnerNodeUnknown:
-		o.Next = "The cluster knows no such node any more, so nobody can say whether it is off."
-		o.Action = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
+		b.Next = "The cluster knows no such node any more, so nobody can say whether it is off."
+		b.Action = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
 	case cluster.OwnerNodeUnfenced:
-		o.Problem += " It is offline, and not fenced yet."
-		o.Urgency = record.NoAction
-		o = o.Unless(
+		b.Problem += " It is offline, and not fenced yet."
+		b.Urgency = record.NoAction
+		b = b.Unless(
 			fencingTime,
 			fmt.Sprintf("power %s off, make sure that it is, then run: stonith_admin --confirm=%[1]s", node),
 		)
 	default:
-		o.Problem += " It is joining the cluster, or about to be fenced."
-		o.Urgency = record.NoAction
+		b.Problem += " It is joining the cluster, or about to be fenced."
+		b.Urgency = record.NoAction
 	}
-	return o
+	return b
 }
 
-// notRefenced: a host that is on too early could not be powered off again.
+// notRefenced reports that a host that came on too early could not be fenced again.
 func notRefenced(node string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonHostPoweredOn,
@@ -403,7 +403,7 @@ func notRefenced(node string, err error) blocker {
 	}
 }
 
-// neverOff: the fence device has not switched the host off.
+// neverOff reports that the fence device did not power the host off.
 func neverOff(node string) blocker {
 	return blocker{
 		Reason: record.ReasonHostPoweredOn,
@@ -416,7 +416,7 @@ func neverOff(node string) blocker {
 	}
 }
 
-// What may become of an evacuated host.
+// Results of powering on an evacuated host and of returning it to service.
 
 func wasPoweredOn(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
@@ -425,7 +425,7 @@ func wasPoweredOn(node string) blocker {
 	).Unless(evacuate.BootTimeout, "look at its console.")
 }
 
-func staysOff(node string, err error) blocker {
+func powerOnError(node string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%s).", node, record.Foreign(err.Error())),
@@ -434,7 +434,7 @@ func staysOff(node string, err error) blocker {
 	}
 }
 
-// notAdmitted: the host could not return to service.
+// notAdmitted reports that the host could not be returned to service.
 func notAdmitted(host string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonNovaUnavailable,

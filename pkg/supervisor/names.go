@@ -20,27 +20,27 @@ func (s *Supervisor) cloud(services []nova.Service) hostname.Directory {
 	return hostname.NewDirectory(services, s.Domain, history.ClockOf(s.Nova.Skew()))
 }
 
-// snapshot is what Nova, the store and the cluster say at one look.
+// snapshot is the state of Nova's services, the records and the cluster at one poll.
 type snapshot struct {
 	cloud   hostname.Directory
 	records []cib.Stored
 	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see hostname.Directory.ByHost)
 	view    cluster.View
-	// fresh: the cluster was asked for this view a moment ago. Only then is a host powered on or let in.
+	// fresh is true if view was just queried. Only then is a host powered on or returned to service.
 	fresh bool
-	// guard is what operators and the guard say, if they were asked.
+	// guard is the guard's result, with the maintenance windows; zero if it was not evaluated.
 	guard guardResult
 }
 
-// snapshot asks Nova, the store and the cluster at once. The view of the cluster may be as old as most.
-func (s *Supervisor) snapshot(ctx context.Context, most time.Duration) (snapshot, error) {
+// snapshot queries Nova, the store and the cluster concurrently. The cluster view may be up to maxAge old.
+func (s *Supervisor) snapshot(ctx context.Context, maxAge time.Duration) (snapshot, error) {
 	var services []nova.Service
 	var n snapshot
-	asking, now := errgroup.WithContext(ctx)
-	asking.Go(func() (err error) { services, err = s.Nova.Services(now); return err })
-	asking.Go(func() (err error) { n.records, err = s.Records.Query(now); return err })
-	asking.Go(func() (err error) { n.view, err = s.view(now, most); return err })
-	if err := asking.Wait(); err != nil {
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.Go(func() (err error) { services, err = s.Nova.Services(groupCtx); return err })
+	group.Go(func() (err error) { n.records, err = s.Records.Query(groupCtx); return err })
+	group.Go(func() (err error) { n.view, err = s.view(groupCtx, maxAge); return err })
+	if err := group.Wait(); err != nil {
 		return snapshot{}, err
 	}
 	n.cloud = s.cloud(services)
@@ -48,8 +48,8 @@ func (s *Supervisor) snapshot(ctx context.Context, most time.Duration) (snapshot
 	return n, nil
 }
 
-// silent returns the enabled hosts, by their names in Nova, that Nova does not hear.
-func (n snapshot) silent() []string {
+// downServices returns the sorted names of the hosts that are enabled but down in Nova.
+func (n snapshot) downServices() []string {
 	var hosts []string
 	for _, s := range n.cloud.Services {
 		if s.Enabled && !s.Up && !s.Partial {
@@ -60,10 +60,10 @@ func (n snapshot) silent() []string {
 	return hosts
 }
 
-// otherFirst returns another record of the same host which goes before r, if there is one. A host has two records if a
-// fence hook of an older version did not find the first one. Only one of them is worked on at a time, and none while an
-// operator holds the other.
-func (n snapshot) otherFirst(r record.Record, host string) (cib.Stored, bool) {
+// precedingRecord returns another record of the same host that takes precedence over r, if there is one. A host has two
+// records if a fence hook of an older version did not find the first. Only one is processed at a time, and none while
+// an operator holds the other.
+func (n snapshot) precedingRecord(r record.Record, host string) (cib.Stored, bool) {
 	before := true
 	for _, other := range n.byHost[host] {
 		held := other.Unfinished() && other.Hold == record.HeldByOperator
@@ -77,7 +77,7 @@ func (n snapshot) otherFirst(r record.Record, host string) (cib.Stored, bool) {
 	return cib.Stored{}, false
 }
 
-// nameConflict returns the reason, if any, why the host of a record cannot be evacuated under that record now.
+// nameConflict returns a blocker if r's name does not identify a host that can be evacuated under r now.
 func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapshot) (blocker, error) {
 	m := n.cloud.Of(r)
 	switch m.State {
@@ -85,19 +85,19 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 		if node := n.cloud.Named(r.NodeName()); node.State == hostname.Unique {
 			return hostUnknown(r.Host, []string{node.Service.Host}), nil
 		}
-		return hostUnknown(r.Host, n.silent()), nil
+		return hostUnknown(r.Host, n.downServices()), nil
 	case hostname.Ambiguous:
 		return ambiguous(m), nil
 	case hostname.Stale:
 		return stale(m), nil
 	}
-	if other, first := n.otherFirst(r, m.Service.Host); first {
+	if other, first := n.precedingRecord(r, m.Service.Host); first {
 		return sameHost(r.Host, other.Host), nil
 	}
 	if !m.Silent || r.Gen > 1 {
 		return blocker{}, nil
 	}
-	// Its service was silent long before the fencing. If Nova has no instances there, the host may have a new name.
+	// The last heartbeat was long before the fencing. If Nova has no instances there, the host may have been renamed.
 	servers, err := s.Nova.Servers(ctx, m.Service.Host)
 	if err != nil || len(servers) > 0 {
 		return blocker{}, err
@@ -105,9 +105,9 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 	return hostEmpty(m), nil
 }
 
-// identify finds out which host in Nova is to be evacuated, and takes the host's ledger into use. It asks until Nova
-// has answered. If the host cannot be evacuated under this record now, identify has the record held, and returns no
-// ledger. Nothing has been sent by then.
+// identify resolves the record to a host in Nova and takes that host's ledger, retrying until Nova responds. The ledger
+// is nil if the claim ends, or if the host cannot be evacuated under this record now, in which case the record is held.
+// Nothing has been submitted at that point.
 func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 	for range every(e.ctx, time.Second, immediately) {
 		host, err := e.identifyNow()
@@ -125,26 +125,26 @@ func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 	return "", nil
 }
 
-// identifyNow asks once. The host is empty if the record is held now.
+// identifyNow makes one attempt for identify. It returns "" if it has put the record on hold.
 func (e *evacuator) identifyNow() (host string, err error) {
-	// The records are read after the claim was written. So if two supervisors claim two records of one host, at
-	// least one of them sees the other's claim.
+	// The records are read after the claim was written. So if two supervisors claim two records of one host, at least
+	// one of them sees the other's claim.
 	now, err := e.s.snapshot(e.ctx, busyPollInterval)
 	if err != nil {
 		return "", err
 	}
-	// A supervisor of an older version may have merged another record, with its doubt, into this one.
+	// An older supervisor may have merged another record, with its unconfirmed requests, into this one.
 	e.follow(cib.Find(now.records, e.host))
 	if e.ctx.Err() != nil {
 		return "", e.ctx.Err()
 	}
 	r := e.stored().Record
-	because, err := e.s.nameConflict(e.ctx, r, now)
+	cause, err := e.s.nameConflict(e.ctx, r, now)
 	if err != nil {
 		return "", err
 	}
-	if !because.IsZero() {
-		return "", e.hold(record.HeldByName, because)
+	if !cause.IsZero() {
+		return "", e.hold(record.HeldByName, cause)
 	}
 	host = now.cloud.Of(r).Service.Host
 	e.mu.Lock()
@@ -157,8 +157,8 @@ func (e *evacuator) identifyNow() (host string, err error) {
 	return host, nil
 }
 
-// mergeDuplicates takes in that another record of the host says that the host is on, and did not say so when the work
-// began. A fence hook of an older version notes that in one record only.
+// mergeDuplicates adopts the power state of a duplicate record that has marked the host as on since the evacuation
+// started. A fence hook of an older version updates only one of the records.
 func (e *evacuator) mergeDuplicates(cloud hostname.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -169,7 +169,7 @@ func (e *evacuator) mergeDuplicates(cloud hostname.Directory, host string) {
 	}
 }
 
-// servicesOf returns the hosts in Nova from which instances may have been sent under a record.
+// servicesOf returns the hosts in Nova from which evacuations may have been requested under r.
 func servicesOf(cloud hostname.Directory, r record.Record) []nova.Service {
 	m := cloud.Of(r)
 	if m.State == hostname.Unique {

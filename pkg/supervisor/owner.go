@@ -6,31 +6,31 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file decides who works on a host: whether a supervisor may claim its record, and whether a claim still counts.
+// This file decides ownership: whether a supervisor may claim a record, and whether its claim is still valid.
 
-// ownership says whether a supervisor may claim a record on which it has no claim.
+// ownership describes whether a supervisor may claim a record on which it has no claim.
 type ownership struct {
 	state claimState
-	// unconfirmed is true if the previous owner may have sent instances of which Nova shows nothing yet.
+	// unconfirmed is true if the previous owner may have submitted requests that Nova does not show yet.
 	unconfirmed bool
-	// owner is what the cluster says of the record's owner.
+	// owner is the state of the record's owner according to the cluster.
 	owner cluster.OwnerState
-	// why says for the log why the previous owner is gone.
+	// why explains, for the log, why the previous owner counts as gone.
 	why string
 }
 
 type claimState int
 
 const (
-	busy      claimState = iota // the record's owner works on the host, or may
-	onHold                      // nobody works on the host, because its evacuation is held
+	busy      claimState = iota // the record's owner is alive, or may be
+	onHold                      // the evacuation is held
 	orphaned                    // its evacuation is held, and the record still names an owner that is dead
-	claimable                   // nobody works on the host
+	claimable                   // the record has no live owner
 )
 
-// ownership judges a record on which this supervisor has no claim. Two owners at once do harm: instances would be sent
-// twice. So an owner counts as dead only if it was an earlier process on this node, or if the cluster is sure of its
-// death.
+// ownership classifies a record on which this supervisor has no claim. Two concurrent owners would request the same
+// evacuations twice. So an owner counts as dead only if it was an earlier process on this node, or if the cluster is
+// certain of its death.
 func (s *Supervisor) ownership(r record.Record, view cluster.View) ownership {
 	o := s.ownerOf(r, view)
 	if r.OnHold() && r.Unfinished() {
@@ -61,27 +61,27 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) ownership {
 	return ownership{owner: owner}
 }
 
-// claimSnapshot is what has to be known of a claim of this supervisor to compare it with the record in the store.
+// claimSnapshot is the state of one of this supervisor's claims that is needed to compare it with the stored record.
 type claimSnapshot struct {
 	owner   string
 	claimed record.NovaMarker // of the record that was claimed
-	// deleting and releasing are the claim's fields of these names.
+	// deleting and releasing are copies of the claim's fields.
 	deleting, releasing bool
 }
 
-// compare compares a claim with the record as it stands in the store. lost is true if the store has lost the claim: the
-// record has to be written again. ended says why the claim does not count any more; nil: it does.
+// compare checks the claim against the stored record. lost is true if the store has lost a write, so that the record
+// must be restored. ended is why the claim is no longer valid, or nil if it is.
 func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error) {
 	switch now := r.NovaMarker(); {
 	case !found:
 		return !m.deleting, nil
-	case r.Err != nil: // an operator has edited it; our next write fails, and says so
+	case r.Err != nil: // an operator has edited it; our next write fails and reports that
 		return false, nil
 	case m.claimed.LaterThan(now):
 		return true, nil
-	case another(now, m.claimed) && r.Owner == m.owner:
+	case supersedes(now, m.claimed) && r.Owner == m.owner:
 		return false, errRefenced
-	case another(now, m.claimed):
+	case supersedes(now, m.claimed):
 		return false, errLost
 	case r.Owner == "" && r.Unfinished() && !m.releasing: // nobody else takes our name off the record
 		return true, nil
@@ -90,10 +90,10 @@ func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error
 	case r.OnHold():
 		return false, errHeld
 	}
-	return r.Claim != m.claimed.Claim, nil // the store may have gone back to an earlier claim of ours
+	return r.Claim != m.claimed.Claim, nil // the store may have rolled back to an earlier claim of ours
 }
 
-// generation says which generation of a record the holder of a claim may still change.
+// generation selects which generations of a record the holder of a claim may change.
 type generation bool
 
 const (
@@ -103,15 +103,15 @@ const (
 	anyGeneration generation = true
 )
 
-// mayWrite returns whether the holder of a claim may still change the record.
+// mayWrite reports whether the holder of the claim may still change the record.
 func (m claimSnapshot) mayWrite(r cib.Stored, found bool, which generation) bool {
 	if !found || r.Err != nil || r.Owner != m.owner {
 		return false
 	}
-	return which == anyGeneration || !another(r.NovaMarker(), m.claimed)
+	return which == anyGeneration || !supersedes(r.NovaMarker(), m.claimed)
 }
 
-// another returns whether a witness is of a later fencing than the claimed one, or of another record of the host.
-func another(w, claimed record.NovaMarker) bool {
-	return w.LaterThan(claimed) || w.OtherRecord(claimed)
+// supersedes reports whether marker belongs to a later fencing than claimed, or to another record of the host.
+func supersedes(marker, claimed record.NovaMarker) bool {
+	return marker.LaterThan(claimed) || marker.OtherRecord(claimed)
 }

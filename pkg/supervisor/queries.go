@@ -19,68 +19,70 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// inboundEvacuationTimeout is how long the return of a host waits at most until an instance that is headed for it was sent elsewhere.
+// inboundEvacuationTimeout is the longest that a host's return to service waits for an instance whose evacuation
+// targets it to be evacuated elsewhere.
 const inboundEvacuationTimeout = 10 * time.Minute
 
-func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (a result, err error) {
-	name, remembered := h.match.Service.Host, w.memoryOf(h.Host)
+// runQuery runs q for a host and returns its result. Some queries also update the host's memory.
+func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result, err error) {
+	name, memory := h.match.Service.Host, w.memoryOf(h.Host)
 	switch q {
 	case queryTurn:
-		a.ok = w.turns.mine(h.Host, q, w.s.Now())
+		res.ok = w.turns.isOurTurn(h.Host, q, w.s.Now())
 	case queryNameConflict:
-		a.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
+		res.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
 	case queryMovableInstances:
-		remembered.movableCheckedAt = w.s.Now()
-		a.ok, err = w.hasMovableInstances(ctx, h.match.Service)
+		memory.movableCheckedAt = w.s.Now()
+		res.ok, err = w.hasMovableInstances(ctx, h.match.Service)
 	case queryQueuedRebuilds:
-		a.blocker, err = w.s.queuedRebuild(ctx, name, h.cloud)
+		res.blocker, err = w.s.queuedRebuild(ctx, name, h.cloud)
 	case queryForeignEvacuations:
-		// If the host's nova-compute started, it would destroy the disks of these instances, and nobody would send
-		// them again if their destination died.
+		// If the host's nova-compute started, it would destroy the disks of these instances, and no owner would retry
+		// their evacuation if their destination died.
 		var open []nova.Migration
 		open, err = w.s.evacuationsInProgress(ctx, name)
 		for _, m := range open {
-			if m.ID > remembered.followed {
-				remembered.followed, a.ok = m.ID, true
+			if m.ID > memory.followed {
+				memory.followed, res.ok = m.ID, true
 			}
 		}
 	case queryLateArrivals: // a live migration to the host can end there up to a minute after its death
-		var there []nova.Server
-		there, err = w.s.Nova.Servers(ctx, name)
-		a.ok = len(there) > h.Skipped || slices.ContainsFunc(there, func(i nova.Server) bool { return i.Partial })
+		var servers []nova.Server
+		servers, err = w.s.Nova.Servers(ctx, name)
+		res.ok = len(servers) > h.Skipped || slices.ContainsFunc(servers, func(i nova.Server) bool { return i.Partial })
 	case queryInboundMigrations:
-		a.blocker, err = w.s.inboundMigration(ctx, name)
+		res.blocker, err = w.s.inboundMigration(ctx, name)
 	case queryQueuedRPCs:
-		a.blocker, err = w.queuedRPC(ctx, h.Host, name)
+		res.blocker, err = w.queuedRPC(ctx, h.Host, name)
 	case queryEvacuations:
-		a.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
+		res.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
 	case queryInboundEvacuations:
-		a.blocker, a.ok, err = w.s.inboundEvacuation(ctx, name, h.cloud)
-		if remembered.pendingFor(q, w.s.Now()) >= inboundEvacuationTimeout { // its owner may wait for this host in turn
-			a = result{}
+		res.blocker, res.ok, err = w.s.inboundEvacuation(ctx, name, h.cloud)
+		if memory.pendingFor(q, w.s.Now()) >= inboundEvacuationTimeout { // its owner may wait for this host in turn
+			res = result{}
 		}
 	case queryHealthyDelay:
-		a.ok = remembered.pendingFor(q, w.s.Now()) < w.s.HealthyDelay
+		res.ok = memory.pendingFor(q, w.s.Now()) < w.s.HealthyDelay
 	case queryOutboundEvacuations:
 		var open []nova.Migration
 		if open, err = w.s.evacuationsInProgress(ctx, name); len(open) > 0 {
-			a.blocker = leaving(len(open), name)
+			res.blocker = outboundEvacuations(len(open), name)
 		}
 	case queryDownInstances:
-		a, err = w.downInstances(ctx, h)
+		res, err = w.downInstances(ctx, h)
 	case queryComputeSilent:
-		if a.ok = remembered.pendingFor(q, w.s.Now()) >= history.HeartbeatTimeout; a.ok {
-			delete(remembered.since, q) // an operator who repeats his wish waits anew
+		if res.ok = memory.pendingFor(q, w.s.Now()) >= history.HeartbeatTimeout; res.ok {
+			delete(memory.since, q) // a repeated admit restarts the timeout
 		}
 	case queryComputeOverdue:
-		a.ok = remembered.pendingFor(q, w.s.Now()) >= computeStartTime
+		res.ok = memory.pendingFor(q, w.s.Now()) >= computeStartTime
 	default:
 		err = fmt.Errorf("nobody answers the question %q", q)
 	}
-	return a, err
+	return res, err
 }
 
-// hasMovableInstances reports whether a host that stays off has instances that could leave it.
+// hasMovableInstances reports whether a powered-off host has instances that could be evacuated now.
 func (w *watch) hasMovableInstances(ctx context.Context, service nova.Service) (bool, error) {
 	servers, err := w.s.Nova.Servers(ctx, service.Host)
 	on := rules.HostFacts{Zone: service.Zone}
@@ -88,12 +90,12 @@ func (w *watch) hasMovableInstances(ctx context.Context, service nova.Service) (
 		func(i nova.Server) bool { return evacuate.SkipReason(i, on, w.s.Policy) == evacuate.NoReason }), err
 }
 
-// inboundMigration returns an obstacle if an instance was being moved to a host when that host died. The instance's old host
-// waits a minute for the dead one, and then has Nova say that the instance is there (nova/compute/manager.py,
-// _post_live_migration_update_host). The instance has to be evacuated from there before the host is powered on.
+// inboundMigration returns a blocker if an instance was being migrated to host when host died. The source waits a
+// minute for the dead host, then sets the instance's host in Nova to it (nova/compute/manager.py,
+// _post_live_migration_update_host). The instance must be evacuated from there before the host is powered on.
 func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker, error) {
 	ids, err := s.Nova.AllocationsOn(ctx, host)
-	if errors.Is(err, nova.ErrRefused) || errors.Is(err, nova.ErrNotFound) { // then nothing else could tell
+	if errors.Is(err, nova.ErrRefused) || errors.Is(err, nova.ErrNotFound) { // there is no other way to find out
 		return blocker{}, nil
 	}
 	if err != nil {
@@ -104,7 +106,7 @@ func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker
 		return blocker{}, err
 	}
 	for _, id := range ids {
-		// An evacuated instance keeps its room until nova-compute starts. After that it may have been moved back.
+		// An evacuated instance keeps its allocation until nova-compute starts. After that it may have been moved back.
 		if slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
 			return m.Instance == id && m.Source == host && m.Status == nova.StatusDone
 		}) {
@@ -116,7 +118,7 @@ func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker
 		case err != nil:
 			return blocker{}, err
 		case i.Host != host && (i.TaskState == "migrating" || strings.HasPrefix(i.TaskState, "resize_")):
-			return comingHere(nameOf(i), i.Host, host), nil
+			return migrationToHost(nameOf(i), i.Host, host), nil
 		}
 	}
 	return blocker{}, nil
@@ -137,9 +139,9 @@ func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]
 	}), err
 }
 
-// queuedRebuild returns an obstacle if a host's queue may have a request to rebuild an instance of another host. The
-// instance was sent to a third host since, or will be. If it has not left its host when nova-compute finds the request,
-// both hosts rebuild it.
+// queuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.
+// That instance has been or will be evacuated to a third host. If it has not moved by the time nova-compute reads the
+// request, both hosts rebuild it.
 func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostname.Directory) (blocker, error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
@@ -167,14 +169,14 @@ func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostn
 				return blocker{}, err
 			}
 			if chosen {
-				return queuedHere(nameOf(server), from.name, host), nil
+				return rebuildQueuedOnHost(nameOf(server), from.name, host), nil
 			}
 		}
 	}
 	return blocker{}, nil
 }
 
-// hasAllocation reports whether the scheduler has chosen a host for an instance.
+// hasAllocation reports whether an instance has an allocation on host, which means that the scheduler chose that host.
 func (s *Supervisor) hasAllocation(ctx context.Context, instance, host string) (bool, error) {
 	hosts, err := s.Nova.AllocatedHosts(ctx, instance)
 	if errors.Is(err, nova.ErrNotFound) {
@@ -183,17 +185,17 @@ func (s *Supervisor) hasAllocation(ctx context.Context, instance, host string) (
 	return slices.Contains(hosts, host), err
 }
 
-// source is a host whose instances are to leave it.
+// source is a host whose instances are to be evacuated.
 type source struct {
 	name string // as it is recorded
 	host string // Nova's name of it
-	// waits: nobody evacuates it now.
-	waits bool
+	// stalled is true if nothing is evacuating the host now.
+	stalled bool
 }
 
-// sources returns the hosts that are being evacuated: those whose records say so, and all that are forced down and have
-// no record here. Another cluster or an operator evacuates the latter. A host that Nova does not know is left out:
-// nothing can have been sent from it.
+// sources returns the hosts that are being evacuated: those with an unfinished record, and those that are forced down
+// without a record here, which another cluster or an operator evacuates. Hosts unknown to Nova are omitted, since no
+// evacuation from them can have been requested.
 func (s *Supervisor) sources(cloud hostname.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
@@ -213,48 +215,49 @@ func (s *Supervisor) sources(cloud hostname.Directory) []source {
 	return all
 }
 
-// inboundEvacuation returns an obstacle if another host's evacuation has sent an instance to a host before that host died, and is
-// still open. Nova never ends such an evacuation by itself. While the host is forced down, every owner knows that, and
-// sends the instance elsewhere. Once the host is let in, the evacuation looks for 20 minutes like one that goes on.
-// goesOn is true if the other host is being evacuated, so that the instance is sent elsewhere soon.
+// inboundEvacuation returns a blocker if an evacuation from another host chose host as its destination before host
+// died, and is still open. active is true if the other host is being evacuated, so that the instance will soon be
+// evacuated elsewhere.
+//
+// Nova never ends such an evacuation automatically. While host is forced down, every owner knows that and retries
+// elsewhere. Once host has returned to service, the evacuation appears to be in progress for 20 minutes.
 func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
-	cloud hostname.Directory) (found blocker, goesOn bool, err error) {
+	cloud hostname.Directory) (found blocker, active bool, err error) {
 	for _, from := range s.sources(cloud) {
 		open, err := s.evacuationsInProgress(ctx, from.host)
 		if err != nil {
 			return blocker{}, false, err
 		}
 		for _, m := range open {
-			headed := m.Dest == host
+			inbound := m.Dest == host
 			if m.Dest == "" { // no destination has taken it yet
-				headed, err = s.hasAllocation(ctx, m.Instance, host)
+				inbound, err = s.hasAllocation(ctx, m.Instance, host)
 			}
 			switch {
 			case err != nil:
 				return blocker{}, false, err
-			case headed && from.waits:
-				found = sentFromWaiting(m.Instance, from.name, host)
-			case headed:
-				return sentHere(m.Instance, from.name), true, nil
+			case inbound && from.stalled:
+				found = stalledEvacuationTargetsHost(m.Instance, from.name, host)
+			case inbound:
+				return evacuationTargetsHost(m.Instance, from.name), true, nil
 			}
 		}
 	}
 	return found, false, nil
 }
 
-// actionQueryConcurrency is how many instances are asked about at once.
+// actionQueryConcurrency is the maximum number of instances whose actions are queried concurrently.
 const actionQueryConcurrency = 8
 
-// queuedRPC returns an obstacle if a user has asked something of an instance after its host had died, and before the
-// instance was evacuated. Nova has put that request into the host's queue, and takes none back. When the host is
-// powered on, its nova-compute stops the instance on its new host, or starts a second guest of it (see
-// nova.Client.Unread).
+// queuedRPC returns a blocker if a user requested an action on an instance between its host's death and its evacuation.
+// Nova put that request into the host's RPC queue, and never withdraws one. When the host is powered on, its
+// nova-compute stops the instance on its new host, or starts a second guest of it (see nova.Client.PendingActions).
 //
-// Neither a clock nor a record tells how old the request may be: the host may have been fenced twice since, or
-// forgotten. But a nova-compute that starts completes the newest evacuations from its host, and then reads its queue.
-// So no request waits for an instance whose newest evacuation is completed.
+// Neither a clock nor a record limits the age of such a request: the host may since have been fenced twice, or
+// forgotten. But a starting nova-compute completes the newest evacuations from its host and then reads its queue, so no
+// request is queued for an instance whose newest evacuation is completed.
 //
-// This costs a request for each instance. So if none waits, they are asked about again only after another evacuation.
+// The check costs one request per instance, so a negative result is cached until there is another evacuation.
 func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, error) {
 	evacuations, err := w.s.Nova.Evacuations(ctx, host, time.Time{})
 	if err != nil || len(evacuations) == 0 || evacuations[0] == w.memoryOf(recorded).queueEmptyAt {
@@ -268,14 +271,14 @@ func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, 
 	}
 	ids := slices.Sorted(maps.Keys(newest))
 	messages := make([]blocker, len(ids))
-	group, asking := errgroup.WithContext(ctx)
+	group, queryCtx := errgroup.WithContext(ctx)
 	group.SetLimit(actionQueryConcurrency)
 	for n, id := range ids {
 		if newest[id].Status == nova.StatusCompleted {
 			continue
 		}
 		group.Go(func() error {
-			names, err := w.s.Nova.PendingActions(asking, id, host)
+			names, err := w.s.Nova.PendingActions(queryCtx, id, host)
 			if errors.Is(err, nova.ErrNotFound) { // it was deleted
 				return nil
 			}

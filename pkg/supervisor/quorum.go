@@ -13,28 +13,28 @@ import (
 )
 
 const (
-	// leaseDuration is how long the cluster's permission lasts. If the cluster stops answering, quorum may be lost.
+	// leaseDuration is how long a confirmation of quorum is valid. If the cluster stops responding, quorum may be lost.
 	leaseDuration = 3 * time.Second
-	// leaseRenewInterval is the pause between two questions while there is work.
+	// leaseRenewInterval is the interval between quorum queries while this supervisor has claims.
 	leaseRenewInterval = time.Second
 )
 
-// Why a node must not act, besides that the cluster could not be asked.
+// Reasons why this node has no lease, other than a failed query.
 var (
 	errNotSeenYet  = errors.New("it has not asked the cluster yet")
 	errNoQuorum    = errors.New("its partition has no quorum")
 	errQuorumGoing = errors.New("quorum was lost while it claimed a host")
 )
 
-// quorumLease is the cluster's permission for this node to act on the cloud: its partition has quorum.
+// quorumLease is this node's permission to change the cloud, granted while its partition has quorum.
 type quorumLease struct {
 	mu      sync.Mutex
-	granted time.Time // when the cluster was last asked and said yes
-	refusal error     // why this node must not act; nil if it may
+	granted time.Time // when the last query that confirmed quorum started
+	refusal error     // why the lease is revoked, or nil
 }
 
-// CheckQuorum returns an error if this node must not act on the cloud. It asks nobody, and is called before every request that
-// changes something and before every write.
+// CheckQuorum returns an error unless quorum was confirmed within leaseDuration and not revoked since. It does no I/O,
+// and is called before every mutating request and every write.
 func (s *Supervisor) CheckQuorum() error {
 	s.lease.mu.Lock()
 	defer s.lease.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *Supervisor) CheckQuorum() error {
 	return nil
 }
 
-// ensureQuorum is May, but asks the cluster if the last answer is too old. It is for work without a claim.
+// ensureQuorum is like CheckQuorum, but queries the cluster if the lease is not valid. It is for work without a claim.
 func (s *Supervisor) ensureQuorum(ctx context.Context) error {
 	if s.CheckQuorum() == nil {
 		return nil
@@ -57,7 +57,7 @@ func (s *Supervisor) ensureQuorum(ctx context.Context) error {
 }
 
 func (s *Supervisor) queryQuorum(ctx context.Context) (bool, error) {
-	asked := s.Now()
+	queriedAt := s.Now()
 	quorum, err := s.Members.Quorum(ctx)
 	if err == nil && !quorum {
 		err = errNoQuorum
@@ -67,42 +67,42 @@ func (s *Supervisor) queryQuorum(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	s.lease.mu.Lock()
-	again := s.lease.refusal != nil
-	s.lease.granted, s.lease.refusal = asked, nil
+	regained := s.lease.refusal != nil
+	s.lease.granted, s.lease.refusal = queriedAt, nil
 	s.lease.mu.Unlock()
-	if again {
+	if regained {
 		s.Log.Info("this controller may act: the cluster has quorum")
 	}
 	return true, nil
 }
 
-// revokeLease withdraws the permit, unless the failure came because the supervisor is stopping.
+// revokeLease revokes the lease, unless the failure is due to the supervisor stopping.
 func (s *Supervisor) revokeLease(ctx context.Context, why error) {
 	if ctx.Err() != nil {
 		return
 	}
 	s.lease.mu.Lock()
-	news := s.lease.refusal == nil || s.lease.refusal.Error() != why.Error()
+	changed := s.lease.refusal == nil || s.lease.refusal.Error() != why.Error()
 	s.lease.refusal = why
 	s.lease.mu.Unlock()
-	if news {
+	if changed {
 		s.Log.Warnf("this controller must not act: %v", why)
 	}
 }
 
-// renewLease asks the cluster every second while this supervisor has claims. The loop cannot do that: it may wait for
-// an answer for longer than a permit lasts.
+// renewLease queries quorum every second while this supervisor has claims. The main loop cannot do that, because it may
+// block for longer than a lease lasts.
 func (s *Supervisor) renewLease(ctx context.Context) {
 	for range every(ctx, leaseRenewInterval, afterInterval) {
 		if s.claims.count() > 0 {
-			_, _ = s.quorum.get(ctx) // May has the result
+			_, _ = s.quorum.get(ctx) // CheckQuorum reports the result
 		}
 	}
 }
 
-// quorateRecords is the store for this supervisor. It writes only with a permit, because Pacemaker takes writes without
-// quorum, too. Each record that it writes says whether the parameters leave instances on their host. One query serves
-// all who ask at the same time.
+// quorateRecords wraps the store for this supervisor. It writes only with a valid lease, because Pacemaker also accepts
+// writes without quorum. It sets Selective in each record that it writes, if the parameters skip some instances.
+// Concurrent callers of Query share one query.
 type quorateRecords struct {
 	cib.Records
 	s       *Supervisor
@@ -132,7 +132,7 @@ func (p quorateRecords) Delete(ctx context.Context, old cib.Stored) error {
 	return p.outdated(p.Records.Delete(ctx, old))
 }
 
-// outdated has the records read again if a write has failed because they had changed.
+// outdated returns err, and triggers a read of the records if err shows that they have changed.
 func (p quorateRecords) outdated(err error) error {
 	if errors.Is(err, cib.ErrConflict) || errors.Is(err, cib.ErrExists) {
 		p.s.reread()

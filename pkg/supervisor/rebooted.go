@@ -17,38 +17,41 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// This file names a host that came back without ever having had a record, and whose guests are off. Nova starts them only
+// This file reports hosts that rebooted without ever having a record, and whose guests are off. Nova starts those only
 // with resume_guests_state_on_host_boot. nova-evac starts none: without a record it does not know what became of them.
 
 const (
-	// unseenOutage is how long before its own start a supervisor suspects an outage of a compute host that is a full
-	// member. Without quorum no supervisor runs, and Pacemaker keeps no trace of a node that rejoins before it is fenced.
+	// unseenOutage is how far before its own start a supervisor checks for an outage of a compute host that is a full
+	// member. Without quorum no supervisor runs, and Pacemaker keeps no trace of a node that rejoins before it is
+	// fenced.
 	unseenOutage = time.Hour
-	// computeStart is how long the nova-compute of a host that is back is waited for.
+	// computeStart is how long to wait for the nova-compute of a host that is online again.
 	computeStart = 15 * time.Minute
 )
 
 // reboot is a host that may have rebooted.
 type reboot struct {
-	// lost is the earliest moment of its outage, back is when it was seen back, and looked is when its guests were.
-	lost, back, looked time.Time
-	// off are the instances whose guests were off then; nil: nobody has looked yet. host is its name in Nova.
+	// lost is the earliest possible start of the outage, onlineAt is when the host was seen online again, and
+	// inspectedAt is when its guests were last inspected.
+	lost, onlineAt, inspectedAt time.Time
+	// off are the instances whose guests were off then; nil before the first inspection. host is the name in Nova.
 	off  []status.Instance
 	host string
 }
 
-// suspectMembers has the guests of all compute hosts that are full members looked at.
+// suspectMembers schedules an inspection of the guests of all compute hosts that are full members.
 func (w *lossWatch) suspectMembers() {
 	for node, cover := range w.coverage.Nodes {
 		if cover.Member {
-			w.reboots[node] = &reboot{lost: w.s.began.Add(-unseenOutage), back: w.s.Now()}
+			w.reboots[node] = &reboot{lost: w.s.began.Add(-unseenOutage), onlineAt: w.s.Now()}
 		}
 	}
 }
 
-// pollReboots returns the hosts that are back and whose guests are off, by node. away are the nodes that are not back.
-func (w *lossWatch) pollReboots(ctx context.Context, away map[string]bool) (map[string]status.Host, error) {
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout) // a question to a nova-compute that is dead takes a minute
+// pollReboots returns, by node, the hosts that are online again and whose guests are off. It skips the nodes in
+// offline.
+func (w *lossWatch) pollReboots(ctx context.Context, offline map[string]bool) (map[string]status.Host, error) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout) // a request to a dead nova-compute takes a minute
 	defer cancel()
 	hosts := map[string]status.Host{}
 	var errs []error
@@ -58,16 +61,16 @@ func (w *lossWatch) pollReboots(ctx context.Context, away map[string]bool) (map[
 			delete(w.reboots, node)
 			continue
 		}
-		if away[node] {
+		if offline[node] {
 			continue
 		}
-		if c.off == nil || w.s.Now().Sub(c.looked) >= lossIdleInterval {
+		if c.off == nil || w.s.Now().Sub(c.inspectedAt) >= lossIdleInterval {
 			errs = append(errs, w.inspectGuests(ctx, node, c))
 		}
 		switch {
 		case len(c.off) > 0:
 			hosts[node] = c.status(node)
-		case c.off != nil, w.s.Now().Sub(c.back) > computeStart:
+		case c.off != nil, w.s.Now().Sub(c.onlineAt) > computeStart:
 			delete(w.reboots, node)
 		}
 	}
@@ -86,8 +89,8 @@ func (w *lossWatch) inspectGuests(ctx context.Context, node string, c *reboot) e
 	}
 	cloud := w.s.cloud(services)
 	m := cloud.Named(w.coverage.Nodes[node].Plug)
-	// A heartbeat from before the host was back may be from before its outage.
-	if m.State != hostname.Unique || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.back)) {
+	// A heartbeat from before the host was seen online may predate its outage.
+	if m.State != hostname.Unique || !m.Service.Up || history.Stamp(m.Service.Updated).Before(cloud.Clock.Time(c.onlineAt)) {
 		return nil
 	}
 	servers, err := w.s.Nova.Servers(ctx, m.Service.Host)
@@ -103,7 +106,7 @@ func (w *lossWatch) inspectGuests(ctx context.Context, node string, c *reboot) e
 		if err != nil {
 			return err
 		}
-		if runs && c.off == nil { // a reboot spares no guest, and one question to a healthy host is enough
+		if runs && c.off == nil { // a reboot spares no guest, so one query is enough for a healthy host
 			off = off[:0]
 			break
 		}
@@ -111,11 +114,12 @@ func (w *lossWatch) inspectGuests(ctx context.Context, node string, c *reboot) e
 			off = append(off, status.Instance{ID: i.ID, Name: i.Name, State: evacuate.Skipped})
 		}
 	}
-	c.off, c.host, c.looked = off, m.Service.Host, w.s.Now()
+	c.off, c.host, c.inspectedAt = off, m.Service.Host, w.s.Now()
 	return nil
 }
 
-// guest reports whether the guest of an instance runs, and whether it is off since an outage although no user wants that.
+// guest reports whether an instance's guest runs, and whether it has been off since the outage without a user having
+// stopped it.
 func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.FencingTime) (runs, crashed bool, err error) {
 	switch {
 	case i.TaskState != "":
@@ -133,15 +137,15 @@ func (w *lossWatch) guest(ctx context.Context, i nova.Server, outage history.Fen
 }
 
 func (c *reboot) status(node string) status.Host {
-	h := status.Host{Host: c.host, Phase: status.Unfenced, Cause: status.Rebooted, Power: "running", Since: c.back,
-		Updated: c.looked, Instances: c.off}.WithStatus(record.Join(guestsAreOff(c.host, len(c.off))))
+	h := status.Host{Host: c.host, Phase: status.Unfenced, Cause: status.Rebooted, Power: "running", Since: c.onlineAt,
+		Updated: c.inspectedAt, Instances: c.off}.WithStatus(record.Join(guestsAreOff(c.host, len(c.off))))
 	if h.Total = len(c.off); node != c.host {
 		h.Node = node
 	}
 	return h
 }
 
-// guestsAreOff says that a host has rebooted without a record.
+// guestsAreOff reports that a host has rebooted without a record.
 func guestsAreOff(host string, instances int) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,

@@ -14,24 +14,25 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// recordCache are the records as they were read last.
+// recordCache holds the records as last read, and tracks their appearance and disappearance. It is safe for concurrent
+// use.
 type recordCache struct {
 	mu      sync.Mutex
 	records []cib.Stored
-	// read is when the records were read last, and reads how often they were read.
+	// read is when the records were last read, and reads is the number of reads.
 	read  time.Time
 	reads int
-	// quiet is when the store last said that the records had not changed. unchanged is the last such moment before
-	// the store reported a change: only that report proves that the store notices changes.
+	// quiet is when the store last reported no change. unchanged is the last such time before the store reported a
+	// change; only that report proves that the store detects changes.
 	quiet, unchanged time.Time
-	// appeared is when this process saw each fencing appear in the records. A fencing whose record is gone stays
-	// here, because the CIB may show the record again.
+	// appeared is when this process saw each fencing appear in the records. Entries outlive their records, because a
+	// record may reappear in the CIB.
 	appeared map[fencing]history.FirstSeen
-	// returned has the last witness of each record whose host was let in. The CIB may go back in time and show the
-	// record again, although the host is alive.
+	// returned holds the last marker of each record whose host has returned to service. The CIB may roll back and show
+	// the record again, although the host is alive.
 	returned   map[outageID]record.NovaMarker
-	reappeared []cib.Stored // records that the CIB shows again in this way
-	// vanished are the records that have disappeared from the CIB, as they were last seen, until they have been compared
+	reappeared []cib.Stored // records that such a rollback has brought back
+	// vanished holds the last seen value of each record that has disappeared from the CIB, until it has been compared
 	// with Nova. onVanish is signalled for each.
 	vanished map[string]cib.Stored
 	onVanish wakeup
@@ -42,7 +43,8 @@ func newRecordCache() *recordCache {
 		vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)}
 }
 
-// outageID is the time from a host's first fencing until it is let in. All of it has one record.
+// outageID identifies an outage: the time from a host's first fencing until its return to service. One record covers
+// all of it.
 type outageID struct{ host, id string }
 
 func outageOf(r record.Record) outageID { return outageID{r.Host, r.ID} }
@@ -56,10 +58,10 @@ type fencing struct {
 
 func fencingOf(r record.Record) fencing { return fencing{outageOf(r), r.Gen, r.Since.Unix()} }
 
-// update takes in the records, and remembers those that are gone because their hosts were let in. asked is when the CIB
-// was asked for the records, and now is when it had answered. take returns the records without those of hosts that
-// were let in before: see deleteReappeared.
-func (k *recordCache) update(records []cib.Stored, asked, now time.Time) []cib.Stored {
+// update stores freshly read records, and remembers those that have disappeared. queriedAt is when the query started,
+// and now is when it returned. The result omits reappeared records of hosts that have returned to service; see
+// deleteReappeared.
+func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.reads++
@@ -69,11 +71,11 @@ func (k *recordCache) update(records []cib.Stored, asked, now time.Time) []cib.S
 	for _, r := range records {
 		if _, known := k.appeared[fencingOf(r.Record)]; !known {
 			k.appeared[fencingOf(r.Record)] = history.FirstSeen{After: k.read, Before: now}
-			// If a host dies while its old record is there again, the hook counts on from that record's generation.
+			// If a host dies while its old record has reappeared, the hook continues from that record's generation.
 			delete(k.returned, outageOf(r.Record))
 		}
 	}
-	k.read = asked
+	k.read = queriedAt
 	for _, r := range k.records {
 		if _, found := cib.Find(records, r.Host); found || r.Err != nil {
 			continue
@@ -97,7 +99,7 @@ func (k *recordCache) update(records []cib.Stored, asked, now time.Time) []cib.S
 	return k.records
 }
 
-// onNotification takes in whether the records have changed since the store said so last.
+// onNotification records whether the store has detected a change since its previous notification.
 func (k *recordCache) onNotification(changed bool, now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -108,21 +110,21 @@ func (k *recordCache) onNotification(changed bool, now time.Time) {
 	}
 }
 
-// all returns the records as they were read last. The caller must not change them.
+// all returns the records as last read. The caller must not modify them.
 func (k *recordCache) all() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.records
 }
 
-// lastRead returns when the records were read last, and how often they were.
+// lastRead returns the time of the last read and the number of reads.
 func (k *recordCache) lastRead() (at time.Time, reads int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.read, k.reads
 }
 
-// reappearedRecords returns the records that the CIB shows again although their hosts were let in.
+// reappearedRecords returns the records that are in the CIB again although their hosts have returned to service.
 func (k *recordCache) reappearedRecords() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -147,7 +149,7 @@ func (k *recordCache) dropVanished(records []cib.Stored) {
 	}
 }
 
-// forgetReturn forgets that the host of a record was let in.
+// forgetReturn forgets that r's host has returned to service.
 func (k *recordCache) forgetReturn(r record.Record) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -161,8 +163,8 @@ func (k *recordCache) firstSeen(r record.Record) history.FirstSeen {
 	return k.appeared[fencingOf(r)]
 }
 
-// fencedBy returns the latest moment, by this machine's clock, at which the host of a record can have been fenced.
-// fencedAt may be earlier, by the pause between two reads. If nobody can tell, both are the same.
+// fencedBy returns the latest time, by this machine's clock, at which r's host can have been fenced. fencedAt may be
+// earlier by the interval between two reads. Without such an interval, the two are equal.
 func (s *Supervisor) fencedBy(r record.Record) time.Time {
 	if seen := s.cache.firstSeen(r); !seen.After.IsZero() && (r.StampedBy == "" || r.StampedBy != s.Machine) {
 		return seen.Before
@@ -182,18 +184,18 @@ func (s *Supervisor) fencedAt(r record.Record) time.Time {
 	}
 }
 
-// deleteReappeared deletes the records that are there again although their hosts were let in: the CIB went back in
-// time. If Nova still has a host forced down, or disabled by us, the host was not let in, and its record stays.
+// deleteReappeared deletes the records that a rollback of the CIB has brought back after their hosts returned to
+// service. A host that is still forced down, or disabled by nova-evac, has not returned, and keeps its record.
 func (s *Supervisor) deleteReappeared(ctx context.Context) error {
-	again := s.cache.reappearedRecords()
-	if len(again) == 0 {
+	reappeared := s.cache.reappearedRecords()
+	if len(reappeared) == 0 {
 		return nil
 	}
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
-	for _, r := range again {
+	for _, r := range reappeared {
 		out := slices.ContainsFunc(servicesOf(s.cloud(services), r.Record),
 			func(service nova.Service) bool {
 				return service.ForcedDown || !service.Enabled && service.DisabledByUs()

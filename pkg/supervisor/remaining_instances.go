@@ -13,48 +13,48 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// This file finds out which instances that remain on a returned host do not run, and what to do about each. It changes
-// nothing: restart.go does. Nova starts their guests only with resume_guests_state_on_host_boot, which is off by default.
-// Otherwise its first power sync stops them (see history.Power).
+// This file determines which instances that remain on a returned host do not run, and the remedy for each. It changes
+// nothing; restart.go does. Nova starts their guests only with resume_guests_state_on_host_boot, which is off by
+// default. Otherwise its first power sync stops them (see history.Power).
 
 // downInstance is an instance on a returned host that does not run, and whose user has not stopped it.
 type downInstance struct {
 	nova.Server
 	remedy remedy
-	// why tells an operator the cause and the command.
+	// why gives an operator the cause and the command to run.
 	why blocker
 }
 
-// remedy is what has to be done about a downInstance. The most urgent one for an operator comes first.
+// remedy is what must be done about a downInstance. The values are ordered by urgency for an operator; 0 means none.
 type remedy int
 
 const (
 	byOperator remedy = iota + 1
 	byReboot          // a supervisor reboots it hard
 	byStop            // it was stopped before a failed evacuation left it in error: a supervisor stops it again
-	byWaiting         // Nova is at work on it
+	byWaiting         // a task of Nova's is in progress
 	byUser            // it is suspended, as it was before
 )
 
 // automatic reports whether a supervisor carries the remedy out.
 func (r remedy) automatic() bool { return r == byReboot || r == byStop }
 
-// inspection is one look at the instances of a returned host.
+// inspection examines the instances of a returned host.
 type inspection struct {
 	nova    Nova
 	host    string
 	fencing history.FencingTime
-	// first is true if no operator has been told yet which instances are down.
+	// first is true if no down instances have been reported to an operator yet.
 	first bool
 
 	evacuations map[string][]nova.Migration // from the host, by instance
-	moving      map[string]string           // the destinations of live migrations that the host's death has cut off
+	moving      map[string]string           // the destinations of live migrations that the host's death interrupted
 }
 
-// down returns the instances that do not run, the most urgent first. It passes over those that well has, and adds to well
-// each that needs nothing. An error about one instance makes it a downInstance; down fails only if Nova is unreachable,
-// or does not answer about the host.
-func (in inspection) down(ctx context.Context, well map[string]bool) ([]downInstance, error) {
+// down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
+// each that needs no remedy. An error about one instance makes that a downInstance; down fails only if Nova is
+// unreachable or a query about the host fails.
+func (in inspection) down(ctx context.Context, healthy map[string]bool) ([]downInstance, error) {
 	servers, err := in.nova.Servers(ctx, in.host)
 	if err != nil || len(servers) == 0 {
 		return nil, err
@@ -73,13 +73,13 @@ func (in inspection) down(ctx context.Context, well map[string]bool) ([]downInst
 		return nil, err
 	}
 	if !in.first {
-		// Nova no longer has the moment of the fencing, so it may be unproven. Without it, each guest that shuts itself
-		// down while the record stays would be started again.
+		// Nova no longer has the fencing time, so it may be unproven. Without assuming it, every guest that shuts
+		// itself down while the record exists would be restarted.
 		in.fencing = in.fencing.Assumed()
 	}
 	var down []downInstance
 	for _, i := range servers {
-		if well[i.ID] {
+		if healthy[i.ID] {
 			continue
 		}
 		remedy, why, err := in.instance(ctx, i)
@@ -88,10 +88,10 @@ func (in inspection) down(ctx context.Context, well map[string]bool) ([]downInst
 			return nil, err
 		case isRefusal(err):
 			remedy, why = byOperator, notInspected(i, err)
-		case err != nil: // a 404, too: if the instance was deleted, the next look does not list it
+		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
 			remedy, why = byWaiting, notInspected(i, err)
 		}
-		if well[i.ID] = remedy == 0; remedy != 0 {
+		if healthy[i.ID] = remedy == 0; remedy != 0 {
 			down = append(down, downInstance{i, remedy, why})
 		}
 	}
@@ -117,7 +117,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 	case i.VMState == "stopped" && movedTo == "" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		return 0, blocker{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
-		// The hypervisor is asked before all else, because a reboot harms a guest that runs.
+		// Query the hypervisor first, because a reboot harms a running guest.
 		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
 			return 0, blocker{}, err
 		}
@@ -130,23 +130,24 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 		return 0, blocker{}, err
 	}
 	off := offInstance{Server: i, power: history.ReadPower(actions, in.fencing), retried: startedSinceEvacuation(actions)}
-	off.sent, off.open, off.taken = in.evacuationsOf(i)
-	if remedy, _ := off.remedy(); remedy == 0 && !off.taken {
+	off.requested, off.open, off.started = in.evacuationsOf(i)
+	if remedy, _ := off.remedy(); remedy == 0 && !off.started {
 		return 0, blocker{}, nil
 	}
-	account, err := in.nova.EvacuateActions(ctx, i.ID, time.Time{})
+	evacuateActions, err := in.nova.EvacuateActions(ctx, i.ID, time.Time{})
 	if err != nil {
 		return 0, blocker{}, err
 	}
-	if off.guestOn = history.GuestElsewhere(in.host, account); off.sent {
-		off.guestOn = history.GuestAfterFailure(i, account)
+	if off.guestOn = history.GuestElsewhere(in.host, evacuateActions); off.requested {
+		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
 	}
-	if off.taken {
+	if off.started {
 		off.misplaced, off.misplacedErr = in.nova.StaleBindings(ctx, i)
 	}
 	remedy, why := off.remedy()
 	if i.VMState == "error" && remedy.automatic() {
-		// Only now, because Nova overwrites the instance's fault with its refusal if the guest is off (seen on Nova 26.2).
+		// Query only now: if the guest is off, Nova overwrites the instance's fault with its refusal (seen on Nova
+		// 26.2).
 		if runs, err := in.nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
 			return 0, blocker{}, err
 		}
@@ -154,20 +155,20 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 	return remedy, why, nil
 }
 
-// evacuationsOf returns what the evacuation records say of an instance, for the fields of offInstance.
-func (in inspection) evacuationsOf(i nova.Server) (sent, open, taken bool) {
+// evacuationsOf derives the offInstance fields of the same names from the instance's evacuation records.
+func (in inspection) evacuationsOf(i nova.Server) (requested, open, started bool) {
 	for _, m := range in.evacuations[i.ID] {
-		// The start of nova-compute has changed an older record if it has destroyed the guest for it.
+		// If the starting nova-compute destroyed the guest because of an older record, it also updated that record.
 		changed := i.VMState == "error" && in.fencing.FirstPossiblyBefore(history.Stamp(m.Updated))
 		if !in.fencing.FirstPossiblyBefore(history.Stamp(m.Created)) && !changed {
 			continue
 		}
 		failed := m.Status == nova.StatusError || m.Status == nova.StatusFailed
-		sent = true
+		requested = true
 		open = open || !failed && (changed || !history.Stamp(m.Created).Before(in.fencing.Earliest()))
-		taken = taken || m.Status != nova.StatusError || m.Dest != "" // an audit may have marked the record 'error'
+		started = started || m.Status != nova.StatusError || m.Dest != "" // an audit may have marked the record 'error'
 	}
-	return sent, open, taken
+	return requested, open, started
 }
 
 // startedSinceEvacuation reports whether anybody has tried to start an instance since its last evacuation.
@@ -178,25 +179,25 @@ func startedSinceEvacuation(actions []nova.Action) bool {
 	return at >= 0 && actions[at].Name != "evacuate"
 }
 
-// offInstance is what is known of an instance whose guest does not run on its host.
+// offInstance is what is known about an instance whose guest does not run on its host.
 type offInstance struct {
 	nova.Server
 	power history.Power
-	// sent is true if its evacuation was requested since the fencing. open is true if one of these has not failed, and
-	// taken if a destination may have begun one. retried is true if a start has followed the last one.
-	sent, open, taken, retried bool
-	// guestOn is another host on which a guest of it may run; empty: there is none.
+	// requested is true if an evacuation was requested since the fencing. open is true if one of those has not failed,
+	// and started if a destination may have started one. retried is true if a start was attempted after the last one.
+	requested, open, started, retried bool
+	// guestOn is another host on which a guest of the instance may run, or empty.
 	guestOn string
-	// misplaced are its ports and volumes that point to another host, unless misplacedErr says that this is not known.
+	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
 	misplaced    nova.StaleBindings
 	misplacedErr error
 }
 
-// remedy decides what to do about the instance, and says why. It returns 0 if the instance is as its user wants it.
+// remedy returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.
 func (i offInstance) remedy() (remedy, blocker) {
-	// Nobody goes on with these tasks: the message was dropped, or nova-compute ignores it.
+	// These tasks never finish: the message was dropped, or nova-compute ignores it.
 	rebuilding := strings.HasPrefix(i.TaskState, "rebuild")
-	idle := i.TaskState == "" || rebuilding && i.sent || !rebuilding && i.VMState == "error"
+	idle := i.TaskState == "" || rebuilding && i.requested || !rebuilding && i.VMState == "error"
 	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
@@ -214,7 +215,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 		return byWaiting, inTask(i.Server)
 	case i.open:
 		return byOperator, neverArrived(i.Server, i.power.StaysStopped())
-	case i.VMState == "error" && (!i.sent || i.retried):
+	case i.VMState == "error" && (!i.requested || i.retried):
 		return byOperator, inError(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && i.power.StaysStopped():
 		return byStop, beingStarted(i.Server)
@@ -230,7 +231,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 	return byReboot, beingStarted(i.Server)
 }
 
-// isRefusal returns whether Nova has refused a request for good.
+// isRefusal reports whether Nova has rejected a request permanently.
 func isRefusal(err error) bool {
 	var refused *nova.Error
 	return errors.Is(err, nova.ErrRefused) || errors.As(err, &refused) && refused.Code == http.StatusNotImplemented

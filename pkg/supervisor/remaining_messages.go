@@ -11,12 +11,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// What an operator reads about instances that are down on a returned host.
+// This file holds the messages about instances that are down on a returned host.
 
-// longestDo is how many characters the commands for an instance may have in a record, which holds 600.
-const longestDo = 490
+// maxActionLength is the maximum length of the commands for an instance in a record's status, which holds 600
+// characters.
+const maxActionLength = 490
 
-// instancesOff: a host is in service again, and instances there do not run. It has the message of the first one.
+// instancesOff reports that instances are down on a host that has returned to service. It is based on the message of
+// the first one, and zero if down is empty.
 func instancesOff(host string, down []downInstance) blocker {
 	if len(down) == 0 {
 		return blocker{}
@@ -29,14 +31,14 @@ func instancesOff(host string, down []downInstance) blocker {
 	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
 		host, len(down), hostname.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
-	if len(m.Action) > longestDo {
+	if len(m.Action) > maxActionLength {
 		return m.Requiring("To see the commands: " + list)
 	}
 	more := "To leave it down: nova-evac forget " + host
 	if len(down) > 1 {
 		more = "To see all: " + list
 	}
-	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= longestDo {
+	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= maxActionLength {
 		m.Action = all
 	}
 	return m
@@ -47,13 +49,13 @@ func nameOf(i nova.Server) string { return record.QuoteName(cmp.Or(i.Name, i.ID)
 // notStartedByUs is the Next of an instance that needs an operator.
 const notStartedByUs = "nova-evac does not start it."
 
-// startTime is more than a host takes to start its guests.
+// startTime is an upper estimate of how long a host takes to start its guests.
 const startTime = 5 * time.Minute
 
-// serverCommand returns the command that does something to an instance. Nova refuses that during a task, and this task
-// may never end. So the command ends the task first.
-func serverCommand(i nova.Server, do string) string {
-	text := fmt.Sprintf("openstack server %s %s", do, i.ID)
+// serverCommand returns the 'openstack server' command line that applies action to an instance. Nova refuses actions
+// during a task, and this task may never end, so the command line first resets any task.
+func serverCommand(i nova.Server, action string) string {
+	text := fmt.Sprintf("openstack server %s %s", action, i.ID)
 	if i.TaskState != "" {
 		text = fmt.Sprintf("openstack server set --state active %s; %s", i.ID, text)
 	}
@@ -70,7 +72,7 @@ func restoreCommand(i nova.Server, wasStopped bool) string {
 	return "start it: " + serverCommand(i, hardReboot)
 }
 
-// novaMessage returns the message of an error, to stand inside a sentence.
+// novaMessage returns an error's message in a form that can be embedded in a sentence.
 func novaMessage(err error) string {
 	text := err.Error()
 	if e := (*nova.Error)(nil); errors.As(err, &e) {
@@ -92,18 +94,18 @@ func suspended(i nova.Server) blocker {
 	return record.AsConfigured(record.ReasonInstancesDown, nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
-// interrupted: the instance was in a state from which only its user knows the right way on.
+// interrupted reports an instance that was in a state from which only its user knows how to proceed.
 func interrupted(i nova.Server, state string) blocker {
-	do := "To boot it: " + serverCommand(i, hardReboot)
+	action := "To boot it: " + serverCommand(i, hardReboot)
 	switch state {
 	case "rescued":
-		do = "To boot it from its own disk: " + serverCommand(i, "unrescue")
+		action = "To boot it from its own disk: " + serverCommand(i, "unrescue")
 	case "resized":
-		do = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
+		action = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
 	return blocker{Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
-		Next:    notStartedByUs, Action: do}
+		Next:    notStartedByUs, Action: action}
 }
 
 func inError(i nova.Server, wasStopped bool) blocker {
@@ -160,12 +162,12 @@ func bindingsUnknown(i nova.Server, err error) blocker {
 	}
 }
 
-// misplaced: ports or volumes point to the destination of a failed rebuild. nova-manage refreshes the attachments only
-// of a stopped instance (since Nova 24).
+// misplaced reports ports or volumes that point to the destination of a failed rebuild. nova-manage refreshes the
+// attachments only of a stopped instance (since Nova 24).
 func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
-	var do []string
+	var steps []string
 	for _, port := range m.Ports {
-		do = append(do, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
+		steps = append(steps, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
 	}
 	next := "nova-evac starts it when they are bound to its host."
 	if wasStopped {
@@ -173,18 +175,18 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 	}
 	if len(m.Volumes) > 0 {
 		if next = notStartedByUs; i.VMState != "stopped" {
-			do = append(do, "Run: "+serverCommand(i, "stop"))
+			steps = append(steps, "Run: "+serverCommand(i, "stop"))
 		}
-		do = append(do, fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
+		steps = append(steps, fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
 		for _, volume := range m.Volumes {
-			do = append(do, fmt.Sprintf("On a controller: nova-manage volume_attachment refresh %s %s connector.json",
+			steps = append(steps, fmt.Sprintf("On a controller: nova-manage volume_attachment refresh %s %s connector.json",
 				i.ID, volume))
 		}
 		if !wasStopped {
-			do = append(do, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
+			steps = append(steps, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
 		}
 	}
 	return blocker{Reason: record.ReasonInstancesDown,
 		Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
-		Action: record.Steps(do...)}
+		Action: record.Steps(steps...)}
 }

@@ -12,10 +12,10 @@ func TestTheRemedyForAnInstanceInError(t *testing.T) {
 		off        offInstance
 		want       remedy
 	}{
-		{"its rebuilds have failed", "", offInstance{sent: true}, byReboot},
-		{"its reboot is under way", "reboot_started_hard", offInstance{sent: true, retried: true}, byWaiting},
-		{"its reboot has failed", "", offInstance{sent: true, retried: true}, byOperator},
-		{"a reboot does not hide a guest elsewhere", "rebooting_hard", offInstance{sent: true, retried: true, guestOn: "d1"}, byOperator},
+		{"its rebuilds have failed", "", offInstance{requested: true}, byReboot},
+		{"its reboot is under way", "reboot_started_hard", offInstance{requested: true, retried: true}, byWaiting},
+		{"its reboot has failed", "", offInstance{requested: true, retried: true}, byOperator},
+		{"a reboot does not hide a guest elsewhere", "rebooting_hard", offInstance{requested: true, retried: true, guestOn: "d1"}, byOperator},
 		{"it was in error before", "", offInstance{}, byOperator},
 	} {
 		c.off.Server = nova.Server{ID: "a", VMState: "error", TaskState: c.task}

@@ -11,29 +11,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// clearReplayed clears the error of instances that an old request has left in error. They were sent to this host when
-// it was dead already, and then to another one, where they are now. When this host starts, its nova-compute finds the
-// old request, fails, and leaves the instance in error and in the task of a rebuild. The guest is not touched
+// clearReplayed resets instances that a stale rebuild request has put in error. Their evacuation first targeted this
+// host when it was already dead, and they have since moved to another one. When this host starts, its nova-compute
+// executes the stale request, fails, and sets the instance to error with a rebuild task. The guest is not touched
 // (nova/compute/manager.py, rebuild_instance; seen on Nova 26.2).
 func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	evacuations, err := c.s.Nova.Evacuations(c.ctx, host, time.Time{})
 	if err != nil {
 		return err
 	}
-	var sent []string
+	var inbound []string
 	for _, m := range evacuations {
-		if m.Dest == host && !slices.Contains(sent, m.Instance) && !history.Stamp(m.Updated).Before(fencing.Earliest()) {
-			sent = append(sent, m.Instance)
+		if m.Dest == host && !slices.Contains(inbound, m.Instance) && !history.Stamp(m.Updated).Before(fencing.Earliest()) {
+			inbound = append(inbound, m.Instance)
 		}
 	}
-	if len(sent) == 0 {
+	if len(inbound) == 0 {
 		return nil
 	}
 	services, err := c.s.Nova.Services(c.ctx)
 	if err != nil {
 		return err
 	}
-	for _, id := range sent {
+	for _, id := range inbound {
 		i, err := c.s.Nova.Server(c.ctx, id)
 		if errors.Is(err, nova.ErrNotFound) {
 			continue
@@ -53,7 +53,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	return nil
 }
 
-// clear ends the task and the error of an instance, if its guest runs, or was stopped before the evacuation.
+// clear resets an instance's task and error state if its guest runs, or if it was stopped before the evacuation.
 func (c *claim) clear(i nova.Server) error {
 	actions, err := c.s.Nova.Actions(c.ctx, i.ID)
 	rebuilt := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "evacuate" || a.Name == "rebuild" })

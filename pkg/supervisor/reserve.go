@@ -10,21 +10,21 @@ import (
 )
 
 const (
-	// reservePollInterval is the pause between two looks whether instances find no room.
+	// reservePollInterval is the interval at which an evacuation's progress is checked for lack of capacity.
 	reservePollInterval = time.Second
-	// reservePause is how long an enabled host is given to take the instances that found no room. The engine sends them
-	// again at once, and the scheduler answers within seconds.
-	reservePause = 15 * time.Second
+	// reserveSettleTime is how long a newly enabled host is given to take the instances that lacked capacity. The
+	// engine retries them immediately, and the scheduler responds within seconds.
+	reserveSettleTime = 15 * time.Second
 )
 
-// enableReserve enables a host of the reserve when instances of the dead host find no room, and the next one if that was
-// not enough. It also enables a host of the reserve on which a guest may run that Nova does not know of.
+// enableReserve enables one reserved host after another while instances of the dead host lack capacity. It also enables
+// a reserved host on which a guest may run that Nova does not know of. It returns when ctx ends.
 func (e *evacuator) enableReserve(ctx context.Context, host string) {
 	if e.s.Reserve == "" {
 		return
 	}
-	var called time.Time
-	var uncalled failureLog
+	var calledAt time.Time
+	var enableErrors failureLog
 	for sleep(ctx, reservePollInterval) {
 		e.mu.Lock()
 		lacking, guests := e.progress.NoCapacity, []string(nil)
@@ -34,12 +34,12 @@ func (e *evacuator) enableReserve(ctx context.Context, host string) {
 			}
 		}
 		e.mu.Unlock()
-		if lacking == 0 && len(guests) == 0 || e.s.Now().Sub(called) < reservePause {
+		if lacking == 0 && len(guests) == 0 || e.s.Now().Sub(calledAt) < reserveSettleTime {
 			continue
 		}
-		called = e.s.Now()
+		calledAt = e.s.Now()
 		name, err := e.s.enableNext(ctx, host, lacking, guests)
-		uncalled.observe(err, e.log, "no host of the reserve could be enabled")
+		enableErrors.observe(err, e.log, "no host of the reserve could be enabled")
 		switch {
 		case slices.Contains(guests, name):
 			e.log.Warnf("an instance may run on %s, which stood by: it is enabled", name)
@@ -49,8 +49,7 @@ func (e *evacuator) enableReserve(ctx context.Context, host string) {
 	}
 }
 
-// enableNext enables a host of the reserve for a dead one, and returns its name; empty: none is needed, or none is
-// left.
+// enableNext enables a reserved host for the dead one and returns its name, or "" if none is needed or available.
 func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, guests []string) (string, error) {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
@@ -76,18 +75,18 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 	return next.Host, s.Nova.Enable(ctx, next)
 }
 
-// keepReserve has hosts of the reserve stand by again that are not needed any more, whoever has enabled them.
+// keepReserve periodically disables reserved hosts that are no longer needed, whoever enabled them, until ctx ends.
 func (s *Supervisor) keepReserve(ctx context.Context) {
-	var unkept failureLog
+	var disableErrors failureLog
 	for sleep(ctx, markerInterval) {
 		if err := s.disableIdleReserve(ctx); ctx.Err() == nil {
-			unkept.observe(err, s.Log, "hosts of the reserve are not given back")
+			disableErrors.observe(err, s.Log, "hosts of the reserve are not given back")
 		}
 	}
 }
 
-// disableIdleReserve disables the enabled hosts of the reserve that have no instances. It disables none while a host is fenced,
-// or is still being evacuated although an operator has had it forgotten.
+// disableIdleReserve disables the enabled reserved hosts that have no instances. It disables none while a host is
+// fenced, or is still being evacuated although an operator has run forget for it.
 func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
 	if slices.ContainsFunc(s.cache.all(), func(r cib.Stored) bool { return r.Err != nil || r.Unfinished() }) {
 		return nil

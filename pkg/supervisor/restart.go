@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// restartWait is how long the return of a host waits for its guests to run, and restartPoll how often it looks. It is
-	// less than the time for which 'nova-evac admit' waits. After that the record stays, and the watch looks every
-	// downPoll.
+	// restartWait is how long a return to service waits for the host's guests to run, and restartPoll is its poll
+	// interval. restartWait is shorter than the timeout of 'nova-evac admit'. After it the record is kept, and the
+	// watch polls every downPoll.
 	restartWait, restartPoll = 90 * time.Second, 2 * time.Second
 	downPoll                 = time.Minute
 )
@@ -22,10 +22,10 @@ const (
 // still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
 	in := inspection{nova: c.s.Nova, host: host, fencing: fencing, first: c.stored().Failed == 0}
-	well, results := map[string]bool{}, map[string]error{}
+	healthy, results := map[string]bool{}, map[string]error{}
 	end := c.s.Now().Add(restartWait)
 	for range every(c.ctx, restartPoll, immediately) {
-		if down, err = in.down(c.ctx, well); err != nil {
+		if down, err = in.down(c.ctx, healthy); err != nil {
 			return nil, err
 		}
 		for n, i := range down {
@@ -43,7 +43,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 				switch err := c.apply(i); {
 				case nova.IsUnreachable(err):
 					return nil, err
-				case err == nil, isRefusal(err) && !nova.IsConflict(err): // after any other error the next look decides
+				case err == nil, isRefusal(err) && !nova.IsConflict(err): // after any other error the next poll decides
 					results[i.ID] = err
 				}
 			}
@@ -56,9 +56,9 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 	return nil, context.Cause(c.ctx)
 }
 
-// apply carries out an automatic remedy. First it ends a task that nobody else will end, because Nova reboots no
-// instance that is being rebuilt. A hard reboot also starts a stopped instance, and unlike a start it leaves a fault if it
-// fails.
+// apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
+// instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
+// it fails.
 func (c *claim) apply(i downInstance) error {
 	ctx := context.WithoutCancel(c.ctx)
 	if i.TaskState != "" {
@@ -79,13 +79,14 @@ func (c *claim) apply(i downInstance) error {
 
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing.
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
-	told, _ := record.ParseMarker(service.DisabledReason)
-	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), told)
+	marker, _ := record.ParseMarker(service.DisabledReason)
+	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
 	return inspection{nova: s.Nova, host: service.Host, fencing: fencing}.down(ctx, map[string]bool{})
 }
 
-// downInstances answers the question queryDownInstances, anew every downPoll. The answer is yes if a supervisor can start an instance
-// now, as after an operator has bound its ports, and this one has not tried those very instances before.
+// downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start
+// an instance now, for example after an operator has bound its ports, and this supervisor has not already tried the
+// same instances.
 func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.downCheckedAt) < downPoll {
@@ -103,7 +104,7 @@ func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error)
 	}
 	m.down = result{blocker: instancesOff(h.Host, down), ok: startable != m.restarted && startable != "", count: len(down)}
 	if startable != "" && !m.down.ok {
-		m.down.blocker = blocker{} // the record has Nova's refusal, which only a request tells
+		m.down.blocker = blocker{} // the record has Nova's refusal, which only another request would show
 	}
 	m.startable, m.downCheckedAt = startable, w.s.Now()
 	return m.down, nil

@@ -12,13 +12,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// serviceUpdateTimeout is how long Nova may take to show a host as up, or as enabled, after it was told so.
+// serviceUpdateTimeout is how long Nova may take to show a host as up or enabled after the update.
 const serviceUpdateTimeout = 2 * time.Minute
 
-// admit lets a claimed host in. If that fails, it gives the claim back, and the record says why.
+// admit returns the claimed host to service. On failure it releases the claim and writes the cause to the record.
 func (c *claim) admit() {
 	err := c.returnToService()
-	c.cancel(nil) // the loop leaves the record alone from here on
+	c.cancel(nil) // from here on the main loop does not restore the record
 	if err == nil {
 		return
 	}
@@ -37,14 +37,15 @@ func (c *claim) admit() {
 	})
 }
 
-// returnToService undoes what Nova was told of the host, starts the instances that stayed there, and deletes the record. Each
-// step follows from what Nova says at that moment. So another supervisor can continue after any step.
+// returnToService clears forced_down, enables the host if nova-evac disabled it, starts the remaining instances, and
+// deletes the record if none is down. Each step depends only on Nova's current state, so another supervisor can take
+// over after any step.
 func (c *claim) returnToService() error {
 	service, err := c.service()
 	if err != nil {
 		return err
 	}
-	told, _ := record.ParseMarker(service.DisabledReason)
+	marker, _ := record.ParseMarker(service.DisabledReason)
 	if service.ForcedDown {
 		c.log.Info("the host is on again, and Nova has closed its evacuations: telling Nova that it is up")
 		if err := c.forceUp(service); err != nil {
@@ -60,7 +61,7 @@ func (c *claim) returnToService() error {
 			return err
 		}
 	}
-	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), told)
+	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), marker)
 	if err := c.clearReplayed(service.Host, fencing); err != nil {
 		return err
 	}
@@ -100,8 +101,8 @@ func (c *claim) enable(service nova.Service) error {
 	return err
 }
 
-// forceUp tells Nova that the host is up. If the answer is lost, it waits until the request cannot take effect any
-// more: a late one would undo what the next fencing of the host tells Nova.
+// forceUp clears forced_down. If the response is lost, it waits until the request can no longer take effect: a late one
+// would undo the forced_down of the host's next fencing.
 func (c *claim) forceUp(service nova.Service) error {
 	if err := c.s.CheckQuorum(); err != nil {
 		return err
@@ -114,7 +115,7 @@ func (c *claim) forceUp(service nova.Service) error {
 	return err
 }
 
-// clearForcedDown clears forced_down of a claimed host that is disabled, and gives the claim back.
+// clearForcedDown clears forced_down of a claimed host that is disabled, and releases the claim.
 func (c *claim) clearForcedDown() {
 	service, err := c.service()
 	if err == nil && service.ForcedDown && !service.Enabled {
@@ -136,13 +137,13 @@ func (c *claim) service() (nova.Service, error) {
 	return m.Service, m.Err()
 }
 
-// awaitService waits until Nova shows the host's service as it should be: until is returns true. not says in the
-// error what the service lacks.
-func (c *claim) awaitService(not string, is func(nova.Service) bool) (service nova.Service, err error) {
+// awaitService polls the host's service until ready accepts it, for at most serviceUpdateTimeout. problem describes the
+// unmet condition in the error.
+func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (service nova.Service, err error) {
 	end := c.s.Now().Add(serviceUpdateTimeout)
 	for range every(c.ctx, time.Second, immediately) {
 		service, err = c.service()
-		if err == nil && is(service) {
+		if err == nil && ready(service) {
 			return service, nil
 		}
 		if err != nil && !errors.Is(err, nova.ErrNotSent) && !errors.Is(err, nova.ErrAnswered) &&
@@ -151,7 +152,7 @@ func (c *claim) awaitService(not string, is func(nova.Service) bool) (service no
 		}
 		if c.s.Now().After(end) {
 			if err == nil {
-				err = fmt.Errorf("its nova-compute %s %v after Nova was told so", not, serviceUpdateTimeout)
+				err = fmt.Errorf("its nova-compute %s %v after Nova was told so", problem, serviceUpdateTimeout)
 			}
 			return service, err
 		}
@@ -159,8 +160,8 @@ func (c *claim) awaitService(not string, is func(nova.Service) bool) (service no
 	return service, context.Cause(c.ctx)
 }
 
-// powerOn powers a claimed host on, and gives the claim back. If this supervisor dies, another one does it
-// again: twice does no harm.
+// powerOn powers the claimed host on and releases the claim. It is idempotent: if this supervisor dies, another one
+// repeats it.
 func (c *claim) powerOn() {
 	node, again := c.node(), c.stored().Power != record.PowerOff
 	err := c.s.CheckQuorum()
@@ -168,24 +169,24 @@ func (c *claim) powerOn() {
 		c.log.Info("its instances have moved: powering the host on")
 		err = c.s.Power.On(c.ctx, node)
 	}
-	says := wasPoweredOn(node)
+	message := wasPoweredOn(node)
 	if err != nil {
 		c.log.Warnf("power the host on: %v", err)
-		says = staysOff(node, err)
+		message = powerOnError(node, err)
 	}
-	// If the host's fencing level has the hook, the hook has already noted that the host is on.
+	// If the host's fencing level includes the hook, the hook has already recorded that the host is on.
 	c.release(sameGeneration, func(r *record.Record) {
 		if err == nil {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if !again && (r.Skipped == 0 || err != nil) {
-			r.Status = record.Join(says)
+			r.Status = record.Join(message)
 		}
 	})
 }
 
-// forget deletes the record of a claimed host. In Nova the host stays disabled, but with a reason of the operator's.
-// So no supervisor writes the record again.
+// forget deletes the record of the claimed host. The host remains disabled in Nova, but with an operator's reason in
+// place of the marker, so that no supervisor restores the record.
 func (c *claim) forget() {
 	err := c.deleteForgotten()
 	if err == nil {

@@ -9,72 +9,72 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// sharedQuery is a question with one answer for all who ask at the same time. When a hundred hosts die, a hundred
-// evacuations ask the same question. Make one with share. A question does not end with the context of the first who
-// asked, because others may wait for the same answer. It ends with the supervisor.
+// sharedQuery deduplicates concurrent calls of one query: when a hundred hosts die, a hundred evacuations need the same
+// result. Create one with share. A query is canceled when the supervisor stops, not with the context of its first
+// caller, because others may be waiting for it.
 type sharedQuery[T any] struct {
 	s   *Supervisor
-	ask func(ctx context.Context) (T, error)
+	run func(ctx context.Context) (T, error)
 
 	mu   sync.Mutex
-	last *sharedResult[T] // to the latest question, perhaps still awaited
+	last *sharedResult[T] // of the latest query, which may still be in flight
 }
 
 type sharedResult[T any] struct {
-	asked time.Time
-	come  chan struct{} // closed when value and err are set
-	value T
-	err   error
+	startedAt time.Time
+	done      chan struct{} // closed when value and err are set
+	value     T
+	err       error
 }
 
-func share[T any](s *Supervisor, ask func(context.Context) (T, error)) *sharedQuery[T] {
-	return &sharedQuery[T]{s: s, ask: ask}
+func share[T any](s *Supervisor, run func(context.Context) (T, error)) *sharedQuery[T] {
+	return &sharedQuery[T]{s: s, run: run}
 }
 
-// get returns an answer to a question that was asked at the time of the call, or later. So it reflects all that
-// happened before the call.
+// get returns the result of a query that started no earlier than the call, so it reflects everything that happened
+// before the call.
 func (q *sharedQuery[T]) get(ctx context.Context) (T, error) {
-	called := q.s.Now()
+	calledAt := q.s.Now()
 	for {
-		a := q.answer(ctx)
+		res := q.inFlight(ctx)
 		select {
-		case <-a.come:
+		case <-res.done:
 		case <-ctx.Done():
 		}
-		if err := ctx.Err(); err != nil { // even if the answer has come, too
+		if err := ctx.Err(); err != nil { // even if the result is ready too
 			var none T
 			return none, err
 		}
-		if !a.asked.Before(called) {
-			return a.value, a.err
+		if !res.startedAt.Before(calledAt) {
+			return res.value, res.err
 		}
 	}
 }
 
-// answer returns the answer that is awaited. If none is, it asks.
-func (q *sharedQuery[T]) answer(ctx context.Context) *sharedResult[T] {
+// inFlight returns the pending result of the query in flight, starting one if there is none.
+func (q *sharedQuery[T]) inFlight(ctx context.Context) *sharedResult[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.last != nil {
 		select {
-		case <-q.last.come:
+		case <-q.last.done:
 		default:
 			return q.last
 		}
 	}
-	a := &sharedResult[T]{asked: q.s.Now(), come: make(chan struct{})}
-	q.last = a
+	res := &sharedResult[T]{startedAt: q.s.Now(), done: make(chan struct{})}
+	q.last = res
 	q.s.queries.Go(func() {
-		defer close(a.come)
-		asking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer close(res.done)
+		queryCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
 		defer context.AfterFunc(q.s.queryCtx, cancel)()
-		a.value, a.err = q.ask(asking)
+		res.value, res.err = q.run(queryCtx)
 	})
-	return a
+	return res
 }
 
-// sharedNova is Nova with one list of services for all who ask for it at the same time.
+// sharedNova wraps Nova so that concurrent callers of Services share one request.
 type sharedNova struct {
 	Nova
 	services *sharedQuery[[]nova.Service]

@@ -6,9 +6,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 )
 
-// slots returns how many instances of a host may be in flight now: the host's share of the slots that a cloud with so
-// many destinations has. All supervisors compute the shares from the same records, so that they need not ask each
-// other. While the records change, some slots may be used twice for a moment.
+// slots returns how many evacuations from host may be in flight now: its share of the slots of a cloud with the given
+// number of destinations. All supervisors compute the shares from the same records, so they need no coordination. While
+// the records change, some slots may briefly be used twice.
 func (s *Supervisor) slots(host string, destinations int) int {
 	var wants []int
 	own := -1
@@ -31,9 +31,9 @@ func (s *Supervisor) slots(host string, destinations int) int {
 	return evacuate.Share(s.Policy.Limit(destinations), wants)[own]
 }
 
-// ledgers are the accounts of the requests that this process has sent, by Nova's names of the hosts. If an evacuation
-// ends while an answer is awaited, its ledger goes to the next evacuation of the host. Only one evacuation uses a
-// ledger at a time: a host may be recorded under two names.
+// ledgers tracks the requests that this process has submitted, by the hosts' names in Nova. If an evacuation ends with
+// a response outstanding, its ledger passes to the host's next evacuation. A host may be recorded under two names, so
+// each ledger is lent to only one evacuation at a time.
 type ledgers struct {
 	mu     sync.Mutex
 	byHost map[string]*evacuate.Ledger

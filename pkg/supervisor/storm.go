@@ -10,34 +10,35 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Guard bounds how many hosts may be down when a new evacuation begins. If half of a cloud is gone, a switch is broken,
-// and not the hosts.
+// Guard limits how many hosts may be down when a new evacuation starts. If half of a cloud is gone, the likely cause is
+// a broken switch rather than the hosts.
 type Guard struct {
-	// Share is in percent of the compute hosts; 0 and 100 are no bound.
+	// Share is the limit in percent of the compute hosts; 0 and 100 disable it.
 	Share int
-	// Hosts is a number of compute hosts; 0 is no bound.
+	// Hosts is the limit as a number of compute hosts; 0 disables it.
 	Hosts int
-	// Cooldown is how long no evacuation begins after too many hosts were down: hosts that have their power back boot one
-	// after the other.
+	// Cooldown is how long no evacuation starts after too many hosts were down, because hosts boot one after another
+	// when power is restored.
 	Cooldown time.Duration
 }
 
-func (g Guard) sharesBounded() bool { return g.Share > 0 && g.Share < 100 }
+func (g Guard) limitsShare() bool { return g.Share > 0 && g.Share < 100 }
 
+// outage counts the compute hosts that are down.
 type outage struct {
 	hosts []string // by Nova's names
-	// unnamed is how many more are down of which nobody knows Nova's name.
+	// unnamed is the number of further down hosts whose names in Nova are unknown.
 	unnamed int
-	// all is how many compute hosts there are, down or not.
+	// all is the total number of compute hosts, down or not.
 	all int
 }
 
 func (o outage) down() int { return len(o.hosts) + o.unnamed }
 
-// storm returns an obstacle if too many of all compute hosts are down.
+// storm returns a blocker if the outage exceeds one of the guard's limits.
 func (g Guard) storm(o outage) blocker {
 	switch {
-	case g.sharesBounded() && o.down()*100 > g.Share*o.all:
+	case g.limitsShare() && o.down()*100 > g.Share*o.all:
 		return tooLargeShare(o, g.Share)
 	case g.Hosts > 0 && o.down() > g.Hosts:
 		return tooManyHosts(o, g.Hosts)
@@ -45,25 +46,25 @@ func (g Guard) storm(o outage) blocker {
 	return blocker{}
 }
 
-// abandonedAfter is how long a nova-compute has to be silent until its host does not count any more. Such a host is long gone,
-// and nobody has deleted its service.
+// abandonedAfter is how long a nova-compute must have sent no heartbeat until its host is no longer counted. Such a
+// host is long gone, but its service was never deleted.
 const abandonedAfter = 24 * time.Hour
 
-// down finds the compute hosts that are down or do not answer Nova. Hosts that an operator has disabled do not
-// count, nor those that have been silent for long and are not being evacuated. awake are the hosts whose
-// nova-compute was seen alive although Nova was told that they are down.
-func (n snapshot) down(awake map[string]bool, now time.Time) outage {
+// down returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator has
+// disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
+// although they are forced down.
+func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	var o outage
-	c := n.census(awake)
+	c := n.census(alive)
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() && n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
 		return (s.Enabled || s.DisabledByUs()) && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
-	silent := func(s nova.Service) bool {
+	downInNova := func(s nova.Service) bool {
 		return !s.Up && !s.Partial && !(s.ForcedDown && s.DisabledByUs() && c.on[s.Host])
 	}
-	// c.mapped nodes are down whose names in Nova only a host map knows. Nova may not have noticed yet. They are among
-	// the hosts of which the cluster and the records know nothing: first the silent ones, then any other.
+	// c.mapped down nodes have names in Nova that only a host map knows, and Nova may not have detected their failure
+	// yet. They are among the hosts unknown to the cluster and the records: first those down in Nova, then any other.
 	mapped, unseen := c.mapped, 0
 	for _, s := range n.cloud.Services {
 		if !counts(s) {
@@ -71,7 +72,7 @@ func (n snapshot) down(awake map[string]bool, now time.Time) outage {
 		}
 		o.all++
 		switch known := c.known[s.Host]; {
-		case known && !c.on[s.Host], silent(s):
+		case known && !c.on[s.Host], downInNova(s):
 			o.hosts = append(o.hosts, s.Host)
 			if !known {
 				mapped--
@@ -84,20 +85,20 @@ func (n snapshot) down(awake map[string]bool, now time.Time) outage {
 	return o
 }
 
-// census says of compute hosts, by Nova's names, what the cluster and the records know.
+// census is what the cluster and the records know about the compute hosts, by their names in Nova.
 type census struct {
 	// known are the hosts of which the cluster or a record knows anything, on those that are on, and recorded those
 	// that are being evacuated.
 	known, on, recorded map[string]bool
-	// mapped is how many remote nodes are down whose names in Nova only the fence device's host map knows.
+	// mapped is the number of down remote nodes whose names in Nova only the fence device's host map knows.
 	mapped int
 }
 
-// census finds the hosts that were fenced and are not back, and those that are no live members of the cluster. When
-// many hosts die at once, the cluster knows it long before Nova does.
-func (n snapshot) census(awake map[string]bool) census {
+// census finds the hosts that are fenced and still off, and those that are not live members of the cluster. When many
+// hosts die together, the cluster detects it long before Nova does. alive is as for down.
+func (n snapshot) census(alive map[string]bool) census {
 	c := census{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
-	maps.Copy(c.on, awake)
+	maps.Copy(c.on, alive)
 	off, hosts := n.keptOff(), n.hostsOfNodes()
 	for name, node := range n.view.Nodes {
 		host, is := hosts[name]
@@ -116,8 +117,7 @@ func (n snapshot) census(awake map[string]bool) census {
 	return c
 }
 
-// hostsOfNodes returns Nova's names of the cluster's nodes, as far as they are known: a record has both names, or the
-// names fit.
+// hostsOfNodes maps the cluster's nodes to their names in Nova, where a record has both names or the names match.
 func (n snapshot) hostsOfNodes() map[string]string {
 	hosts := map[string]string{}
 	for name := range n.view.Nodes {

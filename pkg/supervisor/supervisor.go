@@ -1,6 +1,6 @@
-// Package supervisor watches the records of fenced hosts, claims those without a
-// live owner, and runs one evacuation for each. One supervisor runs on every
-// controller; a record's owner is decided by compare-and-swap.
+// Package supervisor watches the records of fenced hosts, claims those without a live owner, and runs one evacuation
+// for each. Afterwards it powers the hosts on and returns them to service. One supervisor runs on every controller; a
+// record's owner is decided by compare-and-swap.
 package supervisor
 
 import (
@@ -20,15 +20,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// Membership says who is alive in the cluster. cluster.Pacemaker and cluster.Local do.
+// Membership reports which nodes of the cluster are alive. cluster.Pacemaker and cluster.Local implement it.
 type Membership interface {
-	// View says who is a member, and who was fenced. With thousands of resources it takes seconds.
+	// View returns which nodes are members, and which were fenced. With thousands of resources it takes seconds.
 	View(ctx context.Context) (cluster.View, error)
-	// Quorum says whether this node's partition may act. A supervisor with a claim asks every second.
+	// Quorum reports whether this node's partition has quorum. A supervisor with a claim calls it every second.
 	Quorum(ctx context.Context) (bool, error)
 }
 
-// Nova is what a supervisor asks of Nova. *nova.Client is one.
+// Nova is the part of the Nova API that a supervisor uses. *nova.Client implements it.
 type Nova interface {
 	evacuate.Nova
 	ForceUp(ctx context.Context, service nova.Service) error
@@ -46,47 +46,47 @@ type Nova interface {
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 
-// Observer keeps an account of evacuations for people. Its methods must not wait.
+// Observer receives a supervisor's observations, to report them to operators. Its methods must not block.
 type Observer interface {
-	// OnRecords is given all records each time they are read.
+	// OnRecords receives all records each time they are read.
 	OnRecords(records []cib.Stored)
-	// OnProgress is given the evacuation's progress after each look at Nova.
+	// OnProgress receives an evacuation's progress after each poll of Nova.
 	OnProgress(r record.Record, p evacuate.Progress)
-	// Unfenced is given a host that is lost or fenced and has no record, each time its state changes. old is true if that was its state
-	// already when the supervisor started.
+	// Unfenced receives a lost or fenced host that has no record, each time its state changes. old is true if the host
+	// was already in that state when the supervisor started.
 	Unfenced(h status.Host, old bool)
-	// Unprotected is given a host that would not be evacuated under the cluster's configuration, once for each cause.
+	// Unprotected receives a host that would not be evacuated under the cluster's configuration, once for each cause.
 	Unprotected(h status.Host)
 }
 
-// Settings are what an operator may choose about the work of supervisors. A parameter in the table of package config
-// fills each field.
+// Settings are the operator-configurable settings of a supervisor. Each field is set by a parameter in the table of
+// package config.
 type Settings struct {
 	Policy evacuate.Policy
 	Guard  Guard
 	// EvacuateDelay is the time from a host's fencing to the start of its evacuation.
 	EvacuateDelay time.Duration
-	// ManualReturn leaves it to operators to let evacuated hosts return to service.
+	// ManualReturn disables the automatic return to service: an operator has to admit each evacuated host.
 	ManualReturn bool
-	// Flapping leaves the return to operators only for hosts that were fenced again and again.
+	// Flapping disables the automatic return to service only for hosts that were fenced repeatedly.
 	Flapping Flapping
 	// HealthyDelay is how long a host has to be ready before it returns to service.
 	HealthyDelay time.Duration
-	// KeepOff leaves it to operators to power evacuated hosts on.
+	// KeepOff disables the automatic power-on of evacuated hosts.
 	KeepOff bool
-	// Refence fences a host once more if it is on before its instances have left.
+	// Refence fences a host once more if it is powered on before its instances have moved.
 	Refence bool
-	// Reserve is the aggregate of the hosts that stand by (see package rules). Optional.
+	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
 	Reserve string
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string
 }
 
-// Options are what a supervisor works with.
+// Options are the settings and dependencies of a supervisor.
 type Options struct {
 	Settings
-	// Owner is the name under which the supervisor claims records. The process has to hold the presence of that name
-	// (cluster.Announce). So if a record names this owner already, an earlier process has claimed it, and is dead.
+	// Owner is the name under which the supervisor claims records. The process must hold the presence of that name
+	// (cluster.Announce). A record that already names this owner was therefore claimed by an earlier process, now dead.
 	Owner   string
 	Records cib.Records
 	Members Membership
@@ -95,22 +95,22 @@ type Options struct {
 	LoginRefused func() error
 	// Disarmings are the maintenance windows of operators. Optional.
 	Disarmings cib.Disarmings
-	// Commands are the operator's own, which run before and after an evacuation.
+	// Commands are the operator-defined commands that run before and after an evacuation.
 	Commands Commands
 	// Power controls the power of the hosts. Optional.
 	Power Power
-	// Probe asks the machine at an address whether it is on. Optional.
+	// Probe checks whether the machine at an address is powered on. Optional.
 	Probe func(ctx context.Context, address string) cluster.ProbeResult
-	// Machine names this machine, whose clock Now is (see record.Record.StampedBy).
+	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
 	Machine string
-	// Only restricts the work to some hosts. Optional.
+	// Only restricts the supervisor to the hosts for which it returns true. Optional.
 	Only func(host string) bool
-	// ShellGone returns whether no nova-evac command works in a shell of this node any more. Optional.
+	// ShellGone reports whether no nova-evac command is running in a shell on this node any more. Optional.
 	ShellGone func() bool
 	// Fencings returns the cluster's fencing history. Optional.
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
-	// Coverage returns how the cluster's configuration has hosts recorded.
-	// Optional: without Coverage, the supervisor does not look after hosts that have no record.
+	// Coverage returns how the cluster's configuration gets fenced hosts recorded. Optional: without it, the supervisor
+	// does not monitor hosts that have no record.
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
 	// Observer is optional.
 	Observer Observer
@@ -119,37 +119,37 @@ type Options struct {
 }
 
 const (
-	// claimTick is the pause between two rounds of the loop while this supervisor has claims, retryTick the one
-	// after a failure.
+	// claimTick is the interval between rounds of the main loop while this supervisor has claims, and retryTick the
+	// interval after a failure.
 	claimTick = time.Second
 	retryTick = 500 * time.Millisecond
-	// minRoundInterval is the least pause between two rounds, however much happens.
+	// minRoundInterval is the minimum interval between rounds, however many events arrive.
 	minRoundInterval = 100 * time.Millisecond
-	// beatTick is how often the loop shows that it is alive while it waits.
+	// beatTick is the interval of the main loop's heartbeat while it waits.
 	beatTick = 10 * time.Second
-	// progressWriteInterval is the least pause between two writes of one host's progress. With many claims the pause is writeShare
-	// for each claim, because the cluster computes a transition after every write.
+	// progressWriteInterval is the minimum interval between writes of one host's progress. With many claims the
+	// interval is writeShare per claim, because the cluster computes a transition after every write.
 	progressWriteInterval = 5 * time.Second
 	writeShare            = 500 * time.Millisecond
-	// writeTimeout bounds each write under a claim. A supervisor that stops still makes such writes.
+	// writeTimeout is the timeout of each write under a claim. A stopping supervisor still makes such writes.
 	writeTimeout = 5 * time.Second
-	// pollMin is the least pause between two looks of an evacuation at Nova. With many claims the pause is pollShare
-	// for each claim, so that Nova gets no more requests for many hosts than for some.
+	// pollMin is the minimum interval between an evacuation's polls of Nova. With many claims the interval is pollShare
+	// per claim, so that the load on Nova does not grow with the number of hosts.
 	pollMin   = time.Second
 	pollShare = 50 * time.Millisecond
 )
 
-// Supervisor is made with New and run once.
+// Supervisor evacuates fenced hosts and returns them to service. Create one with New, and call Run once.
 type Supervisor struct {
 	Options
 
 	began time.Time
-	// running ends when the supervisor stops: quit ends it.
+	// running is canceled, by quit, when the supervisor stops.
 	running context.Context
 	quit    context.CancelFunc
-	// wake begins the next round of the loop at once.
+	// wake starts the next round of the main loop immediately.
 	wake wakeup
-	// lastBeat is when the loop last showed that it is alive, in nanoseconds since 1970.
+	// lastBeat is the time of the main loop's last heartbeat, in Unix nanoseconds.
 	lastBeat atomic.Int64
 
 	lease    quorumLease
@@ -159,29 +159,31 @@ type Supervisor struct {
 	claims   claims
 	ledgers  ledgers
 	takeover takeover
-	// stormed is when the guard last saw too many hosts down, in nanoseconds since 1970; 0: never.
-	stormed atomic.Int64
-	// aliveComputes are the hosts of held records whose nova-compute was alive at the watch's last look, by Nova's names.
+	// lastStorm is when the guard last saw too many hosts down, in Unix nanoseconds; 0 if never.
+	lastStorm atomic.Int64
+	// aliveComputes are the hosts of held records whose nova-compute was alive at the watch's last poll, by their names
+	// in Nova.
 	aliveComputes atomic.Pointer[map[string]bool]
 	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
 	// shows them.
 	unfenced, unprotected atomic.Pointer[[]status.Host]
 	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
 	fencingEnded wakeup
-	// clusterChanged wakes watchUnfenced after any other change. coverageStale is true until it has read the configuration.
+	// clusterChanged wakes watchUnfenced after any other change. coverageStale is true until it has reread the
+	// configuration.
 	clusterChanged wakeup
 	coverageStale  atomic.Bool
 
 	quorum       *sharedQuery[bool]
 	views        *sharedQuery[cluster.View]
 	guardResults *sharedQuery[guardResult]
-	// queryCtx is the context of the shared questions, cancelQueries ends it, and questions counts the open questions.
+	// queryCtx is the context of the shared queries, cancelQueries cancels it, and queries tracks those in flight.
 	queryCtx      context.Context
 	cancelQueries context.CancelFunc
 	queries       sync.WaitGroup
 }
 
-// New makes a supervisor.
+// New returns a supervisor that is ready to Run.
 func New(o Options) *Supervisor {
 	s := &Supervisor{
 		Options:        o,
@@ -190,7 +192,7 @@ func New(o Options) *Supervisor {
 		fencingEnded:   make(wakeup, 1),
 		clusterChanged: make(wakeup, 1),
 		lease:          quorumLease{refusal: errNotSeenYet},
-		probes:         probeHistory{silences: map[string]silence{}, off: map[fencing]time.Time{}},
+		probes:         probeHistory{failures: map[string]probeFailures{}, off: map[fencing]time.Time{}},
 		cache:          newRecordCache(),
 		claims:         claims{byHost: map[string]*claim{}},
 		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
@@ -210,8 +212,7 @@ func New(o Options) *Supervisor {
 	return s
 }
 
-// Run watches and works until ctx ends; then it stops its evacuations, releases
-// its claims and returns nil.
+// Run supervises until ctx ends. It then stops its evacuations, releases its claims and returns nil.
 func (s *Supervisor) Run(ctx context.Context) error {
 	s.Log.Infof("supervisor of %s has started", s.Owner)
 	defer s.queries.Wait()
@@ -228,9 +229,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.Only == nil && s.Reserve != "" {
 		watching.Go(func() { s.keepReserve(ctx) })
 	}
-	acting, done := context.WithCancel(context.WithoutCancel(ctx)) // a supervisor that stops needs the permit, too
+	leaseCtx, done := context.WithCancel(context.WithoutCancel(ctx)) // a stopping supervisor still needs the lease
 	defer done()
-	watching.Go(func() { s.renewLease(acting) })
+	watching.Go(func() { s.renewLease(leaseCtx) })
 	watching.Go(func() { s.Records.Subscribe(ctx, s.onRecordsChanged) })
 	for s.awaitWakeup(ctx, s.round(ctx)) {
 	}
@@ -239,8 +240,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
-// round reads the records and does what they call for. It returns the pause until the next round, unless the loop is
-// woken before.
+// round reads the records and acts on them. It returns the delay until the next round, which a wakeup cuts short.
 func (s *Supervisor) round(ctx context.Context) time.Duration {
 	defer s.beat()
 	select {
@@ -251,34 +251,34 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 	if s.claims.count() > 0 && s.ensureQuorum(ctx) != nil {
 		return retryTick
 	}
-	asked := s.Now()
+	queriedAt := s.Now()
 	records, err := s.Records.Query(ctx)
 	if err != nil {
 		s.revokeLease(ctx, err)
 		return retryTick
 	}
-	records = s.cache.update(records, asked, s.Now())
+	records = s.cache.update(records, queriedAt, s.Now())
 	if s.Observer != nil {
 		s.Observer.OnRecords(records)
 	}
 	for _, c := range s.claims.all() {
 		c.follow(cib.Find(records, c.host))
 	}
-	pause := s.takeover.consider(ctx, slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
+	delay := s.takeover.consider(ctx, slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
 		return !s.evacuates(r) || s.claims.of(r.Host) != nil
 	}))
 	if s.claims.count() > 0 {
-		pause = min(pause, claimTick)
+		delay = min(delay, claimTick)
 	}
-	return pause
+	return delay
 }
 
-// awaitWakeup waits until the pause is over or the loop is woken. It returns false if the supervisor has to stop.
-func (s *Supervisor) awaitWakeup(ctx context.Context, pause time.Duration) bool {
+// awaitWakeup waits until delay has passed or the loop is woken. It returns false if the supervisor has to stop.
+func (s *Supervisor) awaitWakeup(ctx context.Context, delay time.Duration) bool {
 	if !sleep(ctx, minRoundInterval) {
 		return false
 	}
-	end := s.Now().Add(pause - minRoundInterval)
+	end := s.Now().Add(delay - minRoundInterval)
 	for s.Now().Before(end) {
 		s.beat()
 		select {
@@ -296,7 +296,7 @@ func (s *Supervisor) beat() { s.lastBeat.Store(s.Now().UnixNano()) }
 
 func (s *Supervisor) reread() { s.wake.signal() }
 
-// onRecordsChanged notes what the store reports: whether the records have changed since its last report.
+// onRecordsChanged handles a notification from the store of whether the records have changed since its last one.
 func (s *Supervisor) onRecordsChanged(changed bool) {
 	s.cache.onNotification(changed, s.Now())
 	if changed {
@@ -305,14 +305,14 @@ func (s *Supervisor) onRecordsChanged(changed bool) {
 	}
 }
 
-// evacuates returns whether this supervisor would evacuate the host of a record. If nobody knows which host that is, it
-// would not: watchHosts handles such records.
+// evacuates reports whether this supervisor would evacuate r's host. It would not if the host's name is unresolved;
+// watchHosts handles such records.
 func (s *Supervisor) evacuates(r cib.Stored) bool {
 	nameless := r.Hold == record.HeldByName && r.Owner == ""
 	return r.Err == nil && r.Unfinished() && !nameless && (s.Only == nil || s.Only(r.Host))
 }
 
-// stop ends the work under all claims at the same time, and waits until it has ended.
+// stop cancels all claims together, and waits until their tasks have ended.
 func (s *Supervisor) stop() {
 	s.quit()
 	held := s.claims.all()
@@ -324,7 +324,7 @@ func (s *Supervisor) stop() {
 	}
 }
 
-// novaPoll is how long an evacuation waits between two looks at Nova.
+// novaPoll returns the current interval between an evacuation's polls of Nova.
 func (s *Supervisor) novaPoll() time.Duration {
 	return max(pollMin, time.Duration(s.claims.count())*pollShare)
 }

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// claimConcurrency is how many claims this supervisor writes at once. The cluster carries out one write after the
-	// other, but each write takes a process of its own.
+	// claimConcurrency is the maximum number of claims that this supervisor writes concurrently. The cluster serializes
+	// the writes, but each takes a process of its own.
 	claimConcurrency = 8
-	// claimHeadStart is how long the other supervisors leave a host to the supervisor in whose share it is.
+	// claimHeadStart is how long the other supervisors wait for a host's first claimant; see firstClaimant.
 	claimHeadStart = time.Second
 )
 
@@ -28,14 +28,14 @@ const (
 // uses it.
 type takeover struct {
 	s *Supervisor
-	// asked is true if the cluster was asked since the records were read.
-	asked bool
-	// noted has, by host, the last warning that its owner may be dead, so that each warning comes once.
+	// viewFresh is true if the cluster was queried since the records were read.
+	viewFresh bool
+	// noted holds, by host, the last warning that its owner may be dead, so that each warning is issued once.
 	noted map[string]record.Status
 	// free are the records that may be claimed, by host.
 	free map[string]freeRecord
-	// unseen is the trouble with questions to the cluster, unclaimed the trouble with writing claims.
-	unseen, unclaimed failureLog
+	// viewErrors tracks failures to query the cluster, and claimErrors failures to write claims.
+	viewErrors, claimErrors failureLog
 }
 
 // freeRecord is a record that this supervisor may claim, and the step that the claim is for. since is when this
@@ -46,14 +46,14 @@ type freeRecord struct {
 	since  time.Time
 }
 
-// consider claims the records that have no live owner. It returns the pause until the next round, which an event may
+// consider claims the records that have no live owner. It returns the delay until the next round, which an event may
 // cut short.
 func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Duration {
-	t.asked = false
-	pause, free := idlePollInterval, map[string]freeRecord{}
+	t.viewFresh = false
+	delay, free := idlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
 		o, err := t.judge(ctx, r)
-		t.unseen.observe(err, t.s.Log, "ask the cluster who owns the hosts")
+		t.viewErrors.observe(err, t.s.Log, "ask the cluster who owns the hosts")
 		if err != nil {
 			return retryTick
 		}
@@ -62,19 +62,19 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 				t.note(ctx, r, o)
 			}
 			if r.Owner != "" {
-				pause = min(pause, max(minRoundInterval, t.s.cluster.validFor(busyPollInterval, t.s.Now())))
+				delay = min(delay, max(minRoundInterval, t.s.cluster.validFor(busyPollInterval, t.s.Now())))
 			}
 			continue
 		}
 		s := decide(hostState{Record: r.Record, options: &t.s.Options, owner: o, now: t.s.Now()})
 		if s.isZero() {
-			continue // the watch has to ask Nova first
+			continue // the watch has to query Nova first
 		}
 		if s.do != write {
 			free[r.Host] = freeRecord{r, s, cmp.Or(t.free[r.Host].since, t.s.Now())}
 			continue
 		}
-		pause = min(pause, retryTick)
+		delay = min(delay, retryTick)
 		log := t.s.Log.WithField("host", r.Host)
 		log.Info(s.log)
 		if err := t.s.change(ctx, r, s.next); err != nil {
@@ -83,7 +83,7 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 	}
 	t.free = free
 	if len(free) == 0 {
-		return pause
+		return delay
 	}
 	t.claimAll(ctx, t.toClaim(ctx))
 	return retryTick
@@ -102,15 +102,15 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	if err != nil {
 		return all
 	}
-	living := slices.Sorted(maps.Keys(view.Supervisors))
-	living = slices.DeleteFunc(living, func(node string) bool { return !view.Nodes[node].Live() })
-	mine := slices.Index(living, t.s.Owner)
-	if mine < 0 {
+	live := slices.Sorted(maps.Keys(view.Supervisors))
+	live = slices.DeleteFunc(live, func(node string) bool { return !view.Nodes[node].Live() })
+	rank := slices.Index(live, t.s.Owner)
+	if rank < 0 {
 		return all
 	}
 	return slices.DeleteFunc(all, func(f freeRecord) bool {
 		early := t.s.Now().Sub(f.since) < claimHeadStart
-		return early && f.record.Owner != t.s.Owner && firstClaimant(f.record.Host, len(living)) != mine
+		return early && f.record.Owner != t.s.Owner && firstClaimant(f.record.Host, len(live)) != rank
 	})
 }
 
@@ -135,7 +135,7 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 	}
 	_ = claiming.Wait()
 	for n, f := range free {
-		t.unclaimed.observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
+		t.claimErrors.observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
 	}
 }
 
@@ -155,7 +155,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	return nil
 }
 
-// compareClocks warns if the clock that has stamped a fencing differs from this machine's.
+// compareClocks warns if the clock that stamped a fencing differs from this machine's.
 func (t *takeover) compareClocks(r cib.Stored) {
 	ahead := t.s.cache.firstSeen(r.Record).Ahead(r.Since)
 	if ahead == 0 || r.StampedBy == "" || r.StampedBy == t.s.Machine {
@@ -170,19 +170,18 @@ func (t *takeover) compareClocks(r cib.Stored) {
 		r.Since.UTC().Format(time.RFC3339), r.StampedBy, ahead.Round(time.Second), which)
 }
 
-// judge decides whether a record may be claimed. The last view of the cluster may be older than the record: a
-// supervisor that has started since may have claimed the host. So the cluster is asked once more before an owner counts
-// as dead.
+// judge decides whether a record may be claimed. The cached cluster view may be older than the record: a supervisor
+// that has started since may have claimed the host. So the cluster is queried again before an owner counts as dead.
 func (t *takeover) judge(ctx context.Context, r cib.Stored) (ownership, error) {
 	o := t.s.ownership(r.Record, cluster.View{})
 	if r.Owner == "" || o.state == claimable || o.state == orphaned {
-		return o, nil // the answer does not depend on the cluster
+		return o, nil // the result does not depend on the cluster
 	}
 	view, err := t.s.view(ctx, busyPollInterval)
 	if err != nil {
 		return o, err
 	}
-	if o = t.s.ownership(r.Record, view); o.state == busy || o.state == onHold || t.asked {
+	if o = t.s.ownership(r.Record, view); o.state == busy || o.state == onHold || t.viewFresh {
 		return o, nil
 	}
 	view, err = t.s.viewNow(ctx)
@@ -192,11 +191,11 @@ func (t *takeover) judge(ctx context.Context, r cib.Stored) (ownership, error) {
 	case !view.Quorum:
 		return o, errNoQuorum
 	}
-	t.asked = true
+	t.viewFresh = true
 	return t.s.ownership(r.Record, view), nil
 }
 
-// note says once, in the log and in the record, why a record whose owner may be dead is not taken over.
+// note reports once, in the log and in the record, why a record whose owner may be dead is not taken over.
 func (t *takeover) note(ctx context.Context, r cib.Stored, o ownership) {
 	if o.owner.Runs() {
 		delete(t.noted, r.Host)
@@ -226,7 +225,7 @@ func (s *Supervisor) claim(ctx context.Context, r cib.Stored, next record.Record
 	if err != nil {
 		return nil, err
 	}
-	// If the cluster falls apart during a write, each part carries the write out. Only the part that has quorum
+	// If the cluster splits during a write, each partition applies the write. Only the partition that has quorum
 	// afterwards has the claim.
 	if _, err := s.quorum.get(ctx); err != nil {
 		s.revokeLease(ctx, errQuorumGoing)

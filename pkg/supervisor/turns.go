@@ -8,38 +8,38 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// turnDelay is how much later each next supervisor does what the first one could have done. The first one may be cut off
-// from Nova, and not know.
+// turnDelay is how much longer each supervisor waits than the one before it to do a task that any of them could do. The
+// first one may be cut off from Nova without knowing it.
 const turnDelay = 30 * time.Second
 
-// turns decides which of several supervisors does what each of them could do.
+// turns staggers the tasks that any supervisor could do, so that normally only one does them.
 type turns struct {
-	// before is how many live supervisors come before this one.
-	before int
-	// due has, by host, what there is to do.
-	due map[string]due
+	// rank is the number of live supervisors that come before this one.
+	rank int
+	// due holds the pending task of each host.
+	due map[string]pendingTask
 }
 
-// due is a task, and when this supervisor first and last saw that it is to be done.
-type due struct {
+// pendingTask is a task, with the times at which this supervisor first and last found it pending.
+type pendingTask struct {
 	task        any // a comparable value
 	since, seen time.Time
 }
 
-// mine reports whether this supervisor does a task for a host now. The first supervisor does so at once, and each other
-// one if the task is still to be done when its turn comes.
-func (t *turns) mine(host string, task any, now time.Time) bool {
+// isOurTurn reports whether this supervisor should do a task for a host now. The first supervisor does so immediately,
+// and each other one if the task is still pending when its turn comes.
+func (t *turns) isOurTurn(host string, task any, now time.Time) bool {
 	d := t.due[host]
 	if d.task != task || now.Sub(d.seen) > 3*watchInterval {
-		d = due{task: task, since: now}
+		d = pendingTask{task: task, since: now}
 	}
 	d.seen = now
 	t.due[host] = d
-	return now.Sub(d.since) >= time.Duration(t.before)*turnDelay
+	return now.Sub(d.since) >= time.Duration(t.rank)*turnDelay
 }
 
-// supervisorsBefore returns how many live supervisors come before owner's by name. One supervisor is enough to look
-// after the hosts on which nobody works.
+// supervisorsBefore returns how many live supervisors come before owner's by name. One supervisor is enough to handle
+// the unclaimed hosts.
 func supervisorsBefore(owner string, view cluster.View) int {
 	node, _ := record.OwnerNode(owner)
 	before := 0
@@ -51,8 +51,8 @@ func supervisorsBefore(owner string, view cluster.View) int {
 	return before
 }
 
-// First reports whether this supervisor is the first of the live ones, by name. One is enough to tell what all of them
-// see.
+// First reports whether this supervisor has quorum and is the first of the live ones by name. One is enough to send
+// notifications of what all of them observe.
 func (s *Supervisor) First(ctx context.Context) (bool, error) {
 	view, err := s.Members.View(ctx)
 	return err == nil && view.Quorum && supervisorsBefore(s.Owner, view) == 0, err

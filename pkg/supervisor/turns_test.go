@@ -6,7 +6,7 @@ import (
 )
 
 func TestATaskIsThatOfTheFirstSupervisorUntilTheTurnOfTheNext(t *testing.T) {
-	turns := turns{due: map[string]due{}, before: 1}
+	turns := turns{due: map[string]pendingTask{}, rank: 1}
 	for _, c := range []struct {
 		after time.Duration
 		task  any
@@ -22,12 +22,12 @@ func TestATaskIsThatOfTheFirstSupervisorUntilTheTurnOfTheNext(t *testing.T) {
 		{62 * time.Second, notStarted("b"), true},
 		{90 * time.Second, notStarted("b"), false}, // it was not to be done in between
 	} {
-		if got := turns.mine("host", c.task, t0.Add(c.after)); got != c.mine {
+		if got := turns.isOurTurn("host", c.task, t0.Add(c.after)); got != c.mine {
 			t.Errorf("after %v: %v", c.after, got)
 		}
 	}
-	turns.before = 0
-	if !turns.mine("host", queryTurn, t0) {
+	turns.rank = 0
+	if !turns.isOurTurn("host", queryTurn, t0) {
 		t.Error("the first one waits")
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// readCoverage reads the cluster's configuration again if it may have changed, and names the hosts that would not be
+// readCoverage rereads the cluster's configuration if it may have changed, and reports the hosts that would not be
 // evacuated under it.
 func (w *lossWatch) readCoverage(ctx context.Context) error {
-	if !w.s.coverageStale.Swap(false) && !w.covered.IsZero() && w.s.Now().Sub(w.covered) < idlePollInterval {
+	if !w.s.coverageStale.Swap(false) && !w.coverageReadAt.IsZero() && w.s.Now().Sub(w.coverageReadAt) < idlePollInterval {
 		return nil
 	}
 	coverage, err := w.s.Coverage(ctx)
@@ -23,14 +23,14 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 		return err
 	}
 	w.dropNonCompute(ctx, coverage)
-	w.coverage, w.covered, w.disarmed = coverage, w.s.Now(), nil
+	w.coverage, w.coverageReadAt, w.disarmed = coverage, w.s.Now(), nil
 	hosts := []status.Host{}
-	add := func(host, node string, cause status.Cause, says blocker) {
+	add := func(host, node string, cause status.Cause, message blocker) {
 		if w.isDisarmed(ctx, host, node) {
 			return
 		}
-		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.covered, Updated: w.covered}.
-			WithStatus(record.Join(says))
+		h := status.Host{Host: host, Phase: status.Unprotected, Cause: cause, Since: w.coverageReadAt, Updated: w.coverageReadAt}.
+			WithStatus(record.Join(message))
 		if node != host {
 			h.Node = node
 		}
@@ -48,8 +48,8 @@ func (w *lossWatch) readCoverage(ctx context.Context) error {
 	return nil
 }
 
-// dropNonCompute drops the remote nodes that neither a hook nor Nova knows: they are no compute hosts. While Nova does
-// not answer, the last judgement stands.
+// dropNonCompute removes from coverage the remote nodes that neither a hook nor Nova knows, which are not compute
+// hosts. While Nova is unavailable, the previous classification is kept.
 func (w *lossWatch) dropNonCompute(ctx context.Context, coverage cluster.Coverage) {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(coverage.Nodes)), func(c cluster.Cover) bool { return !c.Hooked }) {
 		return
@@ -65,7 +65,8 @@ func (w *lossWatch) dropNonCompute(ctx context.Context, coverage cluster.Coverag
 	})
 }
 
-// notifyUnprotected tells operators of a host, unless they know. It returns the host with the time of the first telling.
+// notifyUnprotected logs and reports an unprotected host, unless it was already reported with the same status. It
+// returns the host as first reported, with that timestamp.
 func (w *lossWatch) notifyUnprotected(h status.Host) status.Host {
 	for _, known := range *w.s.unprotected.Load() {
 		if known.Host == h.Host && known.WaitingFor == h.WaitingFor {

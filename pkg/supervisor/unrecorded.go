@@ -10,17 +10,17 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// This file judges a host that has no record although no fencing of it has failed. unfenced.go has the others.
+// This file classifies hosts that have no record although no fencing has failed. failed_fencing.go has the other cases.
 
 const (
 	// recordTime is how long after a fencing its record may still be unread. The hook writes it before the fencing ends.
 	recordTime = 10 * time.Second
-	// resetTime is how long after a watchdog's fencing the host is not named. Nova has a host up for a minute after its
-	// last heartbeat, and the cluster's monitor and the watchdog have taken a part of that.
+	// resetTime is how long after a watchdog fencing the host is not reported yet. Nova has a host up for a minute
+	// after its last heartbeat, and the cluster's monitor and the watchdog have used up part of that.
 	resetTime = 45 * time.Second
 )
 
-// fenced returns the host's last fencing that has succeeded, unless its record tells of that.
+// fenced returns the host's last successful fencing. found is false if there is none, or the record already covers it.
 func (u unfencedHost) fenced() (last cluster.Fencing, found bool) {
 	for _, f := range u.fencings {
 		if !f.Failed {
@@ -30,25 +30,25 @@ func (u unfencedHost) fenced() (last cluster.Fencing, found bool) {
 	return last, false
 }
 
-// heardSince reports whether Nova may have heard from the host after a fencing.
-func (u unfencedHost) heardSince(f cluster.Fencing) bool {
+// heartbeatAfter reports whether Nova may have received a heartbeat from the host after the fencing f.
+func (u unfencedHost) heartbeatAfter(f cluster.Fencing) bool {
 	return u.novaKnows() && u.clock.LocalFencing(f.Completed).PossiblyBefore(history.Stamp(u.nova.Service.Updated))
 }
 
-// takenCareOf reports whether an operator has forced the host down, or has had its record forgotten.
-func (u unfencedHost) takenCareOf() bool {
+// handledByOperator reports whether an operator has forced the host down, or has run forget for it.
+func (u unfencedHost) handledByOperator() bool {
 	return u.record == nil && u.novaKnows() && u.nova.Service.ForcedDown
 }
 
-// judgeUnrecorded returns the state of a host that is not back, and whose fencing has not failed.
+// judgeUnrecorded classifies a host that is offline, and whose fencing has not failed.
 func (u unfencedHost) judgeUnrecorded() unfenced {
 	f, fenced := u.fenced()
 	switch {
-	case u.takenCareOf():
+	case u.handledByOperator():
 		return notUnfenced
 	case fenced && u.cover.Watchdog && !f.Confirmed:
 		return u.judgeReset(f)
-	case fenced && f.MayRun && !f.Confirmed && u.answer.On(): // it was spared
+	case fenced && f.MayRun && !f.Confirmed && u.probe.On(): // it was spared
 		return notUnfenced
 	case fenced && u.now.Sub(f.Completed) < recordTime:
 		return awaited
@@ -56,23 +56,23 @@ func (u unfencedHost) judgeUnrecorded() unfenced {
 		return notRecorded
 	case u.node.Unclean && !u.quorum:
 		return lostWithoutQuorum
-	case u.lost.fencingOff && (u.silent || u.novaKnows() && !u.nova.Service.Up):
+	case u.lost.fencingOff && (u.unreachable || u.novaKnows() && !u.nova.Service.Up):
 		return lostWithoutFencing
-	case u.node.Unclean, u.lost.fencingOff && !u.answer.On():
+	case u.node.Unclean, u.lost.fencingOff && !u.probe.On():
 		return awaited
 	}
 	return notUnfenced
 }
 
-// judgeReset returns the state of a host whose watchdog's time is over. Pacemaker only assumes that the watchdog has
-// reset the machine, so everything else has to agree. Missing heartbeats count only while Nova stores those of other
-// hosts: with a locked database or a stalled conductor, every host looks dead.
+// judgeReset classifies a host whose watchdog timeout has expired. Pacemaker only assumes that the watchdog has reset
+// the machine, so all other evidence must agree. Missing heartbeats count only while Nova stores those of other hosts:
+// with a locked database or a stalled conductor, every host looks dead.
 func (u unfencedHost) judgeReset(f cluster.Fencing) unfenced {
 	state := resetUnproven
 	switch {
-	case u.answer.On(), u.answered, u.heardSince(f):
+	case u.probe.On(), u.reachableAfterFencing, u.heartbeatAfter(f):
 		state = resetAlive
-	case u.answer != cluster.NotProbed && u.novaKnows() && !u.node.Unclean && u.quiet() && u.othersHeard:
+	case u.probe != cluster.NotProbed && u.novaKnows() && !u.node.Unclean && u.looksDead() && u.othersAlive:
 		return resetOff
 	}
 	if u.now.Sub(f.Completed) < resetTime {
@@ -81,7 +81,7 @@ func (u unfencedHost) judgeReset(f cluster.Fencing) unfenced {
 	return state
 }
 
-// cause returns the cause of a state, as status and the metrics have it.
+// cause returns the cause that status and the metrics show for this state.
 func (u unfenced) cause() status.Cause {
 	switch u {
 	case lostWithoutFencing:
@@ -98,38 +98,39 @@ func (u unfenced) cause() status.Cause {
 	return status.FencingFailed
 }
 
-// unrecordedMessage is the part of words for the states of this file. there says how many instances the host has.
-func (u unfenced) unrecordedMessage(node, host, there string) blocker {
-	byHand := "Check that its power is off: an instance that still runs there would run twice. " +
+// unrecordedMessage implements message for the states of this file. count is a sentence that gives the number of
+// instances on the host.
+func (u unfenced) unrecordedMessage(node, host, count string) blocker {
+	manualAction := "Check that its power is off: an instance that still runs there would run twice. " +
 		"Then run: nova-evac host --i-have-powered-it-off " + host
 	const nothing = "nova-evac does not evacuate it by itself."
 	assumed := "The cluster assumes that the watchdog has reset " + node
 	switch u {
 	case lostWithoutFencing:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster has lost " + node + " while fencing was switched off. " + there + ".",
-			Next:    nothing, Action: byHand}
+			Problem: "The cluster has lost " + node + " while fencing was switched off. " + count + ".",
+			Next:    nothing, Action: manualAction}
 	case lostWithoutQuorum:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + there + ".",
+			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + count + ".",
 			Next:    "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
 	case notRecorded:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + there + ".",
-			Next:    nothing, Action: byHand}
+			Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + count + ".",
+			Next:    nothing, Action: manualAction}
 	case resetAlive:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: assumed + ", but the host has shown signs of life since. " + there + ".",
-			Next:    "It has booted already, or was never reset. " + nothing, Action: byHand}
+			Problem: assumed + ", but the host has shown signs of life since. " + count + ".",
+			Next:    "It has booted already, or was never reset. " + nothing, Action: manualAction}
 	case resetUnproven, resetOff:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: assumed + ". " + there + ".",
-			Next:    "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: byHand}
+			Problem: assumed + ". " + count + ".",
+			Next:    "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: manualAction}
 	}
 	return blocker{}
 }
 
-// fencingIsOff says that no host is evacuated. option is the name of stonith-enabled.
+// fencingIsOff reports that no host is evacuated because fencing is disabled. option is the name of stonith-enabled.
 func fencingIsOff(option string) blocker {
 	return blocker{
 		Reason:  record.ReasonUnprotected,
@@ -139,7 +140,7 @@ func fencingIsOff(option string) blocker {
 	}
 }
 
-// levelHasNoHook says that a node's fencing may not lead to a record.
+// levelHasNoHook reports that fencing a node may not create a record.
 func levelHasNoHook(node string, cover cluster.Cover) blocker {
 	problem := fmt.Sprintf("Fencing level %d of %s does not record the host.", cover.Level, node)
 	if cover.Level == 0 {

@@ -8,50 +8,52 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
-// How old a view of the cluster may be. An event makes every earlier one invalid.
+// Maximum ages of a cached cluster view. An event invalidates every earlier view.
 const (
-	// For settling after an event, the cluster may not show all of it yet, and is asked every settlingTick. On a busy
-	// machine it showed a fencing 0.7 s after the alert (seen on Pacemaker 2.1.5).
+	// For the period settling after an event, the cluster may not show its full effect yet, and is polled every
+	// settlingTick. On a busy machine it showed a fencing 0.7 s after the alert (seen on Pacemaker 2.1.5).
 	settling, settlingTick = 3 * time.Second, 100 * time.Millisecond
-	// busyPollInterval is for events of which this node gets no alert: the supervisor of another node was stopped, or a
-	// remote node is on.
+	// busyPollInterval applies while waiting for events of which this node gets no alert: another node's supervisor was
+	// stopped, or a remote node came online.
 	busyPollInterval = 10 * time.Second
-	// idlePollInterval is for all other events, and for changes of the records: it matters only if a notice was lost.
+	// idlePollInterval applies to all other events and to changes of the records. It matters only if a notification was
+	// lost.
 	idlePollInterval = 5 * time.Minute
-	// noAlertsPollInterval is for a cluster without alerts, and for one that fences a controller. If such a cluster is busy, it
-	// may show the end of that fencing only when settling is over.
+	// noAlertsPollInterval applies to a cluster without alerts, and to one that is fencing a controller. If such a
+	// cluster is busy, it may show the end of that fencing only after the settling period.
 	noAlertsPollInterval = time.Second
-	// viewLoadFactor bounds the load: the pause between two views is at least so many times as long as a view takes. With
-	// 10,000 resources a view takes seconds.
+	// viewLoadFactor limits the load: the interval between two views is at least this multiple of the time that a view
+	// takes. With 10,000 resources a view takes seconds.
 	viewLoadFactor = 4
 )
 
-// viewCache is the latest view of the cluster, and what has happened since.
+// viewCache holds the latest cluster view, and the time of the last event. It is safe for concurrent use.
 type viewCache struct {
 	mu         sync.Mutex
 	view       cluster.View
-	asked      time.Time // when the view was asked for; zero: never
+	queriedAt  time.Time // when the query for view started; zero if there was none
 	took       time.Duration
 	event      time.Time // when something last happened in the cluster
 	alertsWork bool      // the cluster's alerts reach this process
 }
 
-// validFor returns for how much longer the view is valid, if it may be as old as most.
-func (v *viewCache) validFor(most time.Duration, now time.Time) time.Duration {
+// validFor returns for how much longer the cached view is valid, given a maximum age. It is zero or negative if the
+// view has expired.
+func (v *viewCache) validFor(maxAge time.Duration, now time.Time) time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case v.asked.IsZero(), v.asked.Before(v.event):
+	case v.queriedAt.IsZero(), v.queriedAt.Before(v.event):
 		return 0
-	case v.asked.Sub(v.event) < settling:
-		most = min(most, max(settlingTick, viewLoadFactor*v.took))
+	case v.queriedAt.Sub(v.event) < settling:
+		maxAge = min(maxAge, max(settlingTick, viewLoadFactor*v.took))
 	case !v.alertsWork, fencesMember(v.view):
-		most = min(most, max(noAlertsPollInterval, viewLoadFactor*v.took))
+		maxAge = min(maxAge, max(noAlertsPollInterval, viewLoadFactor*v.took))
 	}
-	return most - now.Sub(v.asked)
+	return maxAge - now.Sub(v.queriedAt)
 }
 
-// fencesMember returns whether a full member has to be fenced.
+// fencesMember reports whether a full member has to be fenced.
 func fencesMember(view cluster.View) bool {
 	for _, n := range view.Nodes {
 		if n.Unclean && !n.Remote {
@@ -61,7 +63,7 @@ func fencesMember(view cluster.View) bool {
 	return false
 }
 
-// receivesAlerts returns whether the cluster's alerts reach this process.
+// receivesAlerts reports whether the cluster's alerts reach this process.
 func (v *viewCache) receivesAlerts() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -74,51 +76,51 @@ func (v *viewCache) last() cluster.View {
 	return v.view
 }
 
-// invalidate notes that something has happened in the cluster. alert is true if an alert said so.
+// invalidate expires the cached view because of an event in the cluster. alert is true if an alert reported the event.
 func (v *viewCache) invalidate(alert bool, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.event, v.alertsWork = now, v.alertsWork || alert
 }
 
-// update keeps a new view. It returns true if the view shows that an alert was lost: all nodes get one when a full member
-// comes, goes or is fenced.
-func (v *viewCache) update(view cluster.View, asked, now time.Time) (lost bool) {
+// update caches a new view. It reports whether the view proves that an alert was lost: every node gets one when a full
+// member joins, departs or is fenced.
+func (v *viewCache) update(view cluster.View, queriedAt, now time.Time) (lost bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.alertsWork && !v.asked.Before(v.event) && v.asked.Sub(v.event) >= settling {
+	if v.alertsWork && !v.queriedAt.Before(v.event) && v.queriedAt.Sub(v.event) >= settling {
 		for name, n := range view.Nodes {
 			before, known := v.view.Nodes[name]
 			lost = lost || known && !n.Remote && n.Online != before.Online
 		}
 	}
-	v.view, v.asked, v.took, v.alertsWork = view, asked, now.Sub(asked), v.alertsWork && !lost
+	v.view, v.queriedAt, v.took, v.alertsWork = view, queriedAt, now.Sub(queriedAt), v.alertsWork && !lost
 	return lost
 }
 
-// view returns a view of the cluster that is no older than most, and newer than the latest event.
-func (s *Supervisor) view(ctx context.Context, most time.Duration) (cluster.View, error) {
-	if s.cluster.validFor(most, s.Now()) > 0 {
+// view returns a cluster view that is no older than maxAge, and newer than the latest event.
+func (s *Supervisor) view(ctx context.Context, maxAge time.Duration) (cluster.View, error) {
+	if s.cluster.validFor(maxAge, s.Now()) > 0 {
 		return s.cluster.last(), nil
 	}
 	return s.viewNow(ctx)
 }
 
-// viewNow asks the cluster. One question serves all who ask at the same time.
+// viewNow queries the cluster, bypassing the cache. Concurrent callers share one query.
 func (s *Supervisor) viewNow(ctx context.Context) (cluster.View, error) { return s.views.get(ctx) }
 
 func (s *Supervisor) queryView(ctx context.Context) (cluster.View, error) {
-	asked := s.Now()
+	queriedAt := s.Now()
 	view, err := s.Members.View(ctx)
-	if err == nil && s.cluster.update(view, asked, s.Now()) {
+	if err == nil && s.cluster.update(view, queriedAt, s.Now()) {
 		s.Log.Warn("a controller came or went, and no alert reported it; nova-evac asks the cluster every second " +
 			"from now on. To configure the alert: nova-evac setup")
 	}
 	return view, err
 }
 
-// OnClusterEvent notes that something has happened in the cluster: an alert said so, or the hook on this node has written a
-// record.
+// OnClusterEvent makes the supervisor reread the cluster's state and the records. alert is true if a Pacemaker alert
+// reported the event, and false if the hook on this node has written a record.
 func (s *Supervisor) OnClusterEvent(alert bool) {
 	s.cluster.invalidate(alert, s.Now())
 	s.changed()

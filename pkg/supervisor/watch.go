@@ -14,10 +14,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// watchInterval is the pause between two looks of the watch.
+// watchInterval is the watch's poll interval.
 const watchInterval = 5 * time.Second
 
-// watch looks after the hosts on which nobody works: their evacuation is held, or they are evacuated.
+// watch handles the hosts that are not being evacuated: those that are held, and those that are already evacuated.
 type watch struct {
 	s             *Supervisor
 	heartbeats    history.Heartbeats
@@ -25,7 +25,7 @@ type watch struct {
 	services      []nova.Service         // as Nova listed them last
 	memories      map[string]*hostMemory // by the names under which the hosts are recorded
 	configuration configuration
-	// connectionErrors is the trouble with the connections to fenced hosts, unended the trouble with the end of maintenance.
+	// connectionErrors tracks the failures of reconnect, and maintenanceErrors those of endMaintenance.
 	connectionErrors, maintenanceErrors failureLog
 }
 
@@ -40,19 +40,19 @@ func (s *Supervisor) watchHosts(ctx context.Context) {
 	w := &watch{
 		s:             s,
 		heartbeats:    history.Heartbeats{},
-		turns:         turns{due: map[string]due{}},
+		turns:         turns{due: map[string]pendingTask{}},
 		memories:      map[string]*hostMemory{},
 		configuration: configuration{reads: -1},
 	}
-	var failing failureLog
+	var failures failureLog
 	for range every(ctx, watchInterval, afterInterval) {
 		if err := w.poll(ctx); ctx.Err() == nil {
-			failing.observe(err, s.Log, "look after the hosts on which nobody works")
+			failures.observe(err, s.Log, "look after the hosts on which nobody works")
 		}
 	}
 }
 
-// poll asks the store, the cluster and Nova once, and does what that calls for.
+// poll takes one snapshot of the records, the cluster and Nova, and acts on it.
 func (w *watch) poll(ctx context.Context) error {
 	if err := w.readConfiguration(ctx); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (w *watch) poll(ctx context.Context) error {
 		}
 	}
 	if w.s.Power != nil && w.s.Only == nil && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
-		// If this fails for one host, the other hosts are let in all the same.
+		// A failure for one host must not keep the others from returning to service.
 		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "look after the connections to hosts that were fenced")
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
@@ -80,7 +80,7 @@ func (w *watch) poll(ctx context.Context) error {
 	same := func(a, b nova.Service) bool { // except for what changes with each heartbeat
 		return a.Host == b.Host && a.Up == b.Up && a.ForcedDown == b.ForcedDown && a.Enabled == b.Enabled
 	}
-	if !slices.EqualFunc(services, w.services, same) { // a remote node may be on again, and this node gets no alert of that
+	if !slices.EqualFunc(services, w.services, same) { // a remote node may be online again, which raises no alert here
 		w.s.cluster.invalidate(false, w.s.Now())
 	}
 	w.services = services
@@ -92,14 +92,14 @@ func (w *watch) poll(ctx context.Context) error {
 		w.reset()
 		return nil
 	}
-	w.turns.before = supervisorsBefore(w.s.Owner, view)
+	w.turns.rank = supervisorsBefore(w.s.Owner, view)
 	cloud := w.s.cloud(services)
 	now := snapshot{cloud: cloud, records: recorded, byHost: cloud.ByHost(recorded), view: view}
 	return w.decideAll(ctx, records, now)
 }
 
-// maxViewAge returns how old the view of the cluster may be. This node gets no alert when the supervisor of another
-// node stops, when a remote node is on again, or when a maintenance ends.
+// maxViewAge returns the maximum age of the cluster view. This node gets no alert when another node's supervisor stops,
+// a remote node comes online, or maintenance mode ends.
 func (w *watch) maxViewAge(records []cib.Stored) time.Duration {
 	view := w.s.cluster.last()
 	changing := func(r cib.Stored) bool {
@@ -111,21 +111,21 @@ func (w *watch) maxViewAge(records []cib.Stored) time.Duration {
 	return idlePollInterval
 }
 
-// concerns returns whether the watch looks after the host of a record.
+// concerns reports whether the watch is responsible for r's host.
 func (w *watch) concerns(r cib.Stored) bool {
 	switch {
 	case r.Err != nil:
 		return false
 	case r.Unfinished():
-		// With a request the record is not on hold, so the loop does not take a dead owner off it.
+		// With an operator request the record is not on hold, so the main loop does not remove a dead owner from it.
 		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
 		return (w.s.Only == nil || w.s.Only(r.Host)) && held && (r.Owner == "" || r.Request != "")
 	}
-	// A nova-evac in a shell lets in only the hosts that it was asked to.
+	// A nova-evac in a shell returns to service only the hosts for which that was requested.
 	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Host)
 }
 
-// reset drops the heartbeats that were seen, the turns of the supervisors, and since when questions have been asked.
+// reset discards the observed heartbeats, the supervisors' turns, and the start times of pending queries.
 func (w *watch) reset() {
 	clear(w.heartbeats)
 	clear(w.turns.due)
@@ -134,15 +134,15 @@ func (w *watch) reset() {
 	}
 }
 
-// decideAll does what has to be done for each host. The hosts that the guard holds come last, and the guard is asked
-// once for all of them.
+// decideAll decides and applies the next step for each host. The hosts that the guard holds come last, and the guard is
+// evaluated once for all of them.
 func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapshot) error {
 	guarded := func(r cib.Stored) bool { return r.Unfinished() && r.Hold == record.HeldByGuard }
 	for _, last := range []bool{false, true} {
 		if last && slices.ContainsFunc(records, guarded) {
-			awake := w.aliveComputes(records, now)
-			w.s.aliveComputes.Store(&awake) // the guard also counts by this when a host is claimed
-			guard, err := w.s.mayBegin(ctx, now)
+			alive := w.aliveComputes(records, now)
+			w.s.aliveComputes.Store(&alive) // the guard also uses this when a host is claimed
+			guard, err := w.s.guardBlocker(ctx, now)
 			if err != nil {
 				return err
 			}
@@ -160,8 +160,8 @@ func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapsho
 	return nil
 }
 
-// decide does what has to be done for a host. If Nova does not answer a question about the host, its record says so,
-// and the watch goes on with the other hosts.
+// decide runs the queries that a host's next step depends on, and applies the step. If a query of Nova fails, that is
+// written to the host's record, and the watch continues with the other hosts.
 func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 	h := w.stateOf(r, now)
 	s := decide(h)
@@ -174,8 +174,8 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 			}
 			return w.decide(ctx, r, now)
 		}
-		a, err := w.runQuery(ctx, &h, s.query)
-		h.results[s.query], h.now = a, w.s.Now()
+		res, err := w.runQuery(ctx, &h, s.query)
+		h.results[s.query], h.now = res, w.s.Now()
 		var unanswered *nova.Error
 		switch {
 		case errors.As(err, &unanswered):
@@ -187,7 +187,7 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		s = decide(h)
 	}
 	if h.owner.state == claimable && !h.claimed {
-		maps.DeleteFunc(h.since, func(q query, _ time.Time) bool { _, asked := h.results[q]; return !asked })
+		maps.DeleteFunc(h.since, func(q query, _ time.Time) bool { _, ran := h.results[q]; return !ran })
 	}
 	return w.apply(ctx, r, s)
 }
@@ -206,14 +206,14 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 		fenced:           w.s.fencedAt(r.Record),
 		results:          map[query]result{},
 	}
-	other, waits := now.otherFirst(r.Record, h.match.Service.Host)
+	other, waits := now.precedingRecord(r.Record, h.match.Service.Host)
 	if waits {
 		h.duplicateOf = other.Host
 	}
 	free := h.owner.state == claimable || h.owner.state == onHold && r.Hold == record.HeldByGuard
 	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
-		sign := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
-		h.computeAlive = sign == history.Alive || sign == history.StampChanged && h.admitRequested()
+		liveness := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
+		h.computeAlive = liveness == history.Alive || liveness == history.StampChanged && h.admitRequested()
 	}
 	return h
 }
@@ -223,7 +223,7 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
 	unchanged := r.Record
 	unchanged.Updated = s.next.Updated
 	switch {
-	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.mine(r.Host, s.turn, w.s.Now()):
+	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.isOurTurn(r.Host, s.turn, w.s.Now()):
 		return nil
 	case s.warn:
 		w.s.Log.WithField("host", r.Host).Warn(s.log)
