@@ -17,12 +17,18 @@ type Placement struct {
 	Rooms map[string]nova.ProviderUsage
 }
 
-// localDisk reports whether an instance has its disk on a compute host, as far as placement knows: a pool that
+// localDisks returns the instances that have a disk on a compute host, as far as placement knows: a pool that
 // hosts share has a provider of its own.
-func (p Placement) localDisk(instance string) bool {
-	return slices.ContainsFunc(p.Hypervisors, func(h nova.Hypervisor) bool {
-		return p.Rooms[h.ID].Allocations[instance]["DISK_GB"] > 0
-	})
+func (p Placement) localDisks() map[string]bool {
+	local := map[string]bool{}
+	for _, h := range p.Hypervisors {
+		for instance, resources := range p.Rooms[h.ID].Allocations {
+			if resources["DISK_GB"] > 0 {
+				local[instance] = true
+			}
+		}
+	}
+	return local
 }
 
 // Loss is what would become of the instances of a host if it died today.
@@ -79,6 +85,10 @@ func listed(short []Shortage) string {
 // returns none if placement did not answer.
 func Losses(f Facts) []Loss {
 	s, _ := newStock(f)
+	return s.losses()
+}
+
+func (s stock) losses() []Loss {
 	var losses []Loss
 	for _, dead := range s.rooms {
 		if guests := s.guests[dead.host]; len(guests) > 0 {
@@ -91,11 +101,13 @@ func Losses(f Facts) []Loss {
 	return losses
 }
 
-// lose places the instances of a dead host on the other hosts, and returns the loss.
+// lose places the instances of a dead host on the other hosts, and returns the loss. It leaves the stock as it was.
 func (s stock) lose(dead *room, guests []guest) Loss {
 	loss := Loss{Host: dead.host, Instances: len(guests)}
-	zone, others := s.survivors(dead)
-	_, left := fit(guests, zone)
+	zone, restore := s.survivors(dead)
+	defer restore()
+	moves, left := zone.fit(guests)
+	defer zone.undo(moves)
 	if len(left) == 0 {
 		return loss
 	}
@@ -103,8 +115,10 @@ func (s stock) lose(dead *room, guests []guest) Loss {
 		loss.Names = append(loss.Names, g.name)
 	}
 	slices.Sort(loss.Names)
-	loss.Short = short(left, zone)
-	_, nowhere := fit(left, others)
+	loss.Short = short(left, zone.rooms)
+	others := s.outside(dead.zone)
+	elsewhere, nowhere := others.fit(left)
+	others.undo(elsewhere)
 	loss.Left, loss.OtherZone = len(left), len(left)-len(nowhere)
 	return loss
 }
@@ -119,16 +133,17 @@ func Room(f Facts, host string, ids []string) (loss Loss, hosts map[string][]str
 		return loss, nil, false
 	}
 	guests := slices.DeleteFunc(s.guests[host], func(g guest) bool { return !slices.Contains(ids, g.id) })
-	zone, _ := s.survivors(s.rooms[at])
+	zone, restore := s.survivors(s.rooms[at])
 	hosts = map[string][]string{}
 	for _, g := range guests {
 		hosts[g.id] = []string{}
-		for _, r := range zone {
+		for _, r := range zone.rooms {
 			if r.lacks(g) == "" {
 				hosts[g.id] = append(hosts[g.id], r.host)
 			}
 		}
 	}
+	restore()
 	return s.lose(s.rooms[at], guests), hosts, true
 }
 
@@ -143,36 +158,45 @@ type Bears struct {
 // Borne computes how many hosts the cloud can lose. told is false if placement did not answer.
 func Borne(f Facts) (b Bears, told bool) {
 	s, told := newStock(f)
-	voters, spare := votes(f)
-	for {
-		var dead *room // the fullest
-		for _, r := range s.rooms {
-			if n := len(s.guests[r.host]); n > 0 && (dead == nil || n > len(s.guests[dead.host])) {
-				dead = r
+	return s.bears(votes(f)), told
+}
+
+// bears lets the fullest host die until instances no longer fit, or the cluster loses its quorum. It uses the stock up.
+func (s stock) bears(voters map[string]bool, spare int) (b Bears) {
+	fullest := newRanking(s.rooms, func(r *room) float64 { return float64(len(s.guests[r.host])) })
+	setGuests := func(host string, guests []guest) {
+		for _, r := range s.roomsOf[host] {
+			if fullest.remove(r) {
+				defer fullest.insert(r)
 			}
 		}
-		if dead == nil {
-			return b, told
+		s.guests[host] = guests
+	}
+	for len(fullest.entries) > 0 && fullest.entries[0].score > 0 {
+		dead := fullest.entries[0].room
+		if !dead.usable && b.Hosts > 0 { // a host that is out of service counts only as the first to die
+			fullest.remove(dead)
+			continue
 		}
-		zone, others := s.survivors(dead)
-		placed, left := fit(s.guests[dead.host], zone)
+		zone, _ := s.survivors(dead) // the dead host does not come back
+		moves, left := zone.fit(s.guests[dead.host])
 		if len(left) > 0 {
-			b.Short = short(left, zone)
-			return b, told
+			b.Short = short(left, zone.rooms)
+			return b
 		}
 		if voters[dead.host] {
 			if spare--; spare < 0 {
 				b.Short = []Shortage{{Resource: "the cluster's quorum"}}
-				return b, told
+				return b
 			}
 		}
-		delete(s.guests, dead.host)
-		for host, guests := range placed {
-			s.guests[host] = append(s.guests[host], guests...)
+		setGuests(dead.host, nil)
+		for _, m := range moves {
+			setGuests(m.to.host, append(s.guests[m.to.host], m.guest))
 		}
-		s.rooms = append(zone, others...) // the dead host does not come back
 		b.Hosts++
 	}
+	return b
 }
 
 // votes returns the compute hosts that are full members of the cluster, by Nova's names, and how many members the cluster
@@ -194,11 +218,15 @@ func short(left []guest, rooms []*room) []Shortage {
 		return []Shortage{{Resource: "hosts in its zone that can take instances"}}
 	}
 	needed := map[string]int64{}
-	lacking := map[string]bool{}
+	lacking, shapes := map[string]bool{}, map[string]bool{}
 	for _, g := range left {
 		for _, n := range g.needs {
 			needed[n.class] += n.amount
 		}
+		if shapes[g.shape] {
+			continue
+		}
+		shapes[g.shape] = true
 		for _, r := range rooms {
 			lacking[r.lacks(g)] = true
 		}

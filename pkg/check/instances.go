@@ -34,8 +34,9 @@ func (ck *checker) instances(f Facts) {
 	var hidden, amphorae []string          // that Nova does not show; Octavia's
 	var losing, losingHosts []string       // would lose the data on their disks; their hosts
 	undecided := false                     // the aggregates decide where an instance may go, and are not known
+	factsOf, localDisks := c.hostFacts(), c.Placement.Answer.localDisks()
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
-		on := c.on(host)
+		on := factsOf(host)
 		for _, i := range c.Instances[host].Answer {
 			name := cmp.Or(i.Name, i.ID)
 			switch reason := evacuate.SkipReason(i, on, f.Supervisor.Policy); {
@@ -53,11 +54,9 @@ func (ck *checker) instances(f Facts) {
 				}
 				if has, _ := on.HasDiskOf(i); has && c.Aggregates.Err != nil {
 					undecided = true
-				} else if has && !on.SharesDisks() && c.Placement.Answer.localDisk(i.ID) {
+				} else if has && !on.SharesDisks() && localDisks[i.ID] {
 					losing = append(losing, name)
-					if !slices.Contains(losingHosts, host) {
-						losingHosts = append(losingHosts, host)
-					}
+					losingHosts = append(losingHosts, host)
 				}
 			}
 		}
@@ -90,7 +89,7 @@ func (ck *checker) instances(f Facts) {
 		ck.add(Hint, Disks, "",
 			fmt.Sprintf("The root or ephemeral disks of %s on %s are no volumes (%s), and no aggregate says who shares them. "+
 				"Unless all hosts do (Ceph, NFS), an evacuation can give them blank disks, and the old host deletes their data",
-				number(len(losing), "instance"), some(losingHosts), some(losing)),
+				number(len(losing), "instance"), some(slices.Compact(losingHosts)), some(losing)),
 			"have them wait for their hosts (local_disks=leave), or for each group of hosts that share their disks: "+declareShared)
 	}
 }
@@ -105,22 +104,32 @@ func (ck *checker) about(s Severity, t Topic, about string, names []string, foun
 	}
 }
 
-// on returns the facts about a host that decide, with its instances, which of them are evacuated.
-func (c *Cloud) on(host string) rules.HostFacts {
-	service := nova.Service{Host: host}
-	if at := slices.IndexFunc(c.Services.Answer, func(s nova.Service) bool { return s.Host == host }); at >= 0 {
-		service = c.Services.Answer[at]
+// hostFacts returns a lookup of the facts about a host that decide, with its instances, which of them are evacuated.
+func (c *Cloud) hostFacts() func(host string) rules.HostFacts {
+	services := map[string]nova.Service{}
+	for _, s := range slices.Backward(c.Services.Answer) { // the first service of a host wins
+		services[s.Host] = s
 	}
-	on := rules.FactsOf(service, c.Aggregates.Answer)
-	on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
-	return on
+	aggregates := map[string][]nova.Aggregate{}
+	for _, a := range c.Aggregates.Answer {
+		for _, host := range a.Hosts {
+			aggregates[host] = append(aggregates[host], a)
+		}
+	}
+	return func(host string) rules.HostFacts {
+		on := rules.FactsOf(services[host], nil)
+		on.Aggregates = aggregates[host]
+		on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
+		return on
+	}
 }
 
 // UnknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
 func (c *Cloud) UnknownRootDisks(set rules.Set) map[string]nova.Server {
 	open := map[string]nova.Server{}
+	factsOf := c.hostFacts()
 	for host, instances := range c.Instances {
-		on := c.on(host)
+		on := factsOf(host)
 		for _, i := range instances.Answer {
 			if set.Missing(i, on) == rules.RootDisk {
 				open[i.ID] = i

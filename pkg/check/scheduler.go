@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
@@ -16,6 +17,7 @@ import (
 // room is a host, with the resources that it has for instances.
 type room struct {
 	host, zone string
+	index      int  // its position in stock.rooms
 	usable     bool // it can take instances
 	traits     map[string]bool
 	metadata   map[string]map[string]bool // of its aggregates, each value on its own
@@ -29,6 +31,7 @@ type room struct {
 type guest struct {
 	id, name            string
 	needs               []need // sorted by class
+	classes             string // the classes of needs, as one key
 	required, forbidden []string
 	aggregate           [][2]string // metadata that an aggregate of its host must have
 	project             string
@@ -71,6 +74,10 @@ const (
 type stock struct {
 	rooms  []*room            // sorted by host
 	guests map[string][]guest // by their host
+	// roomsOf has the rooms by host. A host has one for each of its hypervisors.
+	roomsOf map[string][]*room
+	// inZone and outsideZone cache the pools of destinations, by availability zone.
+	inZone, outsideZone map[string]*pool
 }
 
 // newStock puts together what placement and Nova know. told is false if placement was not asked, or did
@@ -80,7 +87,14 @@ func newStock(f Facts) (s stock, told bool) {
 		return s, false
 	}
 	p := f.Cloud.Placement.Answer
-	s.guests = map[string][]guest{}
+	s.guests, s.roomsOf = map[string][]guest{}, map[string][]*room{}
+	s.inZone, s.outsideZone = map[string]*pool{}, map[string]*pool{}
+	providers := map[string][]nova.Provider{} // by their root
+	for _, provider := range p.Providers {
+		providers[provider.Root] = append(providers[provider.Root], provider)
+	}
+	factsOf := f.Cloud.hostFacts()
+	peersOf := map[string]map[string]bool{} // by the names of a host's aggregates
 	services := map[string]nova.Service{}
 	for _, service := range hostname.Distinct(f.Cloud.Services.Answer) {
 		services[service.Host] = service
@@ -98,14 +112,21 @@ func newStock(f Facts) (s stock, told bool) {
 		if _, asked := p.Rooms[h.ID]; !asked || !known || service.Partial || h.Type == nova.Ironic {
 			continue
 		}
-		r, needs := newRoom(h, p)
-		r.zone, r.metadata = service.Zone, metadataOf(h.Host, f.Cloud.Aggregates.Answer)
+		r, needs := newRoom(h.Host, providers[h.ID], p.Rooms)
+		on := factsOf(h.Host)
+		r.zone, r.metadata = service.Zone, metadataOf(on.Aggregates)
 		// A host in reserve is enabled when it is needed.
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Answer)
 		r.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !r.traits[disabledTrait])
 		s.rooms = append(s.rooms, r)
-		on := f.Cloud.on(h.Host)
-		peers := on.Peers()
+		s.roomsOf[h.Host] = append(s.roomsOf[h.Host], r)
+		aggregates := ""
+		for _, a := range on.Aggregates {
+			aggregates += strconv.Quote(a.Name)
+		}
+		if peersOf[aggregates] == nil {
+			peersOf[aggregates] = on.Peers()
+		}
 		for _, i := range f.Cloud.Instances[h.Host].Answer {
 			if g, kept := groups[i.ID]; kept {
 				r.members[g.ID]++
@@ -113,28 +134,30 @@ func newStock(f Facts) (s stock, told bool) {
 			if needs[i.ID] != nil && !i.Partial && evacuate.SkipReason(i, on, f.Supervisor.Policy) == evacuate.NoReason {
 				g := newGuest(i, needs[i.ID], groups[i.ID], f.Cloud.Images.Answer[i.Image])
 				if shared, _ := on.SharesDiskOf(i); shared {
-					g.peers, g.shape = peers, g.shape+" of "+h.Host
+					g.peers, g.shape = peersOf[aggregates], g.shape+" of "+h.Host
 				}
 				s.guests[h.Host] = append(s.guests[h.Host], g)
 			}
 		}
 	}
 	slices.SortFunc(s.rooms, func(a, b *room) int { return strings.Compare(a.host, b.host) })
+	for n, r := range s.rooms {
+		r.index = n
+	}
 	return s, true
 }
 
 // newRoom adds up all providers of a host. It also returns what each consumer has taken, by resource class.
-func newRoom(h nova.Hypervisor, p Placement) (*room, map[string]map[string]int64) {
+func newRoom(
+	host string, providers []nova.Provider, usage map[string]nova.ProviderUsage,
+) (*room, map[string]map[string]int64) {
 	r := &room{
-		host: h.Host, traits: map[string]bool{}, members: map[string]int{},
+		host: host, traits: map[string]bool{}, members: map[string]int{},
 		capacity: map[string]int64{}, free: map[string]int64{}, units: map[string]nova.Inventory{},
 	}
 	consumed := map[string]map[string]int64{}
-	for _, provider := range p.Providers {
-		if provider.Root != h.ID {
-			continue
-		}
-		of := p.Rooms[provider.ID]
+	for _, provider := range providers {
+		of := usage[provider.ID]
 		for class, inventory := range of.Inventories {
 			r.capacity[class] += inventory.Capacity()
 			r.free[class] += inventory.Capacity()
@@ -158,12 +181,9 @@ func newRoom(h nova.Hypervisor, p Placement) (*room, map[string]map[string]int64
 }
 
 // metadataOf is the metadata of a host's aggregates. A value may be a list with commas.
-func metadataOf(host string, aggregates []nova.Aggregate) map[string]map[string]bool {
+func metadataOf(aggregates []nova.Aggregate) map[string]map[string]bool {
 	metadata := map[string]map[string]bool{}
 	for _, a := range aggregates {
-		if !slices.Contains(a.Hosts, host) {
-			continue
-		}
 		for key, values := range a.Metadata {
 			if metadata[key] == nil {
 				metadata[key] = map[string]bool{}
@@ -184,6 +204,7 @@ func newGuest(i nova.Server, needs map[string]int64, group nova.Group, image nov
 	g := guest{id: i.ID, name: cmp.Or(i.Name, i.ID), project: i.Project, group: group}
 	for _, class := range slices.Sorted(maps.Keys(needs)) {
 		g.needs = append(g.needs, need{class, needs[class]})
+		g.classes += class + " "
 	}
 	for _, spec := range slices.Sorted(maps.Keys(i.ExtraSpecs)) {
 		value := i.ExtraSpecs[spec]
@@ -253,46 +274,18 @@ func (r *room) add(g guest) {
 	r.members[g.group.ID]++
 }
 
+// release reverses add.
+func (r *room) release(g guest) {
+	for _, n := range g.needs {
+		r.free[n.class] += n.amount
+	}
+	r.members[g.group.ID]--
+}
+
 func (r *room) clone() *room {
 	c := *r
 	c.free, c.members = maps.Clone(r.free), maps.Clone(r.members)
 	return &c
-}
-
-// fit places instances on hosts, the largest first, each on the host with the most room. It returns the placed
-// instances by host, and those that found no room. Nova's scheduler may do better or worse: an instance that
-// just fits here may find no room there.
-func fit(guests []guest, rooms []*room) (placed map[string][]guest, left []guest) {
-	placed = map[string][]guest{}
-	total := map[string]int64{}
-	for _, r := range rooms {
-		for class, amount := range r.capacity {
-			total[class] += amount
-		}
-	}
-	guests = slices.Clone(guests)
-	slices.SortStableFunc(guests, func(a, b guest) int { return cmp.Compare(b.share(total), a.share(total)) })
-	full := map[string]bool{} // shapes that fit nowhere any more
-	for _, g := range guests {
-		var best *room
-		most := 0.0
-		for _, r := range rooms {
-			if full[g.shape] || r.lacks(g) != "" {
-				continue
-			}
-			if free := r.share(g); best == nil || free > most {
-				best, most = r, free
-			}
-		}
-		if best == nil {
-			full[g.shape] = true
-			left = append(left, g)
-			continue
-		}
-		best.add(g)
-		placed[best.host] = append(placed[best.host], g)
-	}
-	return placed, left
 }
 
 // share compares what an instance needs with what all hosts have. It returns the largest share of any resource class.
@@ -308,9 +301,9 @@ func (g guest) share(total map[string]int64) float64 {
 
 // share returns the free part of a host, from 0 to 1. It looks at the resource classes that an
 // instance needs, and takes the scarcest.
-func (r *room) share(g guest) float64 {
+func (r *room) share(needs []need) float64 {
 	least := 1.0
-	for _, n := range g.needs {
+	for _, n := range needs {
 		if capacity := r.capacity[n.class]; capacity > 0 {
 			least = min(least, float64(r.free[n.class])/float64(capacity))
 		}
@@ -318,19 +311,32 @@ func (r *room) share(g guest) float64 {
 	return least
 }
 
-// survivors returns copies of the hosts that can take the instances of a dead host: those of
-// its zone, and those of other zones.
-func (s stock) survivors(dead *room) (zone, others []*room) {
-	for _, r := range s.rooms {
-		switch {
-		case r.host == dead.host || !r.usable:
-		case r.zone == dead.zone:
-			zone = append(zone, r.clone())
-		default:
-			others = append(others, r.clone())
+// survivors takes a dead host out of the pool of its zone, and returns that pool. restore puts the host back.
+func (s stock) survivors(dead *room) (zone *pool, restore func()) {
+	if s.inZone[dead.zone] == nil {
+		s.inZone[dead.zone] = newPool(s.rooms, func(r *room) bool { return r.zone == dead.zone })
+	}
+	zone = s.inZone[dead.zone]
+	var removed []*room
+	for _, r := range s.roomsOf[dead.host] {
+		if zone.remove(r) {
+			removed = append(removed, r)
 		}
 	}
-	return zone, others
+	return zone, func() {
+		for _, r := range removed {
+			zone.insert(r)
+		}
+	}
+}
+
+// outside returns the pool of all other zones. It shares its rooms with the pools of those zones, so the caller must
+// undo its moves before another pool is used.
+func (s stock) outside(zone string) *pool {
+	if s.outsideZone[zone] == nil {
+		s.outsideZone[zone] = newPool(s.rooms, func(r *room) bool { return r.zone != zone })
+	}
+	return s.outsideZone[zone]
 }
 
 // Scheduler says on which hosts instances fit while they leave their own hosts.

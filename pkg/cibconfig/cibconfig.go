@@ -68,6 +68,8 @@ type Primitive struct {
 	Operations            []Operation
 	// Clone and Group are the ids of the clone and the group around it, empty for none.
 	Clone, Group string
+
+	cachedTargets *targets // of a fencing device that Parse has read
 }
 
 // Operation is an action of a resource as it is configured.

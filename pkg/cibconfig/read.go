@@ -110,6 +110,9 @@ func (r *reader) primitive(x *Element, clone, group string) Primitive {
 		Clone:      clone,
 		Group:      group,
 	}
+	if p.Fences() {
+		p.cachedTargets = p.targets()
+	}
 	own := p.Operations
 	for _, o := range r.operations(template) {
 		if !slices.ContainsFunc(own, func(p Operation) bool { return p.Name == o.Name && p.Interval == o.Interval }) {

@@ -105,35 +105,55 @@ func (p Primitive) HostCheck() HostCheck {
 	return CheckUnsaid
 }
 
-// Targets are the nodes that a fencing device is configured for by name, in order.
-func (p Primitive) Targets() []string {
-	_, nodes := HostMap(p.Parameters["pcmk_host_map"])
-	// Pacemaker, stonith__parse_targets
-	between := func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }
-	for _, node := range strings.FieldsFunc(p.Parameters["pcmk_host_list"], between) {
-		if !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
-		}
-	}
-	return nodes
+// targets is the parsed form of a fencing device's pcmk_host_map and pcmk_host_list.
+type targets struct {
+	hostMap, hostList string // as they were parsed
+	nodes             []string
+	plugs             map[string]string
+	// named and foldedPlugs are by the node's name in lower case: Pacemaker ignores case here (pcmk__strikey_table).
+	named       map[string]bool
+	foldedPlugs map[string]string
 }
 
-// Names reports whether a fencing device is configured for a node by name.
-func (p Primitive) Names(node string) bool {
-	return slices.ContainsFunc(p.Targets(), func(name string) bool { return strings.EqualFold(name, node) })
+func parseTargets(hostMap, hostList string) *targets {
+	t := &targets{hostMap: hostMap, hostList: hostList, named: map[string]bool{}, foldedPlugs: map[string]string{}}
+	t.plugs, t.nodes = HostMap(hostMap)
+	listed := map[string]bool{}
+	for _, node := range t.nodes {
+		listed[node], t.foldedPlugs[strings.ToLower(node)] = true, t.plugs[node]
+	}
+	// Pacemaker, stonith__parse_targets
+	between := func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }
+	for _, node := range strings.FieldsFunc(hostList, between) {
+		if !listed[node] {
+			listed[node], t.nodes = true, append(t.nodes, node)
+		}
+	}
+	for _, node := range t.nodes {
+		t.named[strings.ToLower(node)] = true
+	}
+	return t
 }
+
+// targets returns what Parse has cached, unless the parameters have changed since. The hook's host map names every
+// compute host, and callers look up each of them.
+func (p Primitive) targets() *targets {
+	hostMap, hostList := p.Parameters["pcmk_host_map"], p.Parameters["pcmk_host_list"]
+	if t := p.cachedTargets; t != nil && t.hostMap == hostMap && t.hostList == hostList {
+		return t
+	}
+	return parseTargets(hostMap, hostList)
+}
+
+// Targets are the nodes that a fencing device is configured for by name, in order.
+func (p Primitive) Targets() []string { return slices.Clone(p.targets().nodes) }
+
+// Names reports whether a fencing device is configured for a node by name.
+func (p Primitive) Names(node string) bool { return p.targets().named[strings.ToLower(node)] }
 
 // Plug is the name by which Pacemaker tells a fencing device to fence a node: the one in the device's
 // host map, or the node's own.
 func (p Primitive) Plug(node string) string {
-	plugs, _ := HostMap(p.Parameters["pcmk_host_map"])
-	if plug, ok := plugs[node]; ok {
-		return plug
-	}
-	for name, plug := range plugs {
-		if strings.EqualFold(name, node) { // Pacemaker ignores capitals here (pcmk__strikey_table)
-			return plug
-		}
-	}
-	return node
+	t := p.targets()
+	return cmp.Or(t.plugs[node], t.foldedPlugs[strings.ToLower(node)], node)
 }

@@ -1,0 +1,119 @@
+package check
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+)
+
+// site returns the facts of a sound cluster of n compute hosts. Each has a fence device, and all but the first three have
+// four instances. One aggregate declares that all hosts share their disks.
+func site(t *testing.T, n int) Facts {
+	var resources, levels, hostMap strings.Builder
+	var added []string
+	for i := 4; i <= n; i++ {
+		host := fmt.Sprintf("compute-%d", i)
+		added = append(added, host)
+		fmt.Fprintf(&resources, `<primitive id="%s" class="ocf" provider="pacemaker" type="remote">`+
+			`<operations><op name="monitor" interval="3s" timeout="10s"/></operations></primitive>`+
+			`<primitive id="ipmi-%[1]s" class="stonith" type="fence_ipmilan">`+
+			`<instance_attributes><nvpair name="pcmk_host_list" value="%[1]s"/></instance_attributes></primitive>`, host)
+		fmt.Fprintf(&levels, `<fencing-level id="f-%s" index="1" target="%[1]s" devices="ipmi-%[1]s,fence-nova"/>`, host)
+		fmt.Fprintf(&hostMap, ";%s:%[1]s", host)
+	}
+	f := sound(t, edits{"</resources>", resources.String() + "</resources>",
+		"</fencing-topology>", levels.String() + "</fencing-topology>",
+		"compute-3:compute-3", "compute-3:compute-3" + hostMap.String()})
+	c := f.Cloud
+	for _, host := range added {
+		c.Services.Answer = append(c.Services.Answer,
+			nova.Service{ID: "s" + host, Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
+		c.addHost(host, map[string]int64{"VCPU": 16, "MEMORY_MB": 8192})
+		for i := range 4 {
+			c.boot(host, fmt.Sprint(host, "-", i), 1, int64(256+128*i)).FromImage = true
+		}
+	}
+	c.Aggregates.Answer = []nova.Aggregate{{Name: "ceph", Metadata: map[string]string{rules.SharedDisks: "true"},
+		Hosts: append(added, "compute-1", "compute-2", "compute-3")}}
+	return f
+}
+
+// TestScale counts work, since time depends on the machine.
+func TestScale(t *testing.T) {
+	few, many := site(t, 40), site(t, 400)
+	for name, work := range map[string]func(Facts) float64{
+		"allocations": func(f Facts) float64 { return testing.AllocsPerRun(1, func() { Findings(f) }) },
+		"hosts_examined": func(f Facts) float64 {
+			s, _ := newStock(f)
+			s.losses()
+			s.bears(nil, 0)
+			return float64(s.inZone["nova"].examined)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if ratio := work(many) / work(few); ratio > 15 {
+				t.Errorf("10 times the hosts take %.1f times the work", ratio)
+			}
+		})
+	}
+}
+
+// randomCloud has two zones, hosts of several sizes, some of them disabled, and instances with and without a trait.
+func randomCloud(seed uint64) Facts {
+	random := rand.New(rand.NewPCG(seed, 0))
+	f := cloudOf(strings.Fields("a b c d e f g h")...)
+	for n := range f.Cloud.Services.Answer {
+		s := &f.Cloud.Services.Answer[n]
+		s.Zone, s.Enabled = fmt.Sprint(random.IntN(2)), random.IntN(8) > 0
+		f.Cloud.inventory(s.Host, "MEMORY_MB", func(i *nova.Inventory) { i.Total += 1024 * random.Int64N(3) })
+		if random.IntN(2) == 0 {
+			f.Cloud.traits(s.Host, "HW_GPU")
+		}
+		for i := range random.IntN(5) {
+			server := f.Cloud.boot(s.Host, fmt.Sprint(s.Host, i), 1+random.Int64N(2), 512*(1+random.Int64N(3)))
+			if random.IntN(4) == 0 {
+				server.ExtraSpecs = map[string]string{"trait:HW_GPU": "required"}
+			}
+		}
+	}
+	return *f
+}
+
+func TestPoolChoosesAsAScanOfAllHosts(t *testing.T) {
+	for seed := range uint64(100) {
+		s, _ := newStock(randomCloud(seed))
+		p := newPool(s.rooms, func(*room) bool { return true })
+		for _, dead := range s.rooms[:4] {
+			p.remove(dead)
+			for _, g := range s.guests[dead.host] {
+				var want *room
+				for _, r := range p.rooms {
+					if r.lacks(g) == "" && (want == nil || r.share(g.needs) > want.share(g.needs)) {
+						want = r
+					}
+				}
+				if got := p.best(g); got != want {
+					t.Fatalf("seed %d: %s goes to %+v, want %+v", seed, g.id, got, want)
+				}
+				p.fit([]guest{g})
+			}
+		}
+	}
+}
+
+func TestLossesDoNotAffectEachOther(t *testing.T) {
+	for seed := range uint64(100) {
+		f := randomCloud(seed)
+		for _, got := range Losses(f) {
+			fresh, _ := newStock(f)
+			if want := fresh.lose(fresh.roomsOf[got.Host][0], fresh.guests[got.Host]); !reflect.DeepEqual(got, want) {
+				t.Fatalf("seed %d: %+v, but alone %+v", seed, got, want)
+			}
+		}
+	}
+}
