@@ -128,9 +128,9 @@ func NoteFenced(ctx context.Context, store Records, plug, node string, now recor
 	})
 }
 
-// NoteBack records that a fenced host was powered on, and returns its record and whether it was written. It does
+// NotePowerOn records that a fenced host was powered on, and returns its record and whether it was written. It does
 // nothing if the host has no record, or a malformed one.
-func NoteBack(ctx context.Context, store Records, plug, node string, now time.Time) (Stored, bool, error) {
+func NotePowerOn(ctx context.Context, store Records, plug, node string, now time.Time) (Stored, bool, error) {
 	return modifyPlugged(ctx, store, plug, node, func(_ string, s Stored, found bool) (record.Record, bool) {
 		if !found || s.Err != nil {
 			return s.Record, false

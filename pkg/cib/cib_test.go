@@ -168,7 +168,7 @@ func TestTenOffCallsWriteOnce(t *testing.T) {
 
 func TestAReturnWithoutARecordIsNone(t *testing.T) {
 	stores(t, func(t *testing.T, store Records) {
-		if _, written, err := NoteBack(context.Background(), store, "compute-1", "", t0); err != nil || written {
+		if _, written, err := NotePowerOn(context.Background(), store, "compute-1", "", t0); err != nil || written {
 			t.Errorf("%v %v", written, err)
 		}
 	})

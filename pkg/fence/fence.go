@@ -280,7 +280,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 	switch {
 	case m.State != hostname.Unique:
 		return m.Err()
-	case m.Silent:
+	case m.LongDown:
 		return fmt.Errorf("%s is silent since %s, and may be a name of the past",
 			m.Service.Host, m.Service.Updated.UTC().Format(time.RFC3339))
 	}
@@ -330,7 +330,7 @@ func (c *call) config() (config.Config, error) {
 func (c *call) on(ctx context.Context) int {
 	noting, cancel := context.WithTimeout(ctx, recordTime)
 	defer cancel()
-	s, _, err := cib.NoteBack(noting, c.records, c.host, c.node, c.Now())
+	s, _, err := cib.NotePowerOn(noting, c.records, c.host, c.node, c.Now())
 	if err != nil {
 		return c.fail(fmt.Errorf("on: the return of host %s is not recorded: %w", c.host, err))
 	}

@@ -92,8 +92,8 @@ type Match struct {
 	Service nova.Service
 	// Candidates are all matching services, best first.
 	Candidates []nova.Service
-	// Silent is true if Service stopped sending heartbeats long before the fencing.
-	Silent bool
+	// LongDown is true if Service stopped sending heartbeats long before the fencing.
+	LongDown bool
 
 	all []nova.Service
 }
@@ -130,12 +130,12 @@ func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{})
 func (c Directory) Of(r record.Record) Match {
 	m := c.Fenced(r.Host, r.Since)
 	if r.NameConfirmed && (m.State == Stale || m.State == Unique) {
-		m.State, m.Silent = Unique, false
+		m.State, m.LongDown = Unique, false
 	}
 	for _, s := range m.Candidates {
 		marker, ours := record.ParseMarker(s.DisabledReason)
 		if ours && s.ForcedDown && r.Node != "" && marker.Node == r.Node && marker.SameFencing(r.NovaMarker()) {
-			m.State, m.Service, m.Silent = Unique, s, false
+			m.State, m.Service, m.LongDown = Unique, s, false
 			break
 		}
 	}
@@ -159,17 +159,17 @@ func (c Directory) Fenced(name string, at time.Time) Match {
 		return m
 	}
 	m.Service, m.State = m.Candidates[0], Unique
-	m.Silent = c.longDown(m.Service, at)
+	m.LongDown = c.longDown(m.Service, at)
 	for _, other := range m.Candidates[1:] {
 		switch {
 		case rankOf(other) == rankOf(m.Service):
 			m.State = Ambiguous
-		case m.State == Unique && m.Silent && !c.longDown(other, at):
+		case m.State == Unique && m.LongDown && !c.longDown(other, at):
 			m.State = Stale
 		}
 	}
 	if m.State == Ambiguous {
-		m.Service, m.Silent = nova.Service{}, false
+		m.Service, m.LongDown = nova.Service{}, false
 	}
 	return m
 }

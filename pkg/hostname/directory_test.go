@@ -136,8 +136,8 @@ func TestSilentLongBeforeTheFencing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := nova.Service{Host: "a"}
 			c.change(&s)
-			if m := NewDirectory([]nova.Service{s}, "", history.Clock{}).Fenced("a", c.fenced); m.Silent != c.want {
-				t.Errorf("silent: %v", m.Silent)
+			if m := NewDirectory([]nova.Service{s}, "", history.Clock{}).Fenced("a", c.fenced); m.LongDown != c.want {
+				t.Errorf("silent: %v", m.LongDown)
 			}
 		})
 	}

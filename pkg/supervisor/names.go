@@ -94,7 +94,7 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 	if other, first := n.precedingRecord(r, m.Service.Host); first {
 		return sameHost(r.Host, other.Host), nil
 	}
-	if !m.Silent || r.Gen > 1 {
+	if !m.LongDown || r.Gen > 1 {
 		return blocker{}, nil
 	}
 	// The last heartbeat was long before the fencing. If Nova has no instances there, the host may have been renamed.

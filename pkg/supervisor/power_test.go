@@ -72,7 +72,7 @@ func (h *hand) on(node string, p *process) error {
 	}
 	h.set(func() { h.ons = append(h.ons, node) })
 	h.press(node)
-	_, _, err := cib.NoteBack(context.Background(), h.w.records, node, "", time.Now())
+	_, _, err := cib.NotePowerOn(context.Background(), h.w.records, node, "", time.Now())
 	return err
 }
 
@@ -235,7 +235,7 @@ func powered(t *testing.T, n int, test func(w *world, h *hand), configure ...fun
 func (w *world) backOn() {
 	w.Helper()
 	w.hand.press("compute-1")
-	_, _, err := cib.NoteBack(w.Context(), w.records, "compute-1", "", time.Now())
+	_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 	w.must(err)
 }
 

@@ -608,7 +608,7 @@ func TestAHostThatIsFencedAgainStartsOver(t *testing.T) {
 		w.fence()
 		w.owned()
 		// It was powered on, with its nova-compute held, and has died again.
-		_, _, err := cib.NoteBack(w.Context(), w.records, "compute-1", "", time.Now())
+		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 		w.must(err)
 		w.fence()
 		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })

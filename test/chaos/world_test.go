@@ -1253,7 +1253,7 @@ func (w *world) notesOn(about, host string) {
 	w.pause("hook on "+about, 10*time.Millisecond, 100*time.Millisecond)
 	plug, node := w.plug("on "+about, host)
 	now := w.clock(w.controller("on " + about))()
-	if _, _, err := cib.NoteBack(context.Background(), w.records, plug, node, now); err != nil {
+	if _, _, err := cib.NotePowerOn(context.Background(), w.records, plug, node, now); err != nil {
 		w.t.Error(err)
 	}
 }
@@ -1404,7 +1404,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
-		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.Silent {
+		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
 			witness := clock.RecordedFencing(s.Record, told, w.machine(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())
