@@ -11,12 +11,14 @@ pcs -f "$cib" property set stonith-enabled=true stonith-action=off stonith-timeo
 # power: one device for each machine; a controller that is fenced is rebooted
 # password_script is an executable that prints the BMC's password, not a file that contains it.
 # pcmk_off_retries: a BMC that is busy for a few seconds does not fail the fencing
+# on-fail, resource-stickiness: a device is not restarted while its BMC is unreachable
 for host in ctl1 ctl2 ctl3 compute-1 compute-2 compute-3; do
     reboot=
     case $host in ctl*) reboot=pcmk_off_action=reboot;; esac
     pcs -f "$cib" stonith create "ipmi-$host" fence_ipmilan ip="ipmi-$host.example.org" username=fence \
         password_script=/etc/nova-evac/ipmi-password lanplus=1 pcmk_off_retries=20 pcmk_host_list="$host" $reboot \
-        op monitor interval=60s timeout=20s
+        op start interval=0 timeout=20s on-fail=ignore op monitor interval=60s timeout=20s on-fail=ignore \
+        meta resource-stickiness=1
 done
 
 # the hook: called when the power is off for sure, records the host

@@ -77,7 +77,8 @@ const (
 	Hook Topic = "hook"
 	// Power: a power device that is stopped or fails; a fenced compute host that is on again at once; a
 	// fenced controller that stays off; a controller that no device fences; compute hosts whose power a BMC
-	// alone can cut; retries that are missing, or that delay a fallback level.
+	// alone can cut; retries that are missing, or that delay a fallback level; devices that are restarted while
+	// they are unreachable.
 	Power Topic = "power"
 	// Patience: limits of Pacemaker's that are too short for fence_nova_patience, which asks silent hosts
 	// before their power is cut; resources that might run twice where it is used.

@@ -75,7 +75,9 @@ func sound(t *testing.T, change edits) Facts {
 // powerDevice is a fence device with the settings that setup gives it.
 func powerDevice(id, agent string) string {
 	return `<primitive id="` + id + `" class="stonith" type="` + agent + `">` +
-		`<instance_attributes><nvpair name="pcmk_off_retries" value="20"/></instance_attributes></primitive>`
+		`<instance_attributes><nvpair name="pcmk_off_retries" value="20"/></instance_attributes>` +
+		`<operations><op name="start" on-fail="ignore"/></operations>` +
+		`<meta_attributes><nvpair name="resource-stickiness" value="1"/></meta_attributes></primitive>`
 }
 
 // addHost adds a host to placement.
@@ -176,6 +178,14 @@ func TestFindings(t *testing.T) {
 	sbd := func(devices string) edits {
 		return edits{level, `devices="` + devices + `" id="fencing-2"`, `name="have-watchdog" value="false"`,
 			`name="have-watchdog" value="true"/><nvpair name="stonith-watchdog-timeout" value="20s"`}
+	}
+	// ignored gives a device an ignored failure, and a last monitor with this exit code.
+	ignored := func(id string, code int) func(*Facts) {
+		return func(f *Facts) {
+			at := slices.IndexFunc(f.Cluster.Resources, func(r cluster.Resource) bool { return r.ID == id })
+			f.Cluster.Resources[at].FailureIgnored = true
+			f.Cluster.Results["ctl1"][id] = cluster.Result{Action: "monitor", Code: code}
+		}
 	}
 	gated := func(f *Facts) { f.Supervisor.Refence = false }
 	// asked gives compute-1 a level that asks it before its power is cut, by a device with these parameters.
@@ -430,6 +440,14 @@ func TestFindings(t *testing.T) {
 			nil, []string{"warning clone nova-evacuate"}},
 
 		// The power.
+		{"a device is restarted when its monitor fails", edits{`on-fail="ignore" id="bmc-monitor`, `id="bmc-monitor`}, nil,
+			[]string{"hint power bmc"}},
+		{"or when Pacemaker balances the controllers", edits{`name="resource-stickiness"`, `name="x"`}, nil,
+			[]string{"hint power "}},
+		{"an operator may want restarts", edits{`on-fail="ignore"`, `on-fail="restart"`}, nil, nil},
+		{"a failure that Pacemaker ignores is reported", nil, ignored("bmc", 1), []string{"warning power bmc"}},
+		{"also of a controller's device", nil, ignored("bmc-ctl", 1), []string{"warning power bmc-ctl"}},
+		{"but not after the monitor has recovered", nil, ignored("bmc", 0), nil},
 		{"a device without retries fails when it is busy", edits{`name="pcmk_off_retries" value="20"`, `name="x" value="y"`},
 			nil, []string{"hint power "}},
 		{"a reboot has its own retries",

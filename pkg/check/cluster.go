@@ -29,6 +29,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	ck.power(c, h, f.Supervisor)
 	ck.reliability(c.Config, h)
 	ck.retries(c.Config, h)
+	ck.restarts(c.Config)
 	ck.onlyBMC(c.Config, h.nodes)
 	ck.supervisors(c, f.Version)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone, agents.Gate.Name: Gate} {
@@ -112,6 +113,24 @@ func (ck *checker) device(c Cluster, topic Topic, device cibconfig.Primitive) {
 				"Its monitor fails, or it does not run: it may also fail when a host has to be fenced",
 				"crm_mon -1rf shows why; then crm_resource --cleanup -r "+device.ID)
 			return
+		}
+	}
+	ck.ignoredFailure(c, topic, device)
+}
+
+// ignoredFailure reports a fence device whose monitor fails now, and which Pacemaker shows as started all the same.
+func (ck *checker) ignoredFailure(c Cluster, topic Topic, device cibconfig.Primitive) {
+	for _, state := range c.Resources {
+		if state.ID != device.ID || !state.FailureIgnored {
+			continue
+		}
+		for _, node := range state.Nodes {
+			if c.Results[node][device.ID].Code != 0 {
+				ck.add(Warning, topic, device.ID,
+					"Its monitor fails on "+node+". Pacemaker still fences from there (on-fail=ignore), so a fencing may fail too",
+					"fix the device; if only "+node+" cannot reach it: crm_resource --ban -r "+device.ID+" -N "+node)
+				return
+			}
 		}
 	}
 }

@@ -52,3 +52,18 @@ func (ck *checker) retries(c cibconfig.Config, h hosts) {
 			"remove "+parameter+" from all devices but those of the last level")
 	}
 }
+
+// restarts reports power devices that Pacemaker restarts while their BMC is unreachable.
+func (ck *checker) restarts(c cibconfig.Config) {
+	var ids []string
+	for _, p := range c.Primitives {
+		if !c.StayPut(p).Complete() {
+			ids = append(ids, p.ID)
+		}
+	}
+	if len(ids) > 0 {
+		ck.add(Hint, Power, sole(ids),
+			"Pacemaker may restart "+some(ids)+" while the device is unreachable: each attempt holds up the fencing of other hosts",
+			"set on-fail=ignore for start and monitor, and "+cibconfig.Stickiness+"=1; 'nova-evac setup' does that")
+	}
+}

@@ -125,6 +125,12 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 	for _, name := range c.Config.Members() {
 		devices, asked := c.Config.PowerOf(name)
 		devices = append(devices, asked...)
+		for _, device := range devices {
+			if !looked[device.ID] {
+				looked[device.ID] = true
+				ck.ignoredFailure(c, Power, device)
+			}
+		}
 		switch {
 		case compute[name]:
 		case len(devices) == 0 && !c.Config.FencesItself():

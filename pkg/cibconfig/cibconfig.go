@@ -66,6 +66,8 @@ type Primitive struct {
 	Class, Provider, Type string
 	Parameters, Meta      map[string]string
 	Operations            []Operation
+	// SharesOperations is true if its list of operations is that of another resource, too (id-ref).
+	SharesOperations bool
 	// Clone and Group are the ids of the clone and the group around it, empty for none.
 	Clone, Group string
 
@@ -78,6 +80,8 @@ type Operation struct {
 	// Interval and Timeout are texts that Duration reads, empty if nothing is configured.
 	Interval, Timeout string
 	Disabled          bool
+	// OnFail is Pacemaker's response to a failure, empty if nothing is configured.
+	OnFail string
 }
 
 // Clone is a resource, or a group, that runs on many nodes.

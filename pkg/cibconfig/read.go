@@ -30,13 +30,16 @@ func Parse(cib []byte) (Config, error) {
 	if configuration.Name() != "configuration" {
 		return Config{}, fmt.Errorf("read the cluster's configuration: %w in the element %s", ErrNoConfiguration, root.Name())
 	}
-	r := reader{byID: map[string]*Element{}}
+	r := reader{byID: map[string]*Element{}, referenced: map[string]bool{}}
 	r.FeatureSet, r.ValidateWith = root.Attr("crm_feature_set"), root.Attr("validate-with")
 	r.Status = root.Child("status")
 	r.IDs = map[string]bool{}
 	configuration.Each(func(e *Element) {
 		if id := e.Attr("id"); id != "" {
 			r.byID[id], r.IDs[id] = e, true
+		}
+		if id := e.Attr("id-ref"); id != "" {
+			r.referenced[id] = true
 		}
 	})
 	r.Properties = r.properties(configuration.Find("crm_config", "cluster_property_set"))
@@ -66,7 +69,8 @@ func Parse(cib []byte) (Config, error) {
 // (xml/*.rng).
 type reader struct {
 	Config
-	byID map[string]*Element
+	byID       map[string]*Element
+	referenced map[string]bool // the ids that an id-ref names
 }
 
 // resources reads the resources in an element. clone and group are the ids of those around it.
@@ -113,6 +117,9 @@ func (r *reader) primitive(x *Element, clone, group string) Primitive {
 	if p.Fences() {
 		p.cachedTargets = p.targets()
 	}
+	for _, list := range slices.Concat(x.Find("operations"), template.Find("operations")) {
+		p.SharesOperations = p.SharesOperations || r.referenced[r.meant(list).Attr("id")]
+	}
 	own := p.Operations
 	for _, o := range r.operations(template) {
 		if !slices.ContainsFunc(own, func(p Operation) bool { return p.Name == o.Name && p.Interval == o.Interval }) {
@@ -134,6 +141,7 @@ func (r *reader) operations(primitive *Element) (operations []Operation) {
 				Interval: x.Attr("interval"),
 				Timeout:  cmp.Or(meta["timeout"], x.Attr("timeout")),
 				Disabled: enabled != "" && !Truth(enabled),
+				OnFail:   cmp.Or(x.Attr("on-fail"), meta["on-fail"]),
 			})
 		}
 	}

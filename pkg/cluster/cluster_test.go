@@ -310,7 +310,13 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 		`<lrm_rsc_op operation="start" call-id="9" rc-code="5" exit-reason="no password"/>`,
 		`<lrm_rsc_op operation="monitor" call-id="10" rc-code="190" exit-reason="logins are refused"/>`,
 		`<lrm_rsc_op operation="stop" call-id="11" rc-code="0"/>`
+	monitor := func(code, at string) string {
+		return `<lrm_rsc_op operation="monitor" call-id="10" rc-code="` + code + `" last-rc-change="` + at + `"/>`
+	}
 	for actions, want := range map[string]Result{
+		monitor("0", "300") + monitor("1", "200"): {Action: "monitor"}, // it has recovered
+		monitor("1", "400") + monitor("0", "300"): {Action: "monitor", Code: 1},
+
 		sick + start:        {Action: "monitor", Code: 190, Reason: "logins are refused"}, // by call-id
 		start + sick + stop: {Action: "stop"},
 		failed + stop:       {Action: "stop", Reason: "no password"}, // Pacemaker stops what has failed

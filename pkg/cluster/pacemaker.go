@@ -50,6 +50,9 @@ type Resource struct {
 	ID, Agent string
 	// Active is true if the resource runs somewhere, Failed if the last action on it failed.
 	Active, Failed bool
+	// FailureIgnored is true if an action with on-fail=ignore has failed. It stays true until a cleanup, also if
+	// the action has succeeded since: Results has the present state.
+	FailureIgnored bool
 	// Managed is false if Pacemaker neither starts nor stops the resource.
 	Managed bool
 	// Nodes are the nodes on which the resource runs.
@@ -154,7 +157,7 @@ func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
 func resources(in *cibconfig.Element) (all []Resource) {
 	for _, e := range named(in, "resource") {
 		r := Resource{ID: e.Attr("id"), Agent: e.Attr("resource_agent"), Active: is(e, "active"), Failed: is(e, "failed"),
-			Managed: is(e, "managed")}
+			FailureIgnored: is(e, "failure_ignored"), Managed: is(e, "managed")}
 		for _, n := range e.Find("node") {
 			r.Nodes = append(r.Nodes, n.Attr("name"))
 		}

@@ -61,11 +61,15 @@ func Results(status *cibconfig.Element) map[string]map[string]Result {
 
 // last returns the result of the most recent of a resource's actions on a node.
 func last(actions []*cibconfig.Element) (r Result) {
-	call := func(action *cibconfig.Element) int {
-		n, _ := strconv.Atoi(action.Attr("call-id"))
+	number := func(action *cibconfig.Element, attribute string) int {
+		n, _ := strconv.Atoi(action.Attr(attribute))
 		return n
 	}
-	slices.SortStableFunc(actions, func(a, b *cibconfig.Element) int { return cmp.Compare(call(a), call(b)) })
+	// The last failure and the last success of a recurring monitor are two entries with one call-id.
+	slices.SortStableFunc(actions, func(a, b *cibconfig.Element) int {
+		return cmp.Or(cmp.Compare(number(a, "call-id"), number(b, "call-id")),
+			cmp.Compare(number(a, "last-rc-change"), number(b, "last-rc-change")))
+	})
 	for _, a := range actions {
 		reason := a.Attr("exit-reason")
 		r.Action = a.Attr("operation")

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -183,6 +184,59 @@ func (c Monitor) edit(t *tree) error {
 	}
 	t.add(operations, cibconfig.NewElement("op", "id", freeID(c.Resource+"-monitor-"+c.Interval, t.byID),
 		"name", "monitor", "interval", c.Interval, "timeout", c.Timeout))
+	return nil
+}
+
+// IgnoreFailure sets on-fail=ignore for an operation of a fence device.
+type IgnoreFailure struct {
+	Device string
+	// Operation has no ID if it has to be added, as only start ever has. It then gets NewID.
+	Operation cibconfig.Operation
+	NewID     string
+}
+
+// What says "ipmi-compute-1 with op monitor interval=60s on-fail=ignore".
+func (c IgnoreFailure) What() string {
+	return fmt.Sprintf("%s with op %s interval=%s on-fail=%s",
+		c.Device, c.Operation.Name, cmp.Or(c.Operation.Interval, "0"), cibconfig.Ignore)
+}
+
+// added is the operation to add. It has no timeout, so that the cluster's default still applies.
+func (c IgnoreFailure) added() *cibconfig.Element {
+	return cibconfig.NewElement("op", "id", c.NewID, "name", c.Operation.Name, "interval", "0", "on-fail", cibconfig.Ignore)
+}
+
+// crmsh can neither change an operation, nor add one other than a monitor.
+func (c IgnoreFailure) crmsh() (string, bool) {
+	if c.Operation.ID != "" {
+		op := cibconfig.NewElement("op", "id", c.Operation.ID, "on-fail", cibconfig.Ignore)
+		return runCibadmin + "--modify --xml-text " + shell(oneLine(op)) + "\n", false
+	}
+	text := `<primitive id="` + cibconfig.Escape(c.Device) + `"><operations>` + oneLine(c.added()) + "</operations></primitive>"
+	return runCibadmin + "--modify --scope resources --xml-text " + shell(text) + "\n", false
+}
+
+// pcs would replace the whole operation, and drop all that the command does not repeat. It also refuses to update a
+// device that lacks a parameter which the agent's metadata requires (seen on 0.11.5). So cibadmin does it here, too.
+func (c IgnoreFailure) pcs() string {
+	text, _ := c.crmsh()
+	return text
+}
+
+func (c IgnoreFailure) edit(t *tree) error {
+	device, err := t.resource(c.Device)
+	if err != nil {
+		return err
+	}
+	if op := t.byID[c.Operation.ID]; op != nil {
+		t.set(op, "on-fail", cibconfig.Ignore)
+		return nil
+	}
+	operations := device.Child("operations")
+	if operations == nil {
+		operations = t.add(device, cibconfig.NewElement("operations"))
+	}
+	t.add(operations, c.added())
 	return nil
 }
 

@@ -17,6 +17,39 @@ func (b *builder) devices() {
 	}
 	b.decideRace()
 	b.setRetries()
+	b.preventRestarts()
+}
+
+// preventRestarts keeps Pacemaker from restarting a power device whose BMC is unreachable.
+func (b *builder) preventRestarts() {
+	const why = "a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. " +
+		"Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, \"Unreachable BMCs\""
+	var shared []string
+	for _, p := range b.c.Primitives {
+		needs := b.c.StayPut(p)
+		if p.SharesOperations && !needs.Complete() {
+			shared = append(shared, p.ID)
+			continue
+		}
+		for _, o := range needs.Operations {
+			change := IgnoreFailure{Device: p.ID, Operation: o}
+			if o.ID == "" {
+				change.NewID = freeID(p.ID+"-"+o.Name+"-0", b.ids)
+				b.ids[change.NewID] = true
+			}
+			b.step(Step{Change: change, There: o.OnFail == cibconfig.Ignore, Why: why})
+		}
+		if needs.NeedsStickiness {
+			b.step(Step{
+				Change: SetAttribute{Resource: p.ID, Fences: true, Meta: true, Name: cibconfig.Stickiness, Value: "1"},
+				Why:    why,
+			})
+		}
+	}
+	if len(shared) > 0 {
+		b.note("These fence devices share their operations with other resources (id-ref), so the operations stay as they are: %s. "+
+			"docs/reference/cluster.md, \"Unreachable BMCs\", has what to set", abridged(shared))
+	}
 }
 
 // setRetries has Pacemaker retry the power devices that have no fallback. It keeps any value that is set.

@@ -73,3 +73,66 @@ func TestRetries(t *testing.T) {
 		})
 	}
 }
+
+func TestPreventRestarts(t *testing.T) {
+	bmc := func(content string) string {
+		return strings.Replace(device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "<operations/>", content, 1)
+	}
+	const (
+		monitor = `<op id="m" name="monitor" interval="1min" timeout="30s"`
+		start   = "bmc with op start interval=0 on-fail=ignore\n"
+		sticky  = "bmc with resource-stickiness=1"
+		all     = "bmc with op monitor interval=1min on-fail=ignore\n" + start + sticky
+	)
+	ops := func(text string) string { return `<operations id="ops">` + text + `</operations>` }
+	defaults := func(section, name, value string) string {
+		return "<" + section + `><meta_attributes id="d">` + nvpair(name, value) + "</meta_attributes></" + section + ">"
+	}
+	for _, c := range []struct {
+		name, resources, defaults, want string
+		shared                          bool
+	}{
+		{name: "a monitor", resources: bmc(ops(monitor + "/>")), want: all},
+		{name: "no operations", resources: bmc(""), want: start + sticky},
+		{name: "a start and a probe", want: start + sticky,
+			resources: bmc(ops(`<op id="s" name="start" interval="0"/><op id="p" name="monitor" interval="0"/>`))},
+		{name: "an id that is taken", resources: bmc(ops(`<op id="bmc-start-0" name="stop" interval="0"/>`)), want: start + sticky},
+		{name: "an operator's on-fail", resources: bmc(ops(monitor + ` on-fail="restart"/>`))},
+		{name: "the same as a meta attribute",
+			resources: bmc(ops(monitor + `><meta_attributes id="a">` + nvpair("on-fail", "stop") + `</meta_attributes></op>`))},
+		{name: "the same as a default", resources: bmc(""), defaults: defaults("op_defaults", "on-fail", "block")},
+		{name: "an operator's stickiness", resources: bmc(ops(monitor + ` on-fail="ignore"/>`)),
+			defaults: defaults("rsc_defaults", "resource-stickiness", "0"), want: strings.TrimSpace(start)},
+		{name: "a template", want: all,
+			resources: `<template id="t" class="stonith" type="fence_ipmilan">` + ops(monitor+"/>") + `</template>` +
+				strings.Replace(bmc(""), `class="stonith" type="fence_ipmilan"`, `template="t"`, 1)},
+		{name: "operations that another resource refers to", shared: true,
+			resources: bmc(ops(monitor+"/>")) + `<primitive id="other" class="lsb" type="x"><operations id-ref="ops"/></primitive>`},
+		{name: "operations of another resource", shared: true,
+			resources: bmc(`<operations id-ref="ops"/>`) + `<primitive id="other" class="lsb" type="x">` + ops(monitor+"/>") + `</primitive>`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := []byte(strings.Replace(cibWith("", remote("n1")+c.resources, "", ""), "</configuration>", c.defaults+"</configuration>", 1))
+			in := Input{Cluster: parse(t, text), Services: hosts("n1"), Parameters: credentials}
+			plan := New(in)
+			if got := strings.TrimSpace(missingWith(plan, "on-fail") + "\n" + missingWith(plan, "stickiness")); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if notes := strings.Join(plan.Notes, "\n"); strings.Contains(notes, "share their operations") != c.shared {
+				t.Errorf("notes: %q", notes)
+			}
+			patch, err := NewPatch(text, plan.Missing())
+			if err != nil {
+				t.Fatal(err)
+			}
+			in.Cluster = parse(t, written(patch))
+			if left := New(in).Missing(); len(left) > 0 {
+				t.Errorf("there is more to do: %v", left)
+			}
+			undo, err := Undo([]byte(patch.UndoText()), written(patch))
+			if err != nil || undo.after.Child("configuration").String() != patch.before.Child("configuration").String() {
+				t.Errorf("the undo is not exact: %v", err)
+			}
+		})
+	}
+}

@@ -40,6 +40,7 @@ func withoutUs(t *testing.T) string {
 		{`(?m)^order .*nova-evacuate.*\n`, ``},
 		{` \\\n    stonith-action=off \\\n    stonith-timeout=60s \\\n    concurrent-fencing=true \\\n    load-threshold=0%`, ``},
 		{` pcmk_off_action=reboot`, ``},
+		{`op start .* on-fail=ignore \\\n    (op monitor .*) on-fail=ignore \\\n    meta resource-stickiness=1`, `$1`},
 		{`op monitor interval=3s timeout=10s \\\n    meta failure-timeout=120s`, `op monitor interval=20s`},
 		{`(params server=\S+)`, `$1 reconnect_interval=60`},
 	} {

@@ -28,8 +28,12 @@
           <nvpair name="pcmk_reboot_retries" value="20" id="bmc-ctl-instance_attributes-pcmk_reboot_retries"/>
         </instance_attributes>
         <operations>
-          <op name="monitor" interval="60s" timeout="20s" id="bmc-ctl-monitor-60s"/>
+          <op name="monitor" interval="60s" timeout="20s" on-fail="ignore" id="bmc-ctl-monitor-60s"/>
+          <op name="start" interval="0" on-fail="ignore" id="bmc-ctl-start-0"/>
         </operations>
+        <meta_attributes id="bmc-ctl-meta_attributes">
+          <nvpair name="resource-stickiness" value="1" id="bmc-ctl-meta_attributes-resource-stickiness"/>
+        </meta_attributes>
       </primitive>
       <primitive id="bmc" class="stonith" type="fence_lab">
         <instance_attributes id="bmc-instance_attributes">
@@ -37,8 +41,12 @@
           <nvpair name="pcmk_off_retries" value="20" id="bmc-instance_attributes-pcmk_off_retries"/>
         </instance_attributes>
         <operations>
-          <op name="monitor" interval="60s" timeout="20s" id="bmc-monitor-60s"/>
+          <op name="monitor" interval="60s" timeout="20s" on-fail="ignore" id="bmc-monitor-60s"/>
+          <op name="start" interval="0" on-fail="ignore" id="bmc-start-0"/>
         </operations>
+        <meta_attributes id="bmc-meta_attributes">
+          <nvpair name="resource-stickiness" value="1" id="bmc-meta_attributes-resource-stickiness"/>
+        </meta_attributes>
       </primitive>
       <primitive id="fence-nova" class="stonith" type="fence_nova_evac">
         <instance_attributes id="fence-nova-instance_attributes">

@@ -15,6 +15,14 @@ cp "$dir/before.xml" "$dir/after.xml"
 # there already: bmc-ctl with pcmk_off_retries=20
 # there already: bmc with pcmk_off_retries=20
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+# there already: bmc-ctl with op monitor interval=60s on-fail=ignore
+# there already: bmc-ctl with op start interval=0 on-fail=ignore
+# there already: bmc with op monitor interval=60s on-fail=ignore
+# there already: bmc with op start interval=0 on-fail=ignore
+
 # the hook has to know every compute host, with its name in Nova
 # there already: fence-nova with
 # pcmk_host_map=compute-1:compute-1;compute-2:compute-2;compute-3:compute-3

@@ -23,6 +23,25 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/operations/op[@id='ipmi-ctl1-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl1-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/operations" position="1">
+    <op id="ipmi-ctl1-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']" position="2">
+    <meta_attributes id="ipmi-ctl1-meta_attributes">
+      <nvpair id="ipmi-ctl1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
@@ -30,6 +49,25 @@
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/operations/op[@id='ipmi-ctl2-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl2-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/operations" position="1">
+    <op id="ipmi-ctl2-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']" position="2">
+    <meta_attributes id="ipmi-ctl2-meta_attributes">
+      <nvpair id="ipmi-ctl2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
   </change>
   <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="5">
@@ -39,17 +77,93 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/operations/op[@id='ipmi-ctl3-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl3-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/operations" position="1">
+    <op id="ipmi-ctl3-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']" position="2">
+    <meta_attributes id="ipmi-ctl3-meta_attributes">
+      <nvpair id="ipmi-ctl3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/instance_attributes[@id='ipmi-compute-1-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/operations/op[@id='ipmi-compute-1-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-1-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/operations" position="1">
+    <op id="ipmi-compute-1-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']" position="2">
+    <meta_attributes id="ipmi-compute-1-meta_attributes">
+      <nvpair id="ipmi-compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
   </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations/op[@id='ipmi-compute-2-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations" position="1">
+    <op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']" position="2">
+    <meta_attributes id="ipmi-compute-2-meta_attributes">
+      <nvpair id="ipmi-compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/instance_attributes[@id='ipmi-compute-3-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations/op[@id='ipmi-compute-3-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-3-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations" position="1">
+    <op id="ipmi-compute-3-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']" position="2">
+    <meta_attributes id="ipmi-compute-3-meta_attributes">
+      <nvpair id="ipmi-compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
   </change>
   <!-- the cluster notices a dead host after interval and timeout together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/operations/op[@id='compute-1-monitor-20s']">

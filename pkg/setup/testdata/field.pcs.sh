@@ -18,6 +18,18 @@ pcs -f "$dir/after.xml" stonith update ipmi-ctl2 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-compute-1 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_retries=20
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl1-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl1"><operations><op id="ipmi-ctl1-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl2-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl2"><operations><op id="ipmi-ctl2-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-1-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-1"><operations><op id="ipmi-compute-1-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-2"><operations><op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1;compute-2:compute-2' \

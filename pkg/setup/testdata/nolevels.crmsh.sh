@@ -8,6 +8,19 @@ trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="bmc-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="bmc"><operations><op id="bmc-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta bmc set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="other-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="other"><operations><op id="other-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta other set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="asked-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="asked"><operations><op id="asked-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta asked set resource-stickiness 1
+
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down

@@ -11,6 +11,63 @@
       <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="0%"/>
     </cluster_property_set>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='bmc']/operations/op[@id='bmc-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="bmc-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='bmc']/operations" position="1">
+    <op id="bmc-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='bmc']" position="2">
+    <meta_attributes id="bmc-meta_attributes">
+      <nvpair id="bmc-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='other']/operations/op[@id='other-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="other-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='other']/operations" position="1">
+    <op id="other-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='other']" position="2">
+    <meta_attributes id="other-meta_attributes">
+      <nvpair id="other-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='asked']/operations/op[@id='asked-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="asked-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='asked']/operations" position="1">
+    <op id="asked-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='asked']" position="2">
+    <meta_attributes id="asked-meta_attributes">
+      <nvpair id="asked-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- the hook: Pacemaker calls it when the power of a compute host is off; it records the host and tells Nova that it is down -->
   <change operation="create" path="/cib/configuration/resources" position="6">
     <primitive id="fence-nova" class="stonith" type="fence_nova_evac">

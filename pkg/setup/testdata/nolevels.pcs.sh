@@ -8,6 +8,31 @@ trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="bmc-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="bmc"><operations><op id="bmc-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+case $(pcs --version) in
+0.9.* | 0.10.*) set -- resource meta ;;
+*) set -- stonith meta ;;
+esac
+pcs -f "$dir/after.xml" "$@" bmc resource-stickiness=1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="other-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="other"><operations><op id="other-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+case $(pcs --version) in
+0.9.* | 0.10.*) set -- resource meta ;;
+*) set -- stonith meta ;;
+esac
+pcs -f "$dir/after.xml" "$@" other resource-stickiness=1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="asked-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="asked"><operations><op id="asked-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+case $(pcs --version) in
+0.9.* | 0.10.*) set -- resource meta ;;
+*) set -- stonith meta ;;
+esac
+pcs -f "$dir/after.xml" "$@" asked resource-stickiness=1
+
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map=compute-1:compute-1 \

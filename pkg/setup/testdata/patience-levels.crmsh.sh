@@ -18,6 +18,25 @@ CIB_file="$dir/after.xml" crm resource param pdu-b set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param ipmi-compute-3 set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param ipmi-rack set pcmk_off_retries 20
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="pdu-a-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="pdu-a"><operations><op id="pdu-a-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta pdu-a set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="pdu-b-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="pdu-b"><operations><op id="pdu-b-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta pdu-b set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-2"><operations><op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-compute-2 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-3-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-3"><operations><op id="ipmi-compute-3-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-compute-3 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-rack-monitor-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-rack"><operations><op id="ipmi-rack-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-rack set resource-stickiness 1
+
 # the hook has to know every compute host, with its name in Nova
 # evac with
 # pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2;

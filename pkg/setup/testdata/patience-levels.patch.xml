@@ -7,21 +7,116 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']/instance_attributes[@id='pdu-a-instance_attributes']" position="2">
     <nvpair id="pdu-a-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='pdu-a']/operations/op[@id='pdu-a-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="pdu-a-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']/operations" position="1">
+    <op id="pdu-a-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']" position="2">
+    <meta_attributes id="pdu-a-meta_attributes">
+      <nvpair id="pdu-a-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']/instance_attributes[@id='pdu-b-instance_attributes']" position="2">
     <nvpair id="pdu-b-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='pdu-b']/operations/op[@id='pdu-b-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="pdu-b-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']/operations" position="1">
+    <op id="pdu-b-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']" position="2">
+    <meta_attributes id="pdu-b-meta_attributes">
+      <nvpair id="pdu-b-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
   </change>
   <!-- a fenced compute host stays off until its instances have moved -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']/nvpair[@id='ipmi-compute-2-instance_attributes-pcmk_off_action']">
     <nvpair name="pcmk_off_action" value="reboot" id="ipmi-compute-2-instance_attributes-pcmk_off_action"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations/op[@id='ipmi-compute-2-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations" position="1">
+    <op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']" position="2">
+    <meta_attributes id="ipmi-compute-2-meta_attributes">
+      <nvpair id="ipmi-compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/instance_attributes[@id='ipmi-compute-3-instance_attributes']" position="2">
     <nvpair id="ipmi-compute-3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations/op[@id='ipmi-compute-3-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-3-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations" position="1">
+    <op id="ipmi-compute-3-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']" position="2">
+    <meta_attributes id="ipmi-compute-3-meta_attributes">
+      <nvpair id="ipmi-compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
+  </change>
   <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/instance_attributes[@id='ipmi-rack-instance_attributes']" position="1">
     <nvpair id="ipmi-rack-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/operations/op[@id='ipmi-rack-monitor-60s']">
+    <change-list>
+      <change-attr name="on-fail" operation="set" value="ignore"/>
+    </change-list>
+    <change-result>
+      <op name="monitor" interval="60s" timeout="20s" id="ipmi-rack-monitor-60s" on-fail="ignore"/>
+    </change-result>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/operations" position="1">
+    <op id="ipmi-rack-start-0" name="start" interval="0" on-fail="ignore"/>
+  </change>
+  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']" position="2">
+    <meta_attributes id="ipmi-rack-meta_attributes">
+      <nvpair id="ipmi-rack-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+    </meta_attributes>
   </change>
   <!-- the hook has to know every compute host, with its name in Nova -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']/nvpair[@id='evac-instance_attributes-pcmk_host_map']">

@@ -20,6 +20,25 @@ CIB_file="$dir/after.xml" crm resource param ipmi-ctl3 set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param ipmi-compute-1 set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param ipmi-compute-2 set pcmk_off_retries 20
 
+# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
+# other hosts. Nor does it leave a controller that has lost the BMC network: see
+# docs/reference/cluster.md, "Unreachable BMCs"
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl1-monitor-interval-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl1"><operations><op id="ipmi-ctl1-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-ctl1 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl2-monitor-interval-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl2"><operations><op id="ipmi-ctl2-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-ctl2 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl3-monitor-interval-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl3"><operations><op id="ipmi-ctl3-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-ctl3 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-1-monitor-interval-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-1"><operations><op id="ipmi-compute-1-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-compute-1 set resource-stickiness 1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-compute-2-monitor-interval-60s" on-fail="ignore"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-compute-2"><operations><op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
+CIB_file="$dir/after.xml" crm resource meta ipmi-compute-2 set resource-stickiness 1
+
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
