@@ -106,3 +106,14 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 
 // rootDiskKey returns the key of an instance's root disk in Situation.QueryErrors.
 func rootDiskKey(id string) string { return "root disk of " + id }
+
+// ruleInputKey returns the key in Situation.QueryErrors of the query for a fact about an instance.
+func ruleInputKey(missing rules.Fact, server nova.Server) string {
+	switch missing {
+	case rules.Image:
+		return imageKey(server.Image)
+	case rules.RootDisk:
+		return rootDiskKey(server.ID)
+	}
+	return "" // the aggregates of the host
+}

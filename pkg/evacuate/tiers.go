@@ -55,7 +55,7 @@ func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 	case i.Reason == QueryFailed:
 		return !s.QueryTimedOut[i.ID]
 	case i.Reason == RuleInputMissing:
-		return !s.QueryTimedOut[""]
+		return !s.QueryTimedOut[ruleInputKey(i.Decision.Missing, inst.Server)]
 	case i.State == Rebuilding, i.GuestAt != "":
 		return s.History.Age(began) < history.RebuildOverdue
 	case i.State == Failed: // it is retried after its backoff; without one, the time is unknown

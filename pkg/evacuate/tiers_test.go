@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -141,5 +142,15 @@ func TestTheGlancesKeepToTheTier(t *testing.T) {
 	l.observePlan(Decide(situation, p), situation)
 	if !slices.Equal(queued(l), []string{"d", "e"}) {
 		t.Errorf("the glances may send %v", l.queue)
+	}
+}
+
+func TestTiersStopWaitingForAMissingRuleInput(t *testing.T) {
+	inst := history.Instance{Server: nova.Server{ID: "a", Image: "gold"}}
+	for missing, key := range map[rules.Fact]string{rules.Aggregates: "", rules.Image: imageKey("gold"), rules.RootDisk: rootDiskKey("a")} {
+		i := Verdict{State: Failed, Reason: RuleInputMissing, Decision: rules.Decision{Missing: missing}}
+		if !blocksLaterTiers(i, inst, Situation{}) || blocksLaterTiers(i, inst, Situation{QueryTimedOut: map[string]bool{key: true}}) {
+			t.Errorf("query %q", key)
+		}
 	}
 }
