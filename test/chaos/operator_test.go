@@ -153,6 +153,9 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	case err == nil:
 	case stuck.MatchString(err.Error()):
 		_ = novasim.Direct{Cloud: w.cloud}.Reset(context.Background(), stuck.FindStringSubmatch(err.Error())[1], "error")
+	case exists.MatchString(err.Error()) && w.stillSaysOf(host, exists.FindString(err.Error())):
+		guest := exists.FindStringSubmatch(err.Error())
+		w.cloud.DestroyGuest(guest[1], guest[2])
 	case strings.Contains(err.Error(), "nova-evac host --fence") && w.chance(w.nth("gives in "+about)) < 0.5:
 		return w.evacuateAfterAll(about, host, o)
 	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
@@ -174,6 +177,12 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
 	}
 	return err
+}
+
+// stillSaysOf is stillSays for a host by its name in Nova.
+func (w *world) stillSaysOf(host, text string) bool {
+	r, _ := w.recordOf(host)
+	return w.stillSays(r.Host, text)
 }
 
 // evacuateAfterAll has an operator fence and evacuate a host that was to return.
