@@ -136,8 +136,8 @@ func (h *hostState) planPowerOn() step {
 // reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party
 // requested them, or Nova's database was restored. Starting the host's nova-compute would destroy those instances.
 func (h *hostState) reopenForOthers() step {
-	return step{next: h.Reopened(h.now), warn: true, log: "somebody else evacuates instances that were left on the host: " +
-		"they are followed before it is powered on"}
+	return step{next: h.Reopened(h.now), follows: h.resultOf(queryForeignEvacuations).newestID, warn: true,
+		log: "somebody else evacuates instances that were left on the host: they are followed before it is powered on"}
 }
 
 // inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death

@@ -69,23 +69,22 @@ func (m *hostMemory) pendingFor(q query, now time.Time) time.Duration {
 type query string
 
 const (
-	queryTurn                query = "is it this supervisor that acts?"
-	queryCluster             query = "what does the cluster say at this moment?"
-	queryNameConflict        query = "what keeps it from being known which of Nova's hosts it is?"
-	queryMovableInstances    query = "can instances leave it now that could not before?"
-	queryQueuedRebuilds      query = "which evacuation of another host may wait for it as a message?"
-	queryForeignEvacuations  query = "does somebody else evacuate instances that were left there?"
-	queryLateArrivals        query = "have instances come to it since?"
-	queryInboundMigrations   query = "which instance was being moved to it when it died?"
-	queryQueuedRPCs          query = "which message of a user's waits for it?"
-	queryEvacuations         query = "which evacuations from it or to it does Nova know?"
-	queryInboundEvacuations  query = "which instance of another host is still headed for it, and is that host evacuated?"
-	queryHealthyDelay        query = "has it been well for less than healthy_delay?"
-	queryOutboundEvacuations query = "how many of its instances are on their way elsewhere?"
-	queryDownInstances       query = "which of its instances are off, although it is in service, and can one be started now?"
-	queryComputeSilent       query = "is its nova-compute silent long after an operator has wanted it let in?"
-
-	queryComputeOverdue query = "is its nova-compute silent long after the host has joined the cluster?"
+	queryTurn                query = "turn"                 // whether it is this supervisor's turn to act
+	queryCluster             query = "cluster"              // a fresh view of the cluster
+	queryNameConflict        query = "name conflict"        // why the record matches no single host in Nova
+	queryMovableInstances    query = "movable instances"    // whether a skipped instance can be evacuated now
+	queryQueuedRebuilds      query = "queued rebuilds"      // another host's evacuation in the host's RPC queue
+	queryForeignEvacuations  query = "foreign evacuations"  // whether a third party evacuates skipped instances
+	queryLateArrivals        query = "late arrivals"        // whether instances have arrived since the host's evacuation
+	queryInboundMigrations   query = "inbound migrations"   // a migration to the host that its death interrupted
+	queryQueuedRPCs          query = "queued RPCs"          // a user's request in the host's RPC queue
+	queryEvacuations         query = "evacuations"          // all evacuations from and to the host
+	queryInboundEvacuations  query = "inbound evacuations"  // another host's open evacuation that targets the host
+	queryHealthyDelay        query = "healthy delay"        // whether the host has been ready for less than healthy_delay
+	queryOutboundEvacuations query = "outbound evacuations" // the evacuations from the host that are in progress
+	queryDownInstances       query = "down instances"       // the instances that do not run although the host is in service
+	queryComputeSilent       query = "compute silent"       // whether nova-compute has no heartbeats long after admit
+	queryComputeOverdue      query = "compute overdue"      // the same, long after the host has joined the cluster
 )
 
 // result is the result of a query. Each query sets only some of the fields; see watch.runQuery.
@@ -93,6 +92,7 @@ type result struct {
 	blocker     blocker
 	ok          bool
 	count       int
+	newestID    int
 	evacuations []nova.Migration
 }
 
@@ -116,6 +116,8 @@ type step struct {
 	do   action
 	// turn identifies the task for which the supervisors take turns (see turns). If it is nil, each acts immediately.
 	turn any
+	// follows is the ID of the newest third-party evacuation for which next reopens the record, or zero.
+	follows int
 	// log is the message to log, as a warning if warn is true.
 	log  string
 	warn bool

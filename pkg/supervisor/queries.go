@@ -42,10 +42,9 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 		var open []nova.Migration
 		open, err = w.s.evacuationsInProgress(ctx, name)
 		for _, m := range open {
-			if m.ID > memory.followed {
-				memory.followed, res.ok = m.ID, true
-			}
+			res.newestID = max(res.newestID, m.ID)
 		}
+		res.ok = res.newestID > memory.followed
 	case queryLateArrivals: // a live migration to the host can end there up to a minute after its death
 		var servers []nova.Server
 		servers, err = w.s.Nova.Servers(ctx, name)

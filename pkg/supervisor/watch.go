@@ -230,6 +230,13 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
 	case s.log != "":
 		w.s.Log.WithField("host", r.Host).Info(s.log)
 	}
+	if s.follows > 0 { // if the write fails, the next poll must find the evacuation again, and not power the host on
+		_, err := w.s.Records.Replace(ctx, r, s.next)
+		if err == nil {
+			w.memoryOf(r.Host).followed = s.follows
+		}
+		return err
+	}
 	if s.do == write {
 		return w.s.change(ctx, r, s.next)
 	}

@@ -1,0 +1,35 @@
+package supervisor
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+func TestForeignEvacuationCountsAsFollowedOnlyOnceTheRecordIsReopened(t *testing.T) {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	store, ctx := &cib.Memory{}, context.Background()
+	w := watch{s: &Supervisor{Options: Options{Records: store, Log: logrus.NewEntry(log)}}, memories: map[string]*hostMemory{}}
+	outdated, err := store.Create(ctx, record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(t0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	current, err := store.Replace(ctx, outdated, outdated.Finished(t0.Add(time.Second)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reopen := step{next: current.Reopened(t0), follows: 7}
+	if err := w.apply(ctx, outdated, reopen); err == nil || w.memoryOf("compute-1").followed != 0 {
+		t.Errorf("after a conflict: %v, %+v", err, w.memoryOf("compute-1"))
+	}
+	if err := w.apply(ctx, current, reopen); err != nil || w.memoryOf("compute-1").followed != 7 {
+		t.Errorf("after the write: %v, %+v", err, w.memoryOf("compute-1"))
+	}
+}
