@@ -40,7 +40,7 @@ func (w *world) keepDisks(cfg *novasim.Config) {
 		w.count("tagged instances are left")
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2, Host: w.hosts[0], Tags: []string{stays}})
 	}
-	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral {
+	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral && w.guards.against() != slowBoot {
 		return
 	}
 	w.disks.rules.LocalDisks, w.disks.changing = rules.Leave, w.chance("changing disks") < 0.5

@@ -18,6 +18,9 @@ import (
 // of all supervisors or an outage of Nova fit in.
 const unnamedLimit = 7 * time.Minute
 
+// slowBoot names the runs in which a host hangs in its firmware while instances wait for it.
+const slowBoot = "slow boot"
+
 // watchHeadline reads the status twice a minute until the run is over, and notes a breach if it claims too much.
 func (w *world) watchHeadline() {
 	// seen has the state of each host, and since when it is so. unnamed has since when status has missed an instance.

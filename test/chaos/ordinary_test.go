@@ -66,6 +66,8 @@ func (g guards) against() string {
 		return "fences"
 	case g.noHeartbeats:
 		return "watchdogs"
+	case g.noOverdue:
+		return slowBoot
 	case g.noDisconnect:
 		return "eager"
 	case g.noCutOff:

@@ -1271,6 +1271,9 @@ func (w *world) View(context.Context) (cluster.View, error) {
 func (w *world) bootUp(about, host string, boot int) {
 	m := w.machines[host]
 	w.pause("boot "+about, bootMin, bootMax)
+	if w.guards.against() == slowBoot && time.Since(w.began) < chaosTime {
+		time.Sleep(w.overdueLimit() + 2*time.Minute)
+	}
 	still := func(do func()) bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
