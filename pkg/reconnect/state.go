@@ -41,12 +41,15 @@ func parseState(cib []byte, members []string) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
-	root, err := cibconfig.ParseElement(cib) // a Config has no rules
-	if err != nil {
-		return state{}, err
+	var expiries map[string]time.Time
+	if slices.ContainsFunc(config.Primitives, func(p cibconfig.Primitive) bool { return config.IDs[pauseID(p.ID)] }) {
+		root, err := cibconfig.ParseElement(cib) // a Config has no rules, and so no expiry of a pause
+		if err != nil {
+			return state{}, err
+		}
+		expiries = pauses(root)
 	}
 	var s state
-	expiries := pauses(root)
 	results := cluster.Results(config.Status)
 	joined := map[string]bool{}
 	var controllers []*cibconfig.Element
