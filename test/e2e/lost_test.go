@@ -125,6 +125,13 @@ func TestLostWithoutRecord(t *testing.T) {
 		h := c.named("compute-1", status.Unfenced, status.FencingOff)
 		c.must(c.statusWithout("compute-2 "))
 		c.nothingEvacuated()
+		// Nobody fences compute-2, so an instance that the scheduler sent there would wait for an operator.
+		c.must(lab.Wait(c.Context(), 2*time.Minute, "Nova to have compute-2 down", func(context.Context) error {
+			if c.host("compute-2").Up {
+				return errors.New("it is up")
+			}
+			return nil
+		}))
 		c.do(append(strings.Fields(h.WaitingFor[strings.LastIndex(h.WaitingFor, "nova-evac host"):]), "--detach")...)
 		c.evacuated("compute-1")
 		c.check(5)
