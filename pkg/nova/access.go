@@ -23,7 +23,9 @@ type access struct {
 	// logins opens a new connection for each login. A pooled connection may be dead after a Keystone restart, and
 	// net/http does not retry a POST that was lost on it.
 	logins *http.Client
-	trust  trust
+	// unpooled opens a new connection for each copy of a hedged read: the pooled ones may be as dead as the original's.
+	unpooled *http.Client
+	trust    trust
 	// secrets are the secrets of the current and all earlier credentials, to be redacted from messages.
 	secrets []string
 }
@@ -94,6 +96,7 @@ func newAccess(o Options, identity string) (*access, error) {
 	unpooled := pooled.Clone()
 	unpooled.DisableKeepAlives = true
 	a.http = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{pooled, maxResponse, o.Observe}}
+	a.unpooled = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxResponse, o.Observe}}
 	a.logins = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxLoginResponse, o.Observe}}
 	return a, nil
 }

@@ -7,7 +7,7 @@
 // processing it.
 //
 // gophercloud handles authentication and transport. Evacuations depend on two guarantees that it does not give: a
-// request is sent exactly once (request.go), and an incomplete response is an error (response.go).
+// mutating request is sent exactly once (request.go), and an incomplete response is an error (response.go).
 package nova
 
 import (
@@ -25,7 +25,7 @@ import (
 
 // Client is a client for one cloud's Nova, authenticated as one user. It is safe for concurrent use. Its methods
 // return errors of type *Error. Options.Timeout and the context limit each HTTP request. A mutating request is sent
-// once, and repeated only after a 401.
+// once, and repeated only after a 401. A read that gets no response is hedged (hedge.go).
 type Client struct {
 	options  Options // with defaults applied
 	identity string
@@ -38,6 +38,7 @@ type Client struct {
 	refusal  atomic.Pointer[refusal]
 	renewal  renewal
 	throttle throttle
+	hedges   hedgeBudget
 	relogin  atomic.Int64 // when endpointChanged last reloaded the catalogue, in Unix nanoseconds
 	api      atomic.Pointer[api]
 	skew     skewTracker

@@ -22,6 +22,7 @@ import (
 //	get, list   decode the response, and fail if it is incomplete (response.go)
 //	do          obtains a token, the API's endpoint and the microversion
 //	exchange    sends the request, and resends it once with a new token after a 401
+//	send        hedges a GET that gets no response (hedge.go); never a mutating request
 //	attempt     sends it exactly once; its error kind shows whether the request may have taken effect
 
 // The types of the services in Keystone's catalogue.
@@ -141,7 +142,7 @@ func (c *Client) endpointChanged(ctx context.Context, s *session, err error) boo
 // a new token and resends the request once. It retries no other error: only the caller can determine whether the
 // request took effect.
 func (c *Client) exchange(ctx context.Context, s *session, root, version string, r request) ([]byte, error) {
-	respBody, err := c.attempt(ctx, s, root, version, r)
+	respBody, err := c.send(ctx, s, root, version, r)
 	if !isRefused(err) {
 		return respBody, err
 	}
@@ -151,7 +152,28 @@ func (c *Client) exchange(ctx context.Context, s *session, root, version string,
 		failed.cause = nil // Keystone's transport error must not look like a change of Nova's endpoint
 		return nil, failed
 	}
-	return c.attempt(ctx, s, root, version, r)
+	return c.send(ctx, s, root, version, r)
+}
+
+// send makes one attempt at a mutating request, and hedges a GET.
+func (c *Client) send(ctx context.Context, s *session, root, version string, r request) ([]byte, error) {
+	if r.method != "" {
+		return c.attempt(ctx, s, root, version, r)
+	}
+	type response struct {
+		body      []byte
+		requestID string
+	}
+	first, err := hedge(ctx, &c.hedges, func(ctx context.Context, isCopy bool) (resp response, err error) {
+		via := s
+		if isCopy {
+			via = s.unpooled()
+		}
+		resp.body, err = c.attempt(WithRequestID(ctx, &resp.requestID), via, root, version, r)
+		return resp, err
+	})
+	*requestIDOf(ctx) = first.requestID
+	return first.body, err
 }
 
 // attempt sends a request exactly once, and reads the whole response. Its error is an *Error, whose kind shows

@@ -23,9 +23,28 @@ type session struct {
 	endpoints map[string]string
 }
 
+// unpooled returns the session with a transport that opens a new connection for each request.
+func (s session) unpooled() *session {
+	s.provider = &gophercloud.ProviderClient{
+		HTTPClient: *s.access.unpooled, UserAgent: s.provider.UserAgent, TokenID: s.provider.Token(),
+	}
+	return &s
+}
+
 // authenticateAs obtains a token and the catalogue from Keystone. Its errors are of kind ErrNotSent. The caller sets
 // the timeout in ctx.
+//
+// A login is hedged like a read, since a spare token does no harm. But while Keystone refuses our logins, each copy
+// would count towards the lockout of the account.
 func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error) {
+	if c.refusal.Load() != nil {
+		return c.requestToken(ctx, a)
+	}
+	return hedge(ctx, &c.hedges, func(ctx context.Context, _ bool) (*session, error) { return c.requestToken(ctx, a) })
+}
+
+// requestToken sends one login, on a new connection.
+func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) {
 	op := "authenticate at " + c.identity
 	if err := c.throttle.check(op, c.identity, time.Now()); err != nil {
 		return nil, err
