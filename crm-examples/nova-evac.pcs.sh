@@ -50,7 +50,8 @@ pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 c
 pcs -f "$cib" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 \
     username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
     op start timeout=20s op stop timeout=20s op monitor interval=10s timeout=20s
-pcs -f "$cib" resource clone nova-evacuate meta interleave=true
+# clone-max is the number of controllers: raise it when you add one
+pcs -f "$cib" resource clone nova-evacuate meta interleave=true clone-max=3
 case $(pcs --version) in
 0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these know a rule in several arguments only
 *)                       set -- '#kind ne cluster' ;;   # and these will not any more

@@ -99,6 +99,9 @@ const (
 	Clone Topic = "clone"
 	// CIB: a CIB that takes no change. One that changes nothing is tried.
 	CIB Topic = "cib"
+	// Size: more than 100 remote nodes in one cluster; a clone of supervisors without clone-max in a large cluster, or
+	// with one below the number of controllers.
+	Size Topic = "size"
 	// Names: nodes that are no host of Nova's, or several; hosts of Nova's that are no node; wrong names
 	// in the host map.
 	Names Topic = "names"
@@ -127,7 +130,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Masakari, Disarmed, Names, Down, Silent,
-	Timeout, Clock, Instances, NPlusOne, Disks, Password,
+	Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
 }
 
 // Finding is one thing that was found.

@@ -559,6 +559,9 @@ func TestFindings(t *testing.T) {
 		{"one that comes back by itself is fine",
 			edits{`name="interleave" value="true"`,
 				`name="migration-threshold" value="1"/><nvpair id="f" name="failure-timeout" value="60s"`}, nil, nil},
+		{"clone-max leaves a controller without a supervisor",
+			edits{`name="interleave" value="true"`, `name="clone-max" value="2"`}, nil,
+			[]string{"hint size nova-evacuate-clone"}},
 		{"a monitor may be missing", edits{`<op name="monitor" interval="10s" timeout="20s" ` +
 			`id="nova-evacuate-monitor-10s"/>`, ""}, nil, []string{"warning clone nova-evacuate"}},
 		{"a time limit may be too short",

@@ -19,6 +19,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	}
 	c := *f.Cluster
 	ck.options(c)
+	ck.size(c.Config)
 	ck.hooks(c)
 	for _, n := range h.nodes {
 		ck.levels(c, n)

@@ -117,3 +117,28 @@ func TestLossesDoNotAffectEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestSize(t *testing.T) {
+	for _, test := range []struct {
+		hosts          int
+		cloneMax, want string
+	}{
+		{16, "", ""},
+		{17, "", "hint size nova-evacuate-clone"},
+		{maxRemotes, "3", ""},
+		{maxRemotes + 1, "3", "warning size "},
+	} {
+		f := site(t, test.hosts)
+		f.Cluster.Config.Clones[0].Meta["clone-max"] = test.cloneMax
+		got := ""
+		for _, finding := range Findings(f) {
+			if finding.Topic == Size {
+				readable(t, finding)
+				got += brief(finding)
+			}
+		}
+		if got != test.want {
+			t.Errorf("%d hosts, clone-max=%s: %q, want %q", test.hosts, test.cloneMax, got, test.want)
+		}
+	}
+}

@@ -167,6 +167,16 @@ func (c Config) Clone(id string) (Clone, bool) {
 	return find(c.Clones, func(clone Clone) bool { return clone.ID == id })
 }
 
+// manyRemotes is the number of remote nodes above which a clone of the controllers needs clone-max. Its default is the
+// number of all nodes, and the scheduler scores each instance on each node. That is a third of its CPU time at 60
+// remote nodes (crm_simulate 2.1.5), and too little to matter below this limit.
+const manyRemotes = 16
+
+// NeedsCloneMax reports whether a clone that runs only on controllers slows the scheduler down for want of clone-max.
+func (c Config) NeedsCloneMax(clone Clone) bool {
+	return clone.Meta["clone-max"] == "" && c.RscDefaults["clone-max"] == "" && len(c.Remotes()) > manyRemotes
+}
+
 // OfType gives the primitives of a type of agent, from any provider.
 func (c Config) OfType(kind string) (found []Primitive) {
 	for _, p := range c.Primitives {
@@ -205,8 +215,13 @@ func (c Config) Remotes() (remotes []Remote) {
 			remotes = append(remotes, Remote{Name: p.ID, Resource: p.ID})
 		}
 	}
+	known := map[string]bool{}
+	for _, r := range remotes {
+		known[r.Name] = true
+	}
 	for _, n := range c.Nodes {
-		if n.Remote && !slices.ContainsFunc(remotes, func(r Remote) bool { return r.Name == n.Name }) {
+		if n.Remote && !known[n.Name] {
+			known[n.Name] = true
 			remotes = append(remotes, Remote{Name: n.Name})
 		}
 	}

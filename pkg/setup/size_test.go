@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
 // ofHosts makes a CIB of many compute hosts, and Nova's list of them.
@@ -42,5 +46,48 @@ func TestTheWorkGrowsWithTheHostsAndNotWithTheirSquare(t *testing.T) {
 	}
 	if few, many := work(50), work(400); many > 12*few {
 		t.Errorf("8 times the hosts take %.1f times the work", many/few)
+	}
+}
+
+func TestCloneMax(t *testing.T) {
+	clone := func(meta string) string {
+		return `<clone id="c"><meta_attributes id="c-meta">` + meta + `</meta_attributes>` +
+			agent("s", "nova-evacuate") + `</clone>`
+	}
+	for _, c := range []struct {
+		name        string
+		hosts       int
+		clone, want string
+	}{
+		{"small_cluster", 16, "", ""},
+		{"small_cluster_with_a_clone", 16, clone(""), ""},
+		{"new_clone", 17, "", "2"},
+		{"existing_clone", 17, clone(""), "2"},
+		{"value_of_an_operator", 17, clone(nvpair("clone-max", "5")), "5"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cib, in := ofHosts(c.hosts)
+			text := []byte(strings.Replace(cib, "</resources>", c.clone+"</resources>", 1))
+			in.Cluster = parse(t, text)
+			patch, err := NewPatch(text, New(in).Missing())
+			if err != nil {
+				t.Fatal(err)
+			}
+			in.Cluster = parse(t, written(patch))
+			if got := in.Cluster.Clones[0].Meta["clone-max"]; got != c.want {
+				t.Errorf("clone-max=%s, want %q", got, c.want)
+			}
+			if missing := New(in).Missing(); len(missing) > 0 {
+				t.Errorf("still missing: %v", missing)
+			}
+			undo, err := Undo([]byte(patch.UndoText()), written(patch))
+			if err != nil {
+				t.Fatal(err)
+			}
+			before, _ := cibconfig.ParseElement(text)
+			if diff := cmp.Diff(before.Child("configuration").String(), undo.after.Child("configuration").String()); diff != "" {
+				t.Errorf("-before +undone:\n%s", diff)
+			}
+		})
 	}
 }

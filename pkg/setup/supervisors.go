@@ -42,6 +42,9 @@ func (b *builder) supervisors() {
 		return
 	} else {
 		b.needParameters()
+		if b.c.NeedsCloneMax(cibconfig.Clone{}) {
+			clone.Meta = append(clone.Meta, b.cloneMax())
+		}
 	}
 	b.step(Step{
 		Change: clone,
@@ -51,10 +54,19 @@ func (b *builder) supervisors() {
 	if len(existing) == 1 {
 		around, _ := b.c.Clone(clone.ID)
 		b.keepsRunning(existing[0], around.Meta)
+		if limit := b.cloneMax(); b.c.NeedsCloneMax(around) {
+			b.step(Step{
+				Change: SetAttribute{Resource: clone.ID, Meta: true, Name: limit.Name, Value: limit.Value},
+				Why:    "one instance for each controller: by default Pacemaker schedules one for each remote node, too",
+			})
+		}
 	}
 	b.keepOnControllers(clone.ID, clone.Primitive.ID)
 	b.optIn("nova-evacuate-opt-in", clone.ID, clone.Primitive.ID)
 }
+
+// cloneMax is the meta attribute that allows one supervisor for each controller.
+func (b *builder) cloneMax() Pair { return Pair{"clone-max", strconv.Itoa(len(b.c.Members()))} }
 
 // keepOnControllers keeps the supervisors off remote nodes and guests. Constraints may name the clone or
 // its primitive.

@@ -90,7 +90,7 @@ func (t *tree) section(name string) *cibconfig.Element {
 }
 
 func (t *tree) resource(id string) (*cibconfig.Element, error) {
-	if resource := t.byID[id]; resource.Name() == "primitive" {
+	if resource := t.byID[id]; resource.Name() == "primitive" || resource.Name() == "clone" {
 		return resource, nil
 	}
 	return nil, fmt.Errorf("the cluster has no resource %s", id)

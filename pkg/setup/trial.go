@@ -79,7 +79,7 @@ func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) 
 		p.supervised[agent.ID] = on
 		without := slices.DeleteFunc(c.Members(), func(name string) bool { return slices.Contains(on, name) })
 		if agent.Clone != "" && len(without) > 0 {
-			p.note("%s would not run on %s: a constraint keeps it from there, or the node is in standby",
+			p.note("%s would not run on %s: a constraint or its clone-max prevents that, or the node is in standby",
 				agent.ID, abridged(without))
 		}
 	}

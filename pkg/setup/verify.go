@@ -129,11 +129,14 @@ func (a *Applier) dryRun(ctx context.Context, text []byte, patch Patch) ([]byte,
 	if err != nil {
 		return nil, fmt.Errorf("try the patch: %w", err)
 	}
-	was, err := a.verify(ctx, text)
+	is, err := a.verify(ctx, patched)
 	if err != nil {
 		return nil, err
 	}
-	is, err := a.verify(ctx, patched)
+	if len(is) == 0 {
+		return patched, nil // spares the second crm_verify, which takes many seconds with hundreds of hosts
+	}
+	was, err := a.verify(ctx, text)
 	if err != nil {
 		return nil, err
 	}
