@@ -36,7 +36,8 @@ func answers(known map[string]string) http.HandlerFunc {
 func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	cloud := newCloud(t, answers(map[string]string{"GET /compute/v2.1/servers/detail": `{"servers": [
 		{"id": "a", "name": "vm-a", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "error",
-			"OS-EXT-STS:task_state": "rebuilding", "fault": {"code": 500, "message": "No valid host was found."},
+			"OS-EXT-STS:task_state": "rebuilding",
+			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk"},
 			"updated": "2026-03-01T03:00:20Z", "OS-SRV-USG:launched_at": "2026-03-01T03:00:10.000000",
 			"tenant_id": "p", "metadata": {"role": "web"}, "tags": ["ha"], "image": {"id": "i", "links": []},
 			"flavor": {"original_name": "big", "vcpus": 8, "ephemeral": 200, "extra_specs": {"trait:HW_GPU": "required"}},
@@ -50,7 +51,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	}
 	want := []Server{
 		{ID: "a", Name: "vm-a", Host: "one", VMState: "error", TaskState: "rebuilding",
-			Fault:   "No valid host was found.",
+			Fault: "libvirtError", FaultDetail: "no disk",
 			Updated: time.Date(2026, 3, 1, 3, 0, 20, 0, time.UTC), Launched: time.Date(2026, 3, 1, 3, 0, 10, 0, time.UTC),
 			Project: "p", Metadata: map[string]string{"role": "web"}, Tags: []string{"ha"}, FromImage: true, Image: "i",
 			Flavor: "big", ExtraSpecs: map[string]string{"trait:HW_GPU": "required"},
