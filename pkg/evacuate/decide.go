@@ -46,8 +46,9 @@ func Decide(s Situation, p Policy) Plan {
 func decideHost(plan *Plan, s Situation) {
 	service := plan.Service
 	// A heartbeat and an API request that changes the service both advance updated_at, and Nova does not distinguish
-	// them. So the host counts as off if it sends no heartbeats and its machine is unreachable now.
-	off := s.MachineOff && !service.Up && s.Heartbeat == history.Silent && s.Source == SourceOff
+	// them. So the host counts as off if it sends no heartbeats and its machine is unreachable now. So it does if a
+	// gate holds its nova-compute: the gate opens only after the evacuation, so waiting for heartbeats would deadlock.
+	off := !service.Up && s.Heartbeat == history.Silent && (s.MachineOff && s.Source == SourceOff || s.Source == SourceGated)
 	// The host's evacuations show that it was forced down before. Now it is up, so somebody has returned it to service.
 	backInService := !service.ForcedDown && service.Up && s.History.EvacuationStarted
 	plan.Returned = !s.ForcedDownConfirmed && (backInService || s.History.HeartbeatAfterFencing && !off)

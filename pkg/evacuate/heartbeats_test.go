@@ -54,3 +54,15 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 		}
 	}
 }
+
+func TestGatedHostIsForcedDownAlthoughNovaHeardItAfterTheFencing(t *testing.T) {
+	for source, want := range map[SourceState]bool{SourceGated: true, SourceOn: false} {
+		s := at(func(s *scene) {
+			s.Source, s.Now = source, t0.Add(10*time.Minute)
+			s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Updated = false, t0.Add(5*time.Minute)
+		})
+		if plan := s.decide(policy); plan.ForceDown != want || plan.Returned == want {
+			t.Errorf("source %d: %+v", source, plan)
+		}
+	}
+}
