@@ -40,7 +40,7 @@ func example(text, cloud string, remotes int, power [][2]string) string {
 		{`username=nova-evac password_file=/etc/nova-evac/password tenant_name=service`,
 			`username=admin password=secret tenant_name=admin api_timeout=` + apiTimeout},
 		// a hung supervisor is noticed sooner
-		{`monitor interval=10s timeout=20s\nclone`, "monitor interval=5s timeout=20s\nclone"},
+		{`monitor interval=10s( timeout=20s\n(#.*\n)*clone)`, "monitor interval=5s$1"},
 	}...) {
 		pattern := regexp.MustCompile(r[0])
 		if !pattern.MatchString(text) {
