@@ -30,7 +30,7 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "nova", "rehearsal"}
+var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -41,7 +41,7 @@ func main() {
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine,
 		"supervisors": supervisors, "disaster": disaster,
-		"cluster": cluster, "nova": realNova, "rehearsal": foretold}
+		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": foretold}
 	chosen := flag.Args()
 	if len(chosen) == 0 {
 		chosen = order
@@ -164,7 +164,7 @@ func agents(context.Context) error {
 }
 
 // configured brings a lab up with a cloud and the configuration that we ship.
-func configured(ctx context.Context, cloud string) (*lab.Lab, error) {
+func configured(ctx context.Context, cloud string, remotes int) (*lab.Lab, error) {
 	example, err := os.ReadFile("crm-examples/nova-evac.crm")
 	if err != nil {
 		return nil, err
@@ -174,10 +174,10 @@ func configured(ctx context.Context, cloud string) (*lab.Lab, error) {
 		return nil, err
 	}
 	defer os.Remove(config.Name())
-	if _, err := config.WriteString(lab.Example(string(example), cloud, 3)); err != nil {
+	if _, err := config.WriteString(lab.Example(string(example), cloud, remotes)); err != nil {
 		return nil, err
 	}
-	return lab.Up(ctx, lab.Options{Cloud: cloud, Config: config.Name()})
+	return lab.Up(ctx, lab.Options{Cloud: cloud, Config: config.Name(), Remotes: remotes})
 }
 
 // letIn waits until a host that died is back, and its record is gone.
@@ -194,7 +194,7 @@ func letIn(ctx context.Context, l *lab.Lab, host string) error {
 // cluster measures on the lab: the hook with the real CIB, and how often the record
 // of one host's evacuation is written.
 func cluster(ctx context.Context) error {
-	l, err := configured(ctx, lab.Novasim)
+	l, err := configured(ctx, lab.Novasim, 3)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // forgets the evacuations of deleted servers, so all servers stay.
 func foretold(ctx context.Context) error {
 	const instances = 20
-	l, err := configured(ctx, lab.Nova)
+	l, err := configured(ctx, lab.Nova, 3)
 	if err != nil {
 		return err
 	}

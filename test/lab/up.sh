@@ -17,7 +17,7 @@ while [ $# -gt 0 ]; do case $1 in
     *) sed -n '2,9s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
-[[ $remotes =~ ^[1-9]$ ]] && { [ "$cloud" != nova ] || [ "$remotes" = 3 ]; } || die "--remotes $remotes: it can be 1 to 9, and with the real Nova 3"
+[[ $remotes =~ ^[1-9][0-9]?$ ]] && { [ "$cloud" != nova ] || [ "$remotes" = 3 ]; } || die "--remotes $remotes: it can be 1 to 99, and with the real Nova 3"
 [[ $clock =~ ^-?[0-9]+$ ]] && { [ "$cloud" = nova ] || [ "$clock" = 0 ]; } || die "--clock $clock: it is a number of seconds, and the real Nova's"
 [ "$(id -u)" = 0 ] || die "must be root"
 [ -x "$ROOT/bin/nova-evac" ] || die "bin/nova-evac is missing: make build"
