@@ -43,7 +43,8 @@ func runFence(ctx context.Context, as agents.Agent, args []string) int {
 			cfg.Nova.UserAgent = userAgent("fence")
 			return nova.Connect(cfg.Nova)
 		},
-		Connection: apart{cluster.NewPower(time.Now)},
+		Connection: cluster.NewPower(time.Now),
+		Supervised: anySupervisorRuns,
 		// If this notice gets lost, the supervisors see the change of the CIB a moment later.
 		Recorded: func() { _ = control.Tell(ctx, config.Default("state_dir"), control.Recorded) },
 		Now:      time.Now, Machine: machine(),

@@ -7,20 +7,18 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-// apart lets the hook keep the cluster from connecting to hosts that are off.
-type apart struct{ power fence.Connection }
-
-// BanRemote does nothing if no supervisor would let the cluster connect to the node again. After an upgrade the
-// hook is of this version at once, but older supervisors run until the clone is restarted. Those of be46dcd do
-// not know that a node is kept apart.
-func (a apart) BanRemote(ctx context.Context, node string) error {
-	if told, err := cluster.Versions(ctx); err == nil && len(told) == 0 {
-		return nil
+// anySupervisorRuns reports whether a supervisor runs that would lift the hook's ban of a node, or true if that is unknown.
+// After an upgrade the hook is of this version immediately, but older supervisors run until the clone is restarted.
+// Those of be46dcd know no bans, and set neither attribute.
+func anySupervisorRuns(ctx context.Context) bool {
+	for _, attribute := range []cluster.Attribute{cluster.VersionAttribute, cluster.ClockAttribute} {
+		if values, err := attribute.Values(ctx); err != nil || len(values) > 0 {
+			return true
+		}
 	}
-	return a.power.BanRemote(ctx, node)
+	return false
 }
 
 // olderSupervisors returns a line for each supervisor that is too old for some

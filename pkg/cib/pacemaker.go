@@ -77,8 +77,7 @@ func (p Pacemaker) Create(ctx context.Context, r record.Record) (Stored, error) 
 		return Stored{}, err
 	}
 	value, id := r.Encode(), idPrefix+r.Host
-	set := fmt.Sprintf(`<cluster_property_set id="%s"><nvpair id="%s" name="%s" value="%s"/></cluster_property_set>`,
-		setID, escape(id), escape(namePrefix+r.Host), escape(value))
+	set := setWith(r.Host, value)
 	modify := []string{"--modify", "--xpath",
 		"//cluster_property_set[@id='" + setID + "' and not(nvpair[@id=" + xpathLiteral(id) + "])]", "--xml-text", set}
 
@@ -96,6 +95,36 @@ func (p Pacemaker) Create(ctx context.Context, r record.Record) (Stored, error) 
 		return Stored{}, fmt.Errorf("create the record of host %s: %w", r.Host, err)
 	}
 	return stored(r.Host, value), nil
+}
+
+// CreateWithConstraint adds a record and a constraint, given as XML, in one transaction. It writes nothing and fails
+// with ErrConflict if the host has a record, or if remote is not the connection resource of a remote node.
+//
+// cibadmin --modify merges its XML into the element that the XPath matches, and creates what is missing. The property
+// set and the constraint therefore may or may not exist, and concurrent calls for other hosts never conflict.
+func (p Pacemaker) CreateWithConstraint(ctx context.Context, r record.Record, remote, constraint string) (Stored, error) {
+	if err := record.CheckHost(r.Host); err != nil {
+		return Stored{}, err
+	}
+	value := r.Encode()
+	_, code, err := run(ctx, "--modify", "--xpath",
+		"/cib/configuration[not(crm_config/cluster_property_set/nvpair[@id="+xpathLiteral(idPrefix+r.Host)+"]) and "+
+			"resources//primitive[@id="+xpathLiteral(remote)+" and @class='ocf' and @provider='pacemaker' and @type='remote']]",
+		"--xml-text", "<configuration><crm_config>"+setWith(r.Host, value)+"</crm_config>"+
+			"<constraints>"+constraint+"</constraints></configuration>")
+	if code == pacemaker.ExitNoSuch {
+		err = ErrConflict
+	}
+	if err != nil {
+		return Stored{}, fmt.Errorf("create the record of host %s with a constraint: %w", r.Host, err)
+	}
+	return stored(r.Host, value), nil
+}
+
+// setWith returns the XML of the property set with one record.
+func setWith(host, value string) string {
+	return fmt.Sprintf(`<cluster_property_set id="%s"><nvpair id="%s" name="%s" value="%s"/></cluster_property_set>`,
+		setID, escape(idPrefix+host), escape(namePrefix+host), escape(value))
 }
 
 // Replace updates the record's nvpair through an XPath that matches the whole old value. Every member applies all

@@ -210,13 +210,16 @@ func (p *Power) BanRemote(ctx context.Context, node string) error {
 	if err != nil || address == "" {
 		return err
 	}
-	id := banPrefix + node
-	_, code, err := run(ctx, 0, "cibadmin", "--create", "--scope", "constraints", "--xml-text",
-		fmt.Sprintf(`<rsc_location id="%s" rsc="%s"><rule id="%[1]s-rule" score="-INFINITY"><expression id="%[1]s-everywhere" attribute="#uname" operation="defined"/></rule></rsc_location>`, id, node))
+	_, code, err := run(ctx, 0, "cibadmin", "--create", "--scope", "constraints", "--xml-text", BanConstraint(node))
 	if err != nil && code != pacemaker.ExitExists {
 		return fmt.Errorf("keep the cluster from connecting to %s: %w", node, err)
 	}
 	return nil
+}
+
+// BanConstraint returns the XML of the constraint that BanRemote creates.
+func BanConstraint(node string) string {
+	return fmt.Sprintf(`<rsc_location id="%s" rsc="%s"><rule id="%[1]s-rule" score="-INFINITY"><expression id="%[1]s-everywhere" attribute="#uname" operation="defined"/></rule></rsc_location>`, banPrefix+node, node)
 }
 
 // UnbanRemote removes the constraint of BanRemote, if there is one. An operator's own settings for the connection

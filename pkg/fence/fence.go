@@ -18,6 +18,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	agents "github.com/nova-evac/nova-evac/ocf"
@@ -51,6 +52,8 @@ type Hook struct {
 	Nova func(config.Config) (Nova, error)
 	// Connection keeps the cluster from connecting to a node that is off. Optional.
 	Connection Connection
+	// Supervised reports whether a supervisor runs that would lift the ban of a node. Optional.
+	Supervised func(context.Context) bool
 	// Recorded is called after a host was recorded. Optional.
 	Recorded func()
 	Now      func() time.Time
@@ -64,6 +67,8 @@ const (
 	// recordTime bounds all work on the record. Pacemaker gives a fence agent 60 seconds
 	// by default.
 	recordTime = 20 * time.Second
+	// supervisedTime bounds Hook.Supervised, for which the record waits. It normally takes 10 ms.
+	supervisedTime = time.Second
 	// poll is the pause between two looks of an `on` that waits (on_wait).
 	poll = 500 * time.Millisecond
 )
@@ -185,7 +190,10 @@ func (c *call) off(ctx context.Context) int {
 	}
 	recording, cancel := context.WithTimeout(ctx, recordTime)
 	defer cancel()
-	s, written, err := cib.NoteFenced(recording, c.records, c.host, c.node, record.Stamp{At: c.Now(), By: c.Machine})
+	store := &offStore{Records: c.records, node: cmp.Or(c.node, c.host),
+		mayBan: sync.OnceValue(func() bool { return c.mayBan(recording) })}
+	go store.mayBan() // concurrently with the query of the records
+	s, written, err := cib.NoteFenced(recording, store, c.host, c.node, record.Stamp{At: c.Now(), By: c.Machine})
 	if err != nil {
 		return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w", c.host, err))
 	}
@@ -195,9 +203,9 @@ func (c *call) off(ctx context.Context) int {
 			c.Recorded()
 		}
 	}
-	if c.Connection != nil && c.given["records"] == "" {
+	if !store.banned && store.mayBan() {
 		// This has to happen before the fencing ends: the cluster's next transition would connect to the node.
-		if err := c.Connection.BanRemote(recording, cmp.Or(c.node, c.host)); err != nil {
+		if err := c.Connection.BanRemote(recording, store.node); err != nil {
 			c.warn("%v; the supervisor will", err)
 		}
 	}
@@ -206,6 +214,16 @@ func (c *call) off(ctx context.Context) int {
 			c.host, err)
 	}
 	return exitOK
+}
+
+// mayBan reports whether off should keep the cluster from connecting to the node.
+func (c *call) mayBan(ctx context.Context) bool {
+	if c.Connection == nil || c.given["records"] != "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, supervisedTime)
+	defer cancel()
+	return c.Supervised == nil || c.Supervised(ctx)
 }
 
 // within runs ask for at most nova_timeout, even if ask ignores its context. Neither a hang nor a
