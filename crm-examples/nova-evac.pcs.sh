@@ -22,10 +22,11 @@ for host in ctl1 ctl2 ctl3 compute-1 compute-2 compute-3; do
 done
 
 # the hook: called when the power is off for sure, records the host
+# pcmk_action_limit: by default Pacemaker calls it for one host at a time.
 pcs -f "$cib" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac \
     password_file=/etc/nova-evac/password tenant_name=service \
     pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" \
-    op monitor interval=60s timeout=20s
+    pcmk_action_limit=-1 op monitor interval=60s timeout=20s
 
 # the compute hosts; no reconnect_interval
 n=101

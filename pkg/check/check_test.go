@@ -407,6 +407,8 @@ func TestFindings(t *testing.T) {
 			`<primitive id="fence-nova" class="stonith" type="fence_nova_evac"><meta_attributes id="m">` +
 				`<nvpair name="target-role" value="Stopped"/></meta_attributes>`}, nil,
 			[]string{"broken hook fence-nova"}},
+		{"a hook that runs for one host at a time", edits{`name="pcmk_action_limit"`, `name="pcmk_monitor_retries"`}, nil,
+			[]string{"hint hook fence-nova"}},
 		{"a hook that is switched off records nothing",
 			edits{`name="pcmk_host_check" value="static-list"`, `name="record_only" value="Disabled"`}, nil,
 			[]string{"broken hook fence-nova"}},

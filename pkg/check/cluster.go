@@ -60,6 +60,11 @@ func (ck *checker) hooks(c Cluster) {
 				"record_only="+parameters["record_only"]+" switches it off: no host is recorded, so none is evacuated",
 				"remove record_only")
 		}
+		if hook.Parameters[cibconfig.ActionLimit] == "" {
+			ck.add(Hint, Hook, hook.ID,
+				"Pacemaker calls it for one host at a time: of many hosts that die together, the last are recorded late",
+				"set "+cibconfig.ActionLimit+"="+cibconfig.NoActionLimit+"; 'nova-evac setup' does that")
+		}
 		for _, name := range hook.Targets() {
 			if !slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, name) }) {
 				ck.add(Warning, Names, hook.ID,

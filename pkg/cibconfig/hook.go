@@ -1,5 +1,12 @@
 package cibconfig
 
+// ActionLimit is the parameter for how many actions of a fence device Pacemaker runs concurrently, by default one.
+// NoActionLimit is its value for any number.
+const (
+	ActionLimit   = "pcmk_action_limit"
+	NoActionLimit = "-1"
+)
+
 // Hooks are the fence devices that record a fenced host: those of nova-evac's
 // own agent, and those of fence_compute, which nova-evac replaces.
 func (c Config) Hooks() []Primitive {

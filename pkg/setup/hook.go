@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,8 @@ func (b *builder) hook() {
 	existing := b.c.OfType(hookType)
 	for _, p := range existing {
 		b.hostMap(p, len(existing) == 1)
+		b.parameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
+			"hosts that die together are recorded concurrently; by default the hook runs for one at a time")
 		b.keepsRunning(p, nil)
 		b.optIn(p.ID+"-opt-in", p.ID)
 		for _, node := range b.hookTargets(p) {
@@ -71,6 +74,7 @@ func (b *builder) newHook(id string) {
 			ID: id, Class: "stonith", Type: hookType,
 			Parameters: slices.Concat(b.Parameters, []Pair{
 				{"pcmk_host_check", "static-list"}, {"pcmk_host_map", strings.Join(plugs, ";")},
+				{cibconfig.ActionLimit, cibconfig.NoActionLimit},
 			}),
 			Meta:       b.againstDefaults(),
 			Operations: []Operation{{"monitor", "60s", "20s"}},

@@ -56,6 +56,7 @@
           <nvpair name="tenant_name" value="admin" id="fence-nova-instance_attributes-tenant_name"/>
           <nvpair name="pcmk_host_check" value="static-list" id="fence-nova-instance_attributes-pcmk_host_check"/>
           <nvpair name="pcmk_host_map" value="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" id="fence-nova-instance_attributes-pcmk_host_map"/>
+          <nvpair name="pcmk_action_limit" value="-1" id="fence-nova-instance_attributes-pcmk_action_limit"/>
         </instance_attributes>
         <operations>
           <op name="monitor" interval="60s" timeout="20s" id="fence-nova-monitor-60s"/>

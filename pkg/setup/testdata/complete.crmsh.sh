@@ -27,6 +27,9 @@ cp "$dir/before.xml" "$dir/after.xml"
 # there already: fence-nova with
 # pcmk_host_map=compute-1:compute-1;compute-2:compute-2;compute-3:compute-3
 
+# hosts that die together are recorded concurrently; by default the hook runs for one at a time
+# there already: fence-nova with pcmk_action_limit=-1
+
 # Pacemaker calls the devices in this order: the hook comes when the power is off
 # there already: level 1 of compute-1: bmc,fence-nova
 # there already: level 1 of compute-2: bmc,fence-nova

@@ -223,6 +223,7 @@
         <nvpair id="fence-nova-instance_attributes-tenant_name" name="tenant_name" value="service"/>
         <nvpair id="fence-nova-instance_attributes-pcmk_host_check" name="pcmk_host_check" value="static-list"/>
         <nvpair id="fence-nova-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3"/>
+        <nvpair id="fence-nova-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
       </instance_attributes>
       <operations>
         <op id="fence-nova-monitor-60s" name="monitor" interval="60s" timeout="20s"/>

@@ -32,7 +32,7 @@ CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primi
 
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
-pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1;compute-2:compute-2' \
+pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1;compute-2:compute-2' pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s \
     meta migration-threshold=INFINITY
 

@@ -127,6 +127,10 @@
       <nvpair name="pcmk_host_map" value="compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2" id="evac-instance_attributes-pcmk_host_map"/>
     </change-result>
   </change>
+  <!-- hosts that die together are recorded concurrently; by default the hook runs for one at a time -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']" position="2">
+    <nvpair id="evac-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
+  </change>
   <!-- the cluster notices a dead host after interval and timeout together -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="1">
     <operations>

@@ -63,6 +63,9 @@ pcs -f "$dir/after.xml" "$@" ipmi-rack resource-stickiness=1
 # now: compute-1:c1.example.org;compute-2:c2.example.org
 pcs -f "$dir/after.xml" stonith update evac 'pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2'
 
+# hosts that die together are recorded concurrently; by default the hook runs for one at a time
+pcs -f "$dir/after.xml" stonith update evac pcmk_action_limit=-1
+
 # symmetric-cluster=false: a resource or fence device runs only where a constraint allows it
 case $(pcs --version) in
 0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these know a rule in several arguments only

@@ -35,7 +35,7 @@ pcs -f "$dir/after.xml" "$@" asked resource-stickiness=1
 
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
-pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map=compute-1:compute-1 \
+pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map=compute-1:compute-1 pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
 
 # Pacemaker calls the devices in this order: the hook comes when the power is off

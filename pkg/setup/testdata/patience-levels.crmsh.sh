@@ -43,6 +43,9 @@ CIB_file="$dir/after.xml" crm resource meta ipmi-rack set resource-stickiness 1
 # now: compute-1:c1.example.org;compute-2:c2.example.org
 CIB_file="$dir/after.xml" crm resource param evac set pcmk_host_map 'compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2'
 
+# hosts that die together are recorded concurrently; by default the hook runs for one at a time
+CIB_file="$dir/after.xml" crm resource param evac set pcmk_action_limit -1
+
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # symmetric-cluster=false: a resource or fence device runs only where a constraint allows it
 location evac-opt-in evac \

@@ -47,7 +47,7 @@ CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
 primitive fence-nova stonith:fence_nova_evac \
-    params auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" \
+    params auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
 
 # the device that asks hosts: it is for all of them at once, and is asked once

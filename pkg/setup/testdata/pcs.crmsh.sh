@@ -43,7 +43,7 @@ CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
 primitive fence-nova stonith:fence_nova_evac \
-    params cloud=prod pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1.example.org;compute-2:compute-2.example.org" \
+    params cloud=prod pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1.example.org;compute-2:compute-2.example.org" pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
 END
 

@@ -194,6 +194,7 @@
         <nvpair id="fence-nova-instance_attributes-cloud" name="cloud" value="prod"/>
         <nvpair id="fence-nova-instance_attributes-pcmk_host_check" name="pcmk_host_check" value="static-list"/>
         <nvpair id="fence-nova-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="compute-1:compute-1.example.org;compute-2:compute-2.example.org"/>
+        <nvpair id="fence-nova-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
       </instance_attributes>
       <operations>
         <op id="fence-nova-monitor-60s" name="monitor" interval="60s" timeout="20s"/>

@@ -61,7 +61,7 @@ pcs -f "$dir/after.xml" "$@" ipmi-compute-2 resource-stickiness=1
 
 # the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
 # tells Nova that it is down
-pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac cloud=prod pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1.example.org;compute-2:compute-2.example.org' \
+pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac cloud=prod pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1.example.org;compute-2:compute-2.example.org' pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
 
 # Pacemaker calls the devices in this order: the hook comes when the power is off
