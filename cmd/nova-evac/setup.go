@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -44,6 +43,10 @@ func setupCommand() *cli.Command {
 				Name:  "save",
 				Usage: "the `FILE` in which --apply saves how to undo it (default: one in " + setup.UndoDir + ")",
 			},
+			&cli.IntFlag{
+				Name: "batch-size", Value: setup.DefaultBatchSize,
+				Usage: "with --apply and --undo, change this `NUMBER` of resources at a time; 0 is all",
+			},
 			&cli.BoolFlag{
 				Name: "patience",
 				Usage: "have hosts that fall silent together asked for 90 s before their power is cut, " +
@@ -65,6 +68,8 @@ func setupCommand() *cli.Command {
 			}
 			defer applier.Close()
 			s := clusterSetup{c, c.Context, applier}
+			applier.BatchSize = c.Int("batch-size")
+			applier.Progress = func(text string) { fmt.Fprintln(c.App.Writer, text) }
 			if applier.Writing = c.Bool("apply") || c.IsSet("undo"); applier.Writing {
 				applier.Note = func(text string) { s.note("%s", text) }
 			}
@@ -129,6 +134,10 @@ func checkSetup(c *cli.Context) error {
 		return misuse("setup: --undo stands alone: leave out --apply, --diff and --for")
 	case c.IsSet("save") && !c.Bool("apply"):
 		return misuse("setup: --save is for --apply")
+	case c.IsSet("batch-size") && !c.Bool("apply") && !c.IsSet("undo"):
+		return misuse("setup: --batch-size is for --apply and --undo")
+	case c.Int("batch-size") < 0:
+		return misuse("setup: --batch-size %d: give a number of resources, or 0 for all", c.Int("batch-size"))
 	}
 	return nil
 }
@@ -229,6 +238,11 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 		return err
 	}
 	fmt.Fprint(s.App.Writer, setup.Changes(plan.Missing()))
+	done := "done"
+	if !plan.Tested {
+		fmt.Fprintln(s.App.Writer, "These changes are UNTESTED: Pacemaker has not simulated a dead host with them.")
+		done = "done, but untested"
+	}
 	if err := confirm(s.Context); err != nil {
 		return err
 	}
@@ -236,11 +250,13 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 	if err != nil {
 		return err
 	}
-	if os.Getenv("CIB_file") == "" { // nothing runs in a file
+	if setup.IsLive() {
 		fmt.Fprintln(s.App.Writer, "written; waiting for the resources to start")
-		err = plan.WaitUntilStarted(s.ctx)
+		if err = plan.WaitUntilStarted(s.ctx); err != nil {
+			done = "written, but not seen running"
+		}
 	}
-	fmt.Fprintf(s.App.Writer, "done; 'nova-evac setup --undo %s' undoes it\n", file)
+	fmt.Fprintf(s.App.Writer, "%s; 'nova-evac setup --undo %s' undoes it\n", done, file)
 	return err
 }
 
@@ -252,6 +268,10 @@ func (s clusterSetup) undo(file string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if patch.Empty() {
+		fmt.Fprintln(s.App.Writer, "nothing to undo")
+		return nil
 	}
 	for _, line := range patch.What() {
 		fmt.Fprintln(s.App.Writer, line)

@@ -6,9 +6,14 @@ import (
 	"time"
 )
 
-// simulationTimeout limits a run of crm_simulate. With hundreds of remote nodes a simulation may take longer; it
-// then fails instead of blocking the caller.
-const simulationTimeout = 30 * time.Second
+const (
+	// scoresTimeout limits a run of crm_simulate that only computes a transition. With hundreds of remote nodes that
+	// may take longer; it then fails instead of blocking the caller.
+	scoresTimeout = 30 * time.Second
+	// simulationTimeout limits a run that also executes the transition. With 120 remote nodes that took more than 30 s
+	// on two shared CPUs.
+	simulationTimeout = 5 * time.Minute
+)
 
 // Simulation is the transition that Pacemaker's scheduler would run, as computed by crm_simulate.
 type Simulation struct {
@@ -25,7 +30,7 @@ const ShowScores = "--show-scores"
 
 // Scores returns the placement scores of the live cluster; see Simulation.May.
 func (Pacemaker) Scores(ctx context.Context) (Simulation, error) {
-	return simulate(ctx, "--live-check", ShowScores)
+	return simulate(ctx, scoresTimeout, "--live-check", ShowScores)
 }
 
 // May reports whether Pacemaker would let a resource, or a group, run on a node.
@@ -34,12 +39,12 @@ func (s Simulation) May(id, node string) bool { return s.scores[id][node] }
 // Simulate computes what Pacemaker would do with the CIB in the file cib after events such as --node-fail=ctl1. It
 // writes the resulting CIB to the file after, and does not affect any cluster.
 func (Pacemaker) Simulate(ctx context.Context, cib, after string, events ...string) (Simulation, error) {
-	return simulate(ctx, append([]string{"--simulate", "--quorum=true", "--xml-file=" + cib, "--save-output=" + after},
-		events...)...)
+	return simulate(ctx, simulationTimeout,
+		append([]string{"--simulate", "--quorum=true", "--xml-file=" + cib, "--save-output=" + after}, events...)...)
 }
 
-func simulate(ctx context.Context, args ...string) (Simulation, error) {
-	out, _, err := run(ctx, simulationTimeout, "crm_simulate", append(args, "--output-as=xml")...)
+func simulate(ctx context.Context, timeout time.Duration, args ...string) (Simulation, error) {
+	out, _, err := run(ctx, timeout, "crm_simulate", append(args, "--output-as=xml")...)
 	if err != nil {
 		return Simulation{}, err
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +26,10 @@ type Applier struct {
 	Writing bool
 	// Note, if not nil, receives faults that the current configuration has already.
 	Note func(text string)
+	// BatchSize is how many existing resources one write changes; 0 means all.
+	BatchSize int
+	// Progress, if not nil, receives a line for each step of a patch that is written in batches.
+	Progress func(text string)
 
 	dir string // for the files that Pacemaker's tools read
 }
@@ -58,7 +64,15 @@ func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (strin
 	if err := safefile.WriteNew(undoFile, []byte(p.patch.UndoText())); err != nil {
 		return "", fmt.Errorf("nothing was written: save how to undo the setup: %w", err)
 	}
-	switch err := a.Write(ctx, p.patch); {
+	if len(p.patch.batches(a.BatchSize)) > 1 { // this process may be killed before it can report an error
+		a.progress("writing in batches; if this is interrupted, run it again, or undo it with 'nova-evac setup --undo %s'",
+			undoFile)
+	}
+	err := a.Write(ctx, p.patch)
+	_, isPartial := errors.AsType[*partialError](err)
+	switch {
+	case isPartial:
+		return "", fmt.Errorf("%w; 'nova-evac setup --undo %s' undoes what was written", err, undoFile)
 	case errors.Is(err, cib.ErrConflict):
 		_ = os.Remove(undoFile) // there is nothing to undo
 		return "", err
@@ -68,21 +82,71 @@ func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (strin
 	return undoFile, nil
 }
 
-// maxWriteAttempts bounds how often Write makes the patch anew because the cluster's status has changed since the last
-// read. Each try takes a tenth of a second.
+func (a *Applier) progress(format string, args ...any) {
+	if a.Progress != nil {
+		a.Progress(fmt.Sprintf(format, args...))
+	}
+}
+
+// partialError means that only the first batches of a patch were written.
+type partialError struct {
+	written, total int
+	err            error
+}
+
+func (e *partialError) Error() string {
+	return fmt.Sprintf("stopped after batch %d of %d: %v. Run this again to continue", e.written, e.total, e.err)
+}
+
+func (e *partialError) Unwrap() error { return e.err }
+
+// Write applies a patch to the cluster in batches, and lets the cluster settle between them. The error wraps
+// cib.ErrConflict if somebody else has changed the configuration since the patch was made.
+func (a *Applier) Write(ctx context.Context, patch Patch) error {
+	batches := patch.batches(a.BatchSize)
+	settle := func() error { return nil }
+	if len(batches) > 1 && IsLive() {
+		before, _, err := cluster.Pacemaker{}.Snapshot(ctx)
+		if err != nil {
+			return err
+		}
+		settle = func() error { return waitUntilSettled(ctx, before) }
+	}
+	for n, batch := range batches {
+		err := a.writeBatch(ctx, batch)
+		switch {
+		case err != nil && n > 0:
+			return &partialError{n, len(batches), err}
+		case errors.Is(err, cib.ErrConflict):
+			return fmt.Errorf("%w, and nothing was written: run this again", err)
+		case err != nil:
+			return err
+		case n+1 < len(batches):
+			a.progress("batch %d of %d is written; waiting for the cluster to settle", n+1, len(batches))
+			if err := settle(); err != nil {
+				return &partialError{n + 1, len(batches), err}
+			}
+		}
+	}
+	return nil
+}
+
+// IsLive reports whether Pacemaker's tools work on a cluster, and not on a CIB in a file, in which nothing runs.
+func IsLive() bool { return os.Getenv("CIB_file") == "" }
+
+// maxWriteAttempts bounds how often writeBatch makes the patch anew because the cluster's status has changed since the
+// last read. Each try takes a tenth of a second.
 const maxWriteAttempts = 20
 
-// Write applies a patch to the cluster. The error wraps cib.ErrConflict if the configuration has changed since
-// the patch was made; nothing is written then.
-func (a *Applier) Write(ctx context.Context, patch Patch) error {
+// writeBatch applies a patch in one transaction. If the error wraps cib.ErrConflict, it has written nothing.
+func (a *Applier) writeBatch(ctx context.Context, patch Patch) error {
 	for range maxWriteAttempts {
 		text, err := cluster.ReadCIB(ctx)
 		if err != nil {
 			return err
 		}
 		if patch, err = patch.For(text); errors.Is(err, ErrChanged) {
-			return fmt.Errorf("%w: somebody changed the cluster's configuration meanwhile, and nothing was written: "+
-				"run this again", cib.ErrConflict)
+			return fmt.Errorf("%w: somebody changed the cluster's configuration meanwhile", cib.ErrConflict)
 		} else if err != nil {
 			return err
 		}
@@ -98,8 +162,37 @@ func (a *Applier) Write(ctx context.Context, patch Patch) error {
 			return fmt.Errorf("%w: write its configuration: %w", cluster.ErrUnavailable, err)
 		}
 	}
-	return fmt.Errorf("%w: the cluster's status changes all the time, and nothing was written: "+
-		"run this again when it is calm", cib.ErrConflict)
+	return fmt.Errorf("%w: the cluster's status changes all the time", cib.ErrConflict)
+}
+
+// settleTimeout is how long the cluster may work on one batch. A fence device whose BMC is unreachable takes the
+// timeouts of its start and of its first monitor, on one controller after another.
+const settleTimeout = 3 * time.Minute
+
+// waitUntilSettled waits until the cluster is idle. It fails if a node that was online before is not any more.
+func waitUntilSettled(ctx context.Context, before cluster.View) error {
+	if err := waitUntilIdle(ctx, settleTimeout); ctx.Err() != nil {
+		return errors.New("interrupted")
+	} else if err != nil {
+		return fmt.Errorf("the cluster has not settled, and 'crm_mon -1rf' shows why (%w)", err)
+	}
+	now, _, err := cluster.Pacemaker{}.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	lost := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Nodes)), func(name string) bool {
+		return !before.Nodes[name].Live() || now.Nodes[name].Live()
+	})
+	if len(lost) > 0 {
+		return fmt.Errorf("the cluster has lost %s; if it is overloaded, lower --batch-size", abridged(lost))
+	}
+	return nil
+}
+
+func waitUntilIdle(ctx context.Context, timeout time.Duration) error {
+	_, _, err := pacemaker.Run(ctx, timeout+pacemaker.Timeout,
+		"crm_resource", "--wait", fmt.Sprintf("--timeout=%.0fs", timeout.Seconds()))
+	return err
 }
 
 // startTimeout is how long Pacemaker may take to start the new resources.
@@ -109,8 +202,7 @@ const startTimeout = time.Minute
 // proposal that do not run then.
 func (p Proposal) WaitUntilStarted(ctx context.Context) error {
 	// An error does not prove that a resource failed: something else may keep the cluster busy.
-	_, _, _ = pacemaker.Run(ctx, startTimeout+pacemaker.Timeout,
-		"crm_resource", "--wait", fmt.Sprintf("--timeout=%.0fs", startTimeout.Seconds()))
+	_ = waitUntilIdle(ctx, startTimeout)
 	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 type Patch struct {
 	before, after *cibconfig.Element
 	why           map[*cibconfig.Element]string // see tree
+	isUndo        bool
 }
 
 // NewPatch makes the patch that does the steps in a CIB. cib is what 'cibadmin --query' prints.
@@ -46,7 +47,7 @@ func (p Patch) For(cib []byte) (Patch, error) {
 	if now.Attr("admin_epoch") != p.before.Attr("admin_epoch") || now.Attr("epoch") != p.before.Attr("epoch") {
 		return p, ErrChanged
 	}
-	p.before = now
+	p.before = &cibconfig.Element{XMLName: now.XMLName, Attrs: now.Attrs, Children: p.before.Children}
 	return p, nil
 }
 
@@ -73,7 +74,8 @@ func (p Patch) UndoText() string {
 }
 
 // Undo reads what UndoText has written, and returns the patch that undoes the setup in today's CIB. The error is
-// ErrChanged if somebody has changed the same things since.
+// ErrChanged if somebody has changed the same things since. The patch leaves out batches that were never written, or
+// are undone already.
 func Undo(undo, cib []byte) (Patch, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -84,12 +86,12 @@ func Undo(undo, cib []byte) (Patch, error) {
 	if err != nil || diff.Name() != "diff" || len(diff.Children) == 0 {
 		return Patch{}, errors.New("this is no patch that nova-evac setup has written")
 	}
-	for _, change := range diff.Children {
+	for _, change := range t.pending(diff.Children) {
 		if err := t.undo(change); err != nil {
 			return Patch{}, err
 		}
 	}
-	return Patch{before: before, after: t.root}, nil
+	return Patch{before: before, after: t.root, isUndo: true}, nil
 }
 
 // undo carries out one change of an undo file.

@@ -39,6 +39,8 @@ type Proposal struct {
 	Problems []Problem
 	// Notes are worth knowing, and ask for nothing.
 	Notes []string
+	// Tested is true once Pacemaker has simulated the death of hosts with this configuration.
+	Tested bool
 
 	evacuated []string // the compute hosts that have, or get, a level with a power device and the hook
 	hooks     []string

@@ -28,9 +28,13 @@ func parseTree(cib []byte) (*tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's configuration: %w", err)
 	}
+	return newTree(root), nil
+}
+
+func newTree(root *cibconfig.Element) *tree {
 	t := &tree{root: root, byID: map[string]*cibconfig.Element{}, why: map[*cibconfig.Element]string{}}
 	t.know(root.Child("configuration"))
-	return t, nil
+	return t
 }
 
 func (t *tree) know(e *cibconfig.Element) {

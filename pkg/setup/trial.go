@@ -68,6 +68,7 @@ func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 			}
 		}
 	}
+	p.Tested = true
 	return nil
 }
 

@@ -48,6 +48,9 @@ func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 	if err != nil {
 		return Patch{}, &UndoFileError{file, err}
 	}
+	if patch.Empty() {
+		return patch, nil
+	}
 	if _, err := a.dryRun(ctx, text, patch); err != nil {
 		return Patch{}, fmt.Errorf("nothing was written: %w", err)
 	}

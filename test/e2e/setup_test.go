@@ -207,7 +207,7 @@ func TestSetup(t *testing.T) {
 	_, err = c.Exec(t.Context(), "ctl1", "crm_attribute", "--name", "somebody", "--delete")
 	c.must(err)
 
-	if _, code := c.setup("", "--apply", "--yes", "--save", "/root/undo.xml"); code != 0 {
+	if _, code := c.setup("", "--apply", "--yes", "--batch-size", "5", "--save", "/root/undo.xml"); code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
 	if said, code := c.setup("", "--diff"); code != 0 || said != "nothing to do\n" {
@@ -244,7 +244,8 @@ func TestSetup(t *testing.T) {
 	c.check(5)
 	c.must(c.WaitOnline(t.Context()))
 
-	if said, code := c.setup("", "--undo", "/root/undo.xml", "--yes"); code != 0 || !strings.HasSuffix(said, "\nundone\n") {
+	said, code := c.setup("", "--undo", "/root/undo.xml", "--yes", "--batch-size", "5")
+	if code != 0 || !strings.Contains(said, "batch 1 of ") || !strings.HasSuffix(said, "\nundone\n") {
 		t.Fatalf("exit code %d: %s", code, said)
 	}
 	c.must(lab.Wait(t.Context(), time.Minute, "the supervisors to be gone", func(ctx context.Context) error {

@@ -1,0 +1,116 @@
+package setup
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+)
+
+// DefaultBatchSize is how many existing resources one write changes. Pacemaker restarts a fence device whose
+// parameters change, and reschedules each changed monitor. Every such operation updates the CIB: 290 of them in 35 s
+// made pacemaker-based unresponsive until it was killed (2.1.5, 120 remote nodes, two shared CPUs).
+const DefaultBatchSize = 16
+
+// batches splits a patch into patches that change at most size existing resources each, to be written in order. A
+// size of 0 means no limit.
+//
+// All other changes stay together in one patch: Pacemaker would fence a host with the hook alone if that existed
+// without the host's fencing level. That patch comes last, so that nova-evac starts in a cluster that is ready for
+// it. In an undo it comes first.
+func (p Patch) batches(size int) []Patch {
+	before, after := newTree(p.before), newTree(p.after)
+	var ids []string
+	p.after.Child("configuration").Each(func(e *cibconfig.Element) {
+		if id := e.Attr("id"); after.isBatched(id) && before.isBatched(id) && len(p.compare("", before.byID[id], e)) > 0 {
+			ids = append(ids, id)
+		}
+	})
+	if size <= 0 || len(ids) <= size {
+		return []Patch{p}
+	}
+	var states []*cibconfig.Element
+	if p.isUndo {
+		for done := 0; done < len(ids); done += size {
+			states = append(states, after.with(before, ids[done:]))
+		}
+	} else {
+		for done := 0; done < len(ids); done += size {
+			states = append(states, before.with(after, ids[:min(done+size, len(ids))]))
+		}
+	}
+	states = append(states, after.with(before, nil))
+
+	var batches []Patch
+	from := p.before
+	epoch, _ := strconv.Atoi(from.Attr("epoch"))
+	for _, to := range states {
+		if batch := (Patch{before: from, after: to}); !batch.Empty() {
+			batches, from = append(batches, batch), to
+			to.Set("epoch", strconv.Itoa(epoch+len(batches)))
+		}
+	}
+	return batches
+}
+
+// isBatched reports whether id is a resource whose changes depend on no other change: any but nova-evac's own.
+func (t *tree) isBatched(id string) bool {
+	e := t.byID[id]
+	agent := cmp.Or(e.Attr("type"), t.byID[e.Attr("template")].Attr("type"))
+	return e.Name() == "primitive" && !slices.Contains([]string{hookType, cibconfig.Patience, agentType}, agent)
+}
+
+// with returns a copy of the CIB without its status, in which the resources ids are as in other.
+func (t *tree) with(other *tree, ids []string) *cibconfig.Element {
+	root := &cibconfig.Element{XMLName: t.root.XMLName, Attrs: slices.Clone(t.root.Attrs)}
+	mixed := newTree(root.Add(t.root.Child("configuration").Clone()))
+	for _, id := range ids {
+		*mixed.byID[id] = *other.byID[id].Clone()
+	}
+	return root
+}
+
+// primitiveInPath finds the resource in the path of a change.
+var primitiveInPath = regexp.MustCompile(`/primitive\[@id='([^']+)'\]`)
+
+// pending returns the changes of an undo file that remain to be made. An interrupted setup or undo has written some
+// batches and not others. Each write is atomic, so the changes of one resource are skipped only together, and so are
+// all other changes. Any other partial state is somebody else's work, and undo reports it.
+func (t *tree) pending(changes []*cibconfig.Element) []*cibconfig.Element {
+	unit := func(change *cibconfig.Element) string {
+		if found := primitiveInPath.FindStringSubmatch(change.Attr("path")); found != nil && t.isBatched(found[1]) {
+			return found[1]
+		}
+		return ""
+	}
+	isPending := map[string]bool{}
+	for _, change := range changes {
+		if !t.has(change) {
+			isPending[unit(change)] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(changes), func(c *cibconfig.Element) bool { return !isPending[unit(c)] })
+}
+
+// has reports whether the CIB is already as a change of an undo file would leave it.
+func (t *tree) has(change *cibconfig.Element) bool {
+	if len(change.Children) == 0 {
+		return false
+	}
+	path := change.Attr("path")
+	there, _ := t.at(path)
+	switch change.Attr("operation") {
+	case "create":
+		whole := change.Children[0]
+		there, _ = t.at(path + "/" + step(whole))
+		return there != nil && len(Patch{}.compare(path, there, whole)) == 0
+	case "delete":
+		return there == nil
+	case "modify":
+		return there != nil && !slices.ContainsFunc(change.Find("change-list", "change-attr"),
+			func(a *cibconfig.Element) bool { return there.Attr(a.Attr("name")) != a.Attr("value") })
+	}
+	return false
+}
