@@ -200,14 +200,25 @@ func cluster(ctx context.Context) error {
 	}
 	defer func() { _ = l.Down() }()
 
-	// Timed inside the node: entering it is no part of the hook.
+	// Timed inside the node: entering it is no part of the hook. The node is a real remote node, so that the hook bans
+	// it; maintenance mode keeps the ban from taking effect.
 	hook := func(url string, n int) ([]sample, error) {
-		out, err := l.Exec(ctx, "ctl1", "bash", "-c", fmt.Sprintf(`for i in $(seq %d); do
-			cibadmin --delete --force --xpath "//cluster_property_set[@id='nova-evac']" || exit 1
+		out, err := l.Exec(ctx, "ctl1", "bash", "-c", fmt.Sprintf(`set -e
+		reset() {
+			cibadmin --delete --force --xpath "//cluster_property_set[@id='nova-evac']"
+			sleep 1 # a supervisor that has read the record may still ban the node
+			cibadmin --delete --xml-text '<rsc_location id="nova-evac-off-compute-3"/>'
+		}
+		crm_attribute --name maintenance-mode --update true
+		for i in $(seq %d); do
+			reset
+			sleep 1 # for the cluster to become idle
 			s=${EPOCHREALTIME/./}
-			printf 'action=off\nplug=compute-9\nauth_url=%s/v3\nusername=admin\npassword=secret\ntenant_name=admin\n' | fence_nova_evac 2>/root/bench.err || { cat /root/bench.err >&2; exit 1; }
+			printf 'action=off\nplug=compute-9\nnodename=compute-3\nauth_url=%s/v3\nusername=admin\npassword=secret\ntenant_name=admin\n' | fence_nova_evac 2>/root/bench.err || { cat /root/bench.err >&2; exit 1; }
 			echo $((${EPOCHREALTIME/./} - s))
-		done; cibadmin --delete --force --xpath "//cluster_property_set[@id='nova-evac']"`, n, url))
+		done
+		reset
+		crm_attribute --name maintenance-mode --delete >&2`, n, url))
 		if err != nil {
 			return nil, err
 		}
@@ -221,7 +232,7 @@ func cluster(ctx context.Context) error {
 		}
 		return samples, nil
 	}
-	// There is no compute-9: the hook asks Nova, and the live cluster does not evacuate.
+	// Nova has no compute-9: the hook asks Nova, and the live cluster does not evacuate.
 	samples, err := hook(l.CloudURL(), 10)
 	if err != nil {
 		return err
