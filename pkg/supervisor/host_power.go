@@ -54,9 +54,9 @@ type sourcePower struct {
 	// unprobeable is true if the machine cannot be probed, so that only heartbeats show whether it is on.
 	unprobeable bool
 	gateQueried bool // the gate was queried, after a sign that the host is on
-	// starting is true if the machine is reachable but its pacemaker_remote does not run yet. booted is true if
-	// pacemaker_remote was running at every probe of this evacuation.
-	starting, booted bool
+	// starting is true if the machine is reachable but its pacemaker_remote does not run yet. seenDown is true
+	// if this evacuation has found the machine off or starting. A single lost probe does not count.
+	starting, seenDown bool
 	// neverOff is true if every probe has found the machine on, starting before it could have rebooted: the fencing did
 	// not power it off.
 	neverOff bool
@@ -262,7 +262,7 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 		return p.power, true
 	}
 	p.gate, p.gateQueried, p.starting = round.gate, round.gateQueried, round.result == cluster.Reachable && !e.s.isMember(r.NodeName())
-	p.booted = round.result == cluster.Connectable && (p.booted || p.probes == 0)
+	p.seenDown = p.seenDown || p.off() || round.on && round.result != cluster.Connectable
 	p.probes += round.times
 	if round.on && p.power == record.PowerOff {
 		p.power = record.PowerOn
@@ -326,7 +326,7 @@ func (p sourcePower) shouldRefence(r record.Record, now evacuate.Progress, booti
 	case now.Held+now.Unanswered == 0: // no instance may run there, and no request is unanswered
 		return false
 	case r.Refenced == r.Gen: // it was decided in this generation, and has not happened yet
-		return !p.booted // otherwise an earlier owner has decided it, perhaps long ago
+		return p.seenDown // otherwise an earlier owner has decided it, perhaps long ago
 	case now.Unanswered+now.Unconfirmed > 0:
 		// A request may take effect once the guests run again. After a failover, no supervisor may have seen the host
 		// off.
