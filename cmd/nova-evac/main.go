@@ -153,7 +153,7 @@ func commands() []*cli.Command {
 	add("Before a host dies", setupCommand(), checkCommand(), planCommand(), rehearseCommand())
 	add("During maintenance", disarmCommand(), armCommand())
 	add("When a host has died", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
-		forgetCommand(), reportCommand())
+		forgetCommand(), retryCommand(), reportCommand())
 	agent := func(name, usage, arguments string) *cli.Command { // run starts it, by agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}

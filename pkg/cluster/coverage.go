@@ -42,6 +42,8 @@ type Cover struct {
 	Level int
 	// Watchdog is true if watchdog fencing is the only way for a fencing to succeed without calling the hook.
 	Watchdog bool
+	// StaysOff is true if every successful fencing cuts the node's power, and the cluster does not restore it.
+	StaysOff bool
 }
 
 // CoverageOf computes the Coverage of a cluster configuration.
@@ -83,5 +85,6 @@ func coverOf(c cibconfig.Config, hooks []cibconfig.Primitive, node string) Cover
 		}
 	}
 	cover.Watchdog = cover.Watchdog && !cover.Gap
+	cover.StaysOff = !cover.Gap && !c.Reboots() && !ByWatchdog(c, node) && !c.MaySpare(node)
 	return cover
 }

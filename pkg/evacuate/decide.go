@@ -14,8 +14,10 @@ import (
 func Decide(s Situation, p Policy) Plan {
 	plan := Plan{Service: s.History.Service}
 	s.AdmitRequested = s.AdmitRequested || s.Source == SourceRuns && s.Heartbeat == history.Alive && keepsAll(s)
+	plan.OverdueAfter = s.History.OverdueAfter()
 	for _, i := range s.History.Instances {
 		verdict := judge(i, s, p)
+		verdict.Overdue = verdict.State == Rebuilding && !verdict.Began.IsZero() && s.History.Age(verdict.Began) > plan.OverdueAfter
 		if s.AdmitRequested && canRunOnSource(verdict, i, s) {
 			verdict.State, verdict.Reason = reasons[HostAdmitted], HostAdmitted
 		}
@@ -30,11 +32,15 @@ func Decide(s Situation, p Policy) Plan {
 	}
 	decideHost(&plan, s)
 	chooseTier(&plan, s, p)
-	busy := busy(plan, s)
+	busy, overdue := occupiedSlots(plan, s)
 	plan.Slots = max(p.MaxInFlight-s.SlotsLent, 0)
-	plan.MaySend = plan.Service.ForcedDown && !plan.ForceDown && s.Source.Safe()
+	ready := plan.Service.ForcedDown && !plan.ForceDown && s.Source.Safe()
+	plan.Paused = ready && len(s.LostHosts) > 0 && plan.Count(Waiting) > 0
+	plan.MaySend = ready && len(s.LostHosts) == 0
 	if plan.MaySend {
-		busy += send(&plan, s, plan.Slots-busy)
+		// If Nova's database has missed the end of a rebuild, Nova shows that rebuild for ever. So an overdue one gives
+		// up its slot; but it may also be merely slow, so the load on the cloud doubles at most.
+		busy += send(&plan, s, plan.Slots-busy+min(overdue, plan.Slots))
 	}
 	plan.Finished = plan.Service.ForcedDown && !plan.ForceDown && !plan.PowerUnknown && busy+len(plan.MarkError) == 0 &&
 		plan.count(func(m stateTraits) bool { return m.mustMove }) == 0
@@ -68,18 +74,14 @@ func keepsAll(s Situation) bool {
 	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
 }
 
-// slotTimeout is the longest time for which a rebuild holds its slot. A longer rebuild continues, but its slot goes to
-// another instance.
-const slotTimeout = 10 * time.Minute
-
-// busy returns the number of occupied slots.
-func busy(plan Plan, s Situation) int {
-	n := 0
+// occupiedSlots returns the number of occupied slots, and how many of them overdue rebuilds hold.
+func occupiedSlots(plan Plan, s Situation) (n, overdue int) {
 	for _, i := range plan.Instances {
-		// If Nova's database has missed the end of a rebuild, Nova shows that rebuild for ever.
-		endless := i.State == Rebuilding && i.Dest != "" && s.History.Age(i.Began) >= slotTimeout
-		if states[i.State].holdsSlot && !endless {
+		if states[i.State].holdsSlot {
 			n++
+		}
+		if i.Overdue {
+			overdue++
 		}
 	}
 	// A pending request holds its slot even if Nova no longer lists its instance: only the response gives its result.
@@ -88,7 +90,7 @@ func busy(plan Plan, s Situation) int {
 			n++
 		}
 	}
-	return n
+	return n, overdue
 }
 
 // send appends to plan.Send the evacuations to request now, at most one per free slot, and returns their number.

@@ -432,7 +432,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Evacuations[1].Created = t0.Add(time.Hour)
 			}),
 			want: "a:rebuilding b:rebuilding",
-			wait: "vm-a, vm-b have been starting, the first on d1, for more than 20 minutes.",
+			wait: "2 rebuilds have taken more than 4 minutes: vm-a, vm-b.",
 		},
 		{
 			name: "a destination that took it after it was fenced is alive again, and works on it",
@@ -501,7 +501,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 			}),
 			want: "a:rebuilding",
-			wait: "vm-a is stuck. Only then, to start it again: openstack server set --state error a",
+			wait: "on the other hosts still logs progress for them. | Only for those that are dead: nova-evac retry src",
 		},
 		{
 			name: "room on a dead host alone says nothing as long as that may come back and take it",
@@ -1316,8 +1316,8 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 			s := at(func(s *scene) {
 				s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 				one := server("a")
-				one.VMState, one.Updated = c.vmState, t0.Add(history.RebuildOverdue+time.Minute) // an operator did it
-				s.Now = t0.Add(history.RebuildOverdue + 2*time.Minute)
+				one.VMState, one.Updated = c.vmState, t0.Add(history.MaxOverdue+time.Minute) // an operator did it
+				s.Now = t0.Add(history.MaxOverdue + 2*time.Minute)
 				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{one}, c.records
 			})
 			plan := s.decide(stop)

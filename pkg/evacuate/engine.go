@@ -98,6 +98,11 @@ type Engine struct {
 	Slots func(destinations int) int
 	// FencedHosts returns the values of history.Snapshot's PoweredOn and MaybeRunning. If nil, both are empty.
 	FencedHosts func([]nova.Service) (poweredOn, maybeRunning map[string]bool)
+	// KeptOff and AbandonedUpTo return the values of history.Snapshot's fields. Both may be nil.
+	KeptOff       func([]nova.Service) map[string]bool
+	AbandonedUpTo func() int
+	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
+	LostHosts func([]nova.Service) []string
 	// CanReturn reports whether the host can be powered on after the evacuation. If nil, it cannot.
 	CanReturn func() bool
 	// MachineOff reports whether the host's machine was probed and is unreachable. It is nil if it cannot be probed.
@@ -115,6 +120,7 @@ type Engine struct {
 	Log    *logrus.Entry
 
 	messages            func(Plan, Situation) []record.Message // Messages, or a stub in tests
+	services            []nova.Service                         // as of the last poll
 	fencing             history.FencingTime
 	writes              history.WriteTracker   // to Nova's database
 	inFlight            history.InFlightWindow // for an earlier owner's requests
@@ -388,7 +394,7 @@ func (e *Engine) reportError(err error) {
 // large host does not keep nova-api busy with lists.
 func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
 	delay := max(e.PollInterval(), took)
-	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 {
+	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(Sent, Rebuilding) == 0 && len(plan.Send) == 0 && !plan.Paused {
 		delay = max(delay, idlePollInterval)
 	}
 	if plan.Count(Waiting, Unconfirmed, Failed) == len(plan.Send) {

@@ -1,6 +1,7 @@
 package evacuate_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,9 +37,11 @@ type world struct {
 	// last is the last report, and most is the highest number of instances in flight at once.
 	last evacuate.Progress
 	most int
-	mu   sync.Mutex
-	may  error // why nothing may be sent
-	evac *evacuate.Engine
+	// mayBeInFlight is what unharmed allows for most, if that is more than the four slots.
+	mayBeInFlight int
+	mu            sync.Mutex
+	may           error // why nothing may be sent
+	evac          *evacuate.Engine
 }
 
 // simulate brings a cloud up with n instances on a host that has just lost its power.
@@ -154,7 +157,7 @@ func (w *world) unharmed(n, evacuations int) {
 	if r.Running != n || r.OnHost[dead] != 0 || r.MostAccepted > evacuations {
 		w.Errorf("of %d instances: %+v", n, r)
 	}
-	if w.last.Done != n || w.last.Total != n || w.most > 4 {
+	if w.last.Done != n || w.last.Total != n || w.most > cmp.Or(w.mayBeInFlight, 4) {
 		w.Errorf("reported %+v, at most %d in flight", w.last, w.most)
 	}
 }
@@ -381,6 +384,7 @@ func TestWhatAFrozenConductorHasNotReadIsNotSentTwice(t *testing.T) {
 			time.Sleep(15 * time.Minute)
 			w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Conductor: "thaw"}))
 		})
+		w.mayBeInFlight = 6 // the first four are overdue
 		w.unharmed(6, 1)
 	})
 }

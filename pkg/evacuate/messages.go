@@ -26,7 +26,7 @@ func Messages(plan Plan, s Situation) []record.Message {
 	if len(plan.Instances) > plan.Count(Skipped) {
 		messages = append(messages, writeStallMessage(s.Writes))
 	}
-	messages = append(messages, overdueMessage(plan, s))
+	messages = append(messages, overdueMessage(plan, s), lostHostsMessage(plan, s))
 	for _, state := range []State{Failed, Unconfirmed, Skipped} {
 		messages = append(messages, stateSummary(plan, s, state))
 	}
@@ -50,6 +50,9 @@ func forceDownMessage(plan Plan, host string) record.Message {
 	}
 	return record.Message{}
 }
+
+// fenceAdvice, followed by its name, is the advice for a host that is on and still has instances.
+const fenceAdvice = "To power it off and move them, if its power device works: nova-evac host --fence "
 
 // forceDown returns the command that sets forced_down for a host.
 func forceDown(host string) string {
@@ -98,7 +101,7 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		Next:    "nova-evac moves none of them, so that none runs twice.",
 		Action: record.Steps(
 			"To keep them there: nova-evac admit "+host,
-			"To power it off and move them, if its power device works: nova-evac host --fence "+host),
+			fenceAdvice+host),
 	}
 }
 
@@ -115,43 +118,45 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 	}
 }
 
-// overdueMessage lists the instances whose rebuild is overdue, oldest first, with advice for the oldest.
+// overdueMessage lists the instances whose rebuild is overdue, and says what to check on their destinations.
 func overdueMessage(plan Plan, s Situation) record.Message {
-	var slow []Verdict
+	var names, dests []string
 	for _, i := range plan.Instances {
-		if i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > history.RebuildOverdue {
-			slow = append(slow, i)
+		if i.Overdue {
+			names, dests = append(names, displayName(i)), append(dests, i.Dest)
 		}
 	}
-	if len(slow) == 0 {
+	if len(names) == 0 {
 		return record.Message{}
 	}
-	slices.SortStableFunc(slow, func(a, b Verdict) int { return cmp.Compare(a.Began.Sub(b.Began), 0) })
-	oldest, dest := slow[0], cmp.Or(slow[0].Dest, "its new host")
-	var names []string
-	for _, i := range slow {
-		names = append(names, displayName(i))
+	slices.Sort(dests)
+	dests = slices.DeleteFunc(slices.Compact(dests), func(dest string) bool { return dest == "" })
+	m := record.Message{
+		Reason:  record.ReasonRebuildOverdue,
+		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.", plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), abridged(names)),
+		Next:    "Nova cannot tell slow from stuck, so nova-evac waits.",
+		Action: record.Steps(
+			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
+				cmp.Or(abridged(dests), "the other hosts")),
+			fmt.Sprintf("Only for those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
 	}
-	format, minutes := "%s has been starting on %s for more than %d minutes.", int(history.RebuildOverdue.Minutes())
-	if len(slow) > 1 {
-		format = "%s have been starting, the first on %s, for more than %d minutes."
-	}
-	problem := fmt.Sprintf(format, abridged(names), dest, minutes)
-	if service, known := s.History.ServiceOf(oldest.Dest); known && !service.Up && !service.ForcedDown {
-		return record.Message{
-			Reason:  record.ReasonRebuildOverdue,
-			Problem: problem,
-			Next:    "nova-compute does not run there.",
-			Action:  fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest),
+	for _, dest := range dests {
+		if service, known := s.History.ServiceOf(dest); known && !service.Up && !service.ForcedDown {
+			m.Next, m.Action = "nova-compute does not run on "+dest+".", fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
+			break
 		}
 	}
-	return record.Message{
-		Reason:  record.ReasonRebuildOverdue,
-		Problem: problem,
-		Next:    "Wait while its disk is still being copied.",
-		Action: fmt.Sprintf("If nova-compute on %s or Nova's database was restarted meanwhile, %s is stuck. "+
-			"Only then, to start it again: openstack server set --state error %s", dest, displayName(oldest), oldest.ID),
+	return m
+}
+
+// lostHostsMessage explains a plan that is Paused.
+func lostHostsMessage(plan Plan, s Situation) record.Message {
+	if !plan.Paused {
+		return record.Message{}
 	}
+	return record.NoActionNeeded(record.ReasonDestinationLost,
+		fmt.Sprintf("The cluster has lost %s, where Nova would still start instances.", abridged(s.LostHosts)),
+		"The evacuation continues when Nova has caught up.")
 }
 
 // progressMessage reports how many instances are in progress, and how many are queued.
@@ -452,7 +457,7 @@ func noPeer(name string, s Situation) string {
 // may be kept off because of this very instance, if the request to rebuild it is in that peer's queue.
 func providePeer(s Situation) string {
 	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
-		if service, _ := s.History.ServiceOf(host); host != s.History.Host && service.DisabledByUs() && len(s.peers()) == 0 {
+		if service, _ := s.History.ServiceOf(host); host != s.History.Host && (service.DisabledByUs() || service.ForcedDown) && len(s.peers()) == 0 {
 			return "Bring one of them back: nova-evac admit " + host
 		}
 	}
@@ -481,7 +486,7 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 			Problem: fmt.Sprintf("Nova heard from %s at %s, after it was fenced.",
 				service.Host, formatClock(service.Updated)),
 			Next:   "Its instances may run there, so nova-evac does nothing.",
-			Action: "If the host is off: " + forceDown(service.Host),
+			Action: record.Steps("If the host is off: "+forceDown(service.Host), fenceAdvice+service.Host),
 		}
 	}
 	var names []string

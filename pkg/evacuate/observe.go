@@ -2,9 +2,11 @@ package evacuate
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -14,23 +16,62 @@ type Observation struct {
 	// Host is Nova's name of the host, and Record its record.
 	Host   string
 	Record record.Record
-	// Fenced is as in Engine, and CanReturn as in Situation.
-	Fenced    func(history.Clock, record.NovaMarker) history.FencingTime
-	CanReturn bool
+	// Fenced and FencedHosts are as in Engine, and CanReturn as in Situation.
+	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
+	FencedHosts func([]nova.Service) (poweredOn, maybeRunning map[string]bool)
+	CanReturn   bool
 }
 
 // Run returns a verdict on each instance, and by id a message for those that are not in progress. It changes nothing.
 func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.Time) ([]Verdict, map[string]record.Message, error) {
+	s, err := o.situation(ctx, n, p, now)
+	if err != nil {
+		return nil, nil, err
+	}
+	plan := Decide(s, p)
+	for n := range plan.Instances {
+		o.adjust(&plan.Instances[n])
+	}
+	return plan.Instances, instanceMessages(plan, s), nil
+}
+
+// Overdue returns the instances whose rebuild is overdue. The owner may know more or less than an observer, so that
+// includes every instance that Nova has shown as rebuilding for that long, whatever its evacuation's outcome is.
+func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time) ([]Verdict, error) {
+	s, err := o.situation(ctx, n, DefaultPolicy, now)
+	if err != nil {
+		return nil, err
+	}
+	var overdue []Verdict
+	plan := Decide(s, DefaultPolicy)
+	for k, i := range plan.Instances {
+		if server := s.History.Instances[k].Server; i.State != Rebuilding && strings.HasPrefix(server.TaskState, "rebuild") {
+			i.Began = history.Stamp(server.Updated)
+			i.Overdue = s.History.Age(i.Began) > plan.OverdueAfter
+		}
+		if i.Overdue {
+			overdue = append(overdue, i)
+		}
+	}
+	return overdue, nil
+}
+
+// situation polls Nova, and adds what the record says.
+func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func() time.Time) (Situation, error) {
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced = o.Fenced
 	snapshot, err := e.poll(ctx)
 	if err != nil {
-		return nil, nil, err
+		return Situation{}, err
+	}
+	snapshot.AbandonedUpTo = r.AbandonedUpTo
+	if o.FencedHosts != nil {
+		snapshot.PoweredOn, snapshot.MaybeRunning = o.FencedHosts(snapshot.Services)
 	}
 	s, err := e.observed(ctx, snapshot)
 	if err != nil {
-		return nil, nil, err
+		return Situation{}, err
 	}
 	s.CanReturn, s.AdmitRequested, s.Attempts = o.CanReturn, r.Request == record.RequestAdmit, map[string]Attempt{}
 	if r.Unconfirmed && r.Status.Reason == record.ReasonUnconfirmed {
@@ -41,11 +82,7 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 			s.Attempts[i.Server.ID] = Attempt{Finished: true, Refused: true, Err: "the owner's log has the answer"}
 		}
 	}
-	plan := Decide(s, p)
-	for n := range plan.Instances {
-		o.adjust(&plan.Instances[n])
-	}
-	return plan.Instances, instanceMessages(plan, s), nil
+	return s, nil
 }
 
 // adjust corrects a verdict for what only the owner knows: that a failed instance is in backoff, or was abandoned.

@@ -29,6 +29,8 @@ type Verdict struct {
 	Decision rules.Decision
 	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.
 	Began history.Time
+	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter.
+	Overdue bool
 }
 
 // Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
@@ -41,8 +43,12 @@ type Plan struct {
 	Service nova.Service
 	// MaySend is true if more instances may be submitted as slots become free.
 	MaySend bool
+	// Paused is true if instances wait only for Nova to learn of Situation.LostHosts, which takes seconds.
+	Paused bool
 	// Slots is the current limit on concurrent evacuations from the host.
 	Slots int
+	// OverdueAfter is the age at which a rebuild gives up its slot, and an operator is asked to look at it.
+	OverdueAfter time.Duration
 	// Send holds the evacuations to request now, in order.
 	Send []Send
 	// MarkError lists the skipped instances whose guests a live migration may have switched over to another host.

@@ -28,13 +28,20 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	if e.FencedHosts != nil {
 		snapshot.PoweredOn, snapshot.MaybeRunning = e.FencedHosts(snapshot.Services)
 	}
+	if e.KeptOff != nil {
+		snapshot.KeptOff = e.KeptOff(snapshot.Services)
+	}
+	if e.AbandonedUpTo != nil {
+		snapshot.AbandonedUpTo = e.AbandonedUpTo()
+	}
+	e.services = snapshot.Services
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
 	snapshot.Now, snapshot.Clock, snapshot.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
 		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
 		InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent, ForcedDownConfirmed: e.forcedDownConfirmed, Writes: e.writes,
-		History: history.Read(snapshot), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun,
+		History: history.Read(snapshot), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun, LostHosts: e.lostHosts(),
 	}
 	if e.Slots != nil {
 		s.SlotsLent = max(e.Policy.MaxInFlight-e.Slots(len(s.History.Destinations())), 0)

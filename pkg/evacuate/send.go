@@ -43,7 +43,7 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
-		if !e.source().Safe() {
+		if !e.maySubmit() {
 			return nil // the next poll reports why
 		}
 		e.send(send)
@@ -152,7 +152,7 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 			if !found {
 				break
 			}
-			if e.CheckQuorum() != nil || !e.source().Safe() {
+			if e.CheckQuorum() != nil || !e.maySubmit() {
 				return 0 // the full poll reports why
 			}
 			e.send(send)
@@ -164,4 +164,14 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 		}
 	}
 	return max(min(delay, due.Sub(e.Now())), 0)
+}
+
+// maySubmit repeats, right before a request, the checks of a plan whose inputs change between two polls.
+func (e *Engine) maySubmit() bool { return e.source().Safe() && len(e.lostHosts()) == 0 }
+
+func (e *Engine) lostHosts() []string {
+	if e.LostHosts == nil {
+		return nil
+	}
+	return e.LostHosts(e.services)
 }

@@ -38,7 +38,7 @@ func chooseTier(plan *Plan, s Situation, p Policy) {
 }
 
 // blocksLaterTiers reports whether later tiers wait for an instance. They do not wait for one that is skipped, fails
-// repeatedly, or whose rebuild is overdue.
+// repeatedly, or whose rebuild has taken longer than history.MaxOverdue.
 func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 	began := i.Began
 	if inst.Last != nil && began.IsZero() {
@@ -57,7 +57,7 @@ func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 	case i.Reason == RuleInputMissing:
 		return !s.QueryTimedOut[ruleInputKey(i.Decision.Missing, inst.Server)]
 	case i.State == Rebuilding, i.GuestAt != "":
-		return s.History.Age(began) < history.RebuildOverdue
+		return s.History.Age(began) < history.MaxOverdue
 	case i.State == Failed: // it is retried after its backoff; without one, the time is unknown
 		return s.Now.Before(s.Attempts[i.ID].NotBefore)
 	}

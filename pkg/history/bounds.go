@@ -63,9 +63,13 @@ const (
 	// manually, or for an earlier fencing, may still be in progress.
 	longestRebuild = 24 * time.Hour
 
-	// RebuildOverdue is the age at which a rebuild is reported to the operator, with advice. If the destination's
-	// nova-compute was restarted, Nova shows the rebuild forever, and its API cannot distinguish that from the copy of
-	// a large disk. So few decisions depend on this limit: later tiers stop waiting for the instance, and an operator's
-	// reset counts as the end of an evacuation that no destination has started.
-	RebuildOverdue = 20 * time.Minute
+	// keptOffTimeout replaces redeliveryTimeout for a destination that is kept off. It covers a power-on that was
+	// decided just before the message was sent.
+	keptOffTimeout = 5 * time.Second
+
+	// minOverdue and MaxOverdue limit History.OverdueAfter. minOverdue is longer than redeliveryTimeout, so that a
+	// queued message is not overdue, and short enough to page an operator within five minutes of the fencing.
+	minOverdue, MaxOverdue = 4 * time.Minute, 20 * time.Minute
+	// overdueFactor is how many times as long as the longest successful rebuild another one may take.
+	overdueFactor = 3
 )

@@ -33,6 +33,11 @@ type Snapshot struct {
 	PoweredOn map[string]bool
 	// MaybeRunning holds the hosts that may have kept running despite their fencing, so that their rebuilds continue.
 	MaybeRunning map[string]bool
+	// KeptOff holds the hosts whose power a fence device has cut, and that nova-evac powers on only after the instances
+	// in their RPC queues have moved.
+	KeptOff map[string]bool
+	// AbandonedUpTo is as in record.Record.
+	AbandonedUpTo int
 	// Tier returns the tier of an instance; the lowest tier is evacuated first. If nil, there is only one tier.
 	Tier func(nova.Server) int
 
@@ -389,3 +394,16 @@ func inError(s nova.Server) bool { return s.VMState == vmError && s.TaskState ==
 
 // vmError is the vm_state of an instance in error.
 const vmError = "error"
+
+// OverdueAfter returns the age at which a rebuild is overdue. It follows from the successful evacuations from and to
+// the host. Nova's API cannot distinguish the copy of a large disk from a rebuild that will never end, so nothing may
+// be reset or retried because it is overdue.
+func (h History) OverdueAfter() time.Duration {
+	longest := time.Duration(0)
+	for _, e := range h.reader.evacuations {
+		if e.Status == nova.StatusDone { // a completed record was last written by its source's nova-compute
+			longest = max(longest, e.Updated.Sub(e.Created))
+		}
+	}
+	return min(max(overdueFactor*longest, minOverdue), MaxOverdue)
+}

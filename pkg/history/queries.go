@@ -61,7 +61,7 @@ func (i Instance) needsEvents(e Evacuation, intent Intent) bool {
 	case intent == Follow && inError(i.Server):
 		return e.Open()
 	case intent == Follow:
-		return completed || e.Status == nova.StatusAccepted && i.reader.age(e) > schedulerTimeout
+		return completed || e.Status == nova.StatusAccepted && (i.reader.age(e) > schedulerTimeout || i.reader.diedSince(e))
 	}
 	return false
 }

@@ -294,14 +294,14 @@ func (r *reader) endedInError(e Evacuation, i nova.Server) bool {
 
 // taskClearedByOther reports whether the instance's cleared task says nothing about e, which no destination has
 // started. The task was then cleared by the failure of another evacuation or a live migration that was still in
-// progress when e was accepted. Only an operator can know that the request had no effect, and is notified after
-// RebuildOverdue.
+// progress when e was accepted. Only an operator can know that the request had no effect: by 'nova-evac retry', or by
+// resetting the instance after MaxOverdue.
 func (r *reader) taskClearedByOther(e Evacuation, i nova.Server) bool {
-	if e.begun() {
+	if e.begun() || e.ID <= r.AbandonedUpTo {
 		return false
 	}
 	cleared := Stamp(i.Updated)
-	return cleared.Sub(e.Created) < RebuildOverdue || slices.ContainsFunc(r.byInstance[i.ID], func(other Evacuation) bool {
+	return cleared.Sub(e.Created) < MaxOverdue || slices.ContainsFunc(r.byInstance[i.ID], func(other Evacuation) bool {
 		return other.ID != e.ID && other.unsuccessful() && other.Updated.Sub(cleared).Abs() <= time.Second
 	})
 }
@@ -351,14 +351,37 @@ func (r *reader) queued(e Evacuation) bool {
 	case e.Events.Err == "" && e.Events.Sent.IsZero():
 		return r.age(e) < conductorTimeout
 	}
-	limit := redeliveryTimeout
+	timeout := time.Duration(0)
 	for _, host := range append(slices.Clone(r.Allocations[e.Instance]), e.Dest) {
-		// For a host of another cluster, only its heartbeats show whether it is powered on.
-		if r.PoweredOn[host] || host != r.Host && r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host) {
-			limit = bootTimeout
+		if host != "" && host != r.Host {
+			timeout = max(timeout, r.queueTimeout(host))
 		}
 	}
-	return r.now.Sub(e.Events.Sent) < limit
+	return r.now.Sub(e.Events.Sent) < cmp.Or(timeout, redeliveryTimeout)
+}
+
+// diedSince reports whether a host that is kept off may be the destination of e, which no destination has claimed.
+func (r *reader) diedSince(e Evacuation) bool {
+	for host, kept := range r.KeptOff {
+		fenced, known := r.Clock.fencedBy(r.services[host].DisabledReason)
+		if kept && host != r.Host && cmp.Or(e.Dest, host) == host && !(known && fenced.CertainlyBefore(e.Created)) {
+			return true
+		}
+	}
+	return false
+}
+
+// queueTimeout returns how long after it was sent a host may still take a message from its queue.
+func (r *reader) queueTimeout(host string) time.Duration {
+	switch {
+	case r.KeptOff[host] && r.dead(host):
+		return keptOffTimeout
+	case r.PoweredOn[host]:
+		return bootTimeout
+	case r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host):
+		return bootTimeout // for a host of another cluster, only its heartbeats show whether it is powered on
+	}
+	return redeliveryTimeout
 }
 
 // startedAfterFencing reports whether a forced-down destination started an evacuation after its own fencing. It was

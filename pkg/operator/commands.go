@@ -1,5 +1,5 @@
-// Package operator implements the commands with which an operator controls an evacuation: host, hold, resume, admit and
-// forget. They write to the records and never change Nova; the supervisors carry them out.
+// Package operator implements the commands with which an operator controls an evacuation: host, hold, resume, admit,
+// forget and retry. They write to the records, and the supervisors carry them out.
 package operator
 
 import (
@@ -26,7 +26,7 @@ var ErrNoRecord = errors.New("there is no record of the host: it was not fenced,
 // Commands writes operator requests and holds into the records. The supervisors carry them out.
 type Commands struct {
 	Records cib.Records
-	// Nova is only read, never changed. Hold and Resume do not need it.
+	// Nova is changed by Retry alone. Hold and Resume do not need it.
 	Nova   evacuate.Nova
 	Domain string
 	Now    func() time.Time

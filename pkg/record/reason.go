@@ -73,6 +73,8 @@ const (
 	ReasonNotForcedDown Reason = "not_forced_down"
 	// ReasonHostPoweredOn: the host is on, or may be, and instances have not moved yet.
 	ReasonHostPoweredOn Reason = "host_powered_on"
+	// ReasonDestinationLost: the cluster has lost another host, on which Nova would still start instances.
+	ReasonDestinationLost Reason = "destination_lost"
 	// ReasonInProgress: instances are being evacuated.
 	ReasonInProgress Reason = "in_progress"
 	// ReasonUnconfirmed: requests may be in flight that Nova does not show yet.

@@ -135,6 +135,9 @@ type Record struct {
 	Request OperatorRequest
 	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
 	PurgedUnder string
+	// AbandonedUpTo is the id of the newest of Nova's evacuation records that an operator has declared dead, with
+	// 'nova-evac retry'. Up to this id, an evacuation is over if its instance is in error.
+	AbandonedUpTo int
 	// Extra holds the fields that this version does not know, as they
 	// were read. A newer version has written them, and reads them again.
 	Extra string
@@ -188,6 +191,9 @@ func (r Record) Encode() string {
 	}
 	if r.QueuePurged() {
 		put("purged", r.PurgedUnder)
+	}
+	if r.AbandonedUpTo > 0 {
+		put("abandoned", strconv.Itoa(r.AbandonedUpTo))
 	}
 	r.Status.encode(put)
 	if r.Extra != "" {
@@ -300,6 +306,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.Hold = Hold(val)
 	case "wish":
 		r.Request = OperatorRequest(val)
+	case "abandoned":
+		r.AbandonedUpTo, err = number(val)
 	case "purged":
 		r.PurgedUnder = val
 	default:

@@ -48,6 +48,7 @@ func TestAnEncodedRecordIsParsedBack(t *testing.T) {
 			Hold:          rapid.SampledFrom([]Hold{"", HeldByGuard, HeldByOperator, Resumed}).Draw(t, "hold"),
 			NameConfirmed: rapid.Bool().Draw(t, "named"),
 			Power:         rapid.SampledFrom([]PowerSeen{PowerOff, PowerOn, ComputeRunning}).Draw(t, "back"),
+			AbandonedUpTo: rapid.IntRange(0, 1e6).Draw(t, "abandoned"),
 			Refenced:      rapid.IntRange(0, 9).Draw(t, "refenced"), Status: LegacyStatus(rapid.String().Draw(t, "wait")),
 		}
 		value := r.Encode()

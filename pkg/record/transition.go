@@ -86,7 +86,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status,
-		Refenced: r.Refenced, Extra: r.Extra, NameConfirmed: r.NameConfirmed,
+		Refenced: r.Refenced, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}

@@ -39,7 +39,7 @@ func (h Host) overdue(now time.Time) time.Duration {
 	case h.WaitingFor == "" && h.inProgress():
 		limit = silenceTimeout
 	case down > 0, !counted:
-		limit = history.RebuildOverdue
+		limit = history.MaxOverdue
 	}
 	if now.Sub(h.Updated) <= limit {
 		return 0

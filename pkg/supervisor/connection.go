@@ -39,8 +39,7 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 	}
 	for _, r := range off {
 		outcome := results[r.NodeName()]
-		unreachable := w.s.probes.isOff(r.NodeName(), w.s.Now())
-		w.s.probes.observeFenced(r.Record, outcome.On(), unreachable, w.s.tooEarlyToBoot(r.Record), w.s.Now())
+		w.s.observeFenced(r.Record, outcome)
 		errs = append(errs, w.connection(ctx, r, outcome, slices.Contains(banned, r.NodeName())))
 	}
 	return errors.Join(errs...)

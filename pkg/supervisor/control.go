@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -105,7 +106,11 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 		fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.fencingTime(r, c, marker)
 		}
-		o := evacuate.Observation{Host: m.Service.Host, Record: r, Fenced: fenced, CanReturn: s.canReturn(r.NodeName())}
+		others := func(services []nova.Service) (poweredOn, maybeRunning map[string]bool) {
+			cloud := s.cloud(services)
+			return s.poweredOn(cloud), s.maybeRunning(cloud)
+		}
+		o := evacuate.Observation{Host: m.Service.Host, Record: r, Fenced: fenced, FencedHosts: others, CanReturn: s.canReturn(r.NodeName())}
 		instances, why, err := o.Run(ctx, s.Nova, s.Policy, s.Now)
 		return listed(instances, why), err
 	}

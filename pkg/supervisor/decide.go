@@ -101,7 +101,9 @@ func (h *hostState) planEvacuation() step {
 // outdated ones, so the host remains off while one of them would do harm.
 func (h *hostState) planPowerOn() step {
 	switch {
-	case h.admitRequested(): // the operator overrules all of this
+	case h.admitRequested() && !h.resultOf(queryRetriedRebuilds).blocker.IsZero():
+		return h.wait(h.resultOf(queryRetriedRebuilds).blocker)
+	case h.admitRequested(): // the operator overrules what follows
 	case h.options.KeepOff:
 		return h.waitQuietly(manualPowerOn(h.NodeName()))
 	case h.view.Maintenance:

@@ -177,6 +177,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 
 		// An operator has a wish for the host.
 		{"an operator wants it back: it is powered on, whatever speaks against it", off + wish, func(h *hostState) { h.options.KeepOff, h.view.Maintenance = true, true }, because(queryQueuedRebuilds), by + wish, powerOn, blocker{}},
+		{"but not while an instance in its queue is being rebuilt elsewhere", off + wish, nil, because(queryRetriedRebuilds), "", write, cellDown("compute-1")},
 		{"an operator wants it back that had no record", "phase=returning" + wish, func(h *hostState) { h.computeAlive = false }, nil, "phase=returning owner=ctl1" + wish, powerOn, blocker{}},
 		{"and somebody evacuates it", "phase=returning" + wish, func(h *hostState) { h.computeAlive = false }, map[query]result{queryOutboundEvacuations: {blocker: outboundEvacuations(2, "compute-1")}}, "", write, outboundEvacuations(2, "compute-1")},
 		{"an operator wants it back that is on", on + wish, func(h *hostState) { away(h); h.options.ManualReturn = true }, yes(queryHealthyDelay), on + " owner=ctl1" + wish, returnToService, blocker{}},

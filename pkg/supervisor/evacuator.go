@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -134,7 +133,10 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			running[host] = e.neverOff()
 			return poweredOn, running
 		},
-		Ledger: ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,
+		KeptOff:       func(services []nova.Service) map[string]bool { return e.s.keptOffHosts(e.s.cloud(services)) },
+		LostHosts:     func(services []nova.Service) []string { return e.s.lostHosts(e.s.cloud(services)) },
+		AbandonedUpTo: func() int { return e.stored().AbandonedUpTo },
+		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
@@ -253,36 +255,6 @@ func listed(instances []evacuate.Verdict, why map[string]record.Message) []statu
 // markUnconfirmed records that another owner may have submitted requests that Nova does not show yet.
 func (e *evacuator) markUnconfirmed(context.Context) error {
 	return e.update(sameGeneration, func(r *record.Record) { r.Unconfirmed = true })
-}
-
-// writeProgress writes changed progress to the record every progressWriteInterval, or less often with many claims,
-// until ctx ends.
-func (e *evacuator) writeProgress(ctx context.Context) {
-	written := e.s.Now()
-	var writeErrors failureLog
-	for range every(ctx, progressWriteInterval, afterInterval) {
-		e.mu.Lock()
-		old := e.record
-		next := e.withProgress(old.Record)
-		e.mu.Unlock()
-		if next == old.Record || e.s.CheckQuorum() != nil {
-			continue
-		}
-		share := time.Duration(e.s.claims.count()) * writeShare
-		if e.s.Now().Sub(written) < share {
-			continue
-		}
-		written = e.s.Now()
-		next.Updated = e.s.Now()
-		// After a conflict, the next round of the main loop determines whether the record is still ours.
-		s, err := e.s.Records.Replace(ctx, old, next)
-		if err == nil {
-			e.setRecord(s)
-		}
-		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
-			writeErrors.observe(err, e.log, "the progress is not written")
-		}
-	}
 }
 
 // finish records that the host is evacuated. It retries until it succeeds, the claim is lost, or the supervisor stops.

@@ -74,6 +74,7 @@ const (
 	queryNameConflict        query = "name conflict"        // why the record matches no single host in Nova
 	queryMovableInstances    query = "movable instances"    // whether a skipped instance can be evacuated now
 	queryQueuedRebuilds      query = "queued rebuilds"      // another host's evacuation in the host's RPC queue
+	queryRetriedRebuilds     query = "retried rebuilds"     // the same, while its instance is being rebuilt elsewhere
 	queryForeignEvacuations  query = "foreign evacuations"  // whether a third party evacuates skipped instances
 	queryLateArrivals        query = "late arrivals"        // whether instances have arrived since the host's evacuation
 	queryInboundMigrations   query = "inbound migrations"   // a migration to the host that its death interrupted

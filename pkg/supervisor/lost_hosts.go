@@ -284,6 +284,7 @@ func (w *lossWatch) gather(ctx context.Context, only string) ([]unfencedHost, er
 	if err != nil {
 		return nil, err
 	}
+	w.s.fencing.Store(fencingFactsOf(w.coverage, history))
 	all, err := w.missed(ctx, w.fenced(history))
 	all = slices.DeleteFunc(all, func(l unfencedHost) bool { return fresh && l.name != only })
 	if len(all) == 0 {

@@ -54,6 +54,13 @@ func (f *failures) add(one cluster.Fencing) {
 	f.all = append([]cluster.Fencing{one}, f.all...)
 }
 
+// set replaces the history.
+func (f *failures) set(all ...cluster.Fencing) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.all = all
+}
+
 // questions returns how often the history was read since the last call.
 func (f *failures) questions() int {
 	f.mu.Lock()

@@ -163,8 +163,8 @@ func powerInMaintenance() blocker {
 func rebuildQueuedOnHost(instance, source, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
-		"An older request to rebuild that instance here may still be queued.",
-	).WithCommand("power it on at once", "nova-evac admit "+host)
+		"Do not power it on by hand: it would rebuild that instance a second time.",
+	).WithCommand("have it powered on sooner", "nova-evac admit "+host)
 }
 
 // migrationToHost reports that an instance was being migrated to the host when the host died.

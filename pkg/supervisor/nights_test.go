@@ -95,7 +95,7 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		w.fence()
 		owner := w.claimed()
 		time.Sleep(25 * time.Minute)
-		w.shows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "Only then, to start it again:")
+		w.shows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "Only for those that are dead: nova-evac retry compute-1")
 	})
 	simple("a full cloud", func(w *world) {
 		full := "No valid host was found. There are not enough hosts available."

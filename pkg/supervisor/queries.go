@@ -23,6 +23,10 @@ import (
 // targets it to be evacuated elsewhere.
 const inboundEvacuationTimeout = 10 * time.Minute
 
+// retriedRebuildTimeout is the longest that an operator's admit waits for a rebuild whose first request is still in the
+// host's queue. It is less than the time for which the command waits.
+const retriedRebuildTimeout = 2 * time.Minute
+
 // runQuery runs q for a host and returns its result. Some queries also update the host's memory.
 func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result, err error) {
 	name, memory := h.match.Service.Host, w.memoryOf(h.Host)
@@ -35,7 +39,12 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 		memory.movableCheckedAt = w.s.Now()
 		res.ok, err = w.hasMovableInstances(ctx, h.match.Service)
 	case queryQueuedRebuilds:
-		res.blocker, err = w.s.queuedRebuild(ctx, name, h.cloud)
+		res.blocker, _, err = w.s.queuedRebuild(ctx, name, h.cloud)
+	case queryRetriedRebuilds:
+		var retried bool
+		if res.blocker, retried, err = w.s.queuedRebuild(ctx, name, h.cloud); !retried || memory.pendingFor(q, w.s.Now()) >= retriedRebuildTimeout {
+			res = result{}
+		}
 	case queryForeignEvacuations:
 		// If the host's nova-compute started, it would destroy the disks of these instances, and no owner would retry
 		// their evacuation if their destination died.
@@ -140,20 +149,20 @@ func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]
 
 // queuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.
 // That instance has been or will be evacuated to a third host. If it has not moved by the time nova-compute reads the
-// request, both hosts rebuild it.
-func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostname.Directory) (blocker, error) {
+// request, both hosts rebuild it. retried is true if Nova is carrying out such a second evacuation now.
+func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostname.Directory) (found blocker, retried bool, err error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
 		servers, err := s.Nova.Servers(ctx, from.host)
 		if err != nil {
-			return blocker{}, err
+			return blocker{}, false, err
 		}
 		if len(servers) == 0 {
 			continue
 		}
 		evacuations, err := s.Nova.Evacuations(ctx, from.host, time.Time{})
 		if err != nil {
-			return blocker{}, err
+			return blocker{}, false, err
 		}
 		for _, server := range servers {
 			queued := slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
@@ -165,14 +174,19 @@ func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostn
 			}
 			chosen, err := s.hasAllocation(ctx, server.ID, host)
 			if err != nil {
-				return blocker{}, err
+				return blocker{}, false, err
 			}
-			if chosen {
-				return rebuildQueuedOnHost(nameOf(server), from.name, host), nil
+			if !chosen {
+				continue
+			}
+			found = rebuildQueuedOnHost(nameOf(server), from.name, host)
+			open := slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool { return m.Instance != server.ID || !m.Open() })
+			if len(open) > 1 && strings.HasPrefix(server.TaskState, "rebuild") {
+				return found, true, nil
 			}
 		}
 	}
-	return blocker{}, nil
+	return found, false, nil
 }
 
 // hasAllocation reports whether an instance has an allocation on host, which means that the scheduler chose that host.
@@ -219,7 +233,7 @@ func (s *Supervisor) sources(cloud hostname.Directory) []source {
 // evacuated elsewhere.
 //
 // Nova never ends such an evacuation automatically. While host is forced down, every owner knows that and retries
-// elsewhere. Once host has returned to service, the evacuation appears to be in progress for 20 minutes.
+// elsewhere. Once host has returned to service, the evacuation appears to be in progress until it is overdue.
 func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
 	cloud hostname.Directory) (found blocker, active bool, err error) {
 	for _, from := range s.sources(cloud) {

@@ -36,6 +36,8 @@ type recordCache struct {
 	// with Nova. onVanish is signalled for each.
 	vanished map[string]cib.Stored
 	onVanish wakeup
+	// changedAt is when a record was last seen to change, or was about to; see reserveWrite.
+	changedAt time.Time
 }
 
 func newRecordCache() *recordCache {
@@ -65,6 +67,9 @@ func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []c
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.reads++
+	if !slices.EqualFunc(records, k.records, func(a, b cib.Stored) bool { return a.Record == b.Record }) {
+		k.changedAt = now
+	}
 	if k.unchanged.After(k.read) {
 		k.read = k.unchanged
 	}
@@ -129,6 +134,17 @@ func (k *recordCache) reappearedRecords() []cib.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.reappeared
+}
+
+// reserveWrite reports whether no record has changed for writeSpacing. If so, it counts the caller's write as a change.
+func (k *recordCache) reserveWrite(now time.Time) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if now.Sub(k.changedAt) < writeSpacing {
+		return false
+	}
+	k.changedAt = now
+	return true
 }
 
 // vanishedRecords returns the records that have disappeared and were not compared with Nova yet, ordered by host.

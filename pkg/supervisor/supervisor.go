@@ -127,10 +127,6 @@ const (
 	minRoundInterval = 100 * time.Millisecond
 	// beatTick is the interval of the main loop's heartbeat while it waits.
 	beatTick = 10 * time.Second
-	// progressWriteInterval is the minimum interval between writes of one host's progress. With many claims the
-	// interval is writeShare per claim, because the cluster computes a transition after every write.
-	progressWriteInterval = 5 * time.Second
-	writeShare            = 500 * time.Millisecond
 	// writeTimeout is the timeout of each write under a claim. A stopping supervisor still makes such writes.
 	writeTimeout = 5 * time.Second
 	// pollMin is the minimum interval between an evacuation's polls of Nova. With many claims the interval is pollShare
@@ -167,6 +163,8 @@ type Supervisor struct {
 	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
 	// shows them.
 	unfenced, unprotected atomic.Pointer[[]status.Host]
+	// fencing is written by watchUnfenced, and read by the evacuations.
+	fencing atomic.Pointer[fencingFacts]
 	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
 	fencingEnded wakeup
 	// clusterChanged wakes watchUnfenced after any other change. coverageStale is true until it has reread the
@@ -200,6 +198,7 @@ func New(o Options) *Supervisor {
 	s.running, s.quit = context.WithCancel(context.Background())
 	s.queryCtx, s.cancelQueries = context.WithCancel(context.Background())
 	s.aliveComputes.Store(&map[string]bool{})
+	s.fencing.Store(&fencingFacts{})
 	s.unfenced.Store(&[]status.Host{})
 	s.unprotected.Store(&[]status.Host{})
 	s.takeover = takeover{s: s, noted: map[string]record.Status{}}
@@ -225,6 +224,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.Only == nil && s.Fencings != nil && s.Coverage != nil && s.Power != nil {
 		watching.Go(func() { s.watchUnfenced(ctx) })
+	}
+	if s.Power != nil {
+		watching.Go(func() { s.watchDestinations(ctx) })
 	}
 	if s.Only == nil && s.Reserve != "" {
 		watching.Go(func() { s.keepReserve(ctx) })

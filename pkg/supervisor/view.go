@@ -35,6 +35,8 @@ type viewCache struct {
 	took       time.Duration
 	event      time.Time // when something last happened in the cluster
 	alertsWork bool      // the cluster's alerts reach this process
+	// lostAt is when each node was last seen to go offline or become unclean, within lostHostTimeout.
+	lostAt map[string]time.Time
 }
 
 // validFor returns for how much longer the cached view is valid, given a maximum age. It is zero or negative if the
@@ -51,6 +53,20 @@ func (v *viewCache) validFor(maxAge time.Duration, now time.Time) time.Duration 
 		maxAge = min(maxAge, max(noAlertsPollInterval, viewLoadFactor*v.took))
 	}
 	return maxAge - now.Sub(v.queriedAt)
+}
+
+// affordable returns maxAge, or a longer time if querying the cluster that often would load it too much.
+func (v *viewCache) affordable(maxAge time.Duration) time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return max(maxAge, viewLoadFactor*v.took)
+}
+
+// lostNodes returns when each node that was lost recently was first seen so. The caller must not modify the result.
+func (v *viewCache) lostNodes() map[string]time.Time {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.lostAt
 }
 
 // fencesMember reports whether a full member has to be fenced.
@@ -94,6 +110,16 @@ func (v *viewCache) update(view cluster.View, queriedAt, now time.Time) (lost bo
 			lost = lost || known && !n.Remote && n.Online != before.Online
 		}
 	}
+	lostAt := map[string]time.Time{} // lostNodes hands the previous one out
+	for name, n := range view.Nodes {
+		before := v.view.Nodes[name]
+		if at, known := v.lostAt[name]; known && now.Sub(at) < lostHostTimeout {
+			lostAt[name] = at
+		} else if n.Unclean && !before.Unclean || !n.Online && before.Online {
+			lostAt[name] = now
+		}
+	}
+	v.lostAt = lostAt
 	v.view, v.queriedAt, v.took, v.alertsWork = view, queriedAt, now.Sub(queriedAt), v.alertsWork && !lost
 	return lost
 }

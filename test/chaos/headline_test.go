@@ -57,7 +57,7 @@ func (w *world) watchHeadline() {
 // overdueLimit is how long a host with instances that are down may make no progress before status has to say so. The
 // time counts from the last retry, and by the clocks of two controllers.
 func (w *world) overdueLimit() time.Duration {
-	limit := history.RebuildOverdue + chaosTime
+	limit := history.MaxOverdue + chaosTime
 	if w.clocksApart() {
 		limit += 2 * apart
 	}

@@ -153,6 +153,14 @@ func (w *world) stranded(i novasim.InstanceState) bool {
 	return last.Source == i.Host && last.Status == "error" && (last.Kind == novasim.ColdMigration || last.Kind == novasim.Resize)
 }
 
+// awaitsStoppedCompute reports whether a cold migration has brought an instance to a host that was never fenced, whose
+// nova-compute was stopped until the request to finish had expired. No failover is involved.
+func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return i.TaskState == "resize_migrated" && w.fenced[i.Host].IsZero()
+}
+
 // revertDropped reports whether an instance is lost by a known limit (docs/limits.md). Its user reverted a cold
 // migration while the old host was dead, and an operator emptied that host's queue.
 func (w *world) revertDropped(instance string) bool {

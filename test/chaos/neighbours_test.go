@@ -332,7 +332,7 @@ func (w *world) strayed(id string) {
 // have seen that. Or both did, and none of our requests was wrong.
 func (s *surroundings) notOurs(b novasim.Breach, all []novasim.Breach) bool {
 	switch {
-	case strings.HasPrefix(b.Request, foreign), s.blind[b.Request], s.byButton(b), s.startedTwice(b):
+	case strings.HasPrefix(b.Request, foreign), s.blind[b.Request], s.byButton(b), s.startedTwice(b), s.bootedByHand(b, all):
 		return true
 	case b.Kind == novasim.Lost && s.first.lostByLimit(b.Instance):
 		return true

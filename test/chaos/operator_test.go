@@ -151,8 +151,8 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	case err == nil && failed():
 		return w.evacuateAfterAll(about, host, o)
 	case err == nil:
-	case stuck.MatchString(err.Error()):
-		_ = novasim.Direct{Cloud: w.cloud}.Reset(context.Background(), stuck.FindStringSubmatch(err.Error())[1], "error")
+	case strings.Contains(err.Error(), "nova-evac retry"):
+		w.retryDead(host)
 	case exists.MatchString(err.Error()) && w.stillSaysOf(host, exists.FindString(err.Error())):
 		guest := exists.FindStringSubmatch(err.Error())
 		w.cloud.DestroyGuest(guest[1], guest[2])
@@ -177,6 +177,24 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
 	}
 	return err
+}
+
+// retryDead has an operator look at the overdue rebuilds of a host, and retry those on which nobody works.
+func (w *world) retryDead(host string) {
+	o := w.shell("retry " + host)
+	overdue, err := o.Overdue(context.Background(), host, nil)
+	if err != nil {
+		w.log("an operator looks for overdue rebuilds: %v", err)
+	}
+	var dead []string
+	for _, i := range overdue {
+		if w.instance(i.ID).Condition != "in_progress" {
+			dead = append(dead, i.ID)
+		}
+	}
+	if len(dead) > 0 {
+		w.log("an operator retries %d instances of %s: %v", len(dead), host, o.Retry(context.Background(), host, dead))
+	}
 }
 
 // stillSaysOf is stillSays for a host by its name in Nova.
@@ -328,7 +346,7 @@ func (w *world) lookAfter() {
 		his := w.forgotten[h.Name]
 		w.mu.Unlock()
 		for _, i := range state.Instances {
-			if his && h.Up && i.Host == h.Name && i.Condition == "off" && (i.VMState == "active" || i.CrashStopped) && !i.Deleted {
+			if his && h.Up && i.Host == h.Name && i.Condition == "off" && (i.VMState == "active" || i.VMState == "error" || i.CrashStopped) && !i.Deleted {
 				w.log("an operator starts %s: %v", i.ID[:8], novasim.Direct{Cloud: w.cloud}.Reboot(context.Background(), i.ID))
 			}
 		}

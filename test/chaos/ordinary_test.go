@@ -25,6 +25,7 @@ var ordinary = []*struct {
 	{"shell", true, (*world).operatorFences},
 	{"devices", true, (*world).devicesDie},
 	{"watchdogs", true, (*world).watchdogsFence},
+	{"racks", true, (*world).racksDie},
 	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},
 	{"wrapper", true, func(*world, some) {}}, // it is part of the cloud: see wrapComputes
@@ -72,7 +73,9 @@ func (g guards) against() string {
 		return "eager"
 	case g.noCutOff:
 		return "results"
-	case g.noQueue:
+	case g.noLostHosts:
+		return "racks"
+	case g.noQueue, g.noStaysOff:
 		return "queue"
 	case g.noEarlyForceUp:
 		return "wrapper"

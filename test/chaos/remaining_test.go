@@ -44,11 +44,12 @@ func (w *world) mendBroken() {
 	}
 }
 
-// lostUnseen reports whether an instance that no host can rebuild may have lost its disk without a trace. Somebody has
-// switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'.
+// lostUnseen reports whether an instance that no host can rebuild may have lost its disk without a trace. Somebody, or a
+// cluster without a gate, has switched its host on during an evacuation, and a late failure has overwritten that
+// record's 'completed'.
 func (w *world) lostUnseen(id string) bool {
 	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
-	return w.around.occurred(switchedOnAndDies) && strings.HasPrefix(w.instance(id).Name, broken) &&
+	return (w.around.occurred(switchedOnAndDies) || !w.keptOff && !w.gated) && strings.HasPrefix(w.instance(id).Name, broken) &&
 		!slices.ContainsFunc(w.cloud.Migrations(""), completed)
 }
 

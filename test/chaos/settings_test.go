@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- versions that change from start to start
@@ -24,9 +25,13 @@ func (w *world) versioned(id string) bool {
 }
 
 // sendsTooMany notes a breach if a process has more instances of a host under way than it has slots for all hosts. Each
-// host has one slot at least. An instance that is being stopped again is rebuilt, and has no slot.
-func (p *process) sendsTooMany(id, host string) {
-	underWay := 0
+// host has one slot at least. An instance that is being stopped again is rebuilt, and has no slot. Overdue
+// rebuilds double the limit. A request that hung in the API was sent when other slots were free.
+func (p *process) sendsTooMany(id, host string, sent time.Time) {
+	underWay, overdue := 0, false
+	for _, m := range p.w.cloud.Migrations(host) { // Nova's APIs may have other clocks than its database
+		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > 4*time.Minute-apis
+	}
 	for _, i := range p.w.cloud.State().Instances {
 		p.w.mu.Lock()
 		if i.ID != id && i.Host == host && i.Condition == "in_progress" && strings.HasPrefix(i.TaskState, "rebuild") && p.w.sentBy[i.ID] == p {
@@ -37,7 +42,11 @@ func (p *process) sendsTooMany(id, host string) {
 	p.w.mu.Lock()
 	p.w.sentBy[id] = p
 	p.w.mu.Unlock()
-	if p.total > 0 && underWay >= p.total {
+	limit := p.total
+	if overdue {
+		limit *= 2
+	}
+	if hung := time.Since(sent) > apiTime; p.total > 0 && underWay >= limit && !hung {
 		p.w.refuse("%s evacuates %s while %d of %s are under way, and it has %d slots for all hosts", p.id, id[:8], underWay, host, p.total)
 	}
 }

@@ -56,8 +56,8 @@ func (w *world) acts(about string) {
 
 // messages says which users' requests may have waited for a host.
 type messages struct {
-	of       map[string]bool // the instances that users have asked something for
-	careless map[string]bool // hosts that were switched on without a look at the messages that wait for them
+	of       map[string]bool      // the instances that users have asked something for
+	careless map[string]time.Time // when hosts were last switched on without a look at the messages that wait for them
 }
 
 // noteUser notes that a user has asked for something to be done to an instance.
@@ -65,7 +65,7 @@ func (s *surroundings) noteUser(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.messages.of == nil {
-		s.messages = messages{map[string]bool{}, map[string]bool{}}
+		s.messages = messages{map[string]bool{}, map[string]time.Time{}}
 	}
 	s.messages.of[id] = true
 }
@@ -83,7 +83,7 @@ func (w *world) carelessly(host string) {
 	w.around.noteUser("")
 	w.around.mu.Lock()
 	defer w.around.mu.Unlock()
-	w.around.messages.careless[host] = true
+	w.around.messages.careless[host] = time.Now()
 }
 
 // byButton reports whether a breach came by an old message that a host found when it was switched on carelessly.
@@ -98,7 +98,7 @@ func (s *surroundings) byButton(b novasim.Breach) bool {
 func (s *surroundings) foundLate(i novasim.InstanceState) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.messages.of[i.ID] && slices.ContainsFunc(i.RanOn, func(host string) bool { return s.messages.careless[host] })
+	return s.messages.of[i.ID] && slices.ContainsFunc(i.RanOn, func(host string) bool { return !s.messages.careless[host].IsZero() })
 }
 
 // purge finds the host whose queue a record asks to empty: messages wait for it, and it is off.

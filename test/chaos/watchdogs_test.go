@@ -19,7 +19,8 @@ func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.gate
 func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
 	nodes := map[string]cluster.Cover{}
 	for _, of := range p.w.names {
-		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs()}
+		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs(),
+			StaysOff: p.w.staysOff() || p.w.guards.noStaysOff}
 	}
 	return cluster.Coverage{Nodes: nodes}, p.ready()
 }

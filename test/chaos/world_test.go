@@ -96,6 +96,8 @@ type guards struct {
 	noBindings     bool // a supervisor does not ask where ports and volumes are bound
 	noMasakari     bool // a supervisor takes the reason with which Masakari disables a host for an operator's
 	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
+	noLostHosts    bool // a supervisor does not see that the cluster has lost a host that Nova has up
+	noStaysOff     bool // a supervisor believes that the cluster leaves every fenced host off
 	noOverdue      bool // status does not ask how old a record is
 	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 
@@ -190,6 +192,8 @@ type process struct {
 	told    func(alert bool) // tells the supervisor that something has happened
 	// supervisor is nil until it runs.
 	supervisor *supervisor.Supervisor
+	// lost is when the process first saw each host that is unclean now.
+	lost map[string]time.Time
 	// tiered: the supervisor has to evacuate in tiers.
 	tiered bool
 	sent   time.Time // when the process last sent an evacuation
@@ -211,6 +215,7 @@ type machine struct {
 	holds            bool      // its gate says that it holds nova-compute back
 	let              time.Time // when the gate let nova-compute start, if the CIB had just gone back
 	died             bool      // the machine has died, and the cluster has not fenced it yet
+	unclean          bool      // the cluster has noticed its death
 	cutOff           bool      // the machine runs and reaches Nova, but no controller reaches it
 	hung             time.Time // when the machine stayed off, although the cluster said that it had powered it on
 }
@@ -763,6 +768,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 	began := time.Now()
 	p.sendsOutOfTurn(id)
 	p.sendsTooEarly(id)
+	p.sendsToLost(ctx, id, dest)
 	from := p.w.hostOf(id)
 	err := p.ask(ctx, "evacuate", id, func() error {
 		if p.w.outlived(id, began) {
@@ -787,7 +793,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 		if !stopped {
 			p.w.sendsRunning(p.id, id)
 		}
-		p.sendsTooMany(id, source)
+		p.sendsTooMany(id, source, began)
 		err := p.send(ctx, id, dest, source, stopped)
 		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
 		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
@@ -1080,9 +1086,16 @@ func (p *process) see(what string) (cluster.View, error) {
 		// A remote node that is off is online for half a minute at a time, while the cluster
 		// tries to connect to it.
 		trying := !m.apart && int(now.Sub(w.began)/(30*time.Second))%2 == 1
+		if m.unclean {
+			v.Nodes[w.names[host].node] = cluster.Node{Remote: true, Unclean: true}
+			continue
+		}
 		v.Nodes[w.names[host].node] = cluster.Node{Remote: true, Online: m.died || m.connected(now) && !w.guards.noDisconnect || trying, Unclean: w.devices.dead[host]}
 	}
 	w.takeForOwn(v)
+	if what == "view" && p.lost != nil { // an operator's shell has none
+		p.sawLost(v)
+	}
 	v.Quorum = with > controllers/2
 	return v, nil
 }
@@ -1370,6 +1383,9 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		w.mu.Unlock()
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
 	}
+	w.mu.Lock()
+	m.unclean = false
+	w.mu.Unlock()
 	var s cib.Stored
 	plug, node := w.plug(about, host)
 	note := cib.NoteFenced
@@ -1432,7 +1448,8 @@ func (w *world) start(n *node) {
 		return
 	}
 	w.counter["process"]++
-	p := &process{w: w, node: n, id: fmt.Sprintf("%s/%d", n.name, w.counter["process"]), began: time.Now(), ended: make(chan struct{})}
+	p := &process{w: w, node: n, id: fmt.Sprintf("%s/%d", n.name, w.counter["process"]), began: time.Now(), ended: make(chan struct{}),
+		lost: map[string]time.Time{}}
 	n.process, n.believed, n.pending = p, true, false
 	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), watching{}, true))
 	p.stop = cancel
@@ -1713,9 +1730,6 @@ var exists = regexp.MustCompile(`(\S+) could not be started on (\S+) \(Instance 
 // named finds the host that a record proposes to evacuate, if its own name may mean several hosts.
 var named = regexp.MustCompile(`Nothing is evacuated yet\. If it is \S+: nova-evac host (\S+) \| Then delete the other one: openstack`)
 
-// stuck finds an instance whose rebuild may hang. Nothing in Nova tells that from a slow rebuild.
-var stuck = regexp.MustCompile(`Only then, to start it again: openstack server set --state error ([0-9a-f-]+)`)
-
 // stillSays reads a record again before an operator does what it asked for: a
 // guest that was in the way may be the right one by now.
 func (w *world) stillSays(host, text string) bool {
@@ -1752,10 +1766,9 @@ func (w *world) operate() {
 			w.stale = nova.Service{}
 			w.mu.Unlock()
 		}
-		if id := stuck.FindStringSubmatch(r.Status.String()); id != nil && time.Since(w.operated[id[1]]) > time.Minute {
-			w.log("%s is set to error, as the record of %s asks", id[1][:8], r.Host)
-			w.operated[id[1]] = time.Now()
-			_ = novasim.Direct{Cloud: w.cloud}.Reset(context.Background(), id[1], "error")
+		if strings.Contains(r.Status.String(), "nova-evac retry") && time.Since(w.operated["retry "+r.Host]) > time.Minute {
+			w.operated["retry "+r.Host] = time.Now()
+			w.retryDead(host)
 		}
 		if guest := exists.FindStringSubmatch(r.Status.String()); guest != nil &&
 			time.Since(w.operated[guest[1]]) > time.Minute && w.stillSays(r.Host, guest[0]) {
@@ -1894,20 +1907,26 @@ func (w *world) hostDies(about, host string) {
 		w.mu.Unlock()
 		time.Sleep(record.RepeatedFencingWindow - time.Since(last) + time.Duration(1+w.chance("again "+about)*1e9))
 	}
-	w.log("%s dies", host)
-	w.diesDisarmed(host)
-	m := w.machines[host]
-	w.mu.Lock()
-	m.boot++
-	m.up, m.holds, m.died, m.linked, m.unlinked = false, false, true, time.Time{}, time.Time{}
-	w.mu.Unlock()
-	_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+	w.cutPower(host)
 	if w.many && w.chance("quick "+about) < 0.5 { // an operator is quicker than Pacemaker
 		w.pause("quick "+about, time.Second, 15*time.Second)
 		w.byHand(host)
 	}
 	w.pause("dead "+about, 2*time.Second, 15*time.Second)
 	w.fenceHost(about, host)
+}
+
+// cutPower has a compute host die. The cluster has not noticed it yet.
+func (w *world) cutPower(host string) {
+	w.log("%s dies", host)
+	w.diesDisarmed(host)
+	m := w.machines[host]
+	w.mu.Lock()
+	w.fenced[host] = time.Now()
+	m.boot++
+	m.up, m.holds, m.died, m.linked, m.unlinked = false, false, true, time.Time{}, time.Time{}
+	w.mu.Unlock()
+	_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
 }
 
 // ---- the end
@@ -1956,7 +1975,8 @@ func (w *world) inError() string {
 	for _, i := range w.cloud.State().Instances {
 		actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(context.Background(), i.ID)
 		if i.VMState == "error" && i.TaskState == "rebuilding" && i.Condition == "running" &&
-			!slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" }) && len(w.around.sends[i.ID]) == 0 {
+			!slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" }) && len(w.around.sends[i.ID]) == 0 &&
+			!w.oldRequestWon(i) {
 			missing = append(missing, fmt.Sprintf("instance %s runs on %s, and Nova has it in error", i.ID[:8], i.Host))
 		}
 	}
@@ -2041,6 +2061,7 @@ func (w *world) allReturn() string {
 // and Nova does not start it. Or it was lost by a known limit (docs/limits.md), or a neighbour has sent it twice.
 func (w *world) reasoned(i novasim.InstanceState, recorded map[string]bool) bool {
 	return i.VMState == "shelved_offloaded" || i.VMState == "soft-delete" || i.TaskState == "deleting" || i.Host == "" && w.around.foundLate(i) ||
+		w.awaitsStoppedCompute(i) ||
 		w.waits(i) && recorded[i.Host] && (!w.up(i.Host) || i.VMState == "error") || i.Condition == novasim.Lost &&
 		w.lostByLimit(i.ID) ||
 		i.Condition == "astray" && w.around.sentByNeighbour(i.ID) || (i.VMState == "paused" || i.VMState == "resized") && recorded[i.Host] || i.VMState == "stopped" &&

@@ -233,6 +233,8 @@ func (c *Cloud) take(a *attempt) {
 	if i, last := a.instance, a.instance.attempts[len(a.instance.attempts)-1]; h.forced && !i.replayed && last != a &&
 		last.dest != h && last.canProceed() {
 		c.breach(DoubleSend, i, last.action.Request, "sent again while a message waited for %s, which has booted", h.name)
+		b := &c.breaches[len(c.breaches)-1]
+		b.QueuedFor, b.Retried = h.name, last.action.Started
 	}
 	if c.cfg.RebuildLimit > 0 && h.rebuilding >= c.cfg.RebuildLimit {
 		h.waiting = append(h.waiting, func() { c.claim(a) })

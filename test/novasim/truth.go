@@ -36,13 +36,16 @@ type Breach struct {
 	At       time.Time `json:"at"`
 	// Request is the id of the request that did the harm, if one did. It tells which of several senders is to blame.
 	Request string `json:"request,omitempty"`
+	// QueuedFor is the host that has booted and taken an outdated request, and Retried when the instance was sent again.
+	QueuedFor string    `json:"queued_for,omitempty"`
+	Retried   time.Time `json:"retried,omitzero"`
 }
 
 // longQueued is how long a message has to wait until its harm counts as Replayed.
 const longQueued = 210 * time.Second
 
 func (c *Cloud) breach(kind string, i *instance, request, format string, args ...any) {
-	c.breaches = append(c.breaches, Breach{kind, i.id, fmt.Sprintf(format, args...), c.now.UTC(), request})
+	c.breaches = append(c.breaches, Breach{Kind: kind, Instance: i.id, What: fmt.Sprintf(format, args...), At: c.now.UTC(), Request: request})
 }
 
 // Report is the truth about the cloud. Every instance that is not deleted is counted

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/screen"
+)
+
+func retryCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "retry",
+		Usage:     "give up overdue rebuilds that you found dead, and evacuate their instances again",
+		ArgsUsage: "NAME [ID…]",
+		Description: "Without IDs, this applies to all overdue rebuilds of the host. The instances are reset to error.\n" +
+			"If nova-conductor or a nova-compute still works on one of them, it runs twice and may corrupt its disk.",
+		Flags:  append(parameterFlags(config.Login, "domain", "records"), yesFlag),
+		Action: retry,
+	}
+}
+
+func retry(c *cli.Context) error {
+	host := c.Args().First()
+	if host == "" {
+		return misuse("retry: which host?")
+	}
+	if err := record.CheckHost(host); err != nil {
+		return misuse("retry: %v", err)
+	}
+	conn, err := begin(c)
+	if err != nil {
+		return err
+	}
+	overdue, err := conn.operator().Overdue(c.Context, host, c.Args().Tail())
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, i := range overdue {
+		ids = append(ids, i.ID)
+		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: on %s since %s", i.ID, record.QuoteName(i.Name), cmp.Or(i.Dest, "no host yet"), i.Began)))
+	}
+	fmt.Fprintln(c.App.Writer, "If Nova still works on one of these, it will run twice and may corrupt its disk (split brain).")
+	if err := confirm(c); err != nil {
+		return err
+	}
+	if err := conn.operator().Retry(c.Context, host, ids); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.App.Writer, "%s: rebuilds given up: %d; the owner evacuates their instances again\n", host, len(ids))
+	return nil
+}

@@ -1,0 +1,77 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Overdue returns the instances of a host under evacuation whose rebuild is overdue. If ids are given, it returns those
+// instances, or an error if one of them is not overdue.
+func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]evacuate.Verdict, error) {
+	r, recorded, service, err := o.Find(ctx, host)
+	switch {
+	case err != nil:
+		return nil, err
+	case !recorded:
+		return nil, fmt.Errorf("host %s: %w", host, ErrNoRecord)
+	case r.Err != nil || !r.Unfinished() || service.Host == "":
+		return nil, fmt.Errorf("host %s: it is not being evacuated", host)
+	}
+	fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
+		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
+	}
+	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.Overdue(ctx, o.Nova, o.Now)
+	if err != nil {
+		return nil, err
+	}
+	overdue = slices.DeleteFunc(overdue, func(i evacuate.Verdict) bool { return len(ids) > 0 && !slices.Contains(ids, i.ID) })
+	for _, id := range ids {
+		if !slices.ContainsFunc(overdue, func(i evacuate.Verdict) bool { return i.ID == id }) {
+			return nil, fmt.Errorf("host %s: instance %s has no overdue rebuild; 'nova-evac status %[1]s --instances' has the ids", host, record.QuoteName(id))
+		}
+	}
+	if len(overdue) == 0 {
+		return nil, fmt.Errorf("host %s: no rebuild is overdue", host)
+	}
+	return overdue, nil
+}
+
+// Retry declares the overdue rebuilds of instances dead, so that the host's owner requests their evacuation again. It
+// notes that in the record, and resets the instances to error. The caller vouches that no nova-compute and no conductor
+// still works on them: otherwise they run twice. If one of them is no longer overdue, Retry changes nothing.
+func (o Commands) Retry(ctx context.Context, host string, ids []string) error {
+	overdue, err := o.Overdue(ctx, host, ids)
+	if err != nil {
+		return err
+	}
+	newest := 0
+	for _, i := range overdue {
+		evacuations, err := o.Nova.EvacuationsOf(ctx, i.ID)
+		if err != nil {
+			return err
+		}
+		for _, m := range evacuations {
+			newest = max(newest, m.ID)
+		}
+	}
+	err = o.change(ctx, host, func(r record.Record) (record.Record, error) {
+		r.AbandonedUpTo = max(r.AbandonedUpTo, newest)
+		return r, nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, i := range overdue {
+		if err := o.Nova.Reset(ctx, i.ID, "error"); err != nil && !errors.Is(err, nova.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file tells an evacuation what the cluster knows about other compute hosts, and Nova does not.
+
+const (
+	// destinationPollInterval is the interval at which an evacuating supervisor checks the other hosts, and
+	// destinationViewMaxAge how old its view of the cluster may be then. Only the controller that has a remote node's
+	// connection gets an alert of its loss.
+	destinationPollInterval, destinationViewMaxAge = time.Second, 2 * time.Second
+	// lostHostTimeout limits the wait for Nova to notice a lost host. It is more than Nova's default service_down_time.
+	// A host that is still up after it sends heartbeats, and can rebuild instances.
+	lostHostTimeout = 90 * time.Second
+)
+
+// watchDestinations keeps the view of the cluster and the probes of fenced hosts current while this supervisor has
+// claims, until ctx ends. It ignores errors: its callers then work with older facts, and the other loops log them.
+func (s *Supervisor) watchDestinations(ctx context.Context) {
+	for range every(ctx, destinationPollInterval, afterInterval) {
+		if s.claims.count() == 0 {
+			continue
+		}
+		_, _ = s.view(ctx, s.cluster.affordable(destinationViewMaxAge))
+		unseen := slices.DeleteFunc(slices.Clone(s.cache.all()), func(r cib.Stored) bool {
+			return !s.powerWasCut(r) || s.probes.wasOff(r.Record) || s.claims.of(r.Host) != nil
+		})
+		nodes := map[string]string{}
+		for _, r := range unseen {
+			nodes[r.NodeName()] = ""
+		}
+		if results, err := s.probeAll(ctx, nodes); err == nil {
+			for _, r := range unseen {
+				s.observeFenced(r.Record, results[r.NodeName()])
+			}
+		}
+	}
+}
+
+// observeFenced records the result of a probe of a host that is off according to its record.
+func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) {
+	s.probes.observeFenced(r, result.On(), s.probes.isOff(r.NodeName(), s.Now()), s.tooEarlyToBoot(r), s.Now())
+}
+
+// lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, and to which Nova's scheduler
+// would still send instances.
+func (s *Supervisor) lostHosts(cloud hostname.Directory) []string {
+	var hosts []string
+	add := func(m hostname.Match, since time.Time) {
+		if m.State == hostname.Unique && history.Usable(m.Service) && s.Now().Sub(since) < lostHostTimeout {
+			hosts = append(hosts, m.Service.Host)
+		}
+	}
+	for _, r := range s.cache.all() {
+		if r.Err == nil && r.Power == record.PowerOff {
+			add(cloud.Of(r.Record), s.fencedBy(r.Record))
+		}
+	}
+	view, plugs := s.cluster.last(), s.fencing.Load().plugs
+	for node, since := range s.cluster.lostNodes() {
+		m := cloud.Named(node)
+		if plug := plugs[node]; plug != "" {
+			m = cloud.Named(plug)
+		}
+		// Pacemaker shows even a dead remote node as online while it tries to connect.
+		if back := view.Nodes[node].Live() && cloud.Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated)); !back {
+			add(m, since)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
+// queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
+func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
+	kept := map[string]bool{}
+	for host, records := range cloud.ByHost(s.cache.all()) {
+		kept[host] = !slices.ContainsFunc(records, func(r cib.Stored) bool {
+			poweringOn := r.Request != "" || !r.Unfinished() && r.Owner != ""
+			return poweringOn || !s.powerWasCut(r) || !s.canReturn(r.NodeName()) || !s.probes.justOff(r.Record, s.Now()) ||
+				!s.probes.isOff(r.NodeName(), s.Now())
+		})
+	}
+	return kept
+}
+
+// powerWasCut reports whether a fence device has cut the power of a record's host, which has been off since. A host that
+// an operator has confirmed to be off may have lost its supply, and boot when that returns.
+func (s *Supervisor) powerWasCut(r cib.Stored) bool {
+	cut, known := s.fencing.Load().powerCuts[r.NodeName()]
+	return known && r.Err == nil && r.Power == record.PowerOff && s.fencedAt(r.Record).Sub(cut) < record.RepeatedFencingWindow
+}
+
+// fencingFacts are what the lossWatch has last read of the cluster's configuration and fencing history, by node.
+type fencingFacts struct {
+	// plugs are the names under which the nodes are recorded.
+	plugs map[string]string
+	// powerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
+	powerCuts map[string]time.Time
+}
+
+// fencingFactsOf extracts fencingFacts. fencings are ordered from the newest to the oldest.
+func fencingFactsOf(coverage cluster.Coverage, fencings []cluster.Fencing) *fencingFacts {
+	facts := &fencingFacts{plugs: map[string]string{}, powerCuts: map[string]time.Time{}}
+	for node, cover := range coverage.Nodes {
+		facts.plugs[node] = cover.Plug
+	}
+	for _, f := range slices.Backward(fencings) {
+		delete(facts.powerCuts, f.Target)
+		if f.CutPower() && coverage.Nodes[f.Target].StaysOff {
+			facts.powerCuts[f.Target] = f.Completed
+		}
+	}
+	return facts
+}

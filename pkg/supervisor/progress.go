@@ -1,0 +1,76 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Every write of a record makes Pacemaker's scheduler wait a second and start over (do_pe_invoke_callback in
+// daemons/controld/controld_schedulerd.c). At one write a second it never finishes, and the next dead host is not
+// fenced (seen on 2.1.5). So counts and texts, which are only for people, yield to the scheduler.
+const (
+	// progressInterval is the minimum interval between two writes of one host's progress.
+	progressInterval = 5 * time.Second
+	// writeSpacing is how long no record of any host must have changed before progress is written.
+	writeSpacing = 3 * time.Second
+	// maxProgressDelay is the time after which changed progress is written regardless, before status calls it overdue.
+	maxProgressDelay = 90 * time.Second
+)
+
+// writeProgress writes changed progress to the record until ctx ends.
+func (e *evacuator) writeProgress(ctx context.Context) {
+	var writeErrors failureLog
+	var written, changed time.Time // changed is when a change that is not written yet was noticed
+	for delay := progressInterval; sleep(ctx, delay); {
+		e.mu.Lock()
+		old := e.record
+		next := e.withProgress(old.Record)
+		e.mu.Unlock()
+		if delay = progressInterval; next == old.Record || e.s.CheckQuorum() != nil {
+			changed = time.Time{}
+			continue
+		}
+		if changed.IsZero() {
+			changed = e.s.Now()
+		}
+		if !isUrgent(old.Record, next) && e.s.Now().Sub(changed) < maxProgressDelay && !e.s.takeWriteTurn(written) {
+			delay = time.Second
+			continue
+		}
+		written, changed = e.s.Now(), time.Time{}
+		next.Updated = written
+		// After a conflict, the next round of the main loop determines whether the record is still ours.
+		s, err := e.s.Records.Replace(ctx, old, next)
+		if err == nil {
+			e.setRecord(s)
+		}
+		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
+			writeErrors.observe(err, e.log, "the progress is not written")
+		}
+	}
+}
+
+// isUrgent reports whether progress has a change on which other supervisors decide, or that pages an operator.
+func isUrgent(old, next record.Record) bool {
+	pages := func(s record.Status) bool { return !s.IsZero() && s.Urgency == record.ActionRequired }
+	return next.Hold != old.Hold || next.Power != old.Power || pages(next.Status) && !pages(old.Status)
+}
+
+// takeWriteTurn reports whether a host's progress, last written at the given time, may be written now. The hosts under
+// evacuation take turns.
+func (s *Supervisor) takeWriteTurn(written time.Time) bool {
+	if s.Power == nil { // there is no cluster
+		return true
+	}
+	hosts := 0
+	for _, r := range s.cache.all() {
+		if r.Owner != "" && r.Unfinished() {
+			hosts++
+		}
+	}
+	return s.Now().Sub(written) >= time.Duration(hosts)*writeSpacing && s.cache.reserveWrite(s.Now())
+}
