@@ -79,7 +79,7 @@ fi
 race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 40m -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait
 plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
-nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^TestBadDays$'
+nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^(TestBadDays|TestSeveralFailures|TestTwoClustersShareOneNova)$'
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.

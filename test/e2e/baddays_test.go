@@ -29,7 +29,6 @@ func TestBadDays(t *testing.T) {
 	c.scenario("host --fence fences once, and its record comes back with an older CIB", recordIsRestored)
 	c.scenario("the power device lies", deviceLies)
 	c.scenario("host --fence cuts no power without quorum", fenceWithoutQuorum)
-	c.scenario("the database is away while the rebuilds in all slots end", databaseIsAway) // it leaves its host unfinished
 }
 
 // slots is the default of max_in_flight.
@@ -218,33 +217,6 @@ func fenceWithoutQuorum(c *cluster) {
 		c.must(err)
 	}
 	c.must(c.WaitOnline(c.Context()))
-}
-
-// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows them for ever, and the other
-// instances are sent ten minutes later (slotTime in package evacuate).
-func databaseIsAway(c *cluster) {
-	const host = "compute-1"
-	ids := c.boot(slots+4, host)
-	c.onceAtAnyMoment(ids)
-	release := c.held(ids)
-	defer release()
-	c.must(c.Kill(c.Context(), host, "power"))
-	c.spawning(slots)
-	running := func(want int) {
-		c.must(lab.Wait(c.Context(), 11*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
-			if n := len(c.guests()); n < want {
-				return fmt.Errorf("%d do", n)
-			}
-			return nil
-		}))
-	}
-	c.must(c.Freeze("database"))
-	release()
-	running(slots)
-	c.says(host, "database")
-	c.must(c.Thaw("database"))
-	running(len(ids))
-	c.owner(host, len(ids)-slots)
 }
 
 // boot makes instances on a host, when that is in service.

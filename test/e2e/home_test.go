@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -21,11 +20,8 @@ func groupOfThree(c *cluster) {
 	}
 	c.must(c.Knob(host, "resume_guests", "")) // Nova starts none by itself
 	c.Cleanup(func() { c.must(c.Knob(host, "resume_guests", "yes")) })
-	turn := func(status string) {
-		c.is(status, c.nova().do(c, http.MethodPut, "/os-services/"+c.novaService(fourth).ID, fmt.Sprintf(`{"status":%q}`, status)), http.StatusOK)
-	}
-	turn("disabled")
-	defer turn("enabled") // a Cleanup has no context any more
+	c.setStatus("disabled", fourth)
+	defer c.setStatus("enabled", fourth) // a Cleanup has no context any more
 	ids, err := c.Group(c.Context(), "compute-1", "compute-2", "compute-3")
 	c.must(err)
 	c.onceAtAnyMoment(ids)

@@ -595,8 +595,9 @@ func (c *cluster) back(host string) {
 // heed restarts nova-compute of a host if the host's record asks an operator for that.
 func (c *cluster) heed(host, status string) {
 	c.Helper()
-	ask := "nova-compute to be restarted on " + host
-	if !strings.Contains(status, ask) {
+	const ask = "Run there: systemctl restart nova-compute"
+	asks := func(line string) bool { return strings.Contains(line, host+" ") && strings.Contains(line, ask) }
+	if !slices.ContainsFunc(strings.Split(status, "\n"), asks) {
 		return
 	}
 	c.Logf("%s is restarted, as its record asks", host)

@@ -1,0 +1,152 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// TestSeveralFailures has more than one thing fail at a time, on the real Pacemaker and Nova. It logs how long the
+// recovery takes.
+func TestSeveralFailures(t *testing.T) {
+	c := up(t, lab.Nova, 3)
+	c.scenario("a destination dies with requests in its queue", destinationDiesWithRequests)
+	c.scenario("two hosts die, then an owner's controller", twoHostsAndAnOwnerDie)
+	c.scenario("the database is away while the rebuilds in all slots end", databaseIsAway)
+}
+
+func destinationDiesWithRequests(c *cluster) {
+	const source, dest = "compute-1", "compute-2"
+	ids := c.boot(9, source)
+	c.onceAtAnyMoment(ids)
+	c.must(c.ComputeKill(dest)) // Nova's scheduler keeps choosing it for a minute
+	c.must(c.Kill(c.Context(), source, "power"))
+	c.owner(source, 1)
+	c.must(lab.Wait(c.Context(), time.Minute, "requests to be queued for "+dest, func(context.Context) error {
+		if c.queued("/", dest) < 1 {
+			return errors.New("there are none")
+		}
+		return nil
+	}))
+	c.must(c.Kill(c.Context(), dest, "power"))
+	c.until(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
+	recorded, api := time.Now(), c.nova()
+	// A destination that may be powered on is given 210 s.
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "a request to be repeated", func(context.Context) error {
+		var list struct{ Migrations []struct{} }
+		if api.get(c, "/os-migrations?migration_type=evacuation&source_compute="+source, &list); len(list.Migrations) <= len(ids) {
+			return fmt.Errorf("%d requests", len(list.Migrations))
+		}
+		return nil
+	}))
+	c.Logf("a request was repeated %v after the record of %s", time.Since(recorded).Round(100*time.Millisecond), dest)
+	c.evacuated(source)
+	c.backUnaided(source, dest)
+	c.Logf("both hosts are in service %v after that record", time.Since(recorded).Round(time.Second))
+	c.allRun(ids)
+}
+
+func twoHostsAndAnOwnerDie(c *cluster) {
+	hosts := []string{"compute-1", "compute-3"}
+	ids := slices.Concat(c.boot(6, hosts[0]), c.boot(6, hosts[1]))
+	c.onceAtAnyMoment(ids)
+	release := c.held(ids)
+	defer release()
+	start := time.Now()
+	since := func(what string) { c.Logf("%s after %v", what, time.Since(start).Round(time.Second)) }
+	for _, host := range hosts {
+		c.must(c.Kill(c.Context(), host, "power"))
+	}
+	c.spawning(len(ids))
+	since("all rebuilds have begun")
+	owner := c.owner(hosts[0], 0)
+	c.must(c.Kill(c.Context(), owner, "power"))
+	release()
+	c.until(hosts[0], 2*time.Minute, "to have another owner", func(h status.Host) bool { return h.Owner != owner })
+	since("failed over")
+	c.evacuated(hosts...)
+	since("evacuated")
+	c.must(c.Power(c.Context(), "on", owner))
+	c.backUnaided(hosts...)
+	since("in service")
+	c.allRun(ids)
+	c.must(c.WaitOnline(c.Context()))
+}
+
+// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows them for ever.
+func databaseIsAway(c *cluster) {
+	const host = "compute-1"
+	ids := c.boot(slots+4, host)
+	c.onceAtAnyMoment(ids)
+	release := c.held(ids)
+	defer release()
+	c.must(c.Kill(c.Context(), host, "power"))
+	c.spawning(slots)
+	began := time.Now()
+	running := func(want int) {
+		c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
+			if n := len(c.guests()); n < want {
+				return fmt.Errorf("%d do", n)
+			}
+			return nil
+		}))
+	}
+	c.must(c.Freeze("database"))
+	release()
+	running(slots)
+	c.says(host, "database")
+	c.must(c.Thaw("database"))
+	stuck := c.guests()
+	running(len(ids)) // the overdue rebuilds have given up their slots
+	if h := c.says(host, "nova-evac retry "+host); h.Reason != record.ReasonRebuildOverdue || h.Urgency != record.ActionRequired {
+		c.Errorf("%+v", h)
+	}
+	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))
+	c.owner(host, len(ids)-slots)
+
+	// The guests run, although Nova does not know. Even a retry must not start them on a second host.
+	out, err := c.alive("nova-evac", "retry", "--yes", host)
+	c.must(err)
+	if !strings.Contains(out, fmt.Sprint("rebuilds given up: ", slots)) {
+		c.Errorf("retry says: %s", out)
+	}
+	c.says(host, "remove the guest that it has already")
+	byHost := map[string][]string{}
+	for id, on := range stuck {
+		byHost[on[0]] = append(byHost[on[0]], id)
+	}
+	for on, ids := range byHost {
+		c.must(c.Knob(on, "undefine", strings.Join(ids, " ")))
+	}
+	c.evacuated(host)
+	c.back(host)
+	c.allRun(ids)
+}
+
+// backUnaided waits until hosts are in service, without doing what their status may ask of an operator.
+func (c *cluster) backUnaided(hosts ...string) {
+	c.Helper()
+	for _, host := range hosts {
+		c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to return by itself", func(context.Context) error {
+			return c.statusWithout(host + " ")
+		}))
+		c.back(host)
+	}
+}
+
+// allRun checks that instances are active, and that each has one guest, on the host that Nova names.
+func (c *cluster) allRun(ids []string) {
+	c.Helper()
+	api := c.nova()
+	for _, id := range ids {
+		c.stillThere([]string{id}, api.server(c, id).Host)
+	}
+}
