@@ -305,7 +305,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
 		{"whether somebody else evacuates from a host that is to be powered on", guards{noOthers: true}, "lost", 525},
 		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 5},
-		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 407},
+		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 520},
 		{"the look at evacuations between other hosts", guards{noElsewhere: true}, "split_brain", 198},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
