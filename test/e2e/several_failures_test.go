@@ -111,6 +111,7 @@ func databaseIsAway(c *cluster) {
 	}
 	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))
 	c.owner(host, len(ids)-slots)
+	c.says(host, fmt.Sprint(slots, " rebuilds have taken"))
 
 	// The guests run, although Nova does not know. Even a retry must not start them on a second host.
 	out, err := c.alive("nova-evac", "retry", "--yes", host)
