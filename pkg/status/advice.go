@@ -65,7 +65,10 @@ var states = []struct {
 func instances(h Host, view Viewer) string {
 	var b strings.Builder
 	if down, _ := h.down(); view.Instances && len(h.Instances) == 0 && down > 0 {
-		const noNames = "Its instances are not listed yet: run this again."
+		noNames := "Its instances are not listed yet: run this again."
+		if h.Phase == Unfenced { // supervisors only count those
+			noNames = "To list its instances: openstack server list --all-projects --host " + h.Host
+		}
 		b.WriteString(screen.Indented(noNames, screen.Plain, view.Terminal))
 	}
 	type row struct {
