@@ -169,6 +169,7 @@ func (c *cloud) client(change ...func(*Options)) *Client {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	client.hedges.full = time.Now().AddDate(1, 0, 0) // tests count requests, and a busy machine would add copies
 	c.t.Cleanup(client.access.Load().http.CloseIdleConnections)
 	return client
 }
