@@ -26,8 +26,8 @@ const (
 	novaHost    = "compute-1"
 	// novaSpawn is the time of a rebuild on the lab's hypervisors, in seconds.
 	novaSpawn = "2"
-	// novaRounds is how often each way of evacuating has its turn.
-	novaRounds = 3
+	// novaPairs is how often the plain loop and nova-evac have their turn, and novaRounds how often the other ways do.
+	novaPairs, novaRounds = 5, 3
 	// novaWait bounds every wait.
 	novaWait = 5 * time.Minute
 )
@@ -85,8 +85,12 @@ func realNova(ctx context.Context) error {
 	} else {
 		fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
 	}
-	for range novaRounds {
-		for _, w := range ways {
+	for round := range novaPairs {
+		turns := ways
+		if round >= novaRounds {
+			turns = ways[:2]
+		}
+		for _, w := range turns {
 			took, err := w.once(ctx, l, client)
 			if err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
@@ -94,7 +98,7 @@ func realNova(ctx context.Context) error {
 			w.took = append(w.took, took)
 		}
 	}
-	fmt.Printf("real Nova, %d instances of %s s, %d rounds\n", novaServers, novaSpawn, novaRounds)
+	fmt.Printf("real Nova, %d instances of %s s, %d pairs\n", novaServers, novaSpawn, novaPairs)
 	for _, w := range ways {
 		tell("nova", w.name, w.compared(ways[0]), "")
 	}
