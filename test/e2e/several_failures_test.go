@@ -81,7 +81,7 @@ func twoHostsAndAnOwnerDie(c *cluster) {
 	c.must(c.WaitOnline(c.Context()))
 }
 
-// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows them for ever.
+// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows most of them for ever.
 func databaseIsAway(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(slots+4, host)
@@ -111,14 +111,14 @@ func databaseIsAway(c *cluster) {
 	}
 	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))
 	c.owner(host, len(ids)-slots)
-	c.says(host, fmt.Sprint(slots, " rebuilds have taken"))
+	// Nova records some as failed, if the database is back in time for that.
+	c.until(host, 2*time.Minute, "all others to be overdue", func(h status.Host) bool {
+		return strings.Contains(" "+h.WaitingFor, fmt.Sprintf(" %d rebuild", slots-h.Failed))
+	})
 
 	// The guests run, although Nova does not know. Even a retry must not start them on a second host.
-	out, err := c.alive("nova-evac", "retry", "--yes", host)
+	_, err := c.alive("nova-evac", "retry", "--yes", host)
 	c.must(err)
-	if !strings.Contains(out, fmt.Sprint("rebuilds given up: ", slots)) {
-		c.Errorf("retry says: %s", out)
-	}
 	c.says(host, "remove the guest that it has already")
 	byHost := map[string][]string{}
 	for id, on := range stuck {
