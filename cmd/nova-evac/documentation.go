@@ -120,6 +120,7 @@ func commandPage(app *cli.App) string {
 	p := newPage("nova-evac.8", app.Usage)
 	p.section("SYNOPSIS")
 	fmt.Fprintf(p, ".B %s\n.I COMMAND\n[\\fIOPTIONS\\fR] [\\fINAME\\fR...]\n", roff(app.Name))
+	fmt.Fprintf(p, ".br\n.B %s\n", roff(app.Name+" --version"))
 	p.section("DESCRIPTION")
 	p.paragraph(app.Description)
 	p.section("COMMANDS")

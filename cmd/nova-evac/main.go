@@ -33,21 +33,21 @@ var (
 
 // Exit codes of the shell's commands. docs/reference/exit-codes.md is made of them and their comments.
 const (
-	// exitDone: done. `check`: fine, or hints only. `setup`: done, or nothing to do. `gate`: nova-compute may
-	// start.
+	// exitDone: success. `check`: no findings, or hints only. `setup`: done, or nothing to change. `gate`:
+	// nova-compute may start.
 	exitDone = 0
-	// exitFailed: refused, or instances were left, which are named. `check`: something is broken. `setup`:
-	// you have something to do.
+	// exitFailed: the command failed or was refused, or the listed instances remain on the host. `status`: the CIB is
+	// unreachable, or it does not list a host that you named. `check`: something is broken. `setup`: you have to act.
 	exitFailed = 1
-	// exitMisuse: a wrong option or name, or a credential that is missing.
+	// exitMisuse: an invalid option or name, or a missing credential.
 	exitMisuse = 2
-	// exitNotYet: interrupted; the record stays, and the supervisors continue. `setup --diff`: there is
-	// something to do. `gate`: not yet, and `--timeout` is over.
+	// exitNotYet: interrupted; the record remains, and the supervisors continue. `setup --diff`: changes are
+	// needed. `gate`: `--timeout` expired, and nova-compute must not start yet.
 	exitNotYet = 3
-	// exitNoNova: Nova or Keystone cannot be reached.
+	// exitNoNova: Nova or Keystone is unreachable.
 	exitNoNova = 4
-	// exitNoRecord: the CIB, or the records file, cannot be reached. `gate`: neither the cluster nor Nova can
-	// be asked.
+	// exitNoRecord: the CIB or the records file is unreachable, but `status` exits with 1 without a CIB. `gate`:
+	// neither the cluster nor Nova can be queried.
 	exitNoRecord = 5
 	// exitWarnings: `check` has warnings.
 	exitWarnings = 6
@@ -102,10 +102,10 @@ func shell(ctx context.Context, args []string) int {
 	app := &cli.App{
 		Name:  "nova-evac",
 		Usage: "bring back the instances of dead compute hosts, on other hosts",
-		Description: "Exit codes: 0 done, 1 failed, 2 misuse, 3 not done yet, 4 Nova does not answer, " +
-			"5 the CIB does not answer.",
+		Description: "Exit codes: 0 done, 1 failed or refused, 2 usage error, 3 not finished yet, 4 Nova or Keystone unreachable,\n" +
+			"5 CIB or records file unreachable, 6 'check' has warnings. 'status' exits with 1 if the CIB is unreachable.",
+		Version:              version,
 		EnableBashCompletion: true,
-		HideVersion:          true,
 		Writer:               printed{os.Stdout},
 		ErrWriter:            printed{os.Stderr},
 		Commands:             commands(),

@@ -24,6 +24,9 @@ func init() {
 		module = about.Main.Version
 	}
 	version = versionOf(version, strings.TrimSpace(release), module)
+	// The default flag also takes -v, which means verbose in the fence agents.
+	cli.VersionFlag = &cli.BoolFlag{Name: "version", Usage: "print the version", DisableDefaultText: true}
+	cli.VersionPrinter = printVersion
 }
 
 // aCommit matches the end of the version that Go gives to an untagged commit: the commit's time and hash.
@@ -48,11 +51,13 @@ func versionCommand() *cli.Command {
 		Name:  "version",
 		Usage: "print the version",
 		Action: func(c *cli.Context) error {
-			fmt.Fprintln(c.App.Writer, versionLine(version, commit, date))
+			printVersion(c)
 			return nil
 		},
 	}
 }
+
+func printVersion(c *cli.Context) { fmt.Fprintln(c.App.Writer, versionLine(version, commit, date)) }
 
 // versionLine says which build this is. A build without git, such as one of a tarball, knows no commit.
 func versionLine(version, commit, date string) string {
