@@ -61,6 +61,7 @@ func TestPackages(t *testing.T) {
 	dir := built(t)
 	t.Run("each file has the place, the mode and the owner that it should have", func(t *testing.T) { contents(t, dir) })
 	t.Run("unpacked from RPMs, each name is its role", func(t *testing.T) { unpacked(t, dir) })
+	t.Run("SHA256SUMS lists each package with its checksum", func(t *testing.T) { checksums(t, dir) })
 	t.Run("no link in an installed page is dead", func(t *testing.T) { links(t, dir) })
 	t.Run("the pages render without a warning", func(t *testing.T) { pages(t, dir) })
 	for _, suite := range []string{"bookworm", "trixie"} {
@@ -124,6 +125,17 @@ func sums(t *testing.T, dir string) map[string]string {
 	return found
 }
 
+// checksums verifies SHA256SUMS as a user does, and checks that it omits no package.
+func checksums(t *testing.T, dir string) {
+	var want string
+	for _, path := range slices.Concat(only(t, dir, ".deb"), only(t, dir, ".rpm")) {
+		want += filepath.Base(path) + ": OK\n"
+	}
+	if diff := cmp.Diff(want, run(t, dir, []string{"LC_ALL=C"}, "sha256sum", "--check", "--strict", "SHA256SUMS")); diff != "" {
+		t.Error(diff)
+	}
+}
+
 // tarball unpacks the working tree elsewhere, without git, with other modes and times.
 func tarball(t *testing.T) string {
 	t.Helper()
@@ -161,8 +173,8 @@ func again(t *testing.T, dir string) {
 		variables = append(variables, name+"="+strings.TrimSpace(value))
 	}
 	run(t, copied, []string{"TZ=Asia/Tokyo", "LC_ALL=C"}, append([]string{"sh", "-c", `umask 077; exec make packages "$@"`, "sh"}, variables...)...)
-	if first, second := sums(t, dir), sums(t, filepath.Join(copied, "dist")); len(first) != 8 || !cmp.Equal(first, second) {
-		t.Errorf("not the same eight files:\n%s", cmp.Diff(first, second))
+	if first, second := sums(t, dir), sums(t, filepath.Join(copied, "dist")); len(first) != 9 || !cmp.Equal(first, second) {
+		t.Errorf("not the same nine files:\n%s", cmp.Diff(first, second))
 	}
 }
 

@@ -36,3 +36,8 @@ for package in common controller compute compat; do
         "$nfpm" package --config $package.yaml --packager $format --target "$dist/"
     done
 done
+
+# The list covers every package in the directory, so that builds for several architectures can share one.
+cd "$dist"
+LC_ALL=C
+sha256sum -- *.deb *.rpm >SHA256SUMS
