@@ -14,7 +14,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: help lint unit build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
+.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
@@ -51,7 +51,7 @@ uninstall-compat: ## restore those three agents
 	for old in $(COMPAT); do if [ -L $$old ]; then rm $$old; fi; if [ -e $$old.distrib ]; then mv $$old.distrib $$old; fi; done
 
 # make packages DIST=dir GOARCH=arm64
-packages: build ## build Debian and RPM packages (DIST=dir GOARCH=arm64)
+packages: build ## build Debian and RPM packages, with SHA256SUMS (DIST=dir GOARCH=arm64)
 	VERSION='$(VERSION)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' STAMP='$(STAMP)' cmd/nova-evac/packaging/build.sh $(or $(DIST),dist)
 
 demo: build ## evacuate a host of the simulated cloud; needs no root
@@ -64,6 +64,10 @@ lint: ## run gofmt, go vet and staticcheck
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "gofmt -w would change:" $$files >&2; exit 1; }
 	go vet ./...
 	go tool staticcheck ./...
+
+# Not part of CI: it downloads the vulnerability database. `go run` with a version leaves go.mod unchanged.
+vuln: ## check for known vulnerabilities with govulncheck; needs the network
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -tags '$(TAGS)' ./cmd/nova-evac
 
 # Most tests of cmd/nova-evac run whole evacuations in real time; `make test` has them.
 unit: ## run the unit tests and the documentation's checks
