@@ -348,6 +348,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/older-agents.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/packages.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/parameters.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/reasons.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/security.md",
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evacuate.7.gz",
 		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_evac.8.gz",
