@@ -2,9 +2,11 @@ package nova
 
 import (
 	"context"
+	"encoding/json"
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -29,49 +31,131 @@ type StaleBindings struct{ Ports, Volumes []string }
 // IsZero reports whether all ports and volumes are bound to the instance's host.
 func (m StaleBindings) IsZero() bool { return len(m.Ports)+len(m.Volumes) == 0 }
 
-// port is a port in Neutron's JSON.
-type port struct {
-	ID   string         `json:"id"`
-	Host optionalString `json:"binding:host_id"`
-}
-
-func (p port) id() string { return p.ID }
-
-// volume is a volume in Cinder's JSON. It lists only the attachments that a host has completed.
-type volume struct{ Attachments []volumeAttachment }
-
-type volumeAttachment struct {
-	Server string `json:"server_id"`
-	Host   string `json:"host_name"`
-}
-
-// StaleBindings returns the ports and volumes of an instance that are not bound to its host. It queries Neutron
-// once, and Cinder once per volume.
+// StaleBindings returns the ports and volumes of an instance that are not bound to its host.
 func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, err error) {
-	op := "list the ports of instance " + s.ID
-	query := url.Values{"device_id": {s.ID}, "fields": {"id", "binding:host_id"}}
-	ports, err := list[port](ctx, c, request{op: op, service: network, path: "v2.0/ports", query: query}, "ports")
+	ports, err := c.Ports(ctx, []string{s.ID})
 	if err != nil {
 		return m, err
 	}
 	for _, p := range ports {
-		if !p.Host.present {
-			return m, hidden(op, "to which host port "+p.ID+" is bound", "get_port:binding:host_id")
-		}
-		if !strings.EqualFold(p.Host.text, s.Host) {
+		if !strings.EqualFold(p.Host, s.Host) {
 			m.Ports = append(m.Ports, p.ID)
 		}
 	}
+	attachments, err := c.VolumeAttachments(ctx, s.Volumes)
+	if err != nil {
+		return m, err
+	}
 	for _, id := range s.Volumes {
-		r := request{op: "show volume " + id, service: blockStorage, path: "volumes/" + url.PathEscape(id)}
-		v, err := get[volume](ctx, c, r, "volume")
-		if err != nil {
-			return m, err
+		onItsHost := func(a VolumeAttachment) bool {
+			return a.Volume == id && a.Instance == s.ID && strings.EqualFold(a.Host, s.Host)
 		}
-		onItsHost := func(a volumeAttachment) bool { return a.Server == s.ID && strings.EqualFold(a.Host, s.Host) }
-		if !slices.ContainsFunc(v.Attachments, onItsHost) {
+		if !slices.ContainsFunc(attachments, onItsHost) {
 			m.Volumes = append(m.Volumes, id)
 		}
 	}
 	return m, nil
+}
+
+// idsPerRequest keeps the query of a request below 4 kB, the smallest limit of common proxies.
+const idsPerRequest = 50
+
+// Port is a Neutron port of an instance.
+type Port struct {
+	ID, Instance string
+	// Host is the host that the port is assigned to. Unbound is true if no mechanism driver has bound it there.
+	Host    string
+	Unbound bool
+	// Down is true if the network backend has not wired the port up. Disabled is true if a user has shut it down.
+	Down, Disabled bool
+}
+
+// port is a port in Neutron's JSON.
+type port struct {
+	ID       string         `json:"id"`
+	Instance string         `json:"device_id"`
+	Host     optionalString `json:"binding:host_id"`
+	VIFType  string         `json:"binding:vif_type"`
+	Status   string         `json:"status"`
+	AdminUp  *bool          `json:"admin_state_up"`
+}
+
+func (p port) id() string { return p.ID }
+
+// Ports lists the ports of instances, with one request for every 50 instances.
+func (c *Client) Ports(ctx context.Context, instances []string) ([]Port, error) {
+	const op = "list the ports of instances"
+	var ports []Port
+	for batch := range slices.Chunk(instances, idsPerRequest) {
+		query := url.Values{"device_id": batch,
+			"fields": {"id", "device_id", "binding:host_id", "binding:vif_type", "status", "admin_state_up"}}
+		listed, err := list[port](ctx, c, request{op: op, service: network, path: "v2.0/ports", query: query}, "ports")
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range listed {
+			if !p.Host.present {
+				return nil, hidden(op, "to which host port "+p.ID+" is bound", "get_port:binding:host_id")
+			}
+			ports = append(ports, Port{
+				ID: p.ID, Instance: p.Instance, Host: p.Host.text,
+				Unbound:  p.VIFType == "unbound" || p.VIFType == "binding_failed",
+				Down:     p.Status == "DOWN" || p.Status == "BUILD" || p.Status == "ERROR", // some backends have only N/A
+				Disabled: p.AdminUp != nil && !*p.AdminUp,
+			})
+		}
+	}
+	return ports, nil
+}
+
+// VolumeAttachment is a Cinder attachment that a host has completed.
+type VolumeAttachment struct {
+	Volume   string `json:"volume_id"`
+	Instance string `json:"server_id"`
+	// Host is empty unless the user is an administrator.
+	Host string `json:"host_name"`
+}
+
+// volume is a volume in Cinder's JSON.
+type volume struct {
+	ID          string
+	Attachments []VolumeAttachment
+}
+
+func (v volume) id() string { return v.ID }
+
+// VolumeAttachments lists the attachments of volumes, with one request for every 50 volumes.
+//
+// For an administrator, Cinder evaluates a filter's value as a Python literal, and a list matches any of its items
+// (cinder/volume/api.py, check_volume_filters; seen on Cinder 21). That is not documented, so only one page is read, and
+// each volume that it lacks is fetched by its ID.
+func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]VolumeAttachment, error) {
+	var attachments []VolumeAttachment
+	for batch := range slices.Chunk(volumes, idsPerRequest) {
+		ids, _ := json.Marshal(batch) // strings cannot fail
+		r := request{op: "list volumes", service: blockStorage, path: "volumes/detail",
+			query: url.Values{"all_tenants": {"1"}, "id": {string(ids)}, "limit": {strconv.Itoa(len(batch))}}}
+		listed, err := listUntil(ctx, c, r, "volumes", func([]volume) bool { return true })
+		if IsUnreachable(err) {
+			return nil, err
+		}
+		for _, id := range batch {
+			var v volume
+			if n := slices.IndexFunc(listed, func(v volume) bool { return v.ID == id }); n >= 0 {
+				v = listed[n]
+			} else if v, err = c.volume(ctx, id); err != nil {
+				return nil, err
+			}
+			for _, a := range v.Attachments {
+				a.Volume = id
+				attachments = append(attachments, a)
+			}
+		}
+	}
+	return attachments, nil
+}
+
+func (c *Client) volume(ctx context.Context, id string) (volume, error) {
+	r := request{op: "show volume " + id, service: blockStorage, path: "volumes/" + url.PathEscape(id)}
+	return get[volume](ctx, c, r, "volume")
 }

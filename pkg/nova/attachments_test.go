@@ -21,9 +21,12 @@ func TestMisplaced(t *testing.T) {
 	known := map[string]string{
 		ports: `{"ports": [{"id": "home", "binding:host_id": "One"}, {"id": "away", "binding:host_id": "two"},
 			{"id": "unbound", "binding:host_id": ""}]}`,
-		"GET /volume/v3/volumes/home": `{"volume": {"attachments": [{"server_id": "b", "host_name": "two"}, {"server_id": "a", "host_name": "one"}]}}`,
-		"GET /volume/v3/volumes/away": `{"volume": {"attachments": [{"server_id": "b", "host_name": "one"}, {"server_id": "a", "host_name": "two"}]}}`,
-		"GET /volume/v3/volumes/half": `{"volume": {"attachments": []}}`,
+		// The list lacks two of the volumes, as if Cinder had ignored its filter.
+		"GET /volume/v3/volumes/detail": `{"volumes": [{"id": "other", "attachments": [{"server_id": "a", "host_name": "one"}]},
+			{"id": "home", "attachments": [{"server_id": "b", "host_name": "two"}, {"server_id": "a", "host_name": "one"}]}]}`,
+		"GET /volume/v3/volumes/away": `{"volume": {"id": "away",
+			"attachments": [{"server_id": "b", "host_name": "one"}, {"server_id": "a", "host_name": "two"}]}}`,
+		"GET /volume/v3/volumes/half": `{"volume": {"id": "half", "attachments": []}}`,
 	}
 	server := Server{ID: "a", Host: "one", Volumes: []string{"home", "away", "half"}}
 	got, err := newCloud(t, answers(known)).client().StaleBindings(t.Context(), server)
@@ -32,4 +35,20 @@ func TestMisplaced(t *testing.T) {
 	}
 	_, err = newCloud(t, answers(map[string]string{ports: `{"ports": [{"id": "hidden"}]}`})).client().StaleBindings(t.Context(), server)
 	checkKind(t, err, ErrRefused)
+}
+
+func TestPorts(t *testing.T) {
+	client := newCloud(t, answers(map[string]string{"GET /network/v2.0/ports": `{"ports": [
+		{"id": "up", "device_id": "a", "binding:host_id": "one", "binding:vif_type": "ovs", "status": "ACTIVE", "admin_state_up": true},
+		{"id": "failed", "device_id": "a", "binding:host_id": "one", "binding:vif_type": "binding_failed", "status": "DOWN"},
+		{"id": "shut", "device_id": "b", "binding:host_id": "two", "status": "DOWN", "admin_state_up": false},
+		{"id": "unknown", "device_id": "b", "binding:host_id": "two", "status": "N/A"}]}`})).client()
+	got, err := client.Ports(t.Context(), []string{"a", "b"})
+	want := []Port{
+		{ID: "up", Instance: "a", Host: "one"}, {ID: "failed", Instance: "a", Host: "one", Unbound: true, Down: true},
+		{ID: "shut", Instance: "b", Host: "two", Down: true, Disabled: true}, {ID: "unknown", Instance: "b", Host: "two"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Error(diff, err)
+	}
 }

@@ -76,6 +76,16 @@ func IsUnreachable(err error) bool {
 	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrUnknownOutcome)
 }
 
+// errNoEndpoint is the cause of a request to a service that the catalogue lacks.
+var errNoEndpoint = errors.New("no endpoint")
+
+// IsDenied reports whether a read has failed for a lasting reason: the cloud lacks the service or the feature, or a
+// policy forbids it.
+func IsDenied(err error) bool {
+	e := details(err)
+	return e.Kind == ErrRefused || e.Code == http.StatusNotImplemented || e.cause == errNoEndpoint
+}
+
 // details returns the *Error in err's chain, or an empty one if there is none.
 func details(err error) *Error {
 	if e := (*Error)(nil); errors.As(err, &e) {

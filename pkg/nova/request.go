@@ -45,6 +45,7 @@ type request struct {
 	body       any
 	maxVersion microversion // the highest that may be used; 0: any
 	exactly    microversion // the only one that may be used; 0: any
+	unhedged   bool         // a GET of which no copies may be sent
 }
 
 // do sends a request and returns the response body. If Nova's endpoint seems to have changed, it reloads the
@@ -69,7 +70,7 @@ func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	}
 	root, version := s.endpoints[r.service], ""
 	if root == "" {
-		return nil, &Error{Op: r.op, Kind: ErrNotSent,
+		return nil, &Error{Op: r.op, Kind: ErrNotSent, cause: errNoEndpoint,
 			Message: "the catalogue has no " + r.service + " endpoint of this type and region"}
 	}
 	if r.service == placement {
@@ -157,7 +158,7 @@ func (c *Client) exchange(ctx context.Context, s *session, root, version string,
 
 // send makes one attempt at a mutating request, and hedges a GET.
 func (c *Client) send(ctx context.Context, s *session, root, version string, r request) ([]byte, error) {
-	if r.method != "" {
+	if r.method != "" || r.unhedged {
 		return c.attempt(ctx, s, root, version, r)
 	}
 	type response struct {

@@ -215,14 +215,3 @@ func (c *Client) Stop(ctx context.Context, id string) error {
 func (c *Client) Reboot(ctx context.Context, id string) error {
 	return c.act(ctx, "reboot", id, "reboot", map[string]string{"type": "HARD"}, 0)
 }
-
-// IsGuestRunning reports whether an instance's guest is running on the instance's host. The result comes from the
-// hypervisor through the host's nova-compute, not from Nova's database (nova/compute/manager.py,
-// get_instance_diagnostics). If that nova-compute is down, Nova responds with 500 after a minute.
-func (c *Client) IsGuestRunning(ctx context.Context, id string) (bool, error) {
-	_, err := c.do(ctx, request{op: "see whether instance " + id + " runs", path: serverPath(id, "/diagnostics")})
-	if IsConflict(err) {
-		return false, nil
-	}
-	return err == nil, err
-}
