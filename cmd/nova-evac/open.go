@@ -93,11 +93,12 @@ type backend struct {
 	coverage func(context.Context) (cluster.Coverage, error)
 }
 
-// store has the records, and what is disarmed.
+// store has the records, the maintenance windows and the verifications.
 type store interface {
 	cib.Records
 	cib.Disarmings
-	// All reads both at once.
+	cib.Verifications
+	// All reads the records and the windows together.
 	All(ctx context.Context) ([]cib.Stored, []record.Disarmed, error)
 }
 

@@ -71,8 +71,11 @@ func forgetCommand() *cli.Command {
 		Usage:       "drop the records of hosts; Nova keeps them disabled",
 		ArgsUsage:   "NAME…",
 		Description: "In Nova a host stays forced down and disabled, from now on in an operator's name.",
-		Flags:       append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag),
+		Flags:       append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
 		Action: func(c *cli.Context) error {
+			if c.Bool(findingsFlag.Name) {
+				return dismissFindings(c)
+			}
 			return eachWish(c, "forgotten",
 				"nobody evacuates it or lets it in any more; in Nova it stays forced down and disabled", operator.Commands.Forget)
 		},

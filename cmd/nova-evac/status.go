@@ -56,12 +56,17 @@ func showStatus(c *cli.Context) error {
 		if err != nil {
 			return nil, err
 		}
+		verifications, err := b.records.Verifications(ctx)
+		if err != nil {
+			return nil, err
+		}
 		supervisor = askSupervisor(ctx, c.String("state-dir"), c.Bool("instances"))
 		hosts := status.Newest(stored, supervisor.Hosts)
 		if onCluster {
 			hosts = status.WithUnfenced(hosts, askedHosts(ctx))
 		}
-		return status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts), nil
+		hosts = status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts)
+		return status.WithNewestVerifications(hosts, verifications, supervisor.Hosts), nil
 	}
 	hosts, err := terminal(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {

@@ -32,7 +32,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.host }} is down, and somebody has to act"
+          summary: "{{ $labels.host }} or its instances need an operator"
           description: "On a controller, this says what to do: `nova-evac status {{ $labels.host }}`"
       # The next four name single causes. Where one needs an operator, NovaEvacNeedsOperator pages
       # for it. So they are warnings, and nobody is paged twice.
@@ -67,6 +67,14 @@ groups:
         annotations:
           summary: "a record cannot be read, and its host is not evacuated"
           description: "`nova-evac status` shows which, and what is wrong with it."
+      # An instance that is certainly broken pages through NovaEvacNeedsOperator.
+      - alert: NovaEvacInstancesSuspect
+        expr: max by (host) (nova_evac_host_arrivals{state="suspect"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} instances that were evacuated from {{ $labels.host }} show no sign of life"
+          description: "`nova-evac status {{ $labels.host }}` gives the evidence and the likely cause for each."
       - alert: NovaEvacSlow
         expr: time() - max by (host) (nova_evac_host_fenced_timestamp_seconds{phase=~"fenced|evacuating"}) > 3600
         labels:

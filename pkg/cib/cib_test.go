@@ -510,10 +510,11 @@ func FuzzParseSet(f *testing.F) {
 	f.Add([]byte(`<cluster_property_set id="nova-evac"><nvpair id="i" name="host-a" value="phase=fenced gen=1 since=2026-03-01T03:00:00Z"/></cluster_property_set>`))
 	f.Add([]byte(`<xpath-query><cluster_property_set/></xpath-query>`))
 	f.Fuzz(func(t *testing.T, out []byte) {
-		records, _, err := parseSet(out)
+		pairs, err := parseSet(out)
 		if err != nil {
 			return
 		}
+		records, _ := parsePairs(pairs)
 		for _, r := range records {
 			if strings.HasPrefix(fmt.Sprint(r.Err), "%!") {
 				t.Error(r.Err)

@@ -43,8 +43,7 @@ func (p Pacemaker) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
 // Disarm creates or overwrites the window's nvpair.
 func (p Pacemaker) Disarm(ctx context.Context, d record.Disarmed) error {
 	key := escape(disarmedKey(d.Host))
-	_, _, err := run(ctx, "--modify", "--allow-create", "--scope", "crm_config", "--xml-text",
-		fmt.Sprintf(`<crm_config><cluster_property_set id="%s"><nvpair id="%[1]s-%s" name="%[2]s" value="%s"/></cluster_property_set></crm_config>`, setID, key, escape(d.Encode())))
+	err := putPairs(ctx, fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, key, escape(d.Encode())))
 	if err != nil {
 		return fmt.Errorf("disarm %s: %w", d.Host, err)
 	}
@@ -61,20 +60,12 @@ func (p Pacemaker) Arm(ctx context.Context, d record.Disarmed) error {
 	return nil
 }
 
-// disarmedFile returns the file that holds the windows, next to the records file. It is separate because versions
-// without maintenance windows would parse them as records.
-func (f File) disarmedFile() (File, error) {
-	path, err := f.Resolve()
-	return File{Path: path + ".disarmed"}, err
-}
+// disarmedSuffix names the file of the windows; see File.sibling.
+const disarmedSuffix = ".disarmed"
 
 // Disarmed returns all windows, ordered by host.
 func (f File) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
-	file, err := f.disarmedFile()
-	if err != nil {
-		return nil, err
-	}
-	lines, err := file.Query(ctx)
+	lines, err := f.readSibling(ctx, disarmedSuffix)
 	var all []record.Disarmed
 	for _, line := range lines {
 		all = append(all, record.ParseDisarmed(line.Host, line.raw))
@@ -94,7 +85,7 @@ func (f File) All(ctx context.Context) ([]Stored, []record.Disarmed, error) {
 
 // Disarm writes the window's line.
 func (f File) Disarm(ctx context.Context, d record.Disarmed) error {
-	return f.changeDisarmed(ctx, func(lines []Stored) []Stored {
+	return f.changeSibling(ctx, disarmedSuffix, func(lines []Stored) []Stored {
 		lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == d.Host })
 		return append(lines, Stored{Record: record.Record{Host: d.Host}, raw: d.Encode()})
 	})
@@ -102,21 +93,9 @@ func (f File) Disarm(ctx context.Context, d record.Disarmed) error {
 
 // Arm deletes the window's line.
 func (f File) Arm(ctx context.Context, d record.Disarmed) error {
-	return f.changeDisarmed(ctx, func(lines []Stored) []Stored {
+	return f.changeSibling(ctx, disarmedSuffix, func(lines []Stored) []Stored {
 		return slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == d.Host && s.raw == d.Encode() })
 	})
-}
-
-func (f File) changeDisarmed(ctx context.Context, change func([]Stored) []Stored) error {
-	file, err := f.disarmedFile()
-	if err != nil {
-		return err
-	}
-	if err := file.update(ctx, func(lines []Stored) ([]Stored, error) { return change(lines), nil }); err != nil {
-		return err
-	}
-	// This no-op update wakes the subscribers, which watch only the records file.
-	return f.update(ctx, func(all []Stored) ([]Stored, error) { return all, nil })
 }
 
 // Disarmed returns all windows.

@@ -87,6 +87,35 @@ func (f File) Replace(ctx context.Context, old Stored, r record.Record) (Stored,
 // Delete deletes the record's line.
 func (f File) Delete(ctx context.Context, old Stored) error { return remove(ctx, f, old) }
 
+// sibling returns a file next to the records file. Other data than records is kept in such files, because older
+// versions would parse it as records.
+func (f File) sibling(suffix string) (File, error) {
+	path, err := f.Resolve()
+	return File{Path: path + suffix}, err
+}
+
+// readSibling returns the lines of a sibling file. Only their hosts and their raw values are meaningful.
+func (f File) readSibling(ctx context.Context, suffix string) ([]Stored, error) {
+	file, err := f.sibling(suffix)
+	if err != nil {
+		return nil, err
+	}
+	return file.Query(ctx)
+}
+
+// changeSibling rewrites a sibling file.
+func (f File) changeSibling(ctx context.Context, suffix string, change func([]Stored) []Stored) error {
+	file, err := f.sibling(suffix)
+	if err != nil {
+		return err
+	}
+	if err := file.update(ctx, func(lines []Stored) ([]Stored, error) { return change(lines), nil }); err != nil {
+		return err
+	}
+	// This no-op update wakes the subscribers, which watch only the records file.
+	return f.update(ctx, func(all []Stored) ([]Stored, error) { return all, nil })
+}
+
 // fileInterval is the notification interval when the file's directory cannot be watched.
 const fileInterval = 250 * time.Millisecond
 

@@ -22,6 +22,8 @@ type Memory struct {
 	// disarmed holds the windows by host. Restore does not roll them back: if a simulation dropped an operator's
 	// window, it could not check that the supervisors honour it.
 	disarmed map[string]record.Disarmed
+	// verifications holds their raw values by host. Restore does not roll them back either.
+	verifications map[string]string
 }
 
 // Query returns all records.

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// setID is the cluster_property_set that holds the records and the maintenance windows.
+	// setID is the cluster_property_set that holds the records, the maintenance windows and the verifications.
 	setID = "nova-evac"
 	// namePrefix prevents host names from colliding with Pacemaker's own property names.
 	namePrefix = "host-"
@@ -39,24 +39,45 @@ func (p Pacemaker) Query(ctx context.Context) ([]Stored, error) {
 
 // All returns the results of both Query and Disarmed. It runs cibadmin once, as one property set holds both.
 func (p Pacemaker) All(ctx context.Context) ([]Stored, []record.Disarmed, error) {
+	pairs, err := querySet(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	records, disarmed := parsePairs(pairs)
+	return records, disarmed, nil
+}
+
+// querySet returns the nvpairs of the property set.
+func querySet(ctx context.Context) ([]*cibconfig.Element, error) {
 	out, code, err := run(ctx, "--query", "--xpath", "//cluster_property_set[@id='"+setID+"']")
 	if code == pacemaker.ExitNoSuch {
-		return nil, nil, nil
+		return nil, nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("query the CIB: %w", err)
+		return nil, fmt.Errorf("query the CIB: %w", err)
 	}
 	return parseSet(out)
 }
 
-// parseSet parses the property set from cibadmin's output.
-func parseSet(out []byte) (records []Stored, disarmed []record.Disarmed, err error) {
+// parseSet returns the nvpairs of the property set in cibadmin's output.
+func parseSet(out []byte) ([]*cibconfig.Element, error) {
 	set, err := cibconfig.ParseElement(out)
 	if err != nil {
-		return nil, nil, fmt.Errorf("query the CIB: cibadmin printed no XML: %w", err)
+		return nil, fmt.Errorf("query the CIB: cibadmin printed no XML: %w", err)
 	}
-	records = []Stored{}
-	for _, pair := range set.Find("nvpair") {
+	return set.Find("nvpair"), nil
+}
+
+// putPairs creates or overwrites nvpairs of the property set, given as XML, in one transaction.
+func putPairs(ctx context.Context, pairs string) error {
+	_, _, err := run(ctx, "--modify", "--allow-create", "--scope", "crm_config", "--xml-text",
+		`<crm_config><cluster_property_set id="`+setID+`">`+pairs+`</cluster_property_set></crm_config>`)
+	return err
+}
+
+// parsePairs returns the records and the maintenance windows among the nvpairs of the property set.
+func parsePairs(pairs []*cibconfig.Element) (records []Stored, disarmed []record.Disarmed) {
+	for _, pair := range pairs {
 		name, value := pair.Attr("name"), pair.Attr("value")
 		if host, ours := strings.CutPrefix(name, namePrefix); ours {
 			records = append(records, stored(host, value))
@@ -67,7 +88,7 @@ func parseSet(out []byte) (records []Stored, disarmed []record.Disarmed, err err
 		}
 	}
 	sortByHost(records)
-	return records, sorted(disarmed), nil
+	return records, sorted(disarmed)
 }
 
 // Create adds the record's nvpair, or fails with ErrExists. It uses --modify with an XPath that matches only while

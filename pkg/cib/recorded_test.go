@@ -22,10 +22,11 @@ func TestEveryPacemakerStoresAlike(t *testing.T) {
 				t.Errorf("%s: %s exited with %d, expected %d", name, a.Call, a.Code, want)
 			}
 		}
-		all, _, err := parseSet(answer("records").Out)
+		pairs, err := parseSet(answer("records").Out)
 		if err != nil {
 			t.Fatal(err)
 		}
+		all, _ := parsePairs(pairs)
 		values := map[string]string{}
 		for _, s := range all {
 			values[s.Host] = s.raw

@@ -409,6 +409,13 @@ func table(c *Config) []Parameter {
 				"before it is put back into service.",
 		},
 		{
+			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180", Value: "seconds",
+			into:  &c.Supervisor.VerifyTimeout,
+			Short: "seconds before an evacuated guest without a sign of life is reported",
+			Long: "How many seconds an evacuated guest may take to write to a disk and to exchange packets before it is " +
+				"reported as a suspect. 0 disables the verification of evacuated instances.",
+		},
+		{
 			Name: "power_on", Group: Evacuation, Kind: OneOf, Default: "evacuated", Value: "when",
 			into:   &c.PowerOn,
 			Values: []string{"evacuated", powerOnNever},

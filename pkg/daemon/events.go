@@ -90,6 +90,18 @@ func logInstance(e event.Event, log *logrus.Entry) {
 		log.Info("the instance has moved")
 	case event.Failed:
 		log.Warnf("the instance is still on the host; nova-evac tries again: %s", e.Why)
+	case event.Working:
+		if e.Instance != "" { // another supervisor has probed it otherwise
+			log.Info("the instance works")
+		}
+	case event.NeedsLook:
+		if !e.Repeated {
+			log.Warnf("the instance needs a look: %s", e.Why)
+		}
+	case event.NotVerified:
+		if !e.Repeated {
+			log.Warnf("evacuated instances are not verified: %s", e.Why)
+		}
 	case event.Unconfirmed, event.Skipped:
 		log.Infof("%s: %s", e.Name, e.Why)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Name identifies a kind of event. The values are a public interface, and never change.
@@ -36,6 +37,12 @@ const (
 	Unprotected Name = "unprotected"
 	// ReturnedToService: the host is back in service, or an operator had it forgotten.
 	ReturnedToService Name = "let_in"
+	// NeedsLook: an evacuated instance is broken (`instance_broken`), or shows no sign of life (`instance_suspect`).
+	NeedsLook Name = "needs_look"
+	// Working: an evacuated instance works. This is notified only if it needed a look before.
+	Working Name = "working"
+	// NotVerified: it cannot be verified that evacuated instances work. This is notified once for each cause.
+	NotVerified Name = "not_verified"
 )
 
 // The events that only the journal and the metrics have. A Notification has another name for some of them.
@@ -56,6 +63,10 @@ const (
 	Skipped Name = "skipped"
 	// Moved: Nova no longer lists the instance on the host.
 	Moved Name = "left"
+	// Started: the instance has started on another host, and its verification has begun.
+	Started Name = "started"
+	// Exempt: the evacuated instance needs no verification, or its finding was dismissed.
+	Exempt Name = "exempt"
 	// Lost: events were dropped here, because the journal's disk was too slow.
 	Lost Name = "lost"
 )
@@ -104,6 +115,18 @@ type Event struct {
 	Cause evacuate.Reason `json:"cause,omitempty"`
 	// Why explains the event to an operator. It is for display only.
 	Why string `json:"why,omitempty"`
+
+	// Evacuation is the ID of Nova's migration record, for the events of a verification. Finding, Subject, SilentAt and
+	// AliveAt are from its verify.Result, and Since from the verify.Verification. Instance may be empty.
+	Evacuation int          `json:"evacuation,omitempty"`
+	Finding    verify.Cause `json:"finding,omitempty"`
+	Subject    string       `json:"subject,omitempty"`
+	SilentAt   time.Time    `json:"silent_at,omitzero"`
+	AliveAt    time.Time    `json:"alive_at,omitzero"`
+	// Repeated is true if an earlier event has said the same to operators, and Resolved if the event ends a finding.
+	Repeated bool `json:"-"`
+	Resolved bool `json:"-"`
+
 	// Lost is how many events were dropped, for the event Lost.
 	Lost int64 `json:"lost,omitempty"`
 }

@@ -100,6 +100,16 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		n.Instance, n.InstanceName, n.localOnly, discriminator = e.Instance, e.InstanceName, true, e.Instance+" "+e.Why
 	case Unfenced, Unprotected: // the host has no record, and each controller has stamped the failure by its own clock
 		discriminator = e.Since.Round(maxClockSkew).UTC().Format(time.RFC3339) + " " + e.Why
+	case NeedsLook, Working:
+		if e.Repeated || e.Name == Working && !e.Resolved {
+			return n, false
+		}
+		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, fmt.Sprint(e.Evacuation, " ", e.Finding)
+	case NotVerified:
+		if e.Repeated {
+			return n, false
+		}
+		discriminator = fmt.Sprint(e.Since.Round(maxClockSkew).Unix(), " ", e.Finding)
 	default:
 		return n, false
 	}
@@ -136,10 +146,24 @@ func (n Notification) text() string {
 			record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
 	case Evacuated:
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
+	case NeedsLook:
+		what = n.evacuatedInstance() + " needs a look."
+	case Working:
+		what = n.evacuatedInstance() + " works now."
+	case NotVerified:
+		return "It is unknown whether the instances that were evacuated from " + n.Host + " work: " + n.Reason + "."
 	case Unfenced, Unprotected:
 		return n.Reason
 	case ReturnedToService:
 		what = n.Host + " is back in service, or an operator had it forgotten."
 	}
 	return strings.TrimSpace(what + " " + n.Reason)
+}
+
+// evacuatedInstance names the instance of a verification's event, which a supervisor may not know.
+func (n Notification) evacuatedInstance() string {
+	if n.Instance == "" {
+		return "An instance that was evacuated from " + n.Host
+	}
+	return fmt.Sprintf("Instance %s, evacuated from %s,", record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
 }

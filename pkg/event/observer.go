@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Observer turns the states that a supervisor reads into events. Its methods are safe for concurrent use.
@@ -22,6 +23,8 @@ type Observer struct {
 	mu          sync.Mutex
 	initialized bool // OnRecords was called at least once
 	hosts       map[string]hostState
+	// verifications are the last observed ones, by host. The map is nil until OnVerifications is called.
+	verifications map[string]verify.Verification
 }
 
 // hostState is the last observed state of a host that has a record.

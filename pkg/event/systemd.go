@@ -19,6 +19,9 @@ var messageIDs = map[Name]string{
 	Unfenced:          "a297608e07334da1b02106c5cecddbbc",
 	Unprotected:       "ffd198b619b849d6ae2b5e5569635a76",
 	ReturnedToService: "ebe34fb5eb92490e85d052cae18808c5",
+	NeedsLook:         "94080e5d8dd3713d5c39be40851d3726",
+	Working:           "1409a447f73042d03d91b85dd7869e44",
+	NotVerified:       "27bfc254221b9f60c8b3593d4fb0b89a",
 }
 
 // ToSystemd writes a notification to systemd's journal, and may block on journald. Without journald it does nothing.
@@ -27,7 +30,7 @@ func ToSystemd(n Notification) error {
 		return nil
 	}
 	priority := journal.PriNotice
-	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver}, n.Name) {
+	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) {
 		priority = journal.PriWarning
 	}
 	fields := map[string]string{

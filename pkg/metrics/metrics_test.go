@@ -35,7 +35,8 @@ func (s fakeSupervisor) Healthy() error        { return s.sick }
 func (s fakeSupervisor) Degraded() string      { return s.refused }
 
 var threeHosts = fakeSupervisor{hosts: []status.Host{
-	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2}},
+	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2},
+		Arrivals: status.Arrivals{Working: 2, Starting: 1, NeedsLook: 1}},
 	{Host: "compute-2", Phase: "held", Gen: 3, Since: at, WaitingFor: "<b>an operator</b>"},
 	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Cause: status.FencingFailed, Since: at, Counts: record.Counts{Total: 7}, WaitingFor: "See to its power."},
 	{Host: "*", Phase: status.Unprotected, Cause: status.FencingOff, Since: at, WaitingFor: "Switch fencing on."},
@@ -162,8 +163,8 @@ func TestWritesOfRecordsAreCounted(t *testing.T) {
 func TestThePageShowsTheHosts(t *testing.T) {
 	m := New("0.1.0")
 	code, text := getMetrics(t, m, fakeSupervisor{hosts: threeHosts.hosts, sick: errors.New("the loop came round 40s ago"), refused: "wrong password"}, "/")
-	for _, part := range []string{"compute-1", "4 of 10 back, 1 tried again, 2 left", "no. 1, 1m30s ago",
-		"waits for: &lt;b&gt;an operator&lt;/b&gt;", "the loop came round 40s ago", "can evacuate nothing: wrong password"} {
+	for _, part := range []string{"compute-1", "4 of 10 evacuated, 1 being retried, 2 skipped", "1 needs a look", "no. 1, 1m30s ago",
+		"waits for: &lt;b&gt;an operator&lt;/b&gt;", "the loop came round 40s ago", "cannot evacuate: wrong password"} {
 		if code != http.StatusOK || !strings.Contains(text, part) {
 			t.Errorf("%d: there is no %q in\n%s", code, part, text)
 		}

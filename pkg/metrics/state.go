@@ -24,7 +24,7 @@ type Source interface {
 // phases are all phases of a host. Each has a metric, also if no host is in it.
 var phases = []record.Phase{
 	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
-	status.Unprotected,
+	status.Unprotected, status.Verifying,
 }
 
 var (
@@ -33,6 +33,9 @@ var (
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
 		"Instances of a host on record: total, and of them done, failed (tried again) and skipped (left with a reason).",
 		[]string{"host", "outcome"}, nil)
+	arrivalsDesc = prometheus.NewDesc("nova_evac_host_arrivals",
+		"Instances that were evacuated from a host, by the state of their verification: working, starting, broken, suspect and not_verified.",
+		[]string{"host", "state"}, nil)
 	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
 		"When a host on record was fenced, in seconds since 1970 by the clock that recorded it.",
 		[]string{"host", "phase"}, nil)
@@ -74,6 +77,12 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 	count := map[record.Phase]int{}
 	for _, h := range w.Status() {
 		count[h.Phase]++
+		if a := h.Arrivals; !a.IsZero() {
+			for state, n := range map[string]int{"working": a.Working, "starting": a.Starting, "broken": a.Certain,
+				"suspect": a.NeedsLook - a.Certain, "not_verified": a.NotVerified} {
+				gauge(arrivalsDesc, float64(n), h.Host, state)
+			}
+		}
 		if h.Phase == status.Unprotected {
 			gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
 			continue

@@ -99,6 +99,14 @@ const (
 	ReasonAwaitingAdmit Reason = "awaiting_admit"
 	// ReasonInstancesDown: the host is in service, and instances on it do not run.
 	ReasonInstancesDown Reason = "instances_down"
+	// ReasonVerifying: evacuated instances have started, and show no sign of life yet.
+	ReasonVerifying Reason = "verifying"
+	// ReasonInstanceSuspect: an evacuated instance has shown no sign of life within `verify_timeout`.
+	ReasonInstanceSuspect Reason = "instance_suspect"
+	// ReasonInstanceBroken: an evacuated instance is in error, or lacks a port or a volume on its new host.
+	ReasonInstanceBroken Reason = "instance_broken"
+	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works.
+	ReasonNotVerified Reason = "not_verified"
 	// ReasonUnknown: an earlier version has written the text, and no reason.
 	ReasonUnknown Reason = "unknown"
 )

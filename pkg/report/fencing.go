@@ -55,7 +55,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		return of[k]
 	}
 	for _, e := range events {
-		if e.Name == event.Unfenced || e.Name == event.Unprotected {
+		if e.Name == event.Unfenced || e.Name == event.Unprotected || e.IsVerification() {
 			continue // this event belongs to no fencing
 		}
 		f := find(key{e.ID, e.Gen}, e.Node)

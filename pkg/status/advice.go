@@ -19,11 +19,16 @@ func advice(h Host, view Viewer) string {
 	return b.String()
 }
 
-// advice splits the host's status text into lines. Each command ends a line, and gets a line of its own if it does not
-// fit beside its purpose.
+// advice splits the host's status text into lines.
 func (h Host) advice(view Viewer) []string {
+	return commandLines(record.Lines(h.textAt(view.Now)), view)
+}
+
+// commandLines splits messages into lines. Each command ends a line, and gets a line of its own if it does not fit beside
+// its purpose.
+func commandLines(messages []string, view Viewer) []string {
 	var lines []string
-	for _, message := range record.Lines(h.textAt(view.Now)) {
+	for _, message := range messages {
 		text := screen.OneLine(message)
 		if last := strings.LastIndex(text, ". "); last > 0 && strings.Contains(text[last:], ": ") {
 			lines = append(lines, text[:last+1])

@@ -32,6 +32,8 @@ type Host struct {
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
+	// Arrivals are the instances that have moved to other hosts.
+	Arrivals Arrivals `json:"arrivals,omitzero"`
 }
 
 // Phases that exist only in status output, never in a record.
@@ -49,6 +51,8 @@ const (
 	Asked record.Phase = "asked"
 	// Disarmed: an operator does not want the host to be evacuated. The host has no record.
 	Disarmed record.Phase = "disarmed"
+	// Verifying: the host has no record any more, and instances that were evacuated from it are not known to work.
+	Verifying record.Phase = "verifying"
 )
 
 // Cause is why a host has no record, or would get none.
@@ -113,7 +117,7 @@ func (h Host) inProgress() bool { return h.Phase == record.Fenced || h.Phase == 
 // down returns how many of the host's instances are down. counted is false if they have not been counted yet.
 func (h Host) down() (n int, counted bool) {
 	switch {
-	case h.Phase == Disarmed, h.Phase == Unprotected:
+	case h.Phase == Disarmed, h.Phase == Unprotected, h.Phase == Verifying:
 		return 0, true
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true

@@ -59,7 +59,7 @@ func (l *Live) picture(h Host, view Viewer) string {
 	return head +
 		screen.Indented(strings.Join(l.progress(h, view.Now), ", "), screen.Plain, view.Terminal) +
 		screen.Indented(strings.Join(circumstances(h, view.Now), ", "), screen.Plain, view.Terminal) +
-		advice(h, view) + instances(h, view)
+		advice(h, view) + instances(h, view) + arrivals(h, view)
 }
 
 // bar renders a progress bar of a host's instances: # for moved, x for skipped.
@@ -163,6 +163,9 @@ func line(h Host) string {
 	if h.WaitingFor != "" {
 		text += ". " + h.WaitingFor
 	}
+	if !h.Arrivals.IsZero() {
+		text += " | " + h.Arrivals.String()
+	}
 	return screen.OneLine(text)
 }
 
@@ -174,6 +177,8 @@ func gone(h Host) string {
 		return host + ": it is not unprotected any more"
 	case Unfenced:
 		return host + ": its power was cut after all, or it is back"
+	case Verifying:
+		return host + ": the verification of its instances has ended; 'nova-evac report " + host + "' has the results"
 	case Asked:
 		return host + ": it answers again, or its power is cut now"
 	}

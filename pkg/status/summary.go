@@ -27,6 +27,8 @@ type sum struct {
 	mayRunOn  []string // their hosts
 	downOn    []string // hosts with instances that are down
 	uncounted []string // hosts whose instances have not been counted yet
+	// needLook and starting count the evacuated instances that have a finding, and that show no sign of life yet.
+	needLook, starting int
 	// eta is the estimated time until the last instance runs again. It is valid if etaKnown is true.
 	eta      time.Duration
 	etaKnown bool
@@ -43,6 +45,10 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 		}
 		if h.NeedsOperator(now) {
 			s.toAct = append(s.toAct, name)
+		}
+		s.needLook, s.starting = s.needLook+h.Arrivals.NeedsLook, s.starting+h.Arrivals.Starting
+		if h.Phase == Verifying {
+			continue
 		}
 		down, counted := h.down()
 		s.deferred = s.deferred || h.UrgencyAt(now) == record.Deferred && (down > 0 || !counted)
@@ -85,8 +91,16 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 	switch {
 	case len(s.toAct) > 0:
 		text = fmt.Sprintf("YOU HAVE TO ACT for %s.", some(s.toAct))
+	case s.needLook > 0:
+		text = "CHECK THE INSTANCES BELOW."
 	case s.deferred:
 		text = "Waiting, as configured."
+	}
+	if s.needLook > 0 {
+		text += fmt.Sprintf(" Evacuated, and in need of a look: %s.", instancesOf(s.needLook))
+	}
+	if s.starting > 0 {
+		text += fmt.Sprintf(" Started, with no sign of life yet: %s.", instancesOf(s.starting))
 	}
 	if len(s.spared) > 0 {
 		text += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))
@@ -95,7 +109,7 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 		text += fmt.Sprintf(" Nobody knows whether %s of %s run.", instancesOf(s.mayRun), some(s.mayRunOn))
 	}
 	switch {
-	case len(s.downOn)+len(s.uncounted) == 0 && (s.mayRun+len(s.spared) > 0 || s.unknown):
+	case len(s.downOn)+len(s.uncounted) == 0 && (s.mayRun+len(s.spared)+s.needLook+s.starting > 0 || s.unknown):
 		return text
 	case len(s.downOn)+len(s.uncounted) == 0:
 		return text + " No instances are down."

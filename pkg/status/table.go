@@ -54,7 +54,7 @@ func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
 
 func phaseStyle(h Host) screen.Style {
 	switch h.Phase {
-	case record.Evacuating, record.Returning:
+	case record.Evacuating, record.Returning, Verifying:
 		return screen.Cyan
 	case record.Evacuated:
 		if h.Skipped > 0 {
@@ -129,7 +129,7 @@ func Table(hosts []Host, view Viewer) string {
 		if !oneLine {
 			b.WriteString(advice(h, view))
 		}
-		b.WriteString(instances(h, view))
+		b.WriteString(instances(h, view) + arrivals(h, view))
 	}
 	return b.String()
 }

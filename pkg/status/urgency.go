@@ -47,9 +47,10 @@ func (h Host) overdue(now time.Time) time.Duration {
 	return limit
 }
 
-// UrgencyAt returns the host's urgency at a moment. A host that is overdue requires action.
+// UrgencyAt returns the host's urgency at a moment. A host that is overdue requires action, and so does one with
+// an evacuated instance that is certainly broken.
 func (h Host) UrgencyAt(now time.Time) record.Urgency {
-	if h.overdue(now) > 0 {
+	if h.overdue(now) > 0 || h.Arrivals.Certain > 0 {
 		return record.ActionRequired
 	}
 	return h.withDefaultStatus().Urgency

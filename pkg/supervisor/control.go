@@ -83,7 +83,8 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 			unfenced[n].Instances = nil
 		}
 	}
-	return status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
+	hosts = status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
+	return status.WithVerifications(hosts, *s.verifications.Load())
 }
 
 // instancesOn lists a host's instances from Nova: those that are down if the host is in service, otherwise all that

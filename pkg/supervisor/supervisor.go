@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Membership reports which nodes of the cluster are alive. cluster.Pacemaker and cluster.Local implement it.
@@ -57,6 +58,8 @@ type Observer interface {
 	Unfenced(h status.Host, old bool)
 	// Unprotected receives a host that would not be evacuated under the cluster's configuration, once for each cause.
 	Unprotected(h status.Host)
+	// OnVerifications receives all verifications of evacuated instances, every few seconds.
+	OnVerifications(all []verify.Verification)
 }
 
 // Settings are the operator-configurable settings of a supervisor. Each field is set by a parameter in the table of
@@ -78,6 +81,8 @@ type Settings struct {
 	Refence bool
 	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
 	Reserve string
+	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
+	VerifyTimeout time.Duration
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string
 }
@@ -95,6 +100,10 @@ type Options struct {
 	LoginRefused func() error
 	// Disarmings are the maintenance windows of operators. Optional.
 	Disarmings cib.Disarmings
+	// Verifications stores the verification of evacuated instances, which reads VerificationCloud. Optional: without
+	// it, nothing is verified.
+	Verifications     cib.Verifications
+	VerificationCloud verify.Nova
 	// Commands are the operator-defined commands that run before and after an evacuation.
 	Commands Commands
 	// Power controls the power of the hosts. Optional.
@@ -163,6 +172,8 @@ type Supervisor struct {
 	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
 	// shows them.
 	unfenced, unprotected atomic.Pointer[[]status.Host]
+	// verifications are the latest results of verifyArrivals.
+	verifications atomic.Pointer[[]verify.Verification]
 	// fencing is written by watchUnfenced, and read by the evacuations.
 	fencing atomic.Pointer[fencingFacts]
 	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
@@ -201,6 +212,7 @@ func New(o Options) *Supervisor {
 	s.fencing.Store(&fencingFacts{})
 	s.unfenced.Store(&[]status.Host{})
 	s.unprotected.Store(&[]status.Host{})
+	s.verifications.Store(&[]verify.Verification{})
 	s.takeover = takeover{s: s, noted: map[string]record.Status{}}
 	s.quorum = share(s, s.queryQuorum)
 	s.views = share(s, s.queryView)
@@ -227,6 +239,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })
+	}
+	if s.Verifications != nil {
+		watching.Go(func() { s.verifyArrivals(ctx) })
 	}
 	if s.Only == nil && s.Reserve != "" {
 		watching.Go(func() { s.keepReserve(ctx) })

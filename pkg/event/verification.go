@@ -1,0 +1,62 @@
+package event
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+)
+
+// eventOfResult maps the new state of an evacuated instance to its event.
+var eventOfResult = map[verify.State]Name{
+	verify.Starting: Started, verify.Working: Working, verify.NeedsLook: NeedsLook, verify.Unverified: NotVerified,
+	verify.Exempt: Exempt,
+}
+
+// IsVerification reports whether the event is about an instance after its arrival. Such an event has no generation: it
+// belongs to an Evacuation, and may follow the host's return to service.
+func (e Event) IsVerification() bool { return e.Evacuation != 0 }
+
+// OnVerifications emits an event for each result that has changed since its last call. all must be all current
+// verifications.
+func (o *Observer) OnVerifications(all []verify.Verification) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	current := map[string]verify.Verification{}
+	for _, v := range all {
+		current[v.Host] = v
+		before := o.verifications[v.Host]
+		reported := map[verify.Cause]bool{}
+		for _, r := range before.Results {
+			reported[r.Cause] = reported[r.Cause] || r.State == verify.Unverified
+		}
+		for _, r := range v.Results {
+			was, _ := before.Find(r.Evacuation)
+			if was.State == r.State && was.Cause == r.Cause && was.AliveAt.Equal(r.AliveAt) {
+				continue
+			}
+			e := resultEvent(r)
+			e.Preexisting, e.Since = o.verifications == nil, v.Since
+			e.Repeated = was.State == r.State && was.Cause == r.Cause || r.State == verify.Unverified && reported[r.Cause]
+			e.Resolved = was.State == verify.NeedsLook && r.State == verify.Working
+			reported[r.Cause] = reported[r.Cause] || r.State == verify.Unverified
+			o.emit(record.Record{Host: v.Host}, e)
+		}
+	}
+	o.verifications = current
+}
+
+func resultEvent(r verify.Result) Event {
+	e := Event{
+		Name: eventOfResult[r.State], Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
+		Reason: r.Reason(), Finding: r.Cause, Subject: r.Subject,
+	}
+	if !r.AliveAt.IsZero() {
+		e.SilentAt, e.AliveAt = r.SilentAt, r.AliveAt
+	}
+	switch r.State {
+	case verify.NeedsLook:
+		e.Why = r.Explain().String()
+	case verify.Unverified:
+		e.Why = r.Cause.Unavailable()
+	}
+	return e
+}

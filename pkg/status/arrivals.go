@@ -1,0 +1,172 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+)
+
+// Arrivals is the verification of the instances that were evacuated from a host. The counts omit the instances that are
+// stopped or deleted.
+type Arrivals struct {
+	Working int `json:"working"`
+	// Starting have shown no sign of life yet.
+	Starting int `json:"starting"`
+	// NeedsLook is the number of Findings, and Certain how many of those are more than a suspicion.
+	NeedsLook int `json:"needs_look"`
+	Certain   int `json:"certain"`
+	// NotVerified lack evidence, for the reasons in Unavailable.
+	NotVerified int            `json:"not_verified"`
+	Unavailable []verify.Cause `json:"unavailable,omitempty"`
+	Findings    []Finding      `json:"findings,omitempty"`
+}
+
+// Finding is an evacuated instance that needs a look. Beyond a host's first 200 findings, only the supervisor that has
+// probed an instance knows its ID, its name and its host.
+type Finding struct {
+	ID   string `json:"id"`
+	Name string `json:"name,omitempty"`
+	// On is the host that the instance runs on now.
+	On      string       `json:"on"`
+	Cause   verify.Cause `json:"cause"`
+	Certain bool         `json:"certain"`
+	verify.Explanation
+}
+
+func arrivalsOf(v verify.Verification) Arrivals {
+	a := Arrivals{Working: v.Count(verify.Working), Starting: v.Count(verify.Starting), NotVerified: v.Count(verify.Unverified)}
+	for _, r := range v.Results {
+		if r.State == verify.Unverified && !slices.Contains(a.Unavailable, r.Cause) {
+			a.Unavailable = append(a.Unavailable, r.Cause)
+		}
+	}
+	for _, r := range v.Findings() {
+		a.Findings = append(a.Findings, Finding{r.Instance, r.Name, r.Host, r.Cause, r.Cause.Certain(), r.Explain()})
+		if a.NeedsLook++; r.Cause.Certain() {
+			a.Certain++
+		}
+	}
+	return a
+}
+
+// IsZero reports whether no instance is being verified, or has been.
+func (a Arrivals) IsZero() bool { return a.Working+a.Starting+a.NeedsLook+a.NotVerified == 0 }
+
+// WithVerifications adds the verifications to their hosts. A host that is not listed, because it has returned to service,
+// is added as Verifying while any of its evacuated instances is open.
+func WithVerifications(hosts []Host, verifications []verify.Verification) []Host {
+	for _, v := range verifications {
+		hosts = withArrivals(hosts, v.Host, arrivalsOf(v))
+	}
+	return hosts
+}
+
+// WithNewestVerifications is like WithVerifications, but prefers what the local supervisor knows to the stored ones.
+func WithNewestVerifications(hosts []Host, stored []verify.Verification, known []Host) []Host {
+	for _, k := range known {
+		if !k.Arrivals.IsZero() {
+			hosts = withArrivals(hosts, k.Host, k.Arrivals)
+			stored = slices.DeleteFunc(slices.Clone(stored), func(v verify.Verification) bool { return v.Host == k.Host })
+		}
+	}
+	return WithVerifications(hosts, stored)
+}
+
+func withArrivals(hosts []Host, name string, a Arrivals) []Host {
+	if n := slices.IndexFunc(hosts, func(h Host) bool { return h.Host == name }); n >= 0 {
+		hosts[n].Arrivals = a
+	} else if a.Starting+a.NeedsLook > 0 {
+		hosts = append(hosts, Host{Host: name, Phase: Verifying, Reason: a.reason(), Urgency: record.NoAction, Arrivals: a})
+	}
+	return hosts
+}
+
+// reason returns the most urgent reason among the open instances.
+func (a Arrivals) reason() record.Reason {
+	switch {
+	case a.Certain > 0:
+		return record.ReasonInstanceBroken
+	case a.NeedsLook > 0:
+		return record.ReasonInstanceSuspect
+	}
+	return record.ReasonVerifying
+}
+
+// String returns the counts as a sentence, or "" if there are none.
+func (a Arrivals) String() string {
+	var parts []string
+	add := func(n int, one, many string) {
+		if n == 1 {
+			many = cmp.Or(one, many)
+		}
+		if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", many))
+		}
+	}
+	var why []string
+	for _, cause := range a.Unavailable {
+		why = append(why, cause.Unavailable())
+	}
+	add(a.Working, "", "working")
+	add(a.Starting, "", "started with no sign of life yet")
+	add(a.NeedsLook, "needs a look", "need a look")
+	add(a.NotVerified, "", "not verified ("+strings.Join(why, "; ")+")")
+	if len(parts) == 0 {
+		return ""
+	}
+	return "Evacuated instances: " + strings.Join(parts, ", ") + "."
+}
+
+// maxFindings is how many of a host's findings are shown unless its instances were requested.
+const maxFindings = 3
+
+// arrivals renders the verification of a host's evacuated instances.
+func arrivals(h Host, view Viewer) string {
+	findings := h.Arrivals.Findings
+	if !view.Instances {
+		findings = findings[:min(len(findings), maxFindings)]
+	}
+	var b strings.Builder
+	b.WriteString(screen.Indented(h.Arrivals.String(), screen.Plain, view.Terminal))
+	for _, f := range findings {
+		b.WriteString(screen.Indented(f.headline(), f.style(), view.Terminal))
+		for _, line := range commandLines(append([]string{f.LikelyCause}, f.Commands...), view) {
+			b.WriteString(screen.Indented(line, screen.Plain, view.Terminal))
+		}
+	}
+	var more []string
+	if len(findings) < h.Arrivals.NeedsLook {
+		more = append(more, fmt.Sprintf("To see all %d: nova-evac status %s --instances", h.Arrivals.NeedsLook, h.Host))
+	}
+	if len(findings) > 0 {
+		more = append(more, "Findings are rechecked every minute. To dismiss them: nova-evac forget --findings "+h.Host)
+	}
+	for _, line := range commandLines(more, view) {
+		b.WriteString(screen.Indented(line, screen.Plain, view.Terminal))
+	}
+	return b.String()
+}
+
+// headline names the instance and the evidence.
+func (f Finding) headline() string {
+	label, instance := "Suspected", "an instance"
+	if f.Certain {
+		label = "Broken"
+	}
+	if f.ID != "" {
+		instance = strings.TrimSpace(record.QuoteName(f.Name)+" "+f.ID) + " on " + f.On
+	}
+	return screen.OneLine(label + ": " + instance + ". " + f.Evidence)
+}
+
+func (f Finding) style() screen.Style {
+	if f.Certain {
+		return screen.Red
+	}
+	return screen.Yellow
+}

@@ -1,0 +1,249 @@
+package verify
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// Nova is what a Tracker reads. *nova.Client implements it.
+type Nova interface {
+	Cloud
+	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
+	Skew() nova.Skew
+}
+
+const (
+	// DefaultTimeout is how long a guest may show no sign of life before it is a suspect.
+	DefaultTimeout = 3 * time.Minute
+	// PollInterval is the interval between the probes of an instance that is Starting. It sets how exactly the first sign
+	// of life is known.
+	PollInterval = 10 * time.Second
+	// RecheckInterval is the interval between the probes of a finding.
+	RecheckInterval = time.Minute
+	// Retention is how long after its evacuation an instance is probed at most.
+	Retention = 24 * time.Hour
+	// confirmTime is how long a certain fault has to last before it pages. A busy Neutron agent wires a port up only after
+	// the guest has started, and a user may be attaching a volume.
+	confirmTime = time.Minute
+)
+
+// Tracker follows the instances that arrive from evacuated hosts. Its memory only holds timers and results that are not
+// stored yet; everything else is in Nova and in the stored verifications. It is not safe for concurrent use.
+type Tracker struct {
+	Nova Nova
+	// Timeout is how long a guest may show no sign of life. It counts from the first poll that sees the instance.
+	Timeout time.Duration
+	Now     func() time.Time
+	// OnUnverified, if not nil, receives the error for which an instance of a host has become Unverified.
+	OnUnverified func(host string, cause Cause, err error)
+
+	hosts map[string]*trackedHost
+}
+
+type trackedHost struct {
+	Verification
+	timers map[int]*timers // by evacuation
+}
+
+// timers are the times that a Tracker has measured for one open result, on its own clock.
+type timers struct {
+	// seen is when the result was first seen, and probed when the instance was last probed.
+	seen, probed time.Time
+	// fault is the certain fault that the probes have found since faultSince.
+	fault      Cause
+	faultSince time.Time
+}
+
+// Track begins to follow a host, or merges a stored verification into what is known of it.
+func (t *Tracker) Track(v Verification) {
+	if t.hosts == nil {
+		t.hosts = map[string]*trackedHost{}
+	}
+	if t.hosts[v.Host] == nil {
+		t.hosts[v.Host] = &trackedHost{timers: map[int]*timers{}}
+	}
+	t.hosts[v.Host].Verification = t.hosts[v.Host].Merge(v)
+}
+
+// Forget stops following a host.
+func (t *Tracker) Forget(host string) { delete(t.hosts, host) }
+
+// Get returns the verification of a host, which is zero if the host is not followed.
+func (t *Tracker) Get(host string) Verification {
+	if h := t.hosts[host]; h != nil {
+		return h.Verification
+	}
+	return Verification{}
+}
+
+// All returns the verifications of the hosts that are followed, ordered by host.
+func (t *Tracker) All() []Verification {
+	var all []Verification
+	for _, host := range slices.Sorted(maps.Keys(t.hosts)) {
+		all = append(all, t.hosts[host].Verification)
+	}
+	return all
+}
+
+// Poll lists the evacuations of hosts that are followed, and probes their open instances. An instance is left alone for
+// delay after it was first seen, which gives another supervisor the first turn. Poll returns the error for each host
+// whose evacuations could not be listed.
+func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration) map[string]error {
+	arrivals, errs := make([]map[int]string, len(hosts)), make([]error, len(hosts))
+	var group errgroup.Group
+	group.SetLimit(Concurrency)
+	for n, host := range hosts {
+		group.Go(func() error {
+			arrivals[n], errs[n] = t.arrivals(ctx, t.hosts[host].Verification)
+			return nil
+		})
+	}
+	_ = group.Wait() // errs has the errors
+	failed := map[string]error{}
+	due := make([][]Result, len(hosts))
+	var instances []string
+	for n, host := range hosts {
+		h := t.hosts[host]
+		if errs[n] != nil {
+			failed[host] = errs[n]
+		} else {
+			h.reconcile(arrivals[n])
+		}
+		due[n] = h.due(t.Now(), delay)
+		for _, r := range due[n] {
+			if errs[n] == nil {
+				instances = append(instances, r.Instance)
+			}
+		}
+	}
+	evidence := Probe(ctx, t.Nova, instances, t.Now)
+	if ctx.Err() != nil {
+		return failed
+	}
+	for n, host := range hosts {
+		h := t.hosts[host]
+		for i, r := range due[n] {
+			e := &Evidence{ServerErr: errs[n]}
+			if errs[n] == nil {
+				e = evidence[r.Instance]
+			}
+			due[n][i] = t.update(h, r, *e)
+		}
+		h.Verification = h.with(due[n])
+	}
+	return failed
+}
+
+// arrivals returns the instances that have left a host within Retention, by the ID of their newest evacuation.
+func (t *Tracker) arrivals(ctx context.Context, v Verification) (map[int]string, error) {
+	since := t.novaTime(t.Now()).Add(-Retention)
+	if since.Before(v.Since) {
+		since = v.Since
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	evacuations, err := t.Nova.Evacuations(ctx, v.Source, since)
+	arrivals, seen := map[int]string{}, map[string]bool{}
+	for _, m := range evacuations { // newest first
+		if m.Source == v.Source && (m.Status == nova.StatusDone || m.Status == nova.StatusCompleted) && !seen[m.Instance] {
+			arrivals[m.ID], seen[m.Instance] = m.Instance, true
+		}
+	}
+	return arrivals, err
+}
+
+// novaTime converts a local time to Nova's clock.
+func (t *Tracker) novaTime(local time.Time) time.Time {
+	skew := t.Nova.Skew()
+	return local.Add((skew.Min + skew.Max) / 2).UTC()
+}
+
+// reconcile adds a result for each new arrival, and closes the open results whose evacuation Nova no longer lists.
+func (h *trackedHost) reconcile(arrivals map[int]string) {
+	var changed []Result
+	for id, instance := range arrivals {
+		r, known := h.Find(id)
+		if !known {
+			r = Result{Evacuation: id, State: Starting}
+		}
+		r.Instance = instance
+		changed = append(changed, r)
+	}
+	for _, r := range h.Results {
+		if r.State.Open() && arrivals[r.Evacuation] == "" {
+			r.State, r.Cause = Exempt, Gone
+			changed = append(changed, r)
+		}
+	}
+	h.Verification = h.with(changed)
+}
+
+// due returns the results whose instances have to be probed now.
+func (h *trackedHost) due(now time.Time, delay time.Duration) []Result {
+	var due []Result
+	for _, r := range h.Results {
+		if !r.State.Open() {
+			delete(h.timers, r.Evacuation)
+			continue
+		}
+		if h.timers[r.Evacuation] == nil {
+			h.timers[r.Evacuation] = &timers{seen: now}
+		}
+		times := h.timers[r.Evacuation]
+		if now.Sub(times.seen) >= delay && (r.State == Starting || now.Sub(times.probed) >= RecheckInterval-PollInterval) {
+			times.probed = now
+			due = append(due, r)
+		}
+	}
+	return due
+}
+
+// update returns a result after a probe.
+func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
+	a, times, now := Assess(e, h.Source), h.timers[r.Evacuation], t.Now()
+	if a.Cause != times.fault && (a.Cause.Certain() || !a.Incomplete) {
+		times.fault, times.faultSince = a.Cause, now
+	}
+	if e.ServerErr == nil {
+		r.Name, r.Host = e.Server.Name, e.Server.Host
+	}
+	if r.AliveAt.IsZero() && !e.Asked.IsZero() && e.GuestErr == nil {
+		if e.Guest.Writes > 0 {
+			r.AliveAt = t.novaTime(e.Answered).Add(time.Second).Truncate(time.Second)
+		} else {
+			r.SilentAt = t.novaTime(e.Asked).Truncate(time.Second)
+		}
+	}
+	if !believe(a, r, now.Sub(times.seen), now.Sub(times.faultSince), t.Timeout) {
+		return r
+	}
+	r.State, r.Cause, r.Subject = a.State, a.Cause, a.Subject
+	if a.Err != nil && t.OnUnverified != nil {
+		t.OnUnverified(h.Host, a.Cause, a.Err)
+	}
+	return r
+}
+
+// believe reports whether an assessment replaces an open result. waited is the time since the instance was first seen,
+// and lasted for how long the probes have found the assessment's cause.
+func believe(a Assessment, r Result, waited, lasted, timeout time.Duration) bool {
+	// A supervisor that is cut off from the cloud gives up last, so that another one can conclude first.
+	deadline := 2 * timeout
+	switch {
+	case a.State == Working, a.State == Exempt:
+		return true
+	case a.Cause.Certain():
+		return lasted >= min(confirmTime, timeout) || r.State == Starting && waited >= deadline
+	case r.State == NeedsLook: // missing evidence does not resolve a finding
+		return !a.Incomplete
+	case a.State == NeedsLook:
+		return waited >= timeout
+	}
+	return !a.Incomplete || waited >= deadline
+}

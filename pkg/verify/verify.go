@@ -1,0 +1,187 @@
+// Package verify finds out whether evacuated instances work on their new hosts, without an agent in the guest. Nova's
+// ACTIVE only means that QEMU has started: the guest's disk may be locked, or its port down.
+//
+// Probe collects the Evidence, Assess interprets it, and a Tracker repeats both until each instance has a Result. The
+// package only reads from the cloud, and no decision about a host or an instance depends on it.
+package verify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// State is how far an instance's verification has come. Its values are a public interface, and never change.
+type State string
+
+// The states of an instance that has arrived on another host.
+const (
+	// Starting: it has started, and has not shown every sign of life yet.
+	Starting State = "starting"
+	// Working: its ports and volumes are bound to the new host, and its guest has written and exchanged packets.
+	Working State = "working"
+	// NeedsLook: there is a finding. It is rechecked until it is resolved, dismissed or a day old.
+	NeedsLook State = "needs_look"
+	// Unverified: some evidence is unavailable, and the rest shows no problem.
+	Unverified State = "not_verified"
+	// Exempt: there is nothing to verify.
+	Exempt State = "exempt"
+)
+
+// Open reports whether an instance in this state is still probed. The other states are final.
+func (s State) Open() bool { return s == Starting || s == NeedsLook }
+
+// progress orders the states, for merging the results of two supervisors.
+func (s State) progress() int {
+	switch s {
+	case Starting:
+		return 0
+	case NeedsLook:
+		return 1
+	}
+	return 2
+}
+
+// Cause explains a State other than Starting and Working. Its values are a public interface, and never change.
+type Cause string
+
+// The causes of NeedsLook. The first five are certain, and the others are suspicions.
+const (
+	InError         Cause = "in_error"
+	PortUnbound     Cause = "port_unbound"
+	PortDown        Cause = "port_down"
+	VolumeDetached  Cause = "volume_detached"
+	VolumeElsewhere Cause = "volume_elsewhere"
+
+	NotRunning Cause = "not_running"
+	DiskErrors Cause = "disk_errors"
+	NoWrites   Cause = "no_writes"
+	NoPackets  Cause = "no_packets"
+)
+
+// The causes of Unverified: the source that was unavailable, or a task that did not end.
+const (
+	NoNova        Cause = "no_nova"
+	NoDiagnostics Cause = "no_diagnostics"
+	NoNeutron     Cause = "no_neutron"
+	NoCinder      Cause = "no_cinder"
+	Busy          Cause = "busy"
+)
+
+// The causes of Exempt.
+const (
+	// Inactive: the instance is stopped, paused, suspended or shelved.
+	Inactive Cause = "inactive"
+	// Gone: the instance was deleted or is on its old host, or its evacuation is more than a day old.
+	Gone Cause = "gone"
+	// Dismissed: an operator has dismissed the finding.
+	Dismissed Cause = "dismissed"
+)
+
+// Certain reports whether a cause is a fact in Nova, Neutron or Cinder. The other causes of NeedsLook rest on a guest's
+// counters, and a healthy guest may never write or send.
+func (c Cause) Certain() bool {
+	return slices.Contains([]Cause{InError, PortUnbound, PortDown, VolumeDetached, VolumeElsewhere}, c)
+}
+
+// Result is the verification of one instance after one evacuation.
+type Result struct {
+	// Evacuation is the ID of Nova's migration record.
+	Evacuation int
+	State      State
+	Cause      Cause
+	// Instance and Name identify the instance, Host is where it runs, and Subject is the port or volume that Cause is
+	// about. They are stored only for findings, and only for the first ones; see Verification.Encode.
+	Instance, Name, Host, Subject string
+	// The first sign of life, which is the guest's first write, came after SilentAt and no later than AliveAt, by Nova's
+	// clock. SilentAt is zero if the first probe already found it, and AliveAt while no probe has.
+	SilentAt, AliveAt time.Time
+}
+
+// Verification holds the results for the instances that were evacuated from one host. It is stored beside the host's
+// record, and outlives it while any result is open.
+type Verification struct {
+	// Host is the key of the host's record, and Source the host's name in Nova.
+	Host, Source string
+	// Since is the earliest start of an evacuation that belongs here, by Nova's clock.
+	Since time.Time
+	// Results are ordered by Evacuation. They are shared between copies, and must not be modified.
+	Results []Result
+}
+
+// Count returns how many instances are in a state.
+func (v Verification) Count(s State) int {
+	n := 0
+	for _, r := range v.Results {
+		if r.State == s {
+			n++
+		}
+	}
+	return n
+}
+
+// Open reports whether any instance is still probed.
+func (v Verification) Open() bool { return v.Count(Starting)+v.Count(NeedsLook) > 0 }
+
+// Findings returns the results that need a look, the certain ones first.
+func (v Verification) Findings() []Result {
+	var certain, suspected []Result
+	for _, r := range v.Results {
+		switch {
+		case r.State != NeedsLook:
+		case r.Cause.Certain():
+			certain = append(certain, r)
+		default:
+			suspected = append(suspected, r)
+		}
+	}
+	return append(certain, suspected...)
+}
+
+// Find returns the result for an evacuation, and whether there is one.
+func (v Verification) Find(evacuation int) (Result, bool) {
+	n, found := slices.BinarySearchFunc(v.Results, evacuation, func(r Result, id int) int { return r.Evacuation - id })
+	if !found {
+		return Result{}, false
+	}
+	return v.Results[n], true
+}
+
+// Dismiss returns the verification with its findings closed.
+func (v Verification) Dismiss() Verification {
+	findings := v.Findings()
+	for n := range findings {
+		findings[n].State, findings[n].Cause = Exempt, Dismissed
+	}
+	return v.with(findings)
+}
+
+// Merge returns v combined with a verification of the same host that was just read from the store. The result that has
+// progressed further wins, and on a tie the stored one. So supervisors converge whatever the order of their writes, and
+// need neither an owner nor compare-and-swap.
+func (v Verification) Merge(stored Verification) Verification {
+	var newer []Result
+	for _, theirs := range stored.Results {
+		ours, known := v.Find(theirs.Evacuation)
+		if known && ours.State.progress() > theirs.State.progress() {
+			continue
+		}
+		if theirs.Instance == "" {
+			theirs.Instance, theirs.Name, theirs.Host, theirs.Subject = ours.Instance, ours.Name, ours.Host, ours.Subject
+		}
+		if theirs.AliveAt.IsZero() && known {
+			theirs.SilentAt, theirs.AliveAt = cmp.Or(ours.SilentAt, theirs.SilentAt), ours.AliveAt
+		}
+		newer = append(newer, theirs)
+	}
+	v.Host, v.Source, v.Since = stored.Host, stored.Source, stored.Since
+	return v.with(newer)
+}
+
+// with returns the verification with results added or replaced.
+func (v Verification) with(results []Result) Verification {
+	all := slices.Concat(results, v.Results)
+	slices.SortStableFunc(all, func(a, b Result) int { return a.Evacuation - b.Evacuation })
+	v.Results = slices.CompactFunc(all, func(a, b Result) bool { return a.Evacuation == b.Evacuation })
+	return v
+}
