@@ -169,7 +169,7 @@ func TestThePageShowsTheHosts(t *testing.T) {
 			t.Errorf("%d: there is no %q in\n%s", code, part, text)
 		}
 	}
-	if _, text := getMetrics(t, m, fakeSupervisor{}, "/"); !strings.Contains(text, "No host is on record") {
+	if _, text := getMetrics(t, m, fakeSupervisor{}, "/"); !strings.Contains(text, "No host has a record") {
 		t.Error(text)
 	}
 	if code, _ := getMetrics(t, m, threeHosts, "/else"); code != http.StatusNotFound {
