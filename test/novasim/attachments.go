@@ -53,7 +53,13 @@ func InstanceOf(attachment string) string {
 
 // BindPort is an operator's `openstack port set --host`.
 func (c *Cloud) BindPort(port, host string) error {
-	return c.ask(InstanceOf(port), "", "", func(i *instance) error { i.portOn = host; return nil })
+	return c.ask(InstanceOf(port), "", "", func(i *instance) error {
+		c.count(i)
+		if i.portOn = host; i.has(PortUnbound) {
+			i.defect = ""
+		}
+		return nil
+	})
 }
 
 // RefreshVolumes is an operator's `nova-manage volume_attachment refresh` for each volume of a stopped instance.

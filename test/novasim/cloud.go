@@ -1,4 +1,4 @@
-// Package novasim is a simulated OpenStack cloud: as much of Nova and placement as an
+// Package novasim is a simulated OpenStack cloud: as much of Nova, placement, Neutron and Cinder as an
 // evacuation touches. It behaves as Nova 26.2 was seen to behave, and its hosts and
 // controllers fail on demand. Unlike a real cloud it knows the truth: it can say whether an
 // instance was lost, sent twice or ran on two hosts.
@@ -53,6 +53,8 @@ type Config struct {
 	ServiceDownTime time.Duration
 	// BootTime is how long a host that was powered on boots until its nova-compute starts.
 	BootTime time.Duration
+	// GuestBootTime is how long a guest boots before it first writes to its disk and sends a packet.
+	GuestBootTime time.Duration
 	// ResumeGuests makes every nova-compute, at its start, start the guests that ran when
 	// its host lost its power (resume_guests_state_on_host_boot).
 	ResumeGuests bool
@@ -100,6 +102,8 @@ type Batch struct {
 	// RebuildFault fails each of their rebuilds, on whatever host, and RebootFault each hard reboot.
 	RebuildFault string `json:"rebuild_fault,omitempty"`
 	RebootFault  string `json:"reboot_fault,omitempty"`
+	// Defect is their defect; see SetDefect.
+	Defect Defect `json:"defect,omitempty"`
 	// Metadata and Tags are their user's.
 	Metadata map[string]string `json:"metadata,omitempty"`
 	Tags     []string          `json:"tags,omitempty"`

@@ -226,6 +226,35 @@ func (d Direct) IsGuestRunning(_ context.Context, id string) (bool, error) {
 	return runs, failure("see whether instance "+id+" runs", err)
 }
 
+// Diagnostics returns the counters of an instance's guest.
+func (d Direct) Diagnostics(_ context.Context, id string) (nova.Diagnostics, error) {
+	g, err := d.Cloud.Diagnostics(id)
+	if g.State == "" {
+		return nova.Diagnostics{}, failure("read the diagnostics of instance "+id, err)
+	}
+	nic := nova.NIC{Counted: true, SentPackets: g.SentPackets, ReceivedPackets: g.ReceivedPackets, ReceivedBytes: g.ReceivedBytes}
+	return nova.Diagnostics{Running: g.State == "running", Disks: 1, Writes: g.Writes, NICs: []nova.NIC{nic}}, nil
+}
+
+// Ports lists the ports of instances.
+func (d Direct) Ports(_ context.Context, instances []string) ([]nova.Port, error) {
+	return d.Cloud.Ports(instances), nil
+}
+
+// VolumeAttachments lists the attachments of volumes.
+func (d Direct) VolumeAttachments(_ context.Context, volumes []string) (all []nova.VolumeAttachment, err error) {
+	for _, id := range volumes {
+		attachments, err := d.Cloud.Volume(id)
+		if err != nil {
+			return nil, failure("show volume "+id, err)
+		}
+		for _, a := range attachments {
+			all = append(all, nova.VolumeAttachment{Volume: id, Instance: a.Instance, Host: a.Host})
+		}
+	}
+	return all, nil
+}
+
 // Aggregates lists all host aggregates.
 func (d Direct) Aggregates(context.Context) ([]nova.Aggregate, error) {
 	return d.Cloud.Aggregates(), nil

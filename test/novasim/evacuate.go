@@ -384,6 +384,7 @@ func (c *Cloud) spawn(a *attempt) {
 		return
 	}
 	i.blank = i.blank || i.hasHostDisk() && !h.sharesWith(c.host(a.record.Source))
+	i.evacuatedFrom = a.record.Source
 	c.run(i, h)
 	if h.cutOff {
 		c.fail(a, "RemoteError")

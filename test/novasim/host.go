@@ -39,7 +39,7 @@ type host struct {
 	rebuildTime, claimDelay time.Duration
 	fail                    string
 	failLeft                int // how many rebuilds are still to fail; negative: all
-	hang, cutOff            bool
+	hang, cutOff, noUplink  bool
 	capacity                int
 	syncDelay               time.Duration
 	storage                 string
@@ -111,6 +111,8 @@ type HostChange struct {
 	// CutOff makes rebuilds fail after their guests were started, for as long as it is true: the database
 	// is away for the write of their result, and back for that of their failure (seen on Nova 26.2).
 	CutOff *bool `json:"cut_off,omitempty"`
+	// Uplink is false while the host has no connection to the tenants' networks. Its guests send, and receive only ARP.
+	Uplink *bool `json:"uplink,omitempty"`
 	// ResumeGuests is resume_guests_state_on_host_boot of the host's nova.conf, read when
 	// nova-compute starts.
 	ResumeGuests *bool `json:"resume_guests,omitempty"`
@@ -162,6 +164,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.CutOff != nil {
 		h.cutOff = *change.CutOff
+	}
+	if change.Uplink != nil {
+		c.setUplink(h, *change.Uplink)
 	}
 	if change.Hang != nil {
 		h.setHang(*change.Hang)
@@ -367,7 +372,7 @@ func (c *Cloud) isOff(i *instance, h *host) bool {
 // a breach.
 func (c *Cloud) run(i *instance, h *host) {
 	h.guests[i.id], h.disks[i.id] = true, true
-	i.up = c.now
+	i.up, i.counters = c.now, Counters{}
 	i.ranOn = append(i.ranOn, h.name)
 	if on := c.guestsOf(i); !i.deleted && len(on) > 1 {
 		harm := SplitBrain

@@ -36,6 +36,12 @@ type instance struct {
 	replayed bool
 	// portOn and volumesOn are the hosts to which Neutron and Cinder point.
 	portOn, volumesOn string
+	// evacuatedFrom is the source of the last evacuation that has started its guest.
+	evacuatedFrom string
+	defect        Defect
+	// counters are those of its guest at the time counted.
+	counters Counters
+	counted  time.Time
 	// blank is true once a rebuild has given it a blank disk in the place of its own.
 	blank bool
 	// crashStopped is true while it is stopped only because its guest had lost its power.
@@ -58,6 +64,9 @@ func (c *Cloud) AddInstances(batch Batch) ([]string, error) {
 	if batch.VMState != "" && !slices.Contains(vmStates, batch.VMState) {
 		return nil, fmt.Errorf("vm_state %s: Nova has %v", batch.VMState, vmStates)
 	}
+	if err := batch.Defect.Check(); err != nil {
+		return nil, err
+	}
 	return c.addInstances(batch), nil
 }
 
@@ -72,7 +81,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			specs: batch.ExtraSpecs, metadata: batch.Metadata, tags: batch.Tags,
 			bootVolume: batch.BootVolume, dataVolume: batch.DataVolume, ephemeral: batch.Ephemeral,
 			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
-			updated: c.now, launched: c.now,
+			updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
 		}
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""

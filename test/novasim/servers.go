@@ -333,6 +333,10 @@ func (c *Cloud) Rebuild(id, request string) error {
 // run, Nova answers 500 after a minute, and Runs does so at once.
 func (c *Cloud) Runs(id string) (bool, error) {
 	defer c.look()()
+	return c.runs(id)
+}
+
+func (c *Cloud) runs(id string) (bool, error) {
 	i, err := c.instance(id)
 	if err != nil {
 		return false, err

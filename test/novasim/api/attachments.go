@@ -1,6 +1,13 @@
 package api
 
-import "github.com/nova-evac/nova-evac/test/novasim"
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
 
 // listVolumes is GET /servers/{id}/os-volume_attachments.
 func (s *Server) listVolumes(r *request) (any, error) {
@@ -12,24 +19,58 @@ func (s *Server) listVolumes(r *request) (any, error) {
 	return object{"volumeAttachments": list}, err
 }
 
-// listPorts is Neutron's GET /v2.0/ports, for one device_id.
+// listPorts is Neutron's GET /v2.0/ports, with the filter device_id, which may be repeated, and with fields.
 func (s *Server) listPorts(r *request) (any, error) {
-	list := []any{}
-	if port, _, err := s.cloud.Attachments(r.URL.Query().Get("device_id")); err == nil {
-		list = append(list, object{"id": port.ID, "binding:host_id": port.Host})
+	q, list := r.URL.Query(), []any{}
+	for _, p := range s.cloud.Ports(q["device_id"]) {
+		port := object{
+			"id": p.ID, "device_id": p.Instance, "device_owner": "compute:nova", "status": "ACTIVE",
+			"admin_state_up": !p.Disabled, "binding:host_id": p.Host, "binding:vif_type": "ovs",
+		}
+		if p.Unbound {
+			port["binding:vif_type"] = "binding_failed"
+		}
+		if p.Down {
+			port["status"] = "DOWN"
+		}
+		maps.DeleteFunc(port, func(key string, _ any) bool { return q.Has("fields") && !slices.Contains(q["fields"], key) })
+		list = append(list, port)
 	}
 	return object{"ports": list}, nil
 }
 
-// showVolume is Cinder's GET /volumes/{id}.
-func (s *Server) showVolume(r *request) (any, error) {
-	id := r.PathValue("id")
-	_, volumes, _ := s.cloud.Attachments(novasim.InstanceOf(id))
-	for _, v := range volumes {
-		if v.ID == id {
-			attachment := object{"volume_id": id, "server_id": v.Instance, "host_name": v.Host, "device": v.Device}
-			return object{"volume": object{"id": id, "status": "in-use", "attachments": []any{attachment}}}, nil
+// listVolumeDetails is Cinder's GET /volumes/detail, with limit and the filter id, which is one ID or a list of them.
+// All volumes belong to other projects.
+func (s *Server) listVolumeDetails(r *request) (any, error) {
+	q, list := r.URL.Query(), []any{}
+	limit, err := strconv.Atoi(q.Get("limit"))
+	if q.Has("limit") && (err != nil || limit < 0) {
+		return nil, novasim.Refuse(400, "limit param must be an integer")
+	}
+	var ids []string
+	if json.Unmarshal([]byte(q.Get("id")), &ids) != nil {
+		ids = q["id"]
+	}
+	for _, id := range ids {
+		if volume, err := s.volume(id); err == nil && r.admin && q.Has("all_tenants") && (limit == 0 || len(list) < limit) {
+			list = append(list, volume)
 		}
 	}
-	return nil, novasim.Refuse(404, "Volume %s could not be found.", id)
+	return object{"volumes": list}, nil
+}
+
+// showVolume is Cinder's GET /volumes/{id}.
+func (s *Server) showVolume(r *request) (any, error) {
+	volume, err := s.volume(r.PathValue("id"))
+	return object{"volume": volume}, err
+}
+
+func (s *Server) volume(id string) (object, error) {
+	attachments, err := s.cloud.Volume(id)
+	status, list := "reserved", []any{}
+	for _, a := range attachments {
+		status = "in-use"
+		list = append(list, object{"volume_id": id, "server_id": a.Instance, "host_name": a.Host, "device": a.Device})
+	}
+	return object{"id": id, "status": status, "attachments": list}, err
 }

@@ -51,6 +51,11 @@ func (c Client) AddInstances(ctx context.Context, batch novasim.Batch) ([]string
 	return made.IDs, err
 }
 
+// SetDefect gives an instance a defect. The empty one mends the instance.
+func (c Client) SetDefect(ctx context.Context, id string, d novasim.Defect) error {
+	return c.post(ctx, "instances/"+url.PathEscape(id), object{"defect": d})
+}
+
 // ChangeHost changes a host.
 func (c Client) ChangeHost(ctx context.Context, name string, change novasim.HostChange) error {
 	return c.post(ctx, "hosts/"+url.PathEscape(name), change)

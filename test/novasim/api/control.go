@@ -60,6 +60,13 @@ func (s *Server) controlRoutes() {
 			ids, err := s.cloud.AddInstances(batch)
 			return object{"ids": ids}, err
 		}),
+		"POST /control/instances/{id}": reading(func(r *http.Request, change struct{ Defect novasim.Defect }) (any, error) {
+			return object{}, s.cloud.SetDefect(r.PathValue("id"), change.Defect)
+		}),
+		"POST /control/catalogue": reading(func(_ *http.Request, change struct{ Missing []string }) (any, error) {
+			s.SetMissing(change.Missing...)
+			return object{}, nil
+		}),
 		"POST /control/hosts": reading(func(_ *http.Request, host struct{ Name string }) (any, error) {
 			return object{}, s.cloud.AddHost(host.Name)
 		}),

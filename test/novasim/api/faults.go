@@ -47,7 +47,8 @@ type Match struct {
 // Kinds are the kinds of requests that are told apart and counted.
 var Kinds = []string{
 	"keystone", "version", "services", "service", "servers", "server", "delete", "evacuate", "action", "actions",
-	"migrations", "hypervisors", "aggregates", "groups", "flavors", "images", "placement", "ports", "volumes", "unknown",
+	"migrations", "hypervisors", "aggregates", "groups", "flavors", "images", "placement", "ports", "volumes",
+	"diagnostics", "unknown",
 }
 
 // answers reports whether the client of a request gets an answer.

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -94,7 +95,7 @@ func (s *Server) authenticate(r *request) (any, error) {
 	if scoped {
 		answer["project"] = named{ID: adminProject, Name: s.cfg.Project, Domain: &domain}
 		answer["roles"] = []named{{ID: "r-" + role, Name: role}}
-		answer["catalog"] = catalog(r.base)
+		answer["catalog"] = s.catalog(r.base)
 	}
 	headers := map[string]string{"X-Subject-Token": id}
 	return reply{code: http.StatusCreated, headers: headers, body: object{"token": answer}}, nil
@@ -137,12 +138,22 @@ func (s *Server) SetPassword(password string) {
 	s.cfg.Password = password
 }
 
-func catalog(base string) []any {
+// SetMissing replaces Config.Missing. A client sees the new catalogue at its next login.
+func (s *Server) SetMissing(types ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.missing = types
+}
+
+func (s *Server) catalog(base string) []any {
 	var all []any
 	for _, service := range []struct{ kind, path string }{
 		{"identity", "/v3"}, {"compute", "/v2.1"}, {"placement", "/placement"}, {"image", "/image"},
 		{"network", "/network"}, {"volumev3", "/volume/v3/" + adminProject},
 	} {
+		if slices.Contains(s.missing, service.kind) {
+			continue
+		}
 		var endpoints []any
 		for _, i := range []string{"public", "internal", "admin"} {
 			endpoints = append(endpoints, object{

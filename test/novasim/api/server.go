@@ -36,6 +36,8 @@ type Config struct {
 	// PublicURL is the address in the catalogue and in the links of pages. By default it is
 	// the host that the request named.
 	PublicURL string
+	// Missing are the types of the services that the catalogue lacks, such as network and volumev3.
+	Missing []string
 	// Seed decides the ids of requests, and the faults' probability.
 	Seed uint64
 }
@@ -59,6 +61,7 @@ type state struct {
 	latency time.Duration
 	counts  map[string]int
 	sent    []Sent
+	missing []string
 }
 
 // New makes the surface of a cloud.
@@ -87,7 +90,7 @@ func (s *Server) Reset() {
 func (s *Server) fresh() {
 	s.state = state{
 		noise:  rand.New(rand.NewPCG(s.cfg.Seed, 2)), // 0 and 1 are the cloud's
-		tokens: map[string]token{}, counts: map[string]int{}, latency: s.cfg.Latency,
+		tokens: map[string]token{}, counts: map[string]int{}, latency: s.cfg.Latency, missing: s.cfg.Missing,
 	}
 }
 
@@ -112,11 +115,12 @@ func (s *Server) routes() {
 		"GET /v2.1/servers":                                       {"servers", s.nova(s.listServers)},
 		"GET /v2.1/servers/detail":                                {"servers", s.nova(s.listServers)},
 		"GET /v2.1/servers/{id}":                                  {"server", s.nova(s.showServer)},
-		"GET /v2.1/servers/{id}/diagnostics":                      {"server", s.nova(s.diagnose)},
+		"GET /v2.1/servers/{id}/diagnostics":                      {"diagnostics", s.nova(s.diagnose)},
 		"DELETE /v2.1/servers/{id}":                               {"delete", s.nova(s.deleteServer)},
 		"POST /v2.1/servers/{id}/action":                          {"action", s.nova(s.postAction)},
 		"GET /v2.1/servers/{id}/os-volume_attachments":            {"volumes", s.nova(s.listVolumes)},
 		"GET /volume/v3/{project}/volumes/{id}":                   {"volumes", s.withToken(s.showVolume)},
+		"GET /volume/v3/{project}/volumes/detail":                 {"volumes", s.withToken(s.listVolumeDetails)},
 		"GET /network/v2.0/ports":                                 {"ports", s.withToken(s.listPorts)},
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},

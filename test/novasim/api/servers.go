@@ -87,11 +87,15 @@ func (s *Server) showServer(r *request) (any, error) {
 // diagnose answers for a guest that runs. For any other guest, Nova refuses the request.
 func (s *Server) diagnose(r *request) (any, error) {
 	id := r.PathValue("id")
-	runs, err := s.cloud.Runs(id)
-	if err == nil && !runs {
+	g, err := s.cloud.Diagnostics(id)
+	if err == nil && g.State == "" {
 		err = novasim.Refuse(409, "Cannot 'get_diagnostics' instance %s while it is in power state shutdown", id)
 	}
-	return object{"state": "running"}, err
+	disk := object{"write_requests": g.Writes, "write_bytes": g.Writes * 4096, "errors_count": -1} // QEMU counts no errors
+	nic := object{"tx_packets": g.SentPackets, "rx_packets": g.ReceivedPackets, "rx_octets": g.ReceivedBytes}
+	return object{
+		"state": g.State, "driver": "libvirt", "num_disks": 1, "disk_details": []any{disk}, "num_nics": 1, "nic_details": []any{nic},
+	}, err
 }
 
 func (s *Server) deleteServer(r *request) (any, error) {

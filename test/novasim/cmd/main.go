@@ -39,7 +39,8 @@ func app() *cli.App {
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", Usage: "the `ADDRESS` to listen at"},
 			&cli.StringFlag{Name: "hosts", Value: "compute-1,compute-2,compute-3,compute-4",
 				Usage: "the compute hosts' `NAMES`"},
-			&cli.StringSliceFlag{Name: "instances", Usage: "`HOST=NUMBER` of instances on a host; may be repeated"},
+			&cli.StringSliceFlag{Name: "instances",
+				Usage: fmt.Sprintf("`HOST=NUMBER[:DEFECT]` of instances on a host; may be repeated. The defects are %v", novasim.Defects)},
 			&cli.DurationFlag{Name: "rebuild-time", Value: 3 * time.Second, Usage: "how long a rebuild takes"},
 			&cli.IntFlag{Name: "rebuild-limit",
 				Usage: "how many instances a host rebuilds at once, 0 for any number, as Nova does"},
@@ -49,6 +50,8 @@ func app() *cli.App {
 			&cli.DurationFlag{Name: "service-down-time", Value: time.Minute,
 				Usage: "after how long a silent service is down"},
 			&cli.DurationFlag{Name: "boot-time", Usage: "how long a host boots until its nova-compute starts"},
+			&cli.DurationFlag{Name: "guest-boot-time", Usage: "how long a guest boots before it first writes and sends"},
+			&cli.StringSliceFlag{Name: "missing", Usage: "the `TYPE` of a service that the catalogue lacks: network, volumev3"},
 			&cli.BoolFlag{Name: "resume-guests", Usage: "have hosts start their guests when they boot"},
 			&cli.BoolFlag{Name: "start-wrapper", Usage: "hold nova-compute back while its host is forced down, as TripleO does"},
 			&cli.BoolFlag{Name: "forces-up-unchecked", Usage: "clear forced_down before nova-compute has started, as before Xena"},
@@ -74,15 +77,17 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 		RebuildTime: c.Duration("rebuild-time"), RebuildLimit: c.Int("rebuild-limit"),
 		ScheduleTime: c.Duration("schedule-time"), ClaimDelay: c.Duration("claim-delay"),
 		ServiceDownTime: c.Duration("service-down-time"), BootTime: c.Duration("boot-time"),
-		StartWrapper: c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
+		GuestBootTime: c.Duration("guest-boot-time"),
+		StartWrapper:  c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
 	}
 	surface = api.Config{
-		TokenLifetime: c.Duration("token-lifetime"), Latency: c.Duration("latency"),
+		TokenLifetime: c.Duration("token-lifetime"), Latency: c.Duration("latency"), Missing: c.StringSlice("missing"),
 		MaxMicroversion: c.String("max-microversion"), PublicURL: c.String("public-url"), Seed: c.Uint64("seed"),
 		User: c.String("user"), Password: c.String("password"), Project: c.String("project"),
 	}
 	for _, text := range c.StringSlice("instances") {
 		host, number, _ := strings.Cut(text, "=")
+		number, defect, _ := strings.Cut(number, ":")
 		n, err := strconv.Atoi(number)
 		if err != nil || n < 0 {
 			return cloud, surface, fmt.Errorf("--instances %s: give HOST=NUMBER", text)
@@ -90,8 +95,11 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 		if !slices.Contains(cloud.Hosts, host) {
 			return cloud, surface, fmt.Errorf("--instances %s: no host %s in --hosts", text, host)
 		}
+		if err := novasim.Defect(defect).Check(); err != nil {
+			return cloud, surface, fmt.Errorf("--instances %s: %w", text, err)
+		}
 		if n > 0 {
-			cloud.Instances = append(cloud.Instances, novasim.Batch{Host: host, Count: n})
+			cloud.Instances = append(cloud.Instances, novasim.Batch{Host: host, Count: n, Defect: novasim.Defect(defect)})
 		}
 	}
 	major, minor, _ := strings.Cut(surface.MaxMicroversion, ".")
