@@ -54,20 +54,21 @@ var (
 		Name: "nova-evac-gate", Parameters: config.Offered(config.GateAgent...), template: gateTemplate}
 	Hook = Agent{
 		Name:  "fence_nova_evac",
-		Short: "Fence hook that has the instances of a fenced OpenStack compute host evacuated",
-		Long: "fence_nova_evac powers nothing. As the last device of a level of the fencing topology, behind the one " +
-			"that cuts the power, it records that a compute host is off for sure, and tells Nova so. The resource " +
-			"nova-evacuate then brings the instances of the host back on other hosts. off succeeds as soon as the " +
-			"record is written, whether or not Nova answers.",
+		Short: "Fence hook that triggers the evacuation of a fenced OpenStack compute host",
+		Long: "fence_nova_evac does not control power. Use it as the last device of a fencing level, after the " +
+			"device that cuts the power. It records that the compute host is off, and marks it as down in Nova. The " +
+			"nova-evacuate resource then evacuates the host's instances. The off action succeeds as soon as the " +
+			"record is written, even if Nova is unreachable.",
 		Parameters: config.Offered(config.FenceAgent...), template: fenceTemplate,
 	}
 	Patience = Agent{
 		Name:  "fence_nova_patience",
-		Short: "Fence device that keeps a network failure from having healthy compute hosts shot",
-		Long: "fence_nova_patience powers nothing. It stands alone in the first level of the fencing topology of " +
-			"compute hosts that are remote nodes. Where one or two of them fall silent, it fails at once, and the " +
-			"next level cuts the power. Where more do together, it asks them on. A host that answers in time keeps " +
-			"its power and its instances, and Pacemaker connects to it again. Only clones may run on such hosts.",
+		Short: "Fence device that keeps healthy compute hosts powered on during a network failure",
+		Long: "fence_nova_patience does not control power. Use it as the only device in the first fencing level of " +
+			"compute hosts that are remote nodes. If one or two hosts become unreachable, it fails immediately, and " +
+			"the next level cuts the power. If more become unreachable together, it probes them for a grace period. " +
+			"A host that responds in time keeps its power and its instances, and Pacemaker reconnects to it. Only " +
+			"clones may run on these hosts.",
 		Asks: true,
 		Parameters: []config.Parameter{
 			{
@@ -77,7 +78,7 @@ var (
 			},
 			{
 				Name: "plug", Old: "port", Letter: "n", Required: true, Value: "node",
-				Short: "the node", Long: "The cluster's name of the compute host.",
+				Short: "node name", Long: "The compute host's node name in the cluster.",
 			},
 			PatienceTime,
 		},
@@ -88,10 +89,11 @@ var (
 // PatienceTime is the one parameter that only Patience has.
 var PatienceTime = config.Parameter{
 	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Value: "seconds",
-	Short: "how long hosts are asked that fell silent together",
-	Long: "How many seconds hosts are asked that fell silent together, before their power is cut. A switch has to " +
-		"reboot in that time. Meanwhile the cluster recovers nothing else. pcmk_off_timeout has to be 30 s longer, " +
-		"and failure-timeout of the connections 120 s.",
+	Short: "grace period for hosts that become unreachable together",
+	Long: "Grace period in seconds: how long hosts that became unreachable together are probed before their power is " +
+		"cut. It must be long enough for a switch to reboot. Meanwhile the cluster recovers nothing else. Set " +
+		"pcmk_off_timeout at least 30 s longer, and the failure-timeout of the remote connections at least 120 s " +
+		"longer.",
 }
 
 // Metadata describes the agent to Pacemaker, crmsh and pcs.
@@ -161,7 +163,7 @@ func entriesOf(p config.Parameter, template string) []parameterXML {
 
 // sameAs says that another name means the same.
 func (e parameterXML) sameAs(name string) parameterXML {
-	e.Long = strings.TrimSuffix(e.Long, ".") + "; " + name + " is the same."
+	e.Long = strings.TrimSuffix(e.Long, ".") + "; " + name + " is an alias."
 	return e
 }
 

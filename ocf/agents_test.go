@@ -64,9 +64,9 @@ func TestAnEntryTellsOfItsOtherNames(t *testing.T) {
 			}},
 		{"an equal name stands before it in both", project, supervisorTemplate, []parameterXML{
 			{Name: "tenant_name", Unique: 1, UniqueGroup: "tenant_name", Required: 1, Getopt: "--tenant-name=[name]",
-				Type: "string", Short: "The project", Long: "The project; project_name is the same."},
+				Type: "string", Short: "The project", Long: "The project; project_name is an alias."},
 			{Name: "project_name", Unique: 1, UniqueGroup: "project_name", Required: 1, Getopt: "--project-name=[name]",
-				Type: "string", Short: "The project", Long: "The project; tenant_name is the same."},
+				Type: "string", Short: "The project", Long: "The project; tenant_name is an alias."},
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

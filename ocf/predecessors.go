@@ -14,10 +14,10 @@ import (
 var (
 	FenceCompute = Agent{
 		Name:  "fence_compute",
-		Short: "Fence hook of nova-evac, in the place of fence_compute",
-		Long: "fence_compute powers nothing. Behind the device that cuts the power, it records that a compute host " +
-			"is off, and tells Nova so. The resource NovaEvacuate then brings the instances of the host back on " +
-			"other hosts. This is nova-evac, which answers under this name.",
+		Short: "Fence hook of nova-evac, a drop-in replacement for fence_compute",
+		Long: "This is nova-evac, installed as fence_compute. It does not control power. Use it after the device " +
+			"that cuts the power. It records that the compute host is off, and marks it as down in Nova. The " +
+			"NovaEvacuate resource then evacuates the host's instances.",
 		Automatic:  true,
 		Parameters: olderFence(fenceComputeDefaults),
 		defaults:   fenceComputeDefaults,
@@ -29,9 +29,9 @@ var (
 
 	FenceEvacuate = Agent{
 		Name:  "fence_evacuate",
-		Short: "Fence agent of nova-evac, in the place of fence_evacuate",
-		Long: "fence_evacuate has the instances of a compute host evacuated that Nova has down and disabled already. " +
-			"It powers nothing, and proves no host to be off. This is nova-evac, which answers under this name.",
+		Short: "Fence agent of nova-evac, a drop-in replacement for fence_evacuate",
+		Long: "This is nova-evac, installed as fence_evacuate. It triggers the evacuation of a compute host that is " +
+			"already down and disabled in Nova. It does not control power, and does not prove that the host is off.",
 		OnlyDown:   true,
 		Parameters: olderFence(fenceEvacuateDefaults, "record_only", "on_wait"),
 		defaults:   fenceEvacuateDefaults,
@@ -69,21 +69,21 @@ const noEffect = "no effect"
 // work Nova or nova-evac does now.
 var fenceLibrary = []config.Parameter{
 	{Name: "compute_domain", Old: "compute-domain", Value: "domain",
-		Short: "the same as domain", Long: "The same as domain."},
+		Short: "alias of domain", Long: "An alias of domain."},
 	{Name: "password_script", Old: "passwd_script", Letter: "S", Value: "script",
-		Short: "a command that prints the password",
-		Long: "A command that prints the password, for where none is given. It is run without a shell, for 3 seconds " +
-			"at most."},
+		Short: "command that prints the password",
+		Long: "A command that prints the password, used if no password is set. It runs without a shell, " +
+			"with a timeout of 3 seconds."},
 	{Name: "instance_filtering", Kind: config.YesNo, Default: "yes", Short: noEffect,
-		Long: "Has no effect: the resource says which instances are evacuated."},
+		Long: "Has no effect: the resource's parameters select the instances to evacuate."},
 	noSharedStorage,
 	{Name: "quiet", Letter: "q", Kind: config.YesNo, Short: noEffect, Long: "Has no effect."},
 	{Name: "verbose_level", Kind: config.Number, Value: "level", Short: noEffect, Long: "Has no effect."},
 	{Name: "debug_file", Old: "debug", Letter: "D", Value: "debugfile",
 		Short: noEffect, Long: "Has no effect: messages go to standard error, which Pacemaker logs."},
-	{Name: "version", Letter: "V", Kind: config.YesNo, Short: "the version",
-		Long: "Print the version, and do nothing."},
-	{Name: "help", Letter: "h", Kind: config.YesNo, Short: "a help text", Long: "Print a help text, and do nothing."},
+	{Name: "version", Letter: "V", Kind: config.YesNo, Short: "print the version",
+		Long: "Print the version and exit."},
+	{Name: "help", Letter: "h", Kind: config.YesNo, Short: "print the help", Long: "Print the help and exit."},
 	{Name: "plug_separator", Default: ",", Value: "char", Short: noEffect,
 		Long: "Has no effect: each call is for one host."},
 	{Name: "separator", Letter: "C", Default: ",", Value: "char", Short: noEffect,
@@ -91,7 +91,7 @@ var fenceLibrary = []config.Parameter{
 	{Name: "delay", Kind: config.Seconds, Default: "0", Value: "seconds", Short: noEffect,
 		Long: "Has no effect: the power is off before this agent is called."},
 	{Name: "disable_timeout", Value: "true/false", Short: noEffect,
-		Long: "Has no effect: nova_timeout bounds what is asked of Nova."},
+		Long: "Has no effect: nova_timeout limits the requests to Nova."},
 	{Name: "login_timeout", Kind: config.Seconds, Default: "5", Value: "seconds", Short: noEffect,
 		Long: "Has no effect: see nova_timeout."},
 	{Name: "power_timeout", Kind: config.Seconds, Default: "20", Value: "seconds", Short: noEffect,
@@ -103,11 +103,11 @@ var fenceLibrary = []config.Parameter{
 	{Name: "stonith_status_sleep", Kind: config.Seconds, Default: "1", Value: "seconds", Short: noEffect,
 		Long: "Has no effect."},
 	{Name: "retry_on", Kind: config.Number, Default: "1", Value: "attempts", Short: noEffect,
-		Long: "Has no effect: Pacemaker repeats what fails."},
+		Long: "Has no effect: Pacemaker retries failed actions."},
 }
 
 var noSharedStorage = config.Parameter{Name: "no_shared_storage", Kind: config.YesNo, Short: noEffect,
-	Long: "Has no effect: Nova finds out itself whether a disk is on shared storage."}
+	Long: "Has no effect: Nova detects whether a disk is on shared storage."}
 
 // Given gives the parameters of a call, with the agent's own defaults for those that are not given.
 func (a Agent) Given(parameters map[string]string) map[string]string {

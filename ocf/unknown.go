@@ -25,9 +25,9 @@ func Unknown(given map[string]string) (found []string) {
 		}
 		meant := ""
 		if near := nearest(plain, known); near != "" {
-			meant = ": is " + near + " meant?"
+			meant = ": did you mean " + near + "?"
 		}
-		found = append(found, fmt.Sprintf("there is no parameter %s, and it is ignored%s", name, meant))
+		found = append(found, fmt.Sprintf("unknown parameter %s is ignored%s", name, meant))
 	}
 	return found
 }

@@ -7,10 +7,10 @@ import (
 
 func TestAMisspeltParameterIsNamed(t *testing.T) {
 	for name, want := range map[string]string{
-		"max_inflight":   "there is no parameter max_inflight, and it is ignored: is max_in_flight meant?",
-		"storm-shares":   "there is no parameter storm-shares, and it is ignored: is storm_share meant?",
-		"nova_timeuot":   "there is no parameter nova_timeuot, and it is ignored: is nova_timeout meant?",
-		"paint_it_black": "there is no parameter paint_it_black, and it is ignored",
+		"max_inflight":   "unknown parameter max_inflight is ignored: did you mean max_in_flight?",
+		"storm-shares":   "unknown parameter storm-shares is ignored: did you mean storm_share?",
+		"nova_timeuot":   "unknown parameter nova_timeuot is ignored: did you mean nova_timeout?",
+		"paint_it_black": "unknown parameter paint_it_black is ignored",
 		"auth-url":       "",
 		"login":          "",
 		"delay":          "",                                                                // of the fence agents' library

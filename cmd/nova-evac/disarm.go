@@ -19,15 +19,16 @@ import (
 func disarmCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "disarm",
-		Usage:     "begin maintenance: do not evacuate hosts until a given time",
+		Usage:     "start a maintenance window: suspend evacuations until a given time",
 		ArgsUsage: "[NAME…]",
-		Description: "Without names it is for the whole cloud. A host that dies meanwhile is fenced, and evacuated when the time\n" +
-			"is over or after 'nova-evac arm'. 'nova-evac resume' starts its evacuation at once. Evacuations that have\n" +
-			"begun go on.",
+		Description: "Without NAME, this applies to the whole cloud. A host that fails during the window is still fenced. It is\n" +
+			"evacuated when the window ends, or after 'nova-evac arm'; 'nova-evac resume NAME' starts its evacuation\n" +
+			"immediately. Evacuations in progress continue.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
 			&cli.StringFlag{Name: "until",
-				Usage: "`TIME`: for how long, such as 90m or 2h, or until when, such as 2026-03-01T06:00 (this machine's time)"},
-			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to whoever is on call"}),
+				Usage: "when the window ends: a `TIME` from now, such as 90m or 2h, or a local time, " +
+					"such as 2026-03-01T06:00"},
+			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"}),
 		Action: func(c *cli.Context) error {
 			d := record.Disarmed{At: time.Now(), By: machine(), Reason: strings.TrimSpace(c.String("reason"))}
 			var err error
@@ -35,7 +36,7 @@ func disarmCommand() *cli.Command {
 				return misuse("disarm: %w", err)
 			}
 			if d.Reason == "" {
-				return misuse("disarm: --reason is missing: say why, for whoever is on call")
+				return misuse("disarm: --reason is missing: explain the maintenance to the operator on call")
 			}
 			b, err := openBackend(c.String("records"))
 			if err != nil {
@@ -62,7 +63,8 @@ func disarmCommand() *cli.Command {
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, r := range recorded {
 					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || hostname.Of(r.Record).Matches(name)) {
-						fmt.Fprintf(c.App.Writer, "%s: its evacuation goes on where it has begun; 'nova-evac hold %[1]s' stops it\n",
+						fmt.Fprintf(c.App.Writer, "%s: an evacuation that has started continues; "+
+							"'nova-evac hold %[1]s' pauses it\n",
 							r.Host)
 					}
 				}
@@ -74,11 +76,12 @@ func disarmCommand() *cli.Command {
 
 func armCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "arm",
-		Usage:       "end maintenance early",
-		ArgsUsage:   "[NAME…]",
-		Description: "Without names it ends the maintenance of the whole cloud. Hosts that were disarmed by name stay disarmed.",
-		Flags:       parameterFlags("records"),
+		Name:      "arm",
+		Usage:     "end a maintenance window early",
+		ArgsUsage: "[NAME…]",
+		Description: "Without NAME, this ends the window of the whole cloud. " +
+			"Hosts that were disarmed by name stay disarmed.",
+		Flags: parameterFlags("records"),
 		Action: func(c *cli.Context) error {
 			b, err := openBackend(c.String("records"))
 			if err != nil {
@@ -126,7 +129,8 @@ func displayName(host string) string {
 // parseUntil returns when a maintenance ends. text is a time from now on, or a moment.
 func parseUntil(text string, now time.Time) (time.Time, error) {
 	if text == "" {
-		return time.Time{}, errors.New("--until is missing: give a time, like 2h, or a moment, like 2026-03-01T06:00")
+		return time.Time{}, errors.New("--until is missing: use a duration, such as 2h, or a time, " +
+			"such as 2026-03-01T06:00")
 	}
 	var end time.Time
 	if lasts, err := parseSpan(text); err == nil {
@@ -140,9 +144,9 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	}
 	switch {
 	case end.IsZero():
-		return end, fmt.Errorf("--until %s: give a time, like 90m or 2h, or a moment, like 2026-03-01T06:00", text)
+		return end, fmt.Errorf("--until %s: use a duration, such as 90m or 2h, or a time, such as 2026-03-01T06:00", text)
 	case !end.After(now):
-		return end, fmt.Errorf("--until %s: that is over already", text)
+		return end, fmt.Errorf("--until %s: that time is in the past", text)
 	}
 	return end, nil
 }
@@ -192,10 +196,11 @@ func disarmedAs(all []record.Disarmed, name string) (record.Disarmed, error) {
 	case len(meant) == 1:
 		return all[meant[0]], nil
 	case len(meant) > 1:
-		return record.Disarmed{}, fmt.Errorf("arm: the name %s fits %s and %s: say which", name,
+		return record.Disarmed{}, fmt.Errorf("arm: the name %s matches both %s and %s: use the full name", name,
 			all[meant[0]].Host, all[meant[1]].Host)
 	case cloud:
-		return record.Disarmed{}, fmt.Errorf("arm: %s is disarmed with the whole cloud: 'nova-evac arm' ends that", name)
+		return record.Disarmed{}, fmt.Errorf("arm: %s is disarmed because the whole cloud is: "+
+			"run 'nova-evac arm' to end that window", name)
 	}
 	return record.Disarmed{}, fmt.Errorf("arm: %s is not disarmed", displayName(name))
 }

@@ -106,7 +106,7 @@ func (d *display) erase() string {
 func (d *display) cut(picture string) string {
 	lines := strings.SplitAfter(picture, "\n")
 	if most := d.height - 1; d.height > 0 && len(lines)-1 > most {
-		more := fmt.Sprintf("… and %d lines more", len(lines)-max(most, 1))
+		more := fmt.Sprintf("… and %d more lines", len(lines)-max(most, 1))
 		picture = strings.Join(lines[:max(most-1, 0)], "") + more + "\n"
 	}
 	d.shown = picture

@@ -218,7 +218,7 @@ func TestTheViewOfASupervisorsWorkIsLeftWithoutStoppingIt(t *testing.T) {
 	atWork := func(printed string) bool { return strings.Contains(printed, "(compute-2 4)") }
 	code, printed := onTerminal(t, 100, env, atWork, "nova-evac", "host", "--records", store.Path, "--state-dir",
 		filepath.Join(dir, "ctl1"), "compute-1")
-	if code != exitNotYet || !atWork(printed) || !strings.Contains(printed, "interrupted; nothing is stopped by that, the supervisors go on") {
+	if code != exitNotYet || !atWork(printed) || !strings.Contains(printed, "interrupted; the supervisors continue the evacuation") {
 		t.Errorf("%d, %q", code, printed)
 	}
 	status := []string{"nova-evac", "status", "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl1"), "--output", "json"}
@@ -253,7 +253,7 @@ func TestAPictureTakesThePlaceOfTheOneBefore(t *testing.T) {
 	step("the first one", "\r\x1b[Ja\nb\n", func() { d.draw("a\nb\n") })
 	step("another one", "\r\x1b[2A\x1b[Jc\n", func() { d.draw("c\n") })
 	step("a line of the log goes above", "\r\x1b[1A\x1b[Jlost \ufffd[2J\nc\n", func() { fmt.Fprint(d, "lost \x1b[2J\n") })
-	step("one that is too high is cut", "\r\x1b[1A\x1b[J1\n2\n3\n… and 3 lines more\n", func() { d.draw("1\n2\n3\n4\n5\n6\n") })
+	step("one that is too high is cut", "\r\x1b[1A\x1b[J1\n2\n3\n… and 3 more lines\n", func() { d.draw("1\n2\n3\n4\n5\n6\n") })
 	width = 40
 	step("a terminal that was made narrower is cleared", "\x1b[H\x1b[2Jc\n", func() { d.draw("c\n") })
 	width = 120

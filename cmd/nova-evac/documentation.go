@@ -21,12 +21,12 @@ import (
 func documentationCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "documentation",
-		Usage:     "write the manual pages and the completion of fish into a directory",
+		Usage:     "write the manual pages and the fish completion to a directory",
 		ArgsUsage: "DIRECTORY",
 		Hidden:    true,
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
-				return misuse("documentation: give one directory")
+				return misuse("documentation: expected one directory")
 			}
 			files, err := documentation(c.App)
 			if err != nil {
@@ -46,7 +46,7 @@ func documentationCommand() *cli.Command {
 func documentation(app *cli.App) (map[string]string, error) {
 	fish, err := app.ToFishCompletion()
 	if err != nil {
-		return nil, fmt.Errorf("completion of fish: %w", err)
+		return nil, fmt.Errorf("fish completion: %w", err)
 	}
 	fish = strings.ReplaceAll(fish, "`", "") // in a usage they mark the name of the flag's value
 	files := map[string]string{"nova-evac.8": commandPage(app), "nova-evac.fish": fish}
@@ -112,7 +112,7 @@ func (p *page) seeAlso(name string) string {
 		others[n] = fmt.Sprintf("%s(%s)", title, section)
 	}
 	p.paragraph(strings.Join(append(others, "crm_mon(8)"), ", ") +
-		". https://github.com/nova-evac/nova-evac has the manual.")
+		". The full manual is at https://github.com/nova-evac/nova-evac.")
 	return p.String()
 }
 
@@ -192,7 +192,7 @@ func agentPage(name, metadata string) (string, error) {
 			about = append(about, "default "+parameter.Content.Default)
 		}
 		if parameter.Reloadable == "1" {
-			about = append(about, "taken while it runs")
+			about = append(about, "reloadable")
 		}
 		text := cmp.Or(parameter.Long, parameter.Short) // the parameters of fence agents have no long text
 		p.item(parameter.Name, fmt.Sprintf("(%s) %s", strings.Join(about, ", "), text))
@@ -203,7 +203,7 @@ func agentPage(name, metadata string) (string, error) {
 			fmt.Fprintf(p, ".br\n.B %s\n", roff(action.Name))
 			continue
 		}
-		p.item(action.Name, "at least "+action.Timeout)
+		p.item(action.Name, "Minimum timeout: "+action.Timeout)
 	}
 	return p.seeAlso(name), nil
 }

@@ -22,20 +22,21 @@ const gatePoll = 2 * time.Second
 func gateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "gate",
-		Usage: "wait until nova-compute may start on this host (run before it, by systemd)",
-		Description: "Waits while instances of this fenced host still have to move. It asks the records, and Nova where they do not\n" +
-			"answer and a cloud is given. Exit codes: 0 nova-compute may start; 3 the time is over, and it may not start;\n" +
-			"5 the time is over, and neither the records nor Nova have answered.",
+		Usage: "wait until nova-compute may start on this host (run it before nova-compute)",
+		Description: "Waits until the instances of this fenced host have moved. The gate reads the records. If they are unreachable\n" +
+			"and cloud credentials are set, it queries Nova. Exit codes: 0 nova-compute may start; 3 timeout, and it must not\n" +
+			"start; 5 timeout, and neither the records nor Nova responded.",
 		Flags: append(parameterFlags(config.Login, "records", "host"),
-			spanFlag("timeout", "the longest `TIME` to wait, such as 10m; 0 is for ever"),
-			spanFlag("open-if-unknown", "open after this `TIME` although neither the cluster nor Nova could be asked; 0 is never")),
+			spanFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
+			spanFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
+				"queried; 0 means never")),
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
-				return misuse("gate: %q: the host's name is given as --host NAME", c.Args().First())
+				return misuse("gate: unexpected argument %q: set the host's name with --host NAME", c.Args().First())
 			}
 			for _, name := range []string{"timeout", "open-if-unknown"} {
 				if spanOf(c, name) < 0 {
-					return misuse("gate: --%s %v: give a time above zero, such as 10m", name, spanOf(c, name))
+					return misuse("gate: --%s %v: expected a positive duration, such as 10m", name, spanOf(c, name))
 				}
 			}
 			host := c.String("host")

@@ -26,16 +26,18 @@ import (
 func hostCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "host",
-		Usage:     "evacuate dead hosts by hand, and show the progress",
+		Usage:     "evacuate failed hosts manually, and show the progress",
 		ArgsUsage: "NAME…",
-		Description: "NAME is the host's name in Nova. The host must be off: nova-evac refuses it otherwise, and --fence powers it off\n" +
-			"first. Where the cluster runs nova-evac, its supervisors do the work with their own settings, and this command\n" +
-			"shows the progress. Elsewhere it does the work itself. If you interrupt it, run it again.",
+		Description: "NAME is the host's name in Nova. A host that may still be on is refused; --fence powers it off first.\n" +
+			"If supervisors run in the cluster, they evacuate the host with their own settings, and this command shows the\n" +
+			"progress. Otherwise this command evacuates the host itself; if you interrupt it, run it again to continue.",
 		Flags: append(hostFlags(),
-			&cli.BoolFlag{Name: "fence", Usage: "have the cluster power the hosts off first", DisableDefaultText: true},
-			&cli.BoolFlag{Name: "i-have-powered-it-off", Usage: "evacuate hosts although only you know that they are off",
+			&cli.BoolFlag{Name: "fence", Usage: "have Pacemaker power the hosts off first", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "i-have-powered-it-off", Usage: "confirm that the hosts are off; if one is still " +
+				"running, its instances can corrupt their disks (split brain)",
 				DisableDefaultText: true},
-			&cli.BoolFlag{Name: "detach", Usage: "leave it to the supervisors, and show no progress", DisableDefaultText: true}),
+			&cli.BoolFlag{Name: "detach", Usage: "hand the evacuation to the supervisors, " +
+				"and return immediately", DisableDefaultText: true}),
 		Action: evacuateByHand,
 	}
 }
@@ -46,7 +48,7 @@ func hostFlags() []cli.Flag {
 	flags := parameterFlags(config.Login, "domain", "records", config.Planning, config.Evacuation, "state_dir")
 	for _, flag := range flags {
 		if f := flag.(*parameterFlag); f.parameter.Group == config.Planning || f.parameter.Group == config.Evacuation {
-			f.Category = "Only where no supervisor of the cluster runs"
+			f.Category = "Options that apply only if no supervisor runs in the cluster"
 		}
 	}
 	return flags
@@ -70,7 +72,7 @@ func oneHost(c *cli.Context, f formats) (name, format string, err error) {
 	}
 	format, err = f.chosen(c)
 	if err == nil && len(names) > 1 {
-		err = misuse("%s: it tells of one host at a time: nova-evac %[1]s %s", c.Command.Name, names[0])
+		err = misuse("%s: expected only one host: nova-evac %[1]s %s", c.Command.Name, names[0])
 	}
 	return names[0], format, err
 }
@@ -80,7 +82,7 @@ func oneHost(c *cli.Context, f formats) (name, format string, err error) {
 func hostNames(c *cli.Context) ([]string, error) {
 	names := slices.Compact(slices.Sorted(slices.Values(c.Args().Slice())))
 	if len(names) == 0 {
-		return nil, misuse("%s: which one? Give its name in Nova: nova-evac %[1]s NAME…", c.Command.Name)
+		return nil, misuse("%s: the host is missing; use its name in Nova: nova-evac %[1]s NAME…", c.Command.Name)
 	}
 	for _, name := range names {
 		if err := record.CheckHost(name); err != nil {
@@ -107,11 +109,12 @@ func evacuateByHand(c *cli.Context) error {
 	}
 	supervisorRuns := supervised(view)
 	if c.Bool("detach") && !supervisorRuns {
-		return refused("no supervisor runs anywhere, so --detach would leave the work undone; " +
-			"start the nova-evacuate resource, or leave --detach out to do the work here")
+		return refused("no supervisor is running, so nothing would be evacuated with --detach; start the " +
+			"nova-evacuate resource, or omit --detach to evacuate from this shell")
 	}
 	if flags := withoutEffect(c); supervisorRuns && flags != nil {
-		fmt.Fprintf(c.App.ErrWriter, "nova-evac: a supervisor does the work, as the parameters of its resource say; without effect: %s\n",
+		fmt.Fprintf(c.App.ErrWriter, "nova-evac: a supervisor runs the evacuation, "+
+			"with the parameters of its resource; ignored: %s\n",
 			strings.Join(flags, ", "))
 	}
 	hand := s.byHand()
@@ -150,10 +153,10 @@ func supervised(view cluster.View) bool {
 func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host string) error {
 	switch {
 	case conn.power == nil:
-		return misuse("host: --fence needs a cluster, and the records are in a file")
+		return misuse("host: --fence needs a cluster, and cannot be used with a records file")
 	case !view.Quorum:
-		return refused("host: this part of the cluster has no quorum, so that nothing could evacuate %s: it is not fenced. "+
-			"Run this where 'nova-evac status' works", host)
+		return refused("host: %s was not fenced: this partition has no quorum, and could not evacuate it. Run this "+
+			"command on a controller that has quorum", host)
 	}
 	all, err := conn.records.Query(c.Context)
 	if err != nil {
@@ -168,7 +171,8 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 		return err
 	}
 	if node == "" {
-		return refused("host: the cluster knows no node %s; fence it by its name there: stonith_admin --fence NODE", host)
+		return refused("host: the cluster has no node %s; fence the host by its node name: "+
+			"stonith_admin --fence NODE", host)
 	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
 	if !supervised(view) { // supervisors would do this when the node is back
@@ -191,7 +195,8 @@ func (conn connections) workHere(c *cli.Context, f follower) error {
 	f.here, f.newer = true, func(context.Context) []status.Host { return here.Status() }
 	err = f.follow(c.Context)
 	if c.Context.Err() != nil {
-		fmt.Fprintln(f.out, "interrupted: nothing more is sent; waiting for the answers to what was")
+		fmt.Fprintln(f.out, "interrupted: no more evacuations are requested; "+
+			"waiting for Nova to answer the pending requests")
 	}
 	return errors.Join(err, end())
 }
@@ -215,7 +220,7 @@ func (conn connections) superviseHere(c *cli.Context, hosts []string,
 		Refence: chosen.Refence}
 	options.Only = func(host string) bool { return slices.Contains(hosts, host) }
 	here = supervisor.New(options)
-	fmt.Fprintf(c.App.Writer, "no supervisor runs, so the work is done here, as %s (%s)\n", owner, dir)
+	fmt.Fprintf(c.App.Writer, "no supervisor is running, so this command does the work, as %s (%s)\n", owner, dir)
 	working, stop := context.WithCancel(context.WithoutCancel(c.Context))
 	ended := make(chan error, 1)
 	go func() { ended <- here.Run(working) }()
@@ -259,11 +264,12 @@ type follower struct {
 
 // follow shows the progress until the hosts are settled, or until the operator leaves the view.
 func (f *follower) follow(ctx context.Context) error {
-	hint := "Ctrl-C leaves this view; the supervisors go on with the work"
-	interrupted := "interrupted; nothing is stopped by that, the supervisors go on: 'nova-evac status --watch' shows it"
+	hint := "Ctrl-C closes this view; the supervisors continue the evacuation"
+	interrupted := "interrupted; the supervisors continue the evacuation: 'nova-evac status --watch' shows its progress"
 	if f.here {
-		hint = "Ctrl-C ends the work here in good order; the hosts stay recorded"
-		interrupted = "interrupted; the hosts stay recorded: 'nova-evac status' shows them, 'nova-evac host' goes on"
+		hint = "Ctrl-C stops this evacuation cleanly; the hosts stay recorded"
+		interrupted = "interrupted; the hosts stay recorded: 'nova-evac status' lists them, " +
+			"and 'nova-evac host' continues the evacuation"
 	}
 	err := watch(ctx, f.look, viewer(f.out, f.display, false, hint), f.ended)
 	if f.display != nil {
@@ -271,7 +277,7 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 	switch {
 	case err == nil:
-		fmt.Fprintf(f.out, "'nova-evac report %s' tells what happened\n", f.order[0])
+		fmt.Fprintf(f.out, "'nova-evac report %s' shows the timeline\n", f.order[0])
 		return nil
 	case !errors.Is(err, errInterrupted):
 		return err
@@ -308,7 +314,7 @@ func (f *follower) ended(hosts []status.Host) (bool, error) {
 		}
 	}
 	if len(left) > 0 {
-		return true, refused("some instances were left: %s", strings.Join(left, "; "))
+		return true, refused("some instances were not evacuated: %s", strings.Join(left, "; "))
 	}
 	return true, nil
 }

@@ -140,9 +140,9 @@ func TestASignalEndsACommandInGoodOrder(t *testing.T) {
 				return s
 			}
 			was := stored()
-			question := func(r *running) bool { return strings.Contains(r.String(), "Go on?") }
+			question := func(r *running) bool { return strings.Contains(r.String(), "Continue?") }
 			code, printed := interrupted(t, server.URL, signal, question, "nova-evac", "forget", "--records", store.Path, "compute-1")
-			if code != exitNotYet || !strings.Contains(printed, "interrupted; left as it was") || stored() != was {
+			if code != exitNotYet || !strings.Contains(printed, "interrupted; the change was not made") || stored() != was {
 				t.Errorf("at the question: %d, %s", code, printed)
 			}
 			before := asked.Load()

@@ -101,7 +101,7 @@ func shell(ctx context.Context, args []string) int {
 	var unknown error // of 'nova-evac help COMMAND' if there is no such command
 	app := &cli.App{
 		Name:  "nova-evac",
-		Usage: "bring back the instances of dead compute hosts, on other hosts",
+		Usage: "instance high availability for OpenStack: evacuate failed compute hosts",
 		Description: "Exit codes: 0 done, 1 failed or refused, 2 usage error, 3 not finished yet, 4 Nova or Keystone unreachable,\n" +
 			"5 CIB or records file unreachable, 6 'check' has warnings. 'status' exits with 1 if the CIB is unreachable.",
 		Version:              version,
@@ -136,7 +136,7 @@ func shell(ctx context.Context, args []string) int {
 		fmt.Fprintf(app.ErrWriter, "nova-evac: %v\n", err)
 	}
 	if pacemaker.Away(err) {
-		fmt.Fprintln(app.ErrWriter, "nova-evac: Pacemaker does not answer here: run this as root on a controller")
+		fmt.Fprintln(app.ErrWriter, "nova-evac: Pacemaker is unreachable from here: run this as root on a controller")
 	}
 	return exitCode(err)
 }
@@ -150,14 +150,14 @@ func commands() []*cli.Command {
 			all = append(all, command)
 		}
 	}
-	add("Before a host dies", setupCommand(), checkCommand(), planCommand(), rehearseCommand())
-	add("During maintenance", disarmCommand(), armCommand())
-	add("When a host has died", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
+	add("Configuration and readiness", setupCommand(), checkCommand(), planCommand(), rehearseCommand())
+	add("Maintenance", disarmCommand(), armCommand())
+	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
 		forgetCommand(), retryCommand(), reportCommand())
 	agent := func(name, usage, arguments string) *cli.Command { // run starts it, by agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}
-	add("Working parts, which the cluster starts", superviseCommand(), gateCommand(),
+	add("Services and agents (started automatically)", superviseCommand(), gateCommand(),
 		agent("ocf", "the OCF agent ocf:openstack:nova-evacuate", "ACTION"),
 		agent("gate-agent", "the OCF agent ocf:openstack:nova-evac-gate", "ACTION"),
 		agent("fence", "the fence agent fence_nova_evac", "[OPTIONS]"))
@@ -187,7 +187,7 @@ func refused(format string, args ...any) error {
 }
 
 func noCommand(name string) error {
-	return misuse("there is no command %q; 'nova-evac help' lists them", name)
+	return misuse("unknown command %q; 'nova-evac help' lists the commands", name)
 }
 
 func usageError(_ *cli.Context, err error, _ bool) error { return &exit{exitMisuse, err} }

@@ -22,12 +22,12 @@ import (
 func holdCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "hold",
-		Usage:     "stop the evacuation of hosts, or keep it from beginning",
+		Usage:     "pause the evacuation of hosts, or prevent it from starting",
 		ArgsUsage: "NAME…",
 		Flags: append(parameterFlags("records"),
-			&cli.StringFlag{Name: "reason", Usage: "`TEXT` for those who read the record"}),
+			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that is stored in the record, and shown by status"}),
 		Action: func(c *cli.Context) error {
-			return eachHost(c, "held; 'nova-evac resume' has it evacuated", func(o operator.Commands, name string) error {
+			return eachHost(c, "held; 'nova-evac resume' releases the hold", func(o operator.Commands, name string) error {
 				return o.Hold(c.Context, name, c.String("reason"))
 			})
 		},
@@ -47,37 +47,40 @@ func resumeCommand() *cli.Command {
 }
 
 // yesFlag is for scripts, which cannot answer a question.
-var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask", DisableDefaultText: true}
+var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation", DisableDefaultText: true}
 
 func admitCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "admit",
-		Usage:     "put fenced hosts back into service now",
+		Usage:     "return fenced hosts to service now",
 		ArgsUsage: "NAME…",
-		Description: "The supervisors do this by themselves when it is safe. A host that is kept off is powered on. A service\n" +
-			"that an operator disabled stays disabled. The instances that have not left a host run there again.\n" +
-			"The supervisors let a host in when its nova-compute runs. Ctrl-C leaves that to them.",
+		Description: "The supervisors do this automatically when it is safe. A host that is being kept off is powered on, and the\n" +
+			"instances that remain on it are started there. It returns to service once its nova-compute runs, but a service\n" +
+			"that an operator disabled stays disabled. Ctrl-C does not cancel the request: the supervisors complete it.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag),
 		Action: func(c *cli.Context) error {
 			return eachWish(c, "returned to service",
-				"the instances that are on it run there from now on, and Nova sends it new ones", operator.Commands.Admit)
+				"the instances that remain on it will run there, "+
+					"and Nova will schedule new ones to it", operator.Commands.Admit)
 		},
 	}
 }
 
 func forgetCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "forget",
-		Usage:       "drop the records of hosts; Nova keeps them disabled",
-		ArgsUsage:   "NAME…",
-		Description: "In Nova a host stays forced down and disabled, from now on in an operator's name.",
-		Flags:       append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
+		Name:      "forget",
+		Usage:     "delete the records of hosts; they stay disabled in Nova",
+		ArgsUsage: "NAME…",
+		Description: "Each host stays forced down and disabled in Nova, as if an operator had disabled it.\n" +
+			"nova-evac no longer evacuates it, or returns it to service.",
+		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
 		Action: func(c *cli.Context) error {
 			if c.Bool(findingsFlag.Name) {
 				return dismissFindings(c)
 			}
 			return eachWish(c, "forgotten",
-				"nobody evacuates it or lets it in any more; in Nova it stays forced down and disabled", operator.Commands.Forget)
+				"it will not be evacuated or returned to service; "+
+					"in Nova it stays forced down and disabled", operator.Commands.Forget)
 		},
 	}
 }
@@ -185,7 +188,8 @@ func findHost(c *cli.Context, name string) (foundHost, error) {
 	}
 	h, err := s.find(c.Context, name)
 	if err == nil && h.service.Host == "" {
-		err = fmt.Errorf("%s: host %s: Nova does not say which host it is; 'nova-evac status' says what fits", c.Command.Name,
+		err = fmt.Errorf("%s: host %s: the name matches no unique host in Nova; "+
+			"'nova-evac status' lists the candidates", c.Command.Name,
 			name)
 	}
 	return h, err
@@ -198,17 +202,17 @@ func confirm(c *cli.Context) error {
 	if c.Bool("yes") {
 		return nil
 	}
-	fmt.Fprint(c.App.Writer, "Go on? [y/N] ")
+	fmt.Fprint(c.App.Writer, "Continue? [y/N] ")
 	answer, err := bufio.NewReader(io.LimitReader(stdin(c.Context), maxAnswer)).ReadString('\n')
 	if errors.Is(err, errInterrupted) {
 		fmt.Fprintln(c.App.Writer)
-		return &exit{exitNotYet, fmt.Errorf("%w; left as it was", err)}
+		return &exit{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
 	}
 	if word := strings.ToLower(strings.TrimSpace(answer)); word != "y" && word != "yes" {
 		if err != nil && word == "" {
-			return misuse("%s: nobody answered; --yes goes on without asking", c.Command.Name)
+			return misuse("%s: no confirmation on standard input; use --yes to skip the prompt", c.Command.Name)
 		}
-		return refused("left as it was")
+		return refused("cancelled; the change was not made")
 	}
 	return nil
 }
@@ -223,14 +227,14 @@ func (h foundHost) state() string {
 	case !h.recorded:
 		parts = append(parts, "it has no record")
 	case r.Phase == record.Fenced:
-		parts = append(parts, "fenced, and none of its instances has been looked at")
+		parts = append(parts, "fenced, and its instances have not been examined yet")
 	case r.Unfinished() || left > 0:
-		parts = append(parts, fmt.Sprintf("%s, and %d of %d instances have NOT left it", r.Phase, left, r.Total))
+		parts = append(parts, fmt.Sprintf("%s, and %d of %d instances have NOT moved", r.Phase, left, r.Total))
 	default:
-		parts = append(parts, fmt.Sprintf("%s, all %d instances have left it", r.Phase, r.Total))
+		parts = append(parts, fmt.Sprintf("%s, all %d instances have moved", r.Phase, r.Total))
 	}
 	if r.Owner != "" {
-		parts = append(parts, r.Owner+" is at work on it")
+		parts = append(parts, r.Owner+" is its owner")
 	}
 	if service.ForcedDown {
 		parts = append(parts, "forced down in Nova")

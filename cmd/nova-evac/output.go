@@ -23,7 +23,7 @@ func (f formats) flag(more string) cli.Flag {
 func (f formats) chosen(c *cli.Context) (string, error) {
 	format := c.String("output")
 	if !slices.Contains(f, format) {
-		return "", misuse("%s: --output %s: it can be %s", c.Command.Name, format, f.either())
+		return "", misuse("%s: --output %s: expected %s", c.Command.Name, format, f.either())
 	}
 	return format, nil
 }

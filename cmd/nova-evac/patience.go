@@ -33,7 +33,8 @@ func asked(values map[string]string, now time.Time) (hosts []status.Host) {
 		}
 		says := record.NoActionNeeded(record.ReasonGracePeriod,
 			fmt.Sprintf("It became unreachable together with %d other hosts: the network may have failed.", a.Hosts-1),
-			fmt.Sprintf("Its power stays on until %s, or for good if it answers. Meanwhile the cluster recovers nothing else.",
+			fmt.Sprintf("Its power stays on until %s, and is not cut if it responds by then. "+
+				"Meanwhile the cluster recovers nothing else.",
 				a.Until.UTC().Format(time.RFC3339)),
 		).WithCommand("power it off now, with all its guests", "nova-evac host --fence "+node)
 		hosts = append(hosts, status.Host{Host: node, Phase: status.Asked, Since: a.Since, Updated: a.Since}.WithStatus(record.Join(says)))

@@ -14,10 +14,11 @@ import (
 func retryCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "retry",
-		Usage:     "give up overdue rebuilds that you found dead, and evacuate their instances again",
+		Usage:     "abandon overdue rebuilds that you have verified are dead, and evacuate their instances again",
 		ArgsUsage: "NAME [ID…]",
 		Description: "Without IDs, this applies to all overdue rebuilds of the host. The instances are reset to error.\n" +
-			"If nova-conductor or a nova-compute still works on one of them, it runs twice and may corrupt its disk.",
+			"If nova-conductor or a nova-compute is still rebuilding one, it runs on two hosts and may corrupt its disk\n" +
+			"(split brain).",
 		Flags:  append(parameterFlags(config.Login, "domain", "records"), yesFlag),
 		Action: retry,
 	}
@@ -26,7 +27,7 @@ func retryCommand() *cli.Command {
 func retry(c *cli.Context) error {
 	host := c.Args().First()
 	if host == "" {
-		return misuse("retry: which host?")
+		return misuse("retry: the host is missing: nova-evac retry NAME [ID…]")
 	}
 	if err := record.CheckHost(host); err != nil {
 		return misuse("retry: %v", err)
@@ -44,13 +45,14 @@ func retry(c *cli.Context) error {
 		ids = append(ids, i.ID)
 		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: on %s since %s", i.ID, record.QuoteName(i.Name), cmp.Or(i.Dest, "no host yet"), i.Began)))
 	}
-	fmt.Fprintln(c.App.Writer, "If Nova still works on one of these, it will run twice and may corrupt its disk (split brain).")
+	fmt.Fprintln(c.App.Writer, "If Nova is still rebuilding one of these, "+
+		"it will run on two hosts and may corrupt its disk (split brain).")
 	if err := confirm(c); err != nil {
 		return err
 	}
 	if err := conn.operator().Retry(c.Context, host, ids); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.Writer, "%s: rebuilds given up: %d; the owner evacuates their instances again\n", host, len(ids))
+	fmt.Fprintf(c.App.Writer, "%s: rebuilds abandoned: %d; the owner evacuates their instances again\n", host, len(ids))
 	return nil
 }

@@ -16,7 +16,8 @@ func parseSpan(text string) (time.Duration, error) {
 		d, err = time.ParseDuration(text + "s")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%q is no time: give seconds, like 60, or a number with a unit, like 60s or 10m", text)
+		return 0, fmt.Errorf("%q is not a duration: use seconds, such as 60, or a number with a unit, "+
+			"such as 60s or 10m", text)
 	}
 	return d, nil
 }

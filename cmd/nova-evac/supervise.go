@@ -24,8 +24,9 @@ func superviseCommand() *cli.Command {
 			parameterFlags(config.Login, "domain", "records", config.Planning, config.Evacuation,
 				config.Supervision, "state_dir"),
 			&cli.BoolFlag{Name: "config-stdin", Usage: "read the configuration from standard input", Hidden: true},
-			&cli.BoolFlag{Name: "mirror", Usage: "keep the node attribute evacuate in step, as NovaEvacuate does", Hidden: true},
-			&cli.StringFlag{Name: "node", Usage: "the `NAME` of this node, if not the cluster's"}),
+			&cli.BoolFlag{Name: "mirror", Usage: "maintain the node attribute evacuate, " +
+				"as NovaEvacuate does", Hidden: true},
+			&cli.StringFlag{Name: "node", Usage: "`NAME` of this node (default: its name in the cluster)"}),
 		Action: func(c *cli.Context) error {
 			if node := c.String("node"); node != "" {
 				if err := record.CheckHost(node); err != nil {

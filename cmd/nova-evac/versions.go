@@ -54,7 +54,7 @@ func (b backend) requireCurrentSupervisors(ctx context.Context) error {
 			return err
 		}
 	}
-	const tooOld = "the supervisor of %s is of an older version, which cannot do this; nothing was changed. "
+	const tooOld = "the supervisor on %s runs an older version, which cannot do this; nothing was changed. "
 	for _, node := range slices.Sorted(maps.Keys(view.Supervisors)) {
 		switch {
 		case !view.Supervisors[node]:

@@ -69,7 +69,7 @@ func viewer(out io.Writer, d *display, instances bool, hint string) show {
 		}
 		picture := live.Picture(view)
 		if trouble != nil {
-			picture += screen.Note("no answer now: "+trouble.Error(), t)
+			picture += screen.Note("cannot refresh: "+trouble.Error(), t)
 		}
 		if !ended {
 			picture += "\n" + screen.Note(hint, t)

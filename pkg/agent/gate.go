@@ -22,7 +22,7 @@ var (
 	// ErrHeld: instances have not left the host yet.
 	ErrHeld = errors.New("the host is still being evacuated")
 	// ErrUnknown: neither the records nor Nova could be asked, or they do not know the host.
-	ErrUnknown = errors.New("nobody can say whether the host is being evacuated")
+	ErrUnknown = errors.New("cannot determine whether the host is being evacuated")
 )
 
 // Gate keeps nova-compute from starting on a fenced host until the host's instances have left
@@ -76,7 +76,7 @@ func (g Gate) Wait(ctx context.Context) error {
 		if found.record != nil {
 			heldBy, heldAt = found.record, time.Now()
 		} else if err == nil && held == "" && time.Since(heldAt) < lostTime && g.lost(ctx, heldBy) {
-			held = "its record is gone, and may be written again within a minute"
+			held = "its record has disappeared, and may be restored within a minute"
 		}
 		switch {
 		case err != nil && ctx.Err() != nil && last != nil:
@@ -85,7 +85,7 @@ func (g Gate) Wait(ctx context.Context) error {
 			g.attest(ctx, false)
 			return nil
 		case err != nil && g.OpenUnknown > 0 && time.Since(began) >= g.OpenUnknown:
-			g.Say(fmt.Sprintf("%v: the gate opens all the same, as it was told to", err))
+			g.Say(fmt.Sprintf("%v: the gate opens anyway, because --open-if-unknown has expired", err))
 			g.attest(ctx, false)
 			return nil
 		case err == nil:
@@ -126,7 +126,7 @@ func (g Gate) attest(ctx context.Context, holds bool) string {
 		return ""
 	}
 	if err := g.Attest(ctx, holds); err != nil {
-		return fmt.Sprintf("the cluster does not know that the gate holds: %v", err)
+		return fmt.Sprintf("cannot notify the cluster that the gate is closed: %v", err)
 	}
 	return ""
 }
@@ -162,7 +162,7 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 		return closure{}, err
 	}
 	if !view.Quorum {
-		return closure{}, fmt.Errorf("%w: this node's partition has no quorum, its records may be of the past",
+		return closure{}, fmt.Errorf("%w: this node's partition has no quorum, so its records may be stale",
 			cib.ErrUnavailable)
 	}
 	all, err := g.Records.Query(ctx)
@@ -199,8 +199,8 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 	if node != "" && elsewhere {
 		return closure{}, nil // this host is a known node, and all the records are of other nodes
 	}
-	return closure{}, fmt.Errorf("neither a record nor the cluster knows %s, and %s is being evacuated, "+
-		"which may be this host: give the gate its name in Nova (host)",
+	return closure{}, fmt.Errorf("%s matches no record and no cluster node, and %s, which may be this host, is being "+
+		"evacuated: set the gate's host parameter to this host's name in Nova",
 		strings.Join(names, ", "), hostname.Hosts(unfinished))
 }
 
@@ -209,7 +209,7 @@ func holds(r cib.Stored) closure {
 	if r.Err != nil {
 		return closure{r.Err.Error(), &r}
 	}
-	return closure{fmt.Sprintf("%d of %d instances have left %s; %s", r.Done, r.Total, r.Host,
+	return closure{fmt.Sprintf("%d of %d instances have moved from %s; %s", r.Done, r.Total, r.Host,
 		cmp.Or(r.Status.String(), "its record is "+string(r.Phase))), &r}
 }
 
@@ -255,12 +255,12 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 	service := m.Service
 	switch {
 	case m.State != hostname.Unique && slices.ContainsFunc(services, fenced):
-		return "", fmt.Errorf("%w; hosts are fenced in Nova, and this may be one of them: "+
-			"give the gate its name in Nova (host)", m.Err())
+		return "", fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: set the gate's host parameter "+
+			"to this host's name in Nova", m.Err())
 	case m.State != hostname.Unique:
 		return "", nil // a host that Nova does not know has no instances
 	case service.Partial:
-		return "", fmt.Errorf("the cell of %s is down, Nova tells nothing of it", service.Host)
+		return "", fmt.Errorf("the cell of %s is down, so Nova has no data about the host", service.Host)
 	}
 	if !fenced(service) {
 		return "", nil
@@ -276,7 +276,7 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 		}
 	}
 	if left > 0 {
-		return fmt.Sprintf("Nova has %d instances on %s that are to leave it", left, service.Host), nil
+		return fmt.Sprintf("Nova has %d instances on %s that still have to move", left, service.Host), nil
 	}
 	return "", nil
 }

@@ -61,7 +61,7 @@ func TestLook(t *testing.T) {
 	}{
 		{name: "without a record it is open", members: joined, host: "compute-1"},
 		{name: "while instances are left it is closed", members: joined, host: "compute-1",
-			records: map[string]string{"compute-1": fenced.Claimed("ctl1", false, now).Encode()}, held: "0 of 0 instances have left compute-1"},
+			records: map[string]string{"compute-1": fenced.Claimed("ctl1", false, now).Encode()}, held: "0 of 0 instances have moved from compute-1"},
 		{name: "a short name is the same host", members: joined, host: "compute-1.example.org",
 			records: map[string]string{"compute-1": fenced.Encode()}, held: "its record is fenced"},
 		{name: "another host's record is not ours", members: nodes("compute-1 compute-10"), host: "compute-10",
@@ -263,7 +263,7 @@ func TestAClusterThatCannotBeToldIsNamedOnceAndChangesNothing(t *testing.T) {
 		told := func() int {
 			n := 0
 			for _, text := range g.said {
-				if strings.Contains(text, "the cluster does not know that the gate holds: attrd_updater: Could not connect") {
+				if strings.Contains(text, "cannot notify the cluster that the gate is closed: attrd_updater: Could not connect") {
 					n++
 				}
 			}

@@ -80,8 +80,8 @@ func (a *GateAgent) do(ctx context.Context, action string) error {
 	case "validate-all":
 		return nil
 	}
-	return failed(Unimplemented, "%q is not an action of this agent: "+
-		"it knows start, stop, monitor, validate-all and meta-data", action)
+	return failed(Unimplemented, "unknown action %q: this agent supports start, stop, monitor, "+
+		"validate-all and meta-data", action)
 }
 
 // look sets the attribute. If neither the records nor Nova can be asked,

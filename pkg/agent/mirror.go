@@ -53,7 +53,7 @@ func (m *Mirror) Run(ctx context.Context) {
 	for {
 		pause, err := m.look(ctx)
 		if err != nil && ctx.Err() == nil {
-			m.warn("", "the attribute %s is not kept: %v", EvacuateAttribute, err)
+			m.warn("", "cannot maintain the attribute %s: %v", EvacuateAttribute, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -131,10 +131,11 @@ func (m *Mirror) act(ctx context.Context, host string, h mirrored, view cluster.
 			return m.record(ctx, host, h.value)
 		}
 		// That record may be of this host. A second record would have the host evacuated twice.
-		m.warn(host, "%s=%s, and it is not evacuated before an operator has said which host the record of %s is of",
+		m.warn(host, "%s=%s, but the host is not evacuated until an operator identifies the host of the record %s",
 			EvacuateAttribute, h.value, unclear)
 	case awaitAgent:
-		m.warn(host, "an older agent is at work on it (%s=%s); nova-evac waits for it", EvacuateAttribute, h.value)
+		m.warn(host, "an older agent is evacuating the host (%s=%s); "+
+			"nova-evac waits for it to finish", EvacuateAttribute, h.value)
 	}
 	return nil
 }
@@ -149,10 +150,10 @@ func (m *Mirror) record(ctx context.Context, host, value string) error {
 	case errors.As(err, &up) && value != valueWanted:
 		return m.Attributes.Set(ctx, host, valueFinished) // the host was let in, so the older agent has finished
 	case err != nil:
-		m.warn(host, "%s=%s, and it is not evacuated: %v", EvacuateAttribute, value, err)
+		m.warn(host, "%s=%s, but the host is not evacuated: %v", EvacuateAttribute, value, err)
 		return nil
 	}
-	m.warn(host, "%s=%s: recorded, and evacuated from here on", EvacuateAttribute, value)
+	m.warn(host, "%s=%s: the host is recorded, and nova-evac evacuates it", EvacuateAttribute, value)
 	service, err := m.service(ctx, recorded.Record)
 	if err != nil || service.Host == "" {
 		return err

@@ -167,8 +167,8 @@ func (a *ResourceAgent) do(ctx context.Context, action string) error {
 		_, err := a.validate()
 		return err
 	}
-	return failed(Unimplemented, "%q is not an action of this agent: "+
-		"it knows start, stop, monitor, reload-agent, validate-all and meta-data", action)
+	return failed(Unimplemented, "unknown action %q: this agent supports start, stop, monitor, reload-agent, "+
+		"validate-all and meta-data", action)
 }
 
 // timeout is the time that Pacemaker gives the action.
@@ -222,14 +222,14 @@ func (a *ResourceAgent) validate() (config.Config, error) {
 	}
 	for _, name := range []string{"state_dir", "log_file"} {
 		if path := a.parameter(name); !filepath.IsAbs(path) {
-			return cfg, failed(ErrConfigured, "%s=%s: give an absolute path", name, path)
+			return cfg, failed(ErrConfigured, "%s=%s: expected an absolute path", name, path)
 		}
 	}
 	if err := a.foreign(); err != nil {
 		return cfg, failed(ErrPerm, "state_dir: %w", err)
 	}
 	if info, err := os.Stat(a.logFile()); err == nil && info.IsDir() {
-		return cfg, failed(ErrPerm, "log_file: %s is a directory: name a file", a.logFile())
+		return cfg, failed(ErrPerm, "log_file: %s is a directory: expected a file", a.logFile())
 	}
 	if err := cfg.CheckCommands(); err != nil {
 		return cfg, notValid(err)
@@ -263,12 +263,12 @@ func (a *ResourceAgent) well(ctx context.Context, request control.Request) error
 			return err
 		}
 		if len(alive) > 0 {
-			return fmt.Errorf("the supervisor, process %d, runs but does not listen at %s",
+			return fmt.Errorf("the supervisor (process %d) is running, but is not listening on %s",
 				alive[0].pid, a.socket())
 		}
 		return failed(NotRunning, "the supervisor is not running")
 	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)):
-		return fmt.Errorf("the supervisor did not answer within %v: it hangs", monitorTime)
+		return fmt.Errorf("the supervisor is hung: it did not respond within %v", monitorTime)
 	case err != nil:
 		return err
 	case response.Degraded != "":
@@ -313,7 +313,7 @@ func (a *ResourceAgent) start(ctx context.Context) error {
 		return err
 	}
 	if len(alive) > 0 {
-		return fmt.Errorf("a supervisor, process %d, runs already and does not answer; stop it first",
+		return fmt.Errorf("a supervisor (process %d) is already running, and does not respond; stop it first",
 			alive[0].pid)
 	}
 	p, exited, err := a.launch()
@@ -322,12 +322,12 @@ func (a *ResourceAgent) start(ctx context.Context) error {
 	}
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	sick := errors.New("it does not answer")
+	sick := errors.New("it does not respond")
 	for {
 		select {
 		case <-exited:
 			a.forgetPid(p)
-			return fmt.Errorf("the supervisor ended at once: %s", a.lastLogLine())
+			return fmt.Errorf("the supervisor exited immediately: %s", a.lastLogLine())
 		case <-ctx.Done():
 			p.kill()
 			select {
@@ -336,7 +336,7 @@ func (a *ResourceAgent) start(ctx context.Context) error {
 				os.Remove(a.socket())
 			case <-time.After(margin / 2): // a later stop finds the process
 			}
-			return failed(ErrGeneric, "the supervisor was started and is not well: %w; see %s", sick, a.logFile())
+			return failed(ErrGeneric, "the supervisor started, but is not healthy: %w; see %s", sick, a.logFile())
 		case <-tick.C:
 		}
 		if err := a.monitor(ctx); runs(err) {
@@ -356,7 +356,7 @@ func (a *ResourceAgent) takeTurn(ctx context.Context) (*cluster.Presence, error)
 			return turn, nil
 		}
 		if !errors.Is(err, cluster.ErrPresent) || ctx.Err() != nil {
-			return nil, fmt.Errorf("another start is under way: %w", err)
+			return nil, fmt.Errorf("another start is in progress: %w", err)
 		}
 	}
 }
@@ -378,11 +378,11 @@ func (a *ResourceAgent) stop(ctx context.Context) error {
 		if p.gone(patience) {
 			continue
 		}
-		fmt.Fprintf(a.Stderr, "WARNING: the supervisor, process %d, did not end by SIGTERM in time: it is killed\n",
+		fmt.Fprintf(a.Stderr, "WARNING: the supervisor (process %d) did not exit in time after SIGTERM: sending SIGKILL\n",
 			p.pid)
 		p.kill()
 		if !p.gone(ctx) {
-			return fmt.Errorf("process %d does not end, not even by SIGKILL", p.pid)
+			return fmt.Errorf("process %d did not exit, even after SIGKILL", p.pid)
 		}
 	}
 	if a.foreign() != nil {
@@ -391,11 +391,11 @@ func (a *ResourceAgent) stop(ctx context.Context) error {
 	// If the lock is still held, or the socket still answers, a supervisor runs whose
 	// process cannot be seen from here. To remove its socket would only hide it.
 	if held, err := cluster.Held(a.stateDir(), cluster.SupervisorPresence); err != nil || held {
-		return fmt.Errorf("a supervisor that cannot be seen from here holds %s: %w",
+		return fmt.Errorf("a supervisor whose process is not visible from here holds %s: %w",
 			a.stateDir(), cmp.Or(err, cluster.ErrPresent))
 	}
 	if _, err := a.ask(ctx, control.Request{Op: control.OpMonitor}); !errors.Is(err, control.ErrNotRunning) {
-		return fmt.Errorf("a supervisor that cannot be seen from here listens at %s", a.socket())
+		return fmt.Errorf("a supervisor whose process is not visible from here is listening on %s", a.socket())
 	}
 	for _, path := range []string{a.pidFile(), a.socket()} {
 		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {

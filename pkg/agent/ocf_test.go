@@ -202,7 +202,7 @@ func TestASupervisorThatHangsFailsMonitorAndIsStopped(t *testing.T) {
 	}
 	i.stopped()
 	i.does("monitor", ErrGeneric)
-	i.says("hangs")
+	i.says("is hung")
 	i.does("stop", Success)
 	i.does("monitor", NotRunning)
 }
@@ -212,14 +212,14 @@ func TestASupervisorThatIsDeafIsKilled(t *testing.T) {
 	i.does("start", Success)
 	i.env["OCF_RESKEY_CRM_meta_timeout"] = "10000" // stop waits for three quarters of this
 	i.does("stop", Success)
-	i.says("is killed")
+	i.says("sending SIGKILL")
 	i.does("monitor", NotRunning)
 }
 
 func TestASupervisorThatIsSickFailsMonitorWithItsReason(t *testing.T) {
 	i := newInstance(t, "sick")
 	// start waits for all of its time. On a busy machine that may be too short for the supervisor's first answer.
-	for ms := 10_000; ms <= 160_000 && (i.out == "" || strings.Contains(i.out, "it does not answer")); ms *= 2 {
+	for ms := 10_000; ms <= 160_000 && (i.out == "" || strings.Contains(i.out, "it does not respond")); ms *= 2 {
 		i.env["OCF_RESKEY_CRM_meta_timeout"] = strconv.Itoa(ms)
 		i.does("start", ErrGeneric)
 	}
@@ -230,7 +230,7 @@ func TestASupervisorThatIsSickFailsMonitorWithItsReason(t *testing.T) {
 func TestASupervisorThatEndsAtOnceFailsStartWithItsLastLogLine(t *testing.T) {
 	i := newInstance(t, "ends")
 	i.does("start", ErrGeneric)
-	i.says("ocf-exit-reason:the supervisor ended at once: no such node")
+	i.says("ocf-exit-reason:the supervisor exited immediately: no such node")
 	i.does("monitor", NotRunning)
 }
 
@@ -291,7 +291,7 @@ func TestStopEndsASupervisorWhoseFilesAreGone(t *testing.T) {
 			if statErr != nil { // nobody can ask the supervisor any more, and no second one may start
 				i.does("monitor", ErrGeneric)
 				i.does("start", ErrGeneric)
-				i.says("runs already")
+				i.says("is already running")
 			}
 			i.does("stop", Success)
 			// One look decides: a zombie may be reaped between two.
@@ -343,7 +343,7 @@ func TestWhatAnotherUserPutsIntoStateDirIsIgnored(t *testing.T) {
 	i.does("monitor", NotRunning)
 	i.does("validate-all", ErrPerm)
 	i.does("start", ErrPerm)
-	i.says("belongs to the user 65534")
+	i.says("is owned by user 65534")
 	i.does("stop", Success)
 	if state, now := stat(victim.Process.Pid); now != started || state == "Z" {
 		t.Error("his pid file had our process killed")
@@ -376,7 +376,7 @@ func TestAParameterThatDoesNotExistIsNamed(t *testing.T) {
 	i := newInstance(t, "good")
 	i.env["OCF_RESKEY_max_inflight"] = "4"
 	i.does("validate-all", Success)
-	i.says("WARNING: there is no parameter max_inflight, and it is ignored: is max_in_flight meant?")
+	i.says("WARNING: unknown parameter max_inflight is ignored: did you mean max_in_flight?")
 	if from := i.agent(nil, nil).sources(); from.Given["max_inflight"] != "4" {
 		t.Errorf("the supervisor is not told, and cannot log it: %v", from.Given)
 	}
@@ -471,11 +471,11 @@ func TestWhatIsWrongOnThisNodeAloneStopsTheResourceOnThisNodeAlone(t *testing.T)
 		says  string
 	}{
 		{"a file of certificates that is missing", map[string]string{"cacert": "/none/ca"}, ErrInstalled, "cacert: open /none/ca: no such file"},
-		{"a file of certificates that is a device", map[string]string{"cacert": "/dev/zero"}, ErrInstalled, "cacert: /dev/zero is no regular file"},
+		{"a file of certificates that is a device", map[string]string{"cacert": "/dev/zero"}, ErrInstalled, "cacert: /dev/zero is not a regular file"},
 		{"a file of certificates without any", map[string]string{"cacert": "DIR/clouds.yaml"}, ErrInstalled, "cacert: there is no PEM certificate"},
 		{"a password file that is missing", map[string]string{"password": "", "password_file": "/none/pw"}, ErrInstalled,
 			"password_file: open /none/pw: no such file"},
-		{"a password file that is empty", map[string]string{"password": "", "password_file": "DIR/empty"}, ErrInstalled, "its first line is empty"},
+		{"a password file that is empty", map[string]string{"password": "", "password_file": "DIR/empty"}, ErrInstalled, "the first line is empty"},
 		{"a cloud that has no entry here", map[string]string{"cloud": "other"}, ErrInstalled, "there is no such entry"},
 		{"an entry that lacks something",
 			map[string]string{"cloud": "bare", "auth_url": "", "username": "", "password": "", "tenant_name": ""}, ErrInstalled,
@@ -538,7 +538,7 @@ func TestTheLogsLastLineIsFoundInALongLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	i.does("start", ErrGeneric)
-	i.says("ocf-exit-reason:the supervisor ended at once: no such node")
+	i.says("ocf-exit-reason:the supervisor exited immediately: no such node")
 }
 
 func TestReloadAgentTellsTheSupervisorWhatIsReloadable(t *testing.T) {

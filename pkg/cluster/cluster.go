@@ -91,16 +91,16 @@ func (s OwnerState) Explain(owner string) string {
 	node, _ := record.OwnerNode(owner)
 	switch s {
 	case OwnerNodeUnknown:
-		return fmt.Sprintf("owner %s: the cluster knows no node %s, so nobody can say whether it is dead; "+
-			"if it is, say so with 'nova-evac resume' and the name of the host", owner, node)
+		return fmt.Sprintf("owner %s: the cluster has no node %s, and cannot tell whether it is dead; if it is, run "+
+			"'nova-evac resume HOST' so that another supervisor takes over", owner, node)
 	case OwnerNodeUnfenced:
-		return fmt.Sprintf("owner %s: its node is offline but not fenced yet, so it may be alive; "+
-			"if the cluster does not get that done within a minute, see to its power, and once it is off for sure say 'stonith_admin --confirm=%s'", owner, node)
+		return fmt.Sprintf("owner %s: its node is offline but not fenced yet, so it may be alive; if it is not "+
+			"fenced within a minute, power it off, verify that it is off, then run 'stonith_admin --confirm=%s'", owner, node)
 	case OwnerNodeUnsure:
-		return fmt.Sprintf("owner %s: its node is joining or to be fenced, its state is not known yet", owner)
+		return fmt.Sprintf("owner %s: its node is joining or about to be fenced, so its state is not known yet", owner)
 	case OwnerInShell:
-		return fmt.Sprintf("owner %s: a nova-evac in a shell on %s; if it is dead, its host is taken over by the supervisor on %s "+
-			"or by 'nova-evac host' there", owner, node, node)
+		return fmt.Sprintf("owner %s: a nova-evac command in a shell on %s; if that has died, the supervisor on %s "+
+			"takes over, or 'nova-evac host' on that node", owner, node, node)
 	case OwnerRuns:
 		return "its supervisor runs"
 	case OwnerNodeGone:

@@ -70,12 +70,12 @@ func Holders(dir, name string) ([]int, error) {
 	// different file system. A deleted directory was on its parent's file system.
 	path, device, err := resolveDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("who holds the presence of %s: %w", name, err)
+		return nil, fmt.Errorf("find the process that holds the lock of %s: %w", name, err)
 	}
 	path = filepath.Join(path, name+lockSuffix)
 	processes, err := os.ReadDir("/proc")
 	if err != nil {
-		return nil, fmt.Errorf("who holds the presence of %s: %w", name, err)
+		return nil, fmt.Errorf("find the process that holds the lock of %s: %w", name, err)
 	}
 	var pids []int
 	for _, process := range processes {

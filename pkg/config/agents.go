@@ -27,7 +27,8 @@ func ForAgents(from Sources) ([]Named, error) {
 		case value == "":
 		case p.Group == Login || p.Name == "domain":
 			if p.Kind == File && !filepath.IsAbs(value) {
-				return nil, fmt.Errorf("%s %s: the agents run elsewhere: give the whole path", p.Name, value)
+				return nil, fmt.Errorf("%s %s: expected an absolute path, "+
+					"since the agents run in another directory", p.Name, value)
 			}
 			if value != p.Default {
 				named = append(named, Named{cmp.Or(p.Equal, p.Name), value})
@@ -40,17 +41,17 @@ func ForAgents(from Sources) ([]Named, error) {
 	case values["cloud"] != "":
 		return named, nil
 	case values["auth_url"] == "":
-		return nil, errors.New("the agents' way to the cloud is not given: say --cloud NAME, an entry of " +
-			"/etc/openstack/clouds.yaml on every controller, " +
-			"or --auth-url, --username, --project-name and --password-file")
+		return nil, errors.New("the agents have no cloud credentials: use --cloud NAME for an entry of " +
+			"/etc/openstack/clouds.yaml on every controller, or --auth-url, --username, --project-name and " +
+			"--password-file")
 	case len(onlyInFile) > 0:
-		return nil, fmt.Errorf("%s: it cannot stand in the cluster's configuration: put the credentials into "+
-			"/etc/openstack/clouds.yaml on every controller, and name the entry with --cloud; "+
-			"or put the password into a file there, and name it with --password-file",
+		return nil, fmt.Errorf("%s: cannot be stored in the cluster's configuration: put the credentials in "+
+			"/etc/openstack/clouds.yaml on every controller, and select the entry with --cloud; or put the password "+
+			"in a file on every controller, and pass it with --password-file",
 			strings.Join(onlyInFile, ", "))
 	case values["password_file"] == "":
-		return nil, errors.New("the agents' password is not given: " +
-			"put it into a file on every controller, and name it with --password-file")
+		return nil, errors.New("the agents have no password: put it in a file on every controller, " +
+			"and pass it with --password-file")
 	}
 	return named, nil
 }

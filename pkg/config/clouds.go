@@ -74,7 +74,7 @@ func (e cloudEntry) ofRegion(names ...string) (cloudEntry, error) {
 	if !special { // Keystone's catalogue says whether there is such a region
 		return e, nil
 	}
-	return e, fmt.Errorf("there is no region %s among its regions %s: put region_name right",
+	return e, fmt.Errorf("region %s is not among its regions %s: correct region_name",
 		name, strings.Join(known, ", "))
 }
 
@@ -132,7 +132,7 @@ func (e cloudEntry) get(keys ...string) (string, error) {
 		for _, key := range keys {
 			switch v := e.values[in+key]; {
 			case v.odd:
-				return "", fmt.Errorf("%s is a list or a mapping: give one value", key)
+				return "", fmt.Errorf("%s is a list or a mapping: expected a single value", key)
 			case v.text != "":
 				return v.text, nil
 			}
@@ -222,8 +222,8 @@ func fromClouds(name, region string, from Sources) (found map[string]string, war
 		}
 		public, ok := entries[profile]
 		if !ok {
-			warnings = append(warnings, fmt.Sprintf("cloud %s: its profile %s is in no clouds-public.yaml, "+
-				"and is not read: write auth_url and the rest into the entry", name, profile))
+			warnings = append(warnings, fmt.Sprintf("cloud %s: its profile %s was not found in any "+
+				"clouds-public.yaml, and is ignored: add auth_url and the other settings to the entry", name, profile))
 		}
 		e = e.over(public)
 	}

@@ -174,7 +174,7 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 		}
 		_ = p.fill(p.Default)    // a test reads every default
 		if p.Name == "verbose" { // no fencing must ever fail on it
-			warnings = append(warnings, bad.Error()+"; taken as no")
+			warnings = append(warnings, bad.Error()+"; treated as no")
 			continue
 		}
 		if entry[p.Name] != "" && above[p.Name] == "" {
@@ -193,7 +193,7 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 	if cfg.PasswordFile != "" {
 		switch password, warning, fileErr := ReadSecret("password_file", cfg.PasswordFile); {
 		case cfg.Nova.Password != "":
-			warnings = append(warnings, "password_file "+cfg.PasswordFile+" is ignored: a password was given too")
+			warnings = append(warnings, "password_file "+cfg.PasswordFile+" is ignored: a password is also set")
 			cfg.PasswordFile = ""
 		case fileErr != nil:
 			err = errors.Join(err, fileErr)
@@ -270,37 +270,36 @@ func (c Config) Validate() error {
 	missing := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	n := c.Nova
 	if n.AuthURL == "" {
-		missing("auth_url is missing: give Keystone's address (auth_url or OS_AUTH_URL), " +
-			"or name an entry of clouds.yaml (cloud or OS_CLOUD)")
+		missing("auth_url is missing: set Keystone's URL (auth_url or OS_AUTH_URL), or select an entry of " +
+			"clouds.yaml (cloud or OS_CLOUD)")
 	}
 	byID, byName := n.ApplicationCredentialID != "", n.ApplicationCredentialName != ""
 	switch {
 	case byID || byName:
 		if n.ApplicationCredentialSecret == "" {
-			missing("application_credential_secret is missing: " +
-				"give it beside application_credential_id or application_credential_name")
+			missing("application_credential_secret is missing: it is required with application_credential_id or " +
+				"application_credential_name")
 		}
 		if !byID && n.Username == "" && n.UserID == "" {
-			missing("username is missing: " +
-				"give the user whose application credential it is, beside application_credential_name")
+			missing("username is missing: application_credential_name requires the user who owns the credential")
 		}
 	case c.AuthType == authApplicationCredential:
 		missing("application_credential_id is missing: auth_type is %s", c.AuthType)
 	default:
 		if n.Username == "" && n.UserID == "" {
-			missing("username is missing: give the user that may evacuate (username or OS_USERNAME)")
+			missing("username is missing: set a user with the admin role (username or OS_USERNAME)")
 		}
 		if n.Password == "" && c.PasswordFile == "" { // Load has reported a file without a password
-			missing("password is missing: " +
-				"give a file that holds it (password_file), or the password itself (password or OS_PASSWORD)")
+			missing("password is missing: set a file that contains it (password_file), or the password itself " +
+				"(password or OS_PASSWORD)")
 		}
 		if n.ProjectName == "" && n.ProjectID == "" {
-			missing("tenant_name is missing: " +
-				"give the project in which the user may evacuate (tenant_name, project_name or OS_PROJECT_NAME)")
+			missing("tenant_name is missing: set the project in which the user has the admin role (tenant_name, " +
+				"project_name or OS_PROJECT_NAME)")
 		}
 	}
 	if (n.ClientCert == "") != (n.ClientKey == "") {
-		missing("cert and key belong together: give both or neither")
+		missing("cert and key must be set together")
 	} else if n.AuthURL != "" {
 		if _, err := nova.Connect(n); err != nil {
 			problems = append(problems, err)
@@ -323,10 +322,10 @@ func ReadSecret(parameter, path string) (secret Secret, warning string, err erro
 	line, _, _ := strings.Cut(string(content), "\n")
 	line = strings.TrimSuffix(line, "\r")
 	if line == "" {
-		return "", "", safefile.Errorf("%s %s: its first line is empty: put the secret there", parameter, path)
+		return "", "", safefile.Errorf("%s %s: the first line is empty: it must contain the secret", parameter, path)
 	}
 	if mode.IsRegular() && mode.Perm()&0o004 != 0 {
-		warning = fmt.Sprintf("%s %s can be read by everybody: chmod 600 it", parameter, path)
+		warning = fmt.Sprintf("%s %s is world-readable: restrict it with chmod 600", parameter, path)
 	}
 	return Secret(line), warning, nil
 }
@@ -335,7 +334,7 @@ func ReadSecret(parameter, path string) (secret Secret, warning string, err erro
 // it only on a pipe to a child process. It leaves out Env and Resource.
 func (s Sources) Encode(w io.Writer) error {
 	if err := json.NewEncoder(w).Encode(s); err != nil {
-		return fmt.Errorf("hand over the configuration: %w", err)
+		return fmt.Errorf("pass the configuration to the supervisor: %w", err)
 	}
 	return nil
 }
@@ -343,7 +342,7 @@ func (s Sources) Encode(w io.Writer) error {
 // DecodeSources reads Sources that Encode wrote.
 func DecodeSources(r io.Reader) (s Sources, err error) {
 	if err := json.NewDecoder(io.LimitReader(r, safefile.Most)).Decode(&s); err != nil {
-		return s, fmt.Errorf("take over the configuration: %w", err)
+		return s, fmt.Errorf("read the configuration from the agent: %w", err)
 	}
 	return s, nil
 }

@@ -269,19 +269,19 @@ func TestWhatCannotBeUnderstoodIsNamed(t *testing.T) {
 		want []string
 	}{
 		{"a yes or no that is neither", Sources{Given: map[string]string{"insecure": "maybe"}},
-			[]string{`insecure is "maybe": give 1, yes, on, true, or 0, no, off, false`}},
+			[]string{`insecure is "maybe": expected 1, yes, on, true, or 0, no, off, false`}},
 		{"an endpoint type of another kind", Sources{Given: map[string]string{"endpoint-type": "private"}},
-			[]string{`endpoint_type is "private": give one of internalURL, publicURL, adminURL, internal, public, admin`}},
+			[]string{`endpoint_type is "private": expected one of internalURL, publicURL, adminURL, internal, public, admin`}},
 		{"a time that is none", Sources{Given: map[string]string{"api_timeout": "soon"}},
-			[]string{`api_timeout is "soon": give a time above zero in seconds, like 60, or with a unit, like 60s or 2m`}},
+			[]string{`api_timeout is "soon": expected a positive duration in seconds, such as 60, or with a unit, such as 60s or 2m`}},
 		{"a time of zero", Sources{Given: map[string]string{"api-timeout": "0"}}, []string{`api_timeout is "0"`}},
 		{"a number that is none", Sources{Given: map[string]string{"max_in_flight": "many"}},
-			[]string{`max_in_flight is "many": give a whole number from 1 up`}},
+			[]string{`max_in_flight is "many": expected a whole number of 1 or more`}},
 		{"a number below one", Sources{Given: map[string]string{"max_in_flight": "0"}}, []string{`max_in_flight is "0"`}},
 		{"a percentage above all", Sources{Given: map[string]string{"storm-share": "101"}},
-			[]string{`storm_share is "101": give a whole number from 1 to 100`}},
+			[]string{`storm_share is "101": expected a whole number from 1 to 100`}},
 		{"a state that is not reset", Sources{Given: map[string]string{"reset_states": "paused,soft-delete"}},
-			[]string{`reset_states: "soft-delete": give some of paused, rescued, suspended`}},
+			[]string{`reset_states: "soft-delete": expected one or more of paused, rescued, suspended`}},
 		{"a command without its path", Sources{Given: map[string]string{"before_evacuation": "unlock compute"}},
 			[]string{`before_evacuation: "unlock": give the absolute path of a program, and its arguments`}},
 		{"several at once", Sources{Given: map[string]string{"max_in_flight": "-1", "api_timeout": "-1s"}}, []string{"max_in_flight", "api_timeout"}},
@@ -296,17 +296,17 @@ func TestWhatCannotBeUnderstoodIsNamed(t *testing.T) {
 			Sources{Given: map[string]string{"cloud": "x"}, CloudsDirs: []string{filepath.Dir(broken)}},
 			[]string{"cloud x: " + broken + ": yaml:", "`***`"}},
 		{"a kind of login that would run out", Sources{Given: map[string]string{"cloud": "token"}, CloudsDirs: []string{dir}},
-			[]string{`cloud token: auth_type is "v3token": give one of password, v3password`}},
+			[]string{`cloud token: auth_type is "v3token": expected one of password, v3password`}},
 		{"a cluster that cannot be asked",
 			Sources{Resource: func() (map[string]string, error) { return nil, errors.New("cibadmin failed") }},
 			[]string{"cibadmin failed"}},
 		{"a password file that is not there", Sources{Given: map[string]string{"password_file": "/nonexistent/p"}},
 			[]string{"password_file: open /nonexistent/p: no such file or directory"}},
 		{"a password file that is a directory", Sources{Given: map[string]string{"password_file": dir}},
-			[]string{"password_file: " + dir + " is no regular file"}},
+			[]string{"password_file: " + dir + " is not a regular file"}},
 		{"a password file that begins with an empty line",
 			Sources{Given: map[string]string{"password_file": file(t, "p", "\r\nsecret\n", 0o600)}},
-			[]string{"its first line is empty: put the secret there"}},
+			[]string{"the first line is empty: it must contain the secret"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -336,8 +336,8 @@ func TestPasswordFileGivesItsFirstLine(t *testing.T) {
 	}{
 		{"with its spaces and without the line's end", " p w \nmore", 0o600, nil, " p w ", ""},
 		{"of a file from Windows", "pw\r\n", 0o640, nil, "pw", ""},
-		{"with a warning where everybody can read it", "pw", 0o644, nil, "pw", "can be read by everybody: chmod 600 it"},
-		{"but not where a password was given too", "pw", 0o600, map[string]string{"password": "given"}, "given", "is ignored: a password was given too"},
+		{"with a warning where everybody can read it", "pw", 0o644, nil, "pw", "is world-readable: restrict it with chmod 600"},
+		{"but not where a password was given too", "pw", 0o600, map[string]string{"password": "given"}, "given", "is ignored: a password is also set"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -444,7 +444,7 @@ func TestARegionIsChosenByWhoeverCalls(t *testing.T) {
 	for _, c := range []struct{ cloud, region, url, problem string }{
 		{"ours", "b", "https://b", ""},
 		{"ours", "", "https://a", ""},
-		{"ours", "c", "", "there is no region c among its regions a, b: put region_name right"},
+		{"ours", "c", "", "region c is not among its regions a, b: correct region_name"},
 		{"plain", "c", "https://k", ""}, // the catalogue may have it
 	} {
 		got, _, err := Load(Sources{Given: map[string]string{"cloud": c.cloud, "region_name": c.region}, Env: env(), CloudsDirs: []string{dir}})
@@ -513,7 +513,7 @@ func TestAuthTypeSaysWhichCredentialsOfASourceCount(t *testing.T) {
 			Sources{Env: both("OS_AUTH_TYPE", "v3applicationcredential", "OS_APPLICATION_CREDENTIAL_ID", "")}, "", "",
 			"application_credential_id is missing: auth_type is v3applicationcredential"},
 		{"a kind that would run out", Sources{Env: both("OS_AUTH_TYPE", "v3oidcpassport")}, "p", "i",
-			`auth_type is "v3oidcpassport": give one of password`},
+			`auth_type is "v3oidcpassport": expected one of password`},
 		{"nothing of a source above it",
 			Sources{Given: map[string]string{"username": "me", "password": "mine"},
 				Env: both("OS_AUTH_TYPE", "v3applicationcredential")}, "mine", "", ""},
@@ -581,7 +581,7 @@ func TestRenewReadsThePasswordFileAgain(t *testing.T) {
 func TestAProfileIsWarnedOf(t *testing.T) {
 	dir := filepath.Dir(file(t, "clouds.yaml", prodYAML, 0o600))
 	_, warnings, err := Load(Sources{Given: map[string]string{"cloud": "profiled"}, CloudsDirs: []string{dir}})
-	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "its profile somewhere is in no clouds-public.yaml, and is not read") {
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "its profile somewhere was not found in any clouds-public.yaml, and is ignored") {
 		t.Error(warnings, err)
 	}
 }
@@ -601,17 +601,17 @@ func TestValidateNamesEveryProblem(t *testing.T) {
 			c.Nova = nova.Options{AuthURL: "https://k", ApplicationCredentialID: "i", ApplicationCredentialSecret: "s"}
 		}, nil},
 		{"an application credential without its secret", func(c *Config) { c.Nova = nova.Options{AuthURL: "https://k", ApplicationCredentialID: "i"} },
-			[]string{"application_credential_secret is missing: give it beside application_credential_id or application_credential_name"}},
+			[]string{"application_credential_secret is missing: it is required with application_credential_id or application_credential_name"}},
 		{"nothing at all", func(c *Config) { c.Nova = nova.Options{} }, []string{
-			"auth_url is missing: give Keystone's address (auth_url or OS_AUTH_URL), or name an entry of clouds.yaml (cloud or OS_CLOUD)",
-			"username is missing: give the user that may evacuate (username or OS_USERNAME)",
-			"password is missing: give a file that holds it (password_file), or the password itself (password or OS_PASSWORD)",
-			"tenant_name is missing: give the project in which the user may evacuate (tenant_name, project_name or OS_PROJECT_NAME)"}},
+			"auth_url is missing: set Keystone's URL (auth_url or OS_AUTH_URL), or select an entry of clouds.yaml (cloud or OS_CLOUD)",
+			"username is missing: set a user with the admin role (username or OS_USERNAME)",
+			"password is missing: set a file that contains it (password_file), or the password itself (password or OS_PASSWORD)",
+			"tenant_name is missing: set the project in which the user has the admin role (tenant_name, project_name or OS_PROJECT_NAME)"}},
 		{"a password file that gave none, of which Load has told", func(c *Config) { c.Nova.Password, c.PasswordFile = "", "/p" }, nil},
 		{"an address that is none", func(c *Config) { c.Nova.AuthURL = "keystone" }, []string{`auth_url "keystone" must look like https://HOST:5000/v3`}},
 		{"a certificate that is not there", func(c *Config) { c.Nova.CACert = "/nonexistent" },
 			[]string{"cacert: open /nonexistent: no such file or directory"}},
-		{"a certificate without a key", func(c *Config) { c.Nova.ClientCert = "/c" }, []string{"cert and key belong together: give both or neither"}},
+		{"a certificate without a key", func(c *Config) { c.Nova.ClientCert = "/c" }, []string{"cert and key must be set together"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -36,7 +36,7 @@ func markdown() [][]string {
 			about += " At most `" + limit + "`."
 		}
 		if p.Reloadable {
-			about += " A supervisor takes it while it runs."
+			about += " Reloadable: a change needs no restart."
 		}
 		rows = append(rows, []string{name, or, about})
 	}

@@ -105,84 +105,84 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "plug", Old: "port", Group: Hook, Letter: "n", Value: "host", Required: true,
-			Short: "Nova's name of the host",
-			Long:  "Nova's name of the compute host.",
+			Short: "the host's name in Nova",
+			Long:  "The compute host's name in Nova.",
 		},
 		{
 			Name: "auth_url", Group: Login, Letter: "k", Value: "url", into: &c.Nova.AuthURL,
 			Env: []string{"OS_AUTH_URL"}, Clouds: []string{"auth_url"},
-			Short: "Keystone's address",
-			Long: "The address of Keystone, such as https://keystone:5000/v3, with or without /v3. Needed unless " +
-				"cloud names an entry of clouds.yaml.",
+			Short: "Keystone URL",
+			Long: "The URL of Keystone, such as https://keystone:5000/v3, with or without /v3. Required unless cloud " +
+				"selects an entry of clouds.yaml.",
 		},
 		{
 			Name: "username", Old: "login", Group: Login, Letter: "l", Value: "name", into: &c.Nova.Username,
 			Env: []string{"OS_USERNAME"}, Clouds: []string{"username", "user_name"},
-			Short: "the user",
-			Long:  "The user's name. The user needs the admin role: Nova lets no one else evacuate.",
+			Short: "user name",
+			Long:  "The user name. The user needs the admin role, because Nova allows only administrators to evacuate.",
 		},
 		{
 			Name: "user_id", into: &c.Nova.UserID,
 			Env: []string{"OS_USER_ID"}, Clouds: []string{"user_id"},
-			Long: "The user's id, in the place of username.",
+			Long: "The user's ID, instead of username.",
 		},
 		{
 			Name: "password", Old: "passwd", Letter: "p", Kind: Password, Value: "password", into: &c.Nova.Password,
 			Env: []string{"OS_PASSWORD"}, Clouds: []string{"password"},
-			Short: "the password",
-			Long:  "The user's password. password_file keeps it out of the cluster's configuration.",
+			Short: "password",
+			Long:  "The user's password. Use password_file instead to keep it out of the cluster's configuration.",
 		},
 		{
 			Name: "password_file", Group: Login, Kind: File, Value: "file", into: &c.PasswordFile,
-			Short: "a file with the password",
-			Long: "A file, on every controller, whose first line is the password. It is read again when Keystone " +
-				"refuses the password.",
+			Short: "file that contains the password",
+			Long: "A file on every controller whose first line is the password. " +
+				"It is reread when Keystone refuses the password.",
 		},
 		{
 			Name: "project_name", Equal: "tenant_name", Group: Login, Letter: "t", Value: "name",
 			into: &c.Nova.ProjectName,
 			Env:  []string{"OS_PROJECT_NAME", "OS_TENANT_NAME"}, Clouds: []string{"project_name", "tenant_name"},
-			Short: "the project",
-			Long:  "The project's name.",
+			Short: "project name",
+			Long:  "The project name.",
 		},
 		{
 			Name: "project_id", Silent: "tenant_id", into: &c.Nova.ProjectID,
 			Env: []string{"OS_PROJECT_ID", "OS_TENANT_ID"}, Clouds: []string{"project_id", "tenant_id"},
-			Long: "The project's id, in the place of project_name.",
+			Long: "The project's ID, instead of project_name.",
 		},
 		{
 			Name: "user_domain", Silent: "user_domain_name", Group: Login, Letter: "u", Default: nova.DefaultDomain,
 			Value: "domain", into: &c.Nova.UserDomain,
 			Env: []string{"OS_USER_DOMAIN_NAME"}, Clouds: []string{"user_domain_name"},
-			Short: "the user's domain",
+			Short: "Keystone domain of the user",
 			Long:  "The Keystone domain of the user.",
 		},
 		{
 			Name: "user_domain_id", into: &c.Nova.UserDomainID,
 			Env: []string{"OS_USER_DOMAIN_ID"}, Clouds: []string{"user_domain_id"},
-			Long: "The id of the user's domain, in the place of user_domain.",
+			Long: "The ID of the user's domain, instead of user_domain.",
 		},
 		{
 			Name: "project_domain", Silent: "project_domain_name", Group: Login, Letter: "P",
 			Default: nova.DefaultDomain, Value: "domain", into: &c.Nova.ProjectDomain,
 			Env: []string{"OS_PROJECT_DOMAIN_NAME"}, Clouds: []string{"project_domain_name"},
-			Short: "the project's domain",
+			Short: "Keystone domain of the project",
 			Long:  "The Keystone domain of the project.",
 		},
 		{
 			Name: "project_domain_id", into: &c.Nova.ProjectDomainID,
 			Env: []string{"OS_PROJECT_DOMAIN_ID"}, Clouds: []string{"project_domain_id"},
-			Long: "The id of the project's domain, in the place of project_domain.",
+			Long: "The ID of the project's domain, instead of project_domain.",
 		},
 		{
 			Name: "application_credential_id", into: &c.Nova.ApplicationCredentialID,
 			Env: []string{"OS_APPLICATION_CREDENTIAL_ID"}, Clouds: []string{"application_credential_id"},
-			Long: "The id of an application credential, in the place of user and project.",
+			Long: "The ID of an application credential, instead of a user and a project.",
 		},
 		{
 			Name: "application_credential_name", into: &c.Nova.ApplicationCredentialName,
 			Env: []string{"OS_APPLICATION_CREDENTIAL_NAME"}, Clouds: []string{"application_credential_name"},
-			Long: "The name of an application credential of the user, who is given beside it.",
+			Long: "The name of an application credential. The user who owns it must be set too.",
 		},
 		{
 			Name: "application_credential_secret", Kind: Password, into: &c.Nova.ApplicationCredentialSecret,
@@ -190,17 +190,17 @@ func table(c *Config) []Parameter {
 			Long: "The secret of the application credential.",
 		},
 		{
-			Name: "auth_type", Kind: OneOf, Otherwise: "whichever is given", into: &c.AuthType,
+			Name: "auth_type", Kind: OneOf, Otherwise: "whichever is set", into: &c.AuthType,
 			Values: []string{authPassword, "v3password", "v2password", authApplicationCredential},
 			Env:    []string{"OS_AUTH_TYPE"}, Clouds: []string{"auth_type"},
-			Long: "Which credentials count where several are given: password (or v3password), or " +
-				"v3applicationcredential. Others, a token for example, would run out.",
+			Long: "Which credentials to use if several are set: password (or v3password), or " +
+				"v3applicationcredential. Other types, such as a token, are not supported because they expire.",
 		},
 		{
 			Name: "region_name", Group: Login, Otherwise: "the only one", Value: "name", into: &c.Nova.Region,
 			Env: []string{"OS_REGION_NAME"}, Clouds: []string{"compute_region_name", "region_name"},
-			Short: "the region",
-			Long:  "The region, where the cloud has several.",
+			Short: "region name",
+			Long:  "The region, if the cloud has several.",
 		},
 		{
 			Name: "endpoint_type", Group: Login, Letter: "e", Kind: OneOf, Default: "internalURL", Value: "type",
@@ -208,205 +208,210 @@ func table(c *Config) []Parameter {
 			Values: []string{"internalURL", "publicURL", "adminURL", "internal", "public", "admin"},
 			Env:    []string{"OS_INTERFACE", "OS_ENDPOINT_TYPE"},
 			Clouds: []string{"compute_interface", "endpoint_type", "interface"},
-			Short:  "the kind of endpoint",
-			Long:   "Which of Nova's addresses to use: internalURL, publicURL or adminURL, with or without URL.",
+			Short:  "endpoint interface",
+			Long:   "Which of Nova's endpoints to use: internalURL, publicURL or adminURL. The suffix URL is optional.",
 		},
 		{
 			Name: "compute_endpoint_override", into: &c.Nova.ComputeEndpoint,
 			Env: []string{"OS_COMPUTE_ENDPOINT_OVERRIDE"}, Clouds: []string{"compute_endpoint_override"},
-			Long: "The address of Nova, in the place of the catalogue's.",
+			Long: "The URL of Nova, instead of the one in the service catalogue.",
 		},
 		{
 			Name: "insecure", Group: Login, Kind: YesNo, into: &c.Nova.Insecure,
 			Env: []string{"OS_INSECURE"}, Clouds: []string{"insecure"},
-			Short: "do not verify certificates",
-			Long:  "Whether to accept any TLS certificate.",
+			Short: "do not verify TLS certificates",
+			Long:  "Accept any TLS certificate, without verification.",
 		},
 		{
-			Name: "cacert", Group: Login, Kind: File, Otherwise: "the system's", Value: "file", into: &c.Nova.CACert,
+			Name: "cacert", Group: Login, Kind: File, Otherwise: "the system's CAs", Value: "file", into: &c.Nova.CACert,
 			Env: []string{"OS_CACERT"}, Clouds: []string{"cacert"},
-			Short: "certificates of the authority",
-			Long:  "A file with the certificates of the cloud's certificate authority.",
+			Short: "CA certificate bundle",
+			Long:  "A file with the CA certificates that verify the cloud's TLS certificates.",
 		},
 		{
 			Name: "cert", Kind: File, into: &c.Nova.ClientCert,
 			Env: []string{"OS_CERT"}, Clouds: []string{"cert"},
-			Long: "A file with the TLS certificate to show to the cloud.",
+			Long: "A file with the TLS client certificate.",
 		},
 		{
 			Name: "key", Kind: File, into: &c.Nova.ClientKey,
 			Env: []string{"OS_KEY"}, Clouds: []string{"key"},
-			Long: "A file with the key of cert.",
+			Long: "A file with the private key of cert.",
 		},
 		{
 			Name: "cloud", Group: Login, Value: "name", into: &c.Cloud,
 			Env:   []string{"OS_CLOUD"},
-			Short: "an entry of clouds.yaml",
+			Short: "entry of clouds.yaml",
 			Long:  "The entry of clouds.yaml (in /etc/openstack on every controller) that holds the credentials.",
 		},
 		{
 			Name: "domain", Silent: "compute_domain", Letter: "d", Value: "domain", into: &c.Supervisor.Domain,
 			Short: "DNS domain of the compute hosts",
-			Long:  "The DNS domain of the compute hosts' names in Nova, where the cluster uses short ones.",
+			Long:  "The DNS domain of the compute hosts' names in Nova, if the cluster uses short names.",
 		},
 		{
 			Name: "api_timeout", Group: Login, Kind: Seconds, MaxDuration: MaxTimeout,
 			Default: strconv.Itoa(int(nova.DefaultTimeout / time.Second)), Value: "seconds", into: &c.Nova.Timeout,
-			Short: "seconds for one request to Nova",
-			Long: "How many seconds one request to Nova may take, and how long one without an answer may still take " +
-				"effect: the longest time limit of the cloud's proxies and workers.",
+			Short: "timeout of one request to Nova",
+			Long: "Timeout in seconds for one request to Nova. It is also how long an unanswered request may still " +
+				"take effect, so set it to the longest timeout of the cloud's proxies and API workers.",
 		},
 		{Name: "max_microversion", into: &c.Nova.MaxMicroversion}, // read, and offered nowhere
 		{
 			Name: "records", Otherwise: "the CIB", Value: "file", into: &c.Records,
-			Short: "a records file",
-			Long: "Keep the records in this file instead of the cluster's CIB: for machines without a cluster, and " +
-				"for trying out.",
+			Short: "file that stores the records",
+			Long: "Store the records in this file instead of the cluster's CIB. " +
+				"Intended for machines without a cluster, and for trials.",
 		},
 		{
 			Name: "verbose", Group: Evacuation, Letter: "v", Kind: YesNo, Reloadable: true, into: &c.Verbose,
-			Short: "log more",
-			Long:  "Whether to log debug lines, for developers.",
+			Short: "log debug messages",
+			Long:  "Log debug messages, for developers.",
 		},
 		{
 			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Value: "number",
 			into:  &c.Supervisor.Policy.MaxInFlight,
-			Short: "instances under way at once, of one host",
-			Long:  "How many instances of one host are evacuated at once.",
+			Short: "maximum concurrent evacuations per failed host",
+			Long:  "The maximum number of instances that are evacuated concurrently from one host.",
 		},
 		{
 			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256", Value: "number",
 			into:  &c.Supervisor.Policy.Total,
-			Short: "instances under way at once, of all dead hosts together",
-			Long:  "How many instances of all dead hosts together are evacuated at once.",
+			Short: "maximum concurrent evacuations across all failed hosts",
+			Long:  "The maximum number of instances that are evacuated concurrently from all failed hosts together.",
 		},
 		{
 			Name: "max_per_destination", Group: Planning, Kind: Number, Max: maxPerHost, Default: "10", Value: "number",
 			into:  &c.Supervisor.Policy.PerDestination,
-			Short: "instances under way at once, for each host that receives them",
-			Long: "How many instances are evacuated at once for each host that takes instances, on average: Nova's " +
-				"scheduler spreads them.",
+			Short: "maximum concurrent evacuations per destination host, on average",
+			Long: "The maximum number of concurrent evacuations per available destination host. This is an average, " +
+				"because Nova's scheduler chooses the destinations.",
 		},
 		{
 			Name: "leave_error", Group: Planning, Kind: YesNo, into: &c.Supervisor.Policy.LeaveError,
-			Short: "do not evacuate instances in error",
-			Long: "Whether instances that were in error when their host died stay there. By default they are " +
-				"evacuated, and run afterwards.",
+			Short: "do not evacuate instances in the error state",
+			Long: "Do not evacuate instances that were in the error state when their host failed. By default they " +
+				"are evacuated, and run afterwards.",
 		},
 		{
 			Name: "reset_states", Group: Planning, Kind: SomeOf, Otherwise: "none", Value: "states",
 			into:   &c.Supervisor.Policy.ResetStates,
 			Values: []string{"paused", "rescued", "suspended"},
-			Short:  "states to reset before the evacuation",
-			Long: "Which of paused, suspended and rescued instances are reset to error: Nova evacuates them only " +
-				"then, and boots them on another host. Their memory is lost with their host in any case.",
+			Short:  "instance states to reset so that Nova evacuates them",
+			Long: "The states, among paused, suspended and rescued, in which an instance is reset to error. Nova " +
+				"evacuates such an instance only after a reset, and boots it on another host. Its memory is lost " +
+				"with the failed host in any case.",
 		},
 		{
 			Name: "instance_rules", Group: Evacuation, Kind: Rules, Otherwise: "all", Value: "rules",
 			into:  &c.Supervisor.Policy.Rules.Instances,
-			Short: "which instances are evacuated",
-			Long: "Which instances are evacuated, and which of them are stopped then: rules with commas between " +
-				"them, of which the first that fits counts, such as 'leave name:amphora-*, stopped " +
-				"tag:start-by-hand, evacuate metadata:HA_Enabled=true, leave all'. One that none fits is evacuated.",
+			Short: "rules that select the instances to evacuate",
+			Long: "Comma-separated rules that select which instances are evacuated, and which of those are stopped " +
+				"afterwards. The first matching rule applies, and an instance that matches none is evacuated. " +
+				"Example: 'leave name:amphora-*, stopped tag:start-by-hand, evacuate metadata:HA_Enabled=true, leave " +
+				"all'.",
 		},
 		{
-			Name: "instance_tiers", Group: Planning, Kind: Tiers, Otherwise: "all in one", Value: "rules",
+			Name: "instance_tiers", Group: Planning, Kind: Tiers, Otherwise: "a single tier", Value: "rules",
 			into:  &c.Supervisor.Policy.Rules.Tiers,
-			Short: "in which order instances are evacuated",
-			Long: "In which order the instances of a host are evacuated: rules with commas between them, of which " +
-				"the first that fits gives an instance its tier, from 0 to 1000, such as '1 tag:database, tier " +
-				"flavor:ha:tier, 900 project:ID'. One that none fits is of tier 500. The lowest goes first, and the " +
-				"next one when its instances are back.",
+			Short: "rules that set the order of evacuation",
+			Long: "Comma-separated rules that set the order in which a host's instances are evacuated. The first " +
+				"matching rule assigns a priority tier from 0 to 1000, and an instance that matches none is in tier " +
+				"500. The lowest tier goes first, and the next starts when its instances are recovered. Example: '1 " +
+				"tag:database, tier flavor:ha:tier, 900 project:ID'.",
 		},
 		{
 			Name: "tier_delay", Group: Planning, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.Policy.TierDelay,
-			Short: "seconds between two tiers",
-			Long: "How many seconds after the last instance of a tier is back the next tier begins, at the earliest: " +
-				"time for what runs in them to start.",
+			Short: "delay between tiers",
+			Long: "The minimum delay in seconds between the recovery of a tier's last instance and the start of the " +
+				"next tier. It gives the applications in the instances time to start.",
 		},
 		{
 			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: rules.Evacuate, Value: "what",
 			into:   &c.Supervisor.Policy.Rules.LocalDisks,
 			Values: []string{rules.Evacuate, rules.Leave},
-			Short:  "evacuate or leave instances whose disks are on the host",
-			Long: "What becomes of an instance whose root or ephemeral disk is no volume, unless an aggregate says that " +
-				"its host shares its disks: evacuate, and its data is lost where the new host does not reach that disk; or " +
-				"leave, and it runs again, with its disk, when its host is back.",
+			Short:  "what to do with instances that have local disks",
+			Long: "What to do with an instance whose root or ephemeral disk is not a volume, unless an aggregate " +
+				"declares that its host uses shared storage. With evacuate, its data is lost if the destination " +
+				"cannot access that disk. With leave, it remains on its host, and restarts with its disk when the " +
+				"host returns.",
 		},
 		{
 			Name: "storm_share", Group: Supervision, Kind: Number, Max: 100, StrictMax: true, Default: "50", Value: "percent",
 			into:  &c.Supervisor.Guard.Share,
-			Short: "percent of hosts that may be down",
-			Long: "When more of the compute hosts than this many percent are down, no new evacuation begins until " +
-				"fewer are: most likely it is not the hosts that are broken. 100 is no bound.",
+			Short: "hold new evacuations if more than this percentage of hosts is down",
+			Long: "If more than this percentage of the compute hosts is down, new evacuations are held until fewer " +
+				"are. In such a mass failure, the hosts themselves are probably not at fault. 100 disables the limit.",
 		},
 		{
-			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no bound", Value: "number",
+			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
 			into:  &c.Supervisor.Guard.Hosts,
-			Short: "number of hosts that may be down",
-			Long:  "As storm_share, as a number of hosts. Empty is no bound.",
+			Short: "hold new evacuations if more than this number of hosts is down",
+			Long:  "Like storm_share, but as a number of hosts. Empty means no limit.",
 		},
 		{
 			Name: "storm_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.Guard.Cooldown,
-			Short: "seconds between a storm and the next evacuation",
-			Long: "For how many seconds after too many hosts were down no evacuation begins: time for hosts that " +
-				"have their power back to boot.",
+			Short: "delay before evacuations start after a mass failure",
+			Long: "How many seconds new evacuations remain held after a mass failure (storm) ends. It gives hosts " +
+				"time to boot when their power returns.",
 		},
 		{
 			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.EvacuateDelay,
-			Short: "seconds between a fencing and its evacuation",
-			Long: "How many seconds after its fencing a host's evacuation begins, at the earliest: time for a " +
-				"storage to end the locks of the dead host.",
+			Short: "delay between a fencing and the evacuation",
+			Long: "The minimum delay in seconds between a host's fencing and the start of its evacuation. It gives " +
+				"the storage time to release the failed host's locks.",
 		},
 		{
 			Name: "before_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.BeforeEvacuation,
-			Short: "a command that has to succeed before a host is evacuated",
-			Long: "A program of yours on every controller, with arguments, which has to succeed before anything is " +
-				"sent from a fenced host, such as one that ends the host's locks in the storage. No shell reads it.",
+			Short: "command that must succeed before a host is evacuated",
+			Long: "A program on every controller, with its arguments, that must succeed before any instance of a " +
+				"fenced host is evacuated. It can, for example, break the host's storage locks. It runs without a " +
+				"shell.",
 		},
 		{
 			Name: "after_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.AfterEvacuation,
-			Short: "a command that has to succeed after a host was evacuated",
-			Long: "As before_evacuation, when nothing is left to be sent, and before the host is powered on. " +
-				"If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as empty.",
+			Short: "command that must succeed after a host is evacuated",
+			Long: "Like before_evacuation, but it runs when no evacuation remains to be requested, before the host " +
+				"is powered on. If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as " +
+				"empty.",
 		},
 		{
 			Name: "command_timeout", Group: Evacuation, Kind: Seconds, MaxDuration: MaxTimeout, Default: "60", Value: "seconds",
 			into:  &c.CommandTimeout,
-			Short: "seconds that such a command may take",
-			Long: "How many seconds before_evacuation and after_evacuation may take. Then they are killed, and tried " +
-				"again.",
+			Short: "timeout of the commands before and after an evacuation",
+			Long: "Timeout in seconds for before_evacuation and after_evacuation. " +
+				"A command that exceeds it is killed and retried.",
 		},
 		{
 			Name: "manual_return", Group: Supervision, Kind: YesNo, into: &c.Supervisor.ManualReturn,
-			Short: "put hosts back into service by hand only",
-			Long: "Whether a host that is on again, and ready, waits for an operator's 'nova-evac admit' instead of " +
-				"being enabled in Nova by itself.",
+			Short: "return hosts to service only with 'nova-evac admit'",
+			Long: "Do not re-enable a recovered host in Nova automatically. When it is on and ready, it waits until " +
+				"an operator runs 'nova-evac admit'.",
 		},
 		{
-			Name: "flapping", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no bound", Value: "number",
+			Name: "flapping", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
 			into:  &c.Supervisor.Flapping.Fencings,
-			Short: "fencings after which a host is put back into service by hand only",
-			Long: "A host that was fenced so many times within flapping_time is evacuated, and then waits for " +
-				"'nova-evac admit'. Empty is no bound.",
+			Short: "number of fencings after which a host returns to service only manually",
+			Long: "A host that is fenced this many times within flapping_time is evacuated, and then stays out of " +
+				"service until an operator runs 'nova-evac admit'. Empty means no limit.",
 		},
 		{
 			Name: "flapping_time", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "24h", Value: "seconds",
 			into:  &c.Supervisor.Flapping.Within,
-			Short: "the time for flapping",
-			Long:  "The time within which flapping counts the fencings of a host.",
+			Short: "period in which fencings count as flapping",
+			Long:  "The period in which a host's fencings count towards flapping.",
 		},
 		{
 			Name: "healthy_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
 			into:  &c.Supervisor.HealthyDelay,
-			Short: "seconds for which a host has to be well before it is back in service",
-			Long: "How many seconds a host that is back has to be ready without a break, in the cluster and in Nova, " +
-				"before it is put back into service.",
+			Short: "how long a host must be healthy before it returns to service",
+			Long: "How many seconds a recovered host must be continuously healthy, in the cluster and in Nova, " +
+				"before it returns to service.",
 		},
 		{
 			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180", Value: "seconds",
@@ -420,74 +425,73 @@ func table(c *Config) []Parameter {
 			into:   &c.PowerOn,
 			Values: []string{"evacuated", powerOnNever},
 			Short:  "when to power a fenced host on",
-			Long: "When a fenced host is powered on again by the cluster: evacuated, when its instances have left " +
-				"it; or never, then an operator does.",
+			Long: "When the cluster powers a fenced host on again. With evacuated, it does so after the host's " +
+				"instances have moved. With never, an operator has to power it on.",
 		},
 		{
 			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", into: &c.Supervisor.Refence,
-			Short: "fence a host again that is on too early",
-			Long: "Whether a host that is on before its instances have left it, with no gate before its " +
-				"nova-compute, is fenced again. This is done once. After that, and without it, instances that have " +
-				"not been sent are held until an operator decides. A host from which none was sent keeps them.",
+			Short: "fence a host again if it powers on too early",
+			Long: "Fence a host again, once, if it powers on before its instances have moved and no gate holds back " +
+				"its nova-compute. After that, or with refence=no, the remaining evacuations are held until an " +
+				"operator decides. If no evacuation was requested yet, the host keeps its instances.",
 		},
 		{
 			Name: "reserve", Group: Supervision, Otherwise: "none", Value: "aggregate", into: &c.Supervisor.Reserve,
-			Short: "aggregate of the hosts that stand by",
-			Long: "The host aggregate whose hosts stand by: they are disabled in Nova until an evacuation finds no " +
-				"room elsewhere, and again when they have no instances and no host is fenced any more.",
+			Short: "host aggregate of the reserved (spare) hosts",
+			Long: "The host aggregate of the reserved (spare) hosts. They stay disabled in Nova until an evacuation " +
+				"lacks capacity elsewhere. They are disabled again when they have no instances and no host is fenced.",
 		},
 		{
 			Name: "metrics", Group: Supervision, Kind: Loopback, Otherwise: "none", Value: "address", into: &c.Metrics,
-			Short: "where to show metrics and a page, as 127.0.0.1:9817",
-			Long: "An address of the loopback, with a port, such as 127.0.0.1:9817, where the supervisor shows " +
-				"/metrics to Prometheus, and / to a browser. It asks for no password. Empty is none.",
+			Short: "listen address for metrics and the status page, such as 127.0.0.1:9817",
+			Long: "A loopback address and port, such as 127.0.0.1:9817, on which the supervisor serves Prometheus " +
+				"metrics at /metrics and a status page at /. There is no authentication. Empty disables both.",
 		},
 		{
 			Name: "webhook", Group: Supervision, Kind: Web, Otherwise: "none", Value: "url", into: &c.Webhook,
-			Short: "address that is told what happens",
-			Long: "An address that is sent a JSON object for each event: a host is fenced, evacuated, held, let in, " +
-				"and so on. Empty is none.",
+			Short: "URL that receives event notifications",
+			Long: "A URL that receives a JSON notification for each event, such as a host being fenced, evacuated, " +
+				"held or returned to service. Empty disables it.",
 		},
 		{
 			Name: "webhook_secret_file", Group: Supervision, Kind: File, Otherwise: "no signature", Value: "file",
 			into:  &c.WebhookSecretFile,
-			Short: "a file with the key that signs events",
-			Long: "A file, on every controller, whose first line is the key with which events for webhook are " +
-				"signed. It is read again for each.",
+			Short: "file with the key that signs webhook notifications",
+			Long: "A file on every controller whose first line is the key that signs the notifications to webhook. " +
+				"It is reread for each event.",
 		},
 		{
-			Name: "host", Otherwise: "the machine's own name", Value: "name",
-			Short: "Nova's name of the host",
-			Long:  "Nova's name of the host. By default it is the machine's own.",
+			Name: "host", Otherwise: "this machine's host name", Value: "name",
+			Short: "the host's name in Nova",
+			Long:  "The host's name in Nova. The default is this machine's host name.",
 		},
 		{
 			Name: "state_dir", Default: "/run/nova-evac", Value: "directory", Unique: true,
-			Short: "directory for socket and pid file",
-			Long: "Where the supervisor keeps its control socket, its pid file and its journal, and the gate agent " +
-				"notes that it was started.",
+			Short: "directory for the control socket and pid file",
+			Long: "The directory for the supervisor's control socket, pid file and journal. The gate agent also " +
+				"records there that it was started.",
 		},
 		{
 			Name: "log_file", Default: "/var/log/nova-evac.log", Value: "file", Unique: true,
-			Short: "the supervisor's log",
-			Long:  "The file that the supervisor logs to, besides syslog.",
+			Short: "log file of the supervisor",
+			Long:  "The file that the supervisor logs to, in addition to syslog.",
 		},
 		{
 			Name: "nova_timeout", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "5", Value: "seconds",
-			Short: "seconds that off may take in Nova",
-			Long: "How many seconds off may take to tell Nova. The record is written first, and is enough: Nova " +
-				"being away never makes off fail.",
+			Short: "timeout for marking the host as down in Nova",
+			Long: "How many seconds the off action may spend marking the host as down in Nova. The record is written " +
+				"first and is sufficient, so off never fails because Nova is unreachable.",
 		},
 		{
 			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Value: "seconds",
-			Short: "seconds that on waits for the instances to leave",
-			Long: "How many seconds on waits until nothing is left to evacuate. It holds up the whole cluster's next " +
-				"transition for that long.",
+			Short: "how long the on action waits for the evacuation",
+			Long: "How many seconds the on action waits for the evacuation to finish. The whole cluster's next " +
+				"transition is blocked while it waits.",
 		},
 		{
 			Name: "record_only", Group: Hook, Letter: "r", Value: "mode",
-			Short: "keep the device without effect",
-			Long: "2, Disabled or disabled makes the device do nothing, as in fence_compute. Any other value changes " +
-				"nothing.",
+			Short: "disable the device",
+			Long:  "With 2, Disabled or disabled, the device does nothing, as in fence_compute. Any other value is ignored.",
 		},
 	}
 }

@@ -28,7 +28,7 @@ func FromResource(c cibconfig.Config, secretsDir string) (map[string]string, err
 			return Revealed(resources[0], secretsDir)
 		default:
 			return nil, fmt.Errorf("the cluster has several %s resources (%s): "+
-				"name the cloud yourself, with auth_url or cloud", kind, strings.Join(cibconfig.IDs(resources), ", "))
+				"select the cloud with auth_url or cloud", kind, strings.Join(cibconfig.IDs(resources), ", "))
 		}
 	}
 	return nil, nil
@@ -52,12 +52,12 @@ func Revealed(resource cibconfig.Primitive, secretsDir string) (map[string]strin
 
 func readSecret(dir, resource, parameter string) (string, error) {
 	if !filepath.IsLocal(resource) || !filepath.IsLocal(parameter) {
-		return "", fmt.Errorf("%s of the resource %s: no name for a CIB secret", parameter, resource)
+		return "", fmt.Errorf("%s of the resource %s: not a valid name for a CIB secret", parameter, resource)
 	}
 	text, err := safefile.Read(filepath.Join(dir, resource, parameter))
 	if err != nil {
-		return "", fmt.Errorf("%s of the resource %s is a CIB secret that cannot be read here "+
-			"(as root, on a node of the cluster, it can): %w", parameter, resource, err)
+		return "", fmt.Errorf("%s of the resource %s is a CIB secret that cannot be read here (run this as root on a "+
+			"cluster node): %w", parameter, resource, err)
 	}
 	// Pacemaker strips white space at the end too.
 	return strings.TrimRight(string(text), " \t\r\n"), nil

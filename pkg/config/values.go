@@ -108,7 +108,7 @@ func (p Parameter) yesNo(text string) (bool, error) {
 	case "", "0", "no", "off", "false":
 		return false, nil
 	}
-	return false, fmt.Errorf("%s is %q: give 1, yes, on, true, or 0, no, off, false", p.Name, text)
+	return false, fmt.Errorf("%s is %q: expected 1, yes, on, true, or 0, no, off, false", p.Name, text)
 }
 
 func (p Parameter) number(text string) (int, error) {
@@ -120,9 +120,9 @@ func (p Parameter) number(text string) (int, error) {
 	case err == nil && n >= 1 && (n <= p.Max || !p.StrictMax):
 		return min(n, p.Max), nil
 	case p.StrictMax:
-		return 0, fmt.Errorf("%s is %q: give a whole number from 1 to %d", p.Name, text, p.Max)
+		return 0, fmt.Errorf("%s is %q: expected a whole number from 1 to %d", p.Name, text, p.Max)
 	}
-	return 0, fmt.Errorf("%s is %q: give a whole number from 1 up", p.Name, text)
+	return 0, fmt.Errorf("%s is %q: expected a whole number of 1 or more", p.Name, text)
 }
 
 // duration accepts zero and less only as the parameter's default.
@@ -132,7 +132,8 @@ func (p Parameter) duration(text string) (time.Duration, error) {
 	}
 	d, err := parseDuration(text)
 	if err != nil || d <= 0 && text != p.Default {
-		return 0, fmt.Errorf("%s is %q: give a time above zero in seconds, like 60, or with a unit, like 60s or 2m",
+		return 0, fmt.Errorf("%s is %q: expected a positive duration in seconds, such as 60, or with a unit, "+
+			"such as 60s or 2m",
 			p.Name, text)
 	}
 	return min(d, p.MaxDuration), nil
@@ -173,7 +174,7 @@ func (p Parameter) oneOf(text string) (string, error) {
 			return value, nil
 		}
 	}
-	return "", fmt.Errorf("%s is %q: give one of %s", p.Name, text, strings.Join(p.Values, ", "))
+	return "", fmt.Errorf("%s is %q: expected one of %s", p.Name, text, strings.Join(p.Values, ", "))
 }
 
 // loopback refuses any address outside the loopback: other machines could read what is shown there.
@@ -181,7 +182,7 @@ func (p Parameter) loopback(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	number, bad := strconv.ParseUint(port, 10, 16)
 	if ip := net.ParseIP(host); err != nil || bad != nil || number == 0 || ip == nil || !ip.IsLoopback() {
-		return fmt.Errorf("%s: %q is not an address of the loopback with a port: give one such as 127.0.0.1:9817",
+		return fmt.Errorf("%s: %q is not a loopback address with a port, such as 127.0.0.1:9817",
 			p.Name, text)
 	}
 	return nil
@@ -190,7 +191,7 @@ func (p Parameter) loopback(text string) error {
 // web refuses a text that is no web address. The error does not repeat the text, which may have a token in it.
 func (p Parameter) web(text string) error {
 	if at, err := url.Parse(text); err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Hostname() == "" {
-		return fmt.Errorf("%s is no address: give one such as https://alerts.example.org/hook", p.Name)
+		return fmt.Errorf("%s is not a valid URL: expected one such as https://alerts.example.org/hook", p.Name)
 	}
 	return nil
 }
@@ -200,7 +201,7 @@ func (p Parameter) someOf(text string) ([]string, error) {
 	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || c == ',' }) {
 		value, err := p.oneOf(word)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %q: give some of %s", p.Name, word, strings.Join(p.Values, ", "))
+			return nil, fmt.Errorf("%s: %q: expected one or more of %s", p.Name, word, strings.Join(p.Values, ", "))
 		}
 		some = append(some, value)
 	}

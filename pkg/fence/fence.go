@@ -116,8 +116,8 @@ func (c *call) do(ctx context.Context) int {
 		return c.off(ctx)
 	case "on":
 		if c.As.OnlyDown {
-			return c.fail(errors.New("on: there is no such action: " +
-				"nova-evac lets a host in when it runs again and its instances have left it"))
+			return c.fail(errors.New("on: unsupported action: nova-evac returns a host to service when it is running " +
+				"again and its instances have moved"))
 		}
 		return c.on(ctx)
 	case "status":
@@ -132,8 +132,8 @@ func (c *call) do(ctx context.Context) int {
 		if c.As.OnlyDown {
 			return c.off(ctx)
 		}
-		return c.fail(errors.New("reboot: this device powers nothing; " +
-			"have Pacemaker use off (it does by itself, reboot is not advertised)"))
+		return c.fail(errors.New("reboot: this device does not control power; Pacemaker must use off, which it does " +
+			"by default because reboot is not advertised"))
 	}
 	return c.fail(fmt.Errorf("unknown action %q", c.action))
 }
@@ -144,7 +144,7 @@ func (c *call) read() (err error) {
 	c.host = cmp.Or(c.given["plug"], c.node)
 	if slices.Contains([]string{"off", "on", "status", "reboot"}, c.action) {
 		if c.host == "" {
-			return fmt.Errorf("%s: which host? Give plug, Nova's name of it", c.action)
+			return fmt.Errorf("%s: the host is missing: set plug to its name in Nova", c.action)
 		}
 		if err := record.CheckHost(c.host); err != nil {
 			return fmt.Errorf("plug: %w", err)
@@ -155,7 +155,7 @@ func (c *call) read() (err error) {
 	}
 	if c.node != "" {
 		if err := record.CheckHost(c.node); err != nil {
-			c.warn("nodename: %v; the host's own name is taken", err) // no reason to fail a fencing
+			c.warn("nodename: %v; using the host's name instead", err) // no reason to fail a fencing
 			c.node = ""
 		}
 	}
@@ -171,7 +171,7 @@ func (c *call) read() (err error) {
 			if c.action != "off" && c.action != "reboot" {
 				return err
 			}
-			c.warn("%v; the default is taken", err)
+			c.warn("%v; using the default", err)
 			*into, _ = config.Duration(name, "")
 		}
 	}
@@ -183,9 +183,9 @@ func (c *call) read() (err error) {
 func (c *call) off(ctx context.Context) int {
 	if c.byHand {
 		if err := c.within(ctx, c.seenDown); err != nil {
-			return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w. off would record it as fenced, and have its "+
-				"instances evacuated; those that run there would run twice. 'nova-evac host --fence %[1]s' has the "+
-				"cluster power it off first; --force records it as it is", c.host, err))
+			return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w. Recording it as fenced starts its "+
+				"evacuation, and instances that still run there would run on two hosts (split brain). Run 'nova-evac "+
+				"host --fence %[1]s' to power it off first, or use --force to record it anyway", c.host, err))
 		}
 	}
 	recording, cancel := context.WithTimeout(ctx, recordTime)
@@ -206,11 +206,11 @@ func (c *call) off(ctx context.Context) int {
 	if !store.banned && store.mayBan() {
 		// This has to happen before the fencing ends: the cluster's next transition would connect to the node.
 		if err := c.Connection.BanRemote(recording, store.node); err != nil {
-			c.warn("%v; the supervisor will", err)
+			c.warn("%v; the supervisor will retry", err)
 		}
 	}
 	if err := c.within(ctx, func(ctx context.Context) error { return c.forceDown(ctx, s) }); err != nil {
-		c.warn("host %s is recorded, but Nova does not know yet that it is down: %v; the supervisor will tell it",
+		c.warn("host %s is recorded, but not yet marked as down in Nova: %v; the supervisor will retry",
 			c.host, err)
 	}
 	return exitOK
@@ -248,7 +248,7 @@ func (c *call) within(ctx context.Context, ask func(context.Context) error) erro
 		if interrupted.Err() != nil {
 			return errors.New("interrupted")
 		}
-		return fmt.Errorf("no answer within %v", c.novaTime)
+		return fmt.Errorf("no response within %v", c.novaTime)
 	}
 }
 
@@ -257,13 +257,13 @@ func (c *call) seenDown(ctx context.Context) error {
 	service, err := c.service(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("Nova was not asked whether it is up: %w", err)
+		return fmt.Errorf("cannot query Nova for its state: %w", err)
 	case service.Partial:
-		return errors.New("Nova does not know whether it is up: its cell does not answer")
+		return errors.New("Nova does not know whether it is up: its cell is unreachable")
 	case service.Up:
-		return errors.New("Nova says that it is up")
+		return errors.New("Nova reports that it is up")
 	case service.Enabled && c.As.OnlyDown:
-		return errors.New("it is not disabled in Nova: nobody has said that it is fenced")
+		return errors.New("it is not disabled in Nova, so nothing shows that it was fenced")
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func (c *call) forceDown(ctx context.Context, s cib.Stored) error {
 	case m.State != hostname.Unique:
 		return m.Err()
 	case m.LongDown:
-		return fmt.Errorf("%s is silent since %s, and may be a name of the past",
+		return fmt.Errorf("%s has sent no heartbeat since %s, and may be a stale name",
 			m.Service.Host, m.Service.Updated.UTC().Format(time.RFC3339))
 	}
 	disable, needed := m.Service.HookUpdate(c.witness(s.Record, m.Service, cloud.Clock))
@@ -400,7 +400,7 @@ func (c *call) status(ctx context.Context) int {
 		return err
 	})
 	if err != nil {
-		c.warn("status of %s: Nova was not asked: %v", c.host, err)
+		c.warn("status of %s: cannot query Nova: %v", c.host, err)
 	} else if down {
 		fmt.Fprintln(c.Stdout, "Status: OFF")
 		return exitOff
@@ -438,7 +438,7 @@ func (c *call) list(ctx context.Context) int {
 			names[s.Host], names[short] = true, true
 		}
 	} else {
-		c.warn("list: Nova was not asked: %v; only recorded hosts are listed", err)
+		c.warn("list: cannot query Nova: %v; only recorded hosts are listed", err)
 		all, err := c.records.Query(ctx)
 		if err != nil {
 			c.warn("list: %v", err)
@@ -464,7 +464,7 @@ const scriptTime = 3 * time.Second
 func printedBy(command string) (string, error) {
 	words := strings.Fields(command)
 	if len(words) == 0 {
-		return "", errors.New("name a program")
+		return "", errors.New("expected a program")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scriptTime)
 	defer cancel()

@@ -188,7 +188,7 @@ func TestOffByHandIsRefusedUnlessNovaHasTheHostDown(t *testing.T) {
 		recorded bool
 		says     string
 	}{
-		{"Nova has it up", up(), "--verbose", false, "Nova says that it is up"},
+		{"Nova has it up", up(), "--verbose", false, "Nova reports that it is up"},
 		{"Nova has it up, and it is forced", up(), "--force", true, "generation 1"},
 		{"Nova has it down", down, "--verbose", true, "generation 1"},
 		{"Nova does not answer", &cloud{err: errors.New("503")}, "--verbose", false, "503"},
@@ -206,7 +206,7 @@ func TestOffByHandIsRefusedUnlessNovaHasTheHostDown(t *testing.T) {
 				if recorded != c.recorded || (r.code == 0) != c.recorded || !strings.Contains(r.stderr, c.says) {
 					t.Errorf("recorded: %v, %+v", recorded, r)
 				}
-				if !recorded && (!strings.Contains(r.stderr, "would run twice") || !strings.Contains(r.stderr, "--force")) {
+				if !recorded && (!strings.Contains(r.stderr, "split brain") || !strings.Contains(r.stderr, "--force")) {
 					t.Errorf("it does not say what off does, and what to do: %s", r.stderr)
 				}
 			})
@@ -217,7 +217,7 @@ func TestOffByHandIsRefusedUnlessNovaHasTheHostDown(t *testing.T) {
 func TestAnUnknownNameOnStdinIsIgnoredAndNamed(t *testing.T) {
 	dir := t.TempDir()
 	const given = "delay=5\nnova_timeuot=9\ncrm_feature_set=3.16.1\nplug=compute-1\n" + cloudParams
-	const said = "fence_nova_evac: warning: there is no parameter nova_timeuot, and it is ignored: is nova_timeout meant?\n"
+	const said = "fence_nova_evac: warning: unknown parameter nova_timeuot is ignored: did you mean nova_timeout?\n"
 	if r := hook(t, dir, up(), "action=status\n"+given); r.code != 0 || r.stdout != "Status: ON\n" || r.stderr != said {
 		t.Errorf("%+v", r)
 	}
@@ -266,7 +266,7 @@ func TestNovaNeverMakesOffFail(t *testing.T) {
 		says  string
 	}{
 		"it refuses the connection":    {&cloud{err: errors.New("connection refused")}, cloudParams, "connection refused"},
-		"it hangs":                     {&cloud{hang: true}, cloudParams + "nova_timeout=0.05\n", "no answer within 50ms"},
+		"it hangs":                     {&cloud{hang: true}, cloudParams + "nova_timeout=0.05\n", "no response within 50ms"},
 		"our own code panics":          {&cloud{panics: true}, cloudParams, "nova is on fire"},
 		"it does not know the host":    {&cloud{services: []nova.Service{{Host: "other"}}}, cloudParams, "pcmk_host_map"},
 		"no credentials are given":     {up(), "", "auth_url"},
@@ -482,7 +482,7 @@ func TestAServiceOfThePastIsNotForcedDown(t *testing.T) {
 			"the name fits compute-1, which is silent since 2026-02-27T03:00:00Z, and compute-1.example.org"},
 		"it has quite another name": {
 			[]nova.Service{{Host: "compute-1", Enabled: true, Updated: silent}, {Host: "hv-1", Up: true, Enabled: true, Updated: t0}},
-			"compute-1 is silent since 2026-02-27T03:00:00Z, and may be a name of the past"},
+			"compute-1 has sent no heartbeat since 2026-02-27T03:00:00Z, and may be a stale name"},
 		"its name fits two": {
 			[]nova.Service{{Host: "compute-1.a.org", Up: true, Updated: t0}, {Host: "compute-1.b.org", Up: true, Updated: t0}},
 			"the name fits compute-1.a.org, compute-1.b.org"},

@@ -61,11 +61,11 @@ func (h remotes) keepOff(name, why string) {
 func (h remotes) refusal(name string) error {
 	switch host := h[name]; {
 	case host == nil:
-		return errors.New("it is no remote node of the cluster")
+		return errors.New("it is not a remote node of the cluster")
 	case host.off != "":
 		return errors.New(host.off)
 	case len(host.single) > 0:
-		return fmt.Errorf("%s runs there and is no clone: it would run twice", strings.Join(host.single, ", "))
+		return fmt.Errorf("%s runs there and is not a clone, so it would run on two nodes", strings.Join(host.single, ", "))
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func parseRemotes(cib []byte) (remotes, error) {
 		for _, pair := range node.Find("transient_attributes", "instance_attributes", "nvpair") {
 			attribute, value := pair.Attr("name"), pair.Attr("value")
 			if host := hosts[name]; host != nil && attribute == "terminate" && isSo(value) {
-				host.off = "somebody has asked for its fencing"
+				host.off = "its fencing was explicitly requested"
 			}
 			failed, ours := strings.CutPrefix(attribute, "last-failure-")
 			connection, action, _ := strings.Cut(failed, "#") // compute-1#monitor_3000
@@ -183,7 +183,7 @@ func parseRemotes(cib []byte) (remotes, error) {
 	}
 	for _, l := range c.Locations {
 		if node, apart := cluster.BannedNode(l.ID); apart {
-			hosts.keepOff(node, "it stays off until its instances have left it")
+			hosts.keepOff(node, "it must stay off until its instances have moved")
 		}
 	}
 	return hosts, nil

@@ -103,7 +103,7 @@ func TestHostsAreReadFromTheCIB(t *testing.T) {
 	want := remotes{
 		"compute-1": {lost: firstLost, failed: after(60)},
 		"compute-2": {connected: true, single: []string{"vip"}},
-		"compute-3": {off: "it stays off until its instances have left it"},
+		"compute-3": {off: "it must stay off until its instances have moved"},
 	}
 	if diff := cmp.Diff(want, hosts, cmp.AllowUnexported(remote{})); diff != "" || err != nil {
 		t.Errorf("%v %s", err, diff)

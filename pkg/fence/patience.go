@@ -61,17 +61,17 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 	case action == "off", action == "reboot":
 		node := cmp.Or(r.raw["nodename"], r.given["plug"])
 		if err := record.CheckHost(node); err != nil {
-			return p.fail(fmt.Errorf("off: which node? Give plug, the cluster's name of it: %w", err))
+			return p.fail(fmt.Errorf("off: set plug to the node's name in the cluster: %w", err))
 		}
 		if wrong != nil {
-			p.warn("%v; the default is taken", wrong)
+			p.warn("%v; using the default", wrong)
 			limit, _ = agents.PatienceTime.Duration("")
 		}
 		why := p.off(ctx, node, limit)
 		if why == nil {
 			return exitOK
 		}
-		return p.fail(fmt.Errorf("%s is left to the next fencing level, which cuts its power: %w", node, why))
+		return p.fail(fmt.Errorf("%s is passed to the next fencing level, which cuts its power: %w", node, why))
 	case wrong != nil:
 		return p.fail(wrong)
 	case action == "validate-all":
@@ -79,7 +79,7 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 	case action == "monitor", action == "list", action == "list-status", action == "status":
 		return p.list(ctx, action)
 	case action == "on":
-		return p.fail(errors.New("on: there is no such action: this device powers nothing"))
+		return p.fail(errors.New("on: unsupported action: this device does not control power"))
 	}
 	return p.fail(fmt.Errorf("unknown action %q", r.action))
 }
@@ -125,15 +125,15 @@ func (p *Patience) off(ctx context.Context, node string, limit time.Duration) er
 		failure = hosts.failureOf(node, p.silent(ctx, hosts.connected(), node), limit, began)
 	}
 	if !failure.ofNetwork() {
-		return fmt.Errorf("hosts that fell silent: %d, and a network failure has %d at least",
+		return fmt.Errorf("unreachable hosts: %d; a network failure is assumed only with %d or more",
 			len(failure.hosts), manySilent)
 	}
 	if err := p.wish(ctx, node); err != nil {
 		return err
 	}
 	until := began.Add(failure.left(limit, began))
-	fmt.Fprintf(p.Stderr, "%s fell silent together with %d other hosts. "+
-		"It is asked until %s, and keeps its power until then\n",
+	fmt.Fprintf(p.Stderr, "%s became unreachable together with %d other hosts. It is probed until %s, "+
+		"and keeps its power until then\n",
 		node, len(failure.hosts)-1, until.UTC().Format(time.RFC3339))
 	note := Asking{Hosts: len(failure.hosts), Since: failure.since, Until: until}
 	noted := p.note(ctx, node, note.String())
@@ -141,7 +141,7 @@ func (p *Patience) off(ctx context.Context, node string, limit time.Duration) er
 	<-noted
 	<-p.note(ctx, node, "")
 	if err == nil {
-		fmt.Fprintf(p.Stderr, "%s answers again after %v: it keeps its power and its instances\n",
+		fmt.Fprintf(p.Stderr, "%s is reachable again after %v: it keeps its power and its instances\n",
 			node, time.Since(began).Round(time.Second))
 	}
 	return err
@@ -177,7 +177,7 @@ func (p *Patience) note(ctx context.Context, node, text string) <-chan struct{} 
 	go func() {
 		defer close(done)
 		if err := p.Note(ctx, node, text); err != nil {
-			p.warn("tell 'nova-evac status': %v", err)
+			p.warn("publish the grace period for 'nova-evac status': %v", err)
 		}
 	}()
 	return done
@@ -200,11 +200,11 @@ func (p *Patience) ask(ctx context.Context, node string, until time.Time, look t
 		case answer == cluster.Connectable:
 			return p.wish(ctx, node) // somebody may want the host off since the last check
 		case answer == cluster.Reachable:
-			return errors.New("it refuses connections, as a machine does that boots. Its instances are off then")
+			return errors.New("it refuses connections, as a booting machine does, so its instances are off")
 		case answer == cluster.NotProbed:
-			return errors.New("the cluster has no address of it")
+			return errors.New("the cluster has no address for it")
 		case asked >= asksLeast && !time.Now().Before(until):
-			return errors.New("it has not answered in time")
+			return errors.New("it did not respond within the grace period")
 		}
 		if time.Since(looked) >= look {
 			if err := p.wish(ctx, node); err != nil {
@@ -228,7 +228,7 @@ func (p *Patience) wish(ctx context.Context, node string) error {
 		return err
 	}
 	if by != "" {
-		return fmt.Errorf("%s wants it fenced", by)
+		return fmt.Errorf("%s requested its fencing", by)
 	}
 	hosts, err := p.hosts(ctx)
 	if err != nil {

@@ -100,36 +100,36 @@ func TestAHostIsAskedOnlyInANetworkFailure(t *testing.T) {
 		most    time.Duration
 		says    string
 	}{
-		{"it alone is dead", network{lost: 1, answer: dead(1, never, 0)}, off, 1, 0, 0, "fell silent: 1"},
-		{"two are", network{lost: 1, answer: dead(2, never, 0)}, off, 1, 0, time.Second, "fell silent: 2"},
-		{"three are", network{lost: 3, answer: dead(3, never, 0)}, off, 1, 89 * time.Second, 92 * time.Second, "not answered in time"},
+		{"it alone is dead", network{lost: 1, answer: dead(1, never, 0)}, off, 1, 0, 0, "unreachable hosts: 1"},
+		{"two are", network{lost: 1, answer: dead(2, never, 0)}, off, 1, 0, time.Second, "unreachable hosts: 2"},
+		{"three are", network{lost: 3, answer: dead(3, never, 0)}, off, 1, 89 * time.Second, 92 * time.Second, "did not respond within the grace period"},
 		{"three are, and nobody has noticed", network{lost: 1, answer: dead(3, never, 0)}, off, 1, 89 * time.Second,
-			92 * time.Second, "not answered in time"},
+			92 * time.Second, "did not respond within the grace period"},
 		{"for as long as an operator says", network{lost: 3, answer: dead(3, never, 0)}, off + "patience=5m\n", 1,
-			299 * time.Second, 302 * time.Second, "not answered in time"},
+			299 * time.Second, 302 * time.Second, "did not respond within the grace period"},
 		{"a time that is none", network{lost: 3, answer: dead(3, never, 0)}, off + "patience=soon\n", 1, 89 * time.Second,
 			92 * time.Second, `patience is "soon"`},
 		{"the network is back", network{lost: 5, answer: dead(5, time.Minute, cluster.Connectable)}, off, 0, time.Minute,
 			62 * time.Second, "keeps its power"},
 		{"the machine was reset, and boots", network{lost: 5, answer: dead(5, time.Minute, cluster.Reachable)}, off, 1,
-			time.Minute, 62 * time.Second, "boots"},
+			time.Minute, 62 * time.Second, "booting"},
 		{"somebody wants it fenced", network{lost: 5, answer: dead(5, never, 0),
 			wanted: func(time.Duration) string { return "stonith_admin.7" }}, off, 1, 0, time.Second,
-			"stonith_admin.7 wants it"},
+			"stonith_admin.7 requested its fencing"},
 		{"somebody wants it fenced meanwhile", network{lost: 5, answer: dead(5, never, 0), wanted: func(after time.Duration) string {
 			return map[bool]string{true: "stonith_admin.7"}[after > 30*time.Second]
-		}}, off, 1, 30 * time.Second, 41 * time.Second, "stonith_admin.7 wants it"},
+		}}, off, 1, 30 * time.Second, 41 * time.Second, "stonith_admin.7 requested its fencing"},
 		{"somebody wants it fenced when it answers",
 			network{lost: 5, answer: dead(5, 35*time.Second, cluster.Connectable), wanted: func(after time.Duration) string {
 				return map[bool]string{true: "stonith_admin.7"}[after > 33*time.Second]
-			}}, off, 1, 35 * time.Second, 37 * time.Second, "stonith_admin.7 wants it"},
+			}}, off, 1, 35 * time.Second, 37 * time.Second, "stonith_admin.7 requested its fencing"},
 		{"its instances have not left it yet",
 			network{lost: 5, answer: dead(0, 0, 0), constraints: `<rsc_location id="nova-evac-off-compute-1" rsc="compute-1"/>`},
-			off, 1, 0, 0, "stays off"},
+			off, 1, 0, 0, "must stay off"},
 		{"it is being evacuated", network{lost: 5, answer: dead(0, 0, 0),
 			records: []cib.Stored{{Record: record.NewlyFenced("compute-1.example.org", "compute-1", record.Stamp{})}}}, off, 1,
 			0, 0, "it was fenced"},
-		{"a controller", network{lost: 5, answer: dead(0, 0, 0)}, "action=off\nnodename=ctl1\n", 1, 0, 0, "no remote node"},
+		{"a controller", network{lost: 5, answer: dead(0, 0, 0)}, "action=off\nnodename=ctl1\n", 1, 0, 0, "not a remote node"},
 		{"the cluster does not answer", network{broken: cluster.ErrUnavailable}, off, 1, 0, 0, "cannot reach the cluster"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -170,10 +170,10 @@ func TestTheDeviceThatAsksAnswersAsAFenceAgent(t *testing.T) {
 		{"action=status\nplug=compute-1\n", "", 0, "", ""},
 		{"action=validate-all\npatience=120\n", "", 0, "", ""},
 		{"action=validate-all\npatience=-1\n", "", 1, "", `patience is "-1"`},
-		{"action=on\nplug=compute-1\n", "", 1, "", "powers nothing"},
+		{"action=on\nplug=compute-1\n", "", 1, "", "does not control power"},
 		{"action=dance\n", "", 1, "", `unknown action "dance"`},
-		{"action=off\n", "", 1, "", "which node?"},
-		{"action=off\nplug=a b\n", "", 1, "", "which node?"},
+		{"action=off\n", "", 1, "", "set plug"},
+		{"action=off\nplug=a b\n", "", 1, "", "set plug"},
 		{"", "--patients=3", 1, "", `unknown option "--patients"`},
 	} {
 		n := network{answer: dead(0, 0, 0)}

@@ -95,13 +95,13 @@ func (p Protocol) printHosts(names []string, action string) int {
 }
 
 func (p Protocol) usage() {
-	about := `Records that a host was fenced, for nova-evac to evacuate it. It powers nothing:
-use it behind the power device of a level of the fencing topology.`
+	about := "Records that a host was fenced, so that nova-evac evacuates it. It does not control power:\n" +
+		"use it in a fencing level, after the device that cuts the power."
 	if p.As.Asks {
-		about = `Asks hosts that fell silent together, before their power is cut. It powers nothing:
-use it alone in the first level of the fencing topology.`
+		about = "Probes hosts that became unreachable together, before their power is cut. It does not control power:\n" +
+			"use it as the only device in the first fencing level."
 	}
-	fmt.Fprintf(p.Stdout, "usage: %s [OPTIONS], or without options name=value lines on standard input\n\n%s\n\n",
+	fmt.Fprintf(p.Stdout, "usage: %s [OPTIONS]\nWithout options, it reads name=value lines from standard input.\n\n%s\n\n",
 		p.As.Name, about)
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	for _, parameter := range p.As.Parameters {
@@ -119,7 +119,8 @@ use it alone in the first level of the fencing topology.`
 		fmt.Fprintf(table, "  %s\t%s\n", option, text)
 	}
 	if !p.As.Asks {
-		fmt.Fprintf(table, "      --%s\t%s\n", force, "record a host although Nova does not have it down")
+		fmt.Fprintf(table, "      --%s\t%s\n", force, "record a host even if Nova does not show it as down (risks "+
+			"split brain)")
 	}
 	table.Flush()
 	fmt.Fprintln(p.Stdout, "\n--action=metadata describes all of them.")

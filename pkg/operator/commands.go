@@ -54,7 +54,7 @@ func (o Commands) Hold(ctx context.Context, host, reason string) error {
 			return r, fmt.Errorf("it is %s: there is nothing to hold", r.Phase)
 		}
 		if r.Hold == record.HeldByName { // an operator's hold would hide that the name is unresolved
-			return r, fmt.Errorf("it is held already. %s", r.Status)
+			return r, fmt.Errorf("it is already held. %s", r.Status)
 		}
 		return r.Held(record.HeldByOperator, record.Join(record.OperatorHoldMessage(r.Host, reason)), o.Now()), nil
 	})
@@ -125,7 +125,7 @@ func (o Commands) change(ctx context.Context, host string, update func(record.Re
 }
 
 func ambiguousNameError(host string, matches []cib.Stored) error {
-	return fmt.Errorf("host %s: the name fits the records of %s: say which", host, hostname.Hosts(matches))
+	return fmt.Errorf("host %s: the name matches the records of %s: use the full name", host, hostname.Hosts(matches))
 }
 
 // Find returns a host's record, whether it has one, and its nova-compute service. A missing record is not an error. If
@@ -158,8 +158,8 @@ func (f lookupResult) service(name string) (nova.Service, error) {
 
 // unresolvedRecordError returns the error for a held record, named recorded, that may or may not belong to host.
 func unresolvedRecordError(host, recorded string) error {
-	return fmt.Errorf("host %s: nobody knows yet whether the record of %s is its: 'nova-evac status' says why; "+
-		"if you mean that record, say %[2]s", host, recorded)
+	return fmt.Errorf("host %s: it is not known yet whether the record of %s belongs to this host; 'nova-evac "+
+		"status' shows why. To select that record, use the name %[2]s", host, recorded)
 }
 
 // Admit returns a host to service now, with the instances that remain on it, and waits for the result. A host that is
@@ -171,15 +171,16 @@ func (o Commands) Admit(ctx context.Context, host string) error {
 		return err
 	}
 	if f.unresolved != nil { // because of that record, a gate would keep the host's nova-compute from starting
-		return fmt.Errorf("host %s: nobody knows yet whether the record of %s is its, too: "+
-			"'nova-evac host %[1]s' makes them one, 'nova-evac forget %[2]s' drops the other", host, f.unresolved.Host)
+		return fmt.Errorf("host %s: it is not known yet whether the record of %s also belongs to this host. Run "+
+			"'nova-evac host %[1]s' to merge the records, or 'nova-evac forget %[2]s' to delete the other one", host, f.unresolved.Host)
 	}
 	service, err := f.service(host)
 	switch {
 	case err != nil:
 		return err
 	case service.Host == "":
-		return fmt.Errorf("host %s: Nova does not say which host it is, so it cannot return to service; 'nova-evac forget %[1]s' drops its record", host)
+		return fmt.Errorf("host %s: the name matches no unique host in Nova, so it cannot return to service; "+
+			"'nova-evac forget %[1]s' deletes its record", host)
 	case f.record == nil && service.Up && !service.ForcedDown && (service.Enabled || !service.DisabledByUs()):
 		return nil
 	case f.record == nil && !service.Up && !service.ForcedDown: // otherwise the supervisors check its instances
@@ -198,8 +199,9 @@ func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
 		return err
 	}
 	id := slices.Min(slices.Collect(maps.Keys(migrations)))
-	return fmt.Errorf("host %s: instance %s was moving from it to %s when it died, and may run there. A start of the host would "+
-		"start it twice: have its instances evacuated first: nova-evac host --fence %[1]s", host, id, migrations[id])
+	return fmt.Errorf("host %s: instance %s was being live-migrated to %s when the host failed, and may be running "+
+		"there. Booting the host would start a second copy (split brain). Evacuate the host first: nova-evac host "+
+		"--fence %[1]s", host, id, migrations[id])
 }
 
 // Forget has the supervisors delete a host's record, and waits for the result. The host remains forced down and
@@ -293,7 +295,8 @@ func (o Commands) follow(ctx context.Context, host string, r cib.Stored) error {
 	for {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("host %s: %w; the supervisors go on: 'nova-evac status' shows it", host, context.Cause(ctx))
+			return fmt.Errorf("host %s: %w; the supervisors continue: "+
+				"'nova-evac status' shows the progress", host, context.Cause(ctx))
 		case <-tick.C:
 		}
 		all, err := o.Records.Query(ctx)
@@ -314,7 +317,8 @@ func (o Commands) follow(ctx context.Context, host string, r cib.Stored) error {
 		case current.Request != r.Request:
 			return fmt.Errorf("host %s: %s", host, current.Status)
 		case stalled && current.Phase == last.Phase && current.Done == last.Done && current.Power == last.Power:
-			return fmt.Errorf("host %s: %s The supervisors go on: 'nova-evac status' shows it", host, current.Status)
+			return fmt.Errorf("host %s: %s The supervisors continue: "+
+				"'nova-evac status' shows the progress", host, current.Status)
 		default:
 			if o.Notice != nil && current.Status != last.Status && current.Status.Reason != record.ReasonAwaitingOwner && !current.Status.IsZero() {
 				o.Notice(current.Status.String())

@@ -135,10 +135,10 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 			return nil // the host was fenced, and only its name in Nova was unresolved
 		}
 	}
-	why := errors.New("there is no cluster to ask")
+	why := errors.New("there is no cluster with a fencing history")
 	if b.Fencings != nil {
 		fencings, err := b.Fencings(ctx)
-		why = cmp.Or(err, errors.New("the cluster's fencing history does not say that it was fenced since"))
+		why = cmp.Or(err, errors.New("the cluster's fencing history has no later fencing"))
 		// Nova stores a heartbeat every ten seconds, stamped by its own clock.
 		for _, f := range fencings {
 			target := slices.ContainsFunc(names, func(name string) bool { return hostname.Matches(f.Target, name) })
@@ -152,12 +152,15 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 	}
 	seen := service.Updated.UTC().Format(time.RFC3339)
 	if service.Up {
-		return &HostUpError{fmt.Errorf("host %s: its nova-compute is up (last seen %s): its instances run; 'nova-evac host --fence %[1]s' has it fenced first",
+		return &HostUpError{fmt.Errorf("host %s: its nova-compute is up (last seen %s), so its instances are "+
+			"running; run 'nova-evac host --fence %[1]s' to power it off first",
 			service.Host, seen)}
 	}
 	// The host may be cut off from the network while its instances still run.
-	return fmt.Errorf("host %s: it is silent since %s, and nothing proves that it is off: %v; its instances may run, and would run twice. "+
-		"'nova-evac host --fence %[1]s' has it fenced first; if you have switched it off yourself, say so with --i-have-powered-it-off",
+	return fmt.Errorf("host %s: it has sent no heartbeat since %s, but nothing proves that it is off: %v. If its "+
+		"instances are still running, an evacuation can corrupt their disks (split brain). Run 'nova-evac host "+
+		"--fence %[1]s' to power it off first; if you have powered it off yourself, confirm with "+
+		"--i-have-powered-it-off",
 		service.Host, seen, why)
 }
 
@@ -169,8 +172,9 @@ func (b ManualEvacuation) checkUnreachable(ctx context.Context, host string) err
 	}
 	for range cluster.MinProbes {
 		if address, result := b.Probe(ctx, host); result.On() {
-			return &HostUpError{fmt.Errorf("host %s: its machine answers at %s, so its instances may run. If it is off, and something "+
-				"else answers there: openstack compute service set --down %[1]s nova-compute, then run this again", host, address)}
+			return &HostUpError{fmt.Errorf("host %s: its machine responds at %s, so its instances may be running. If "+
+				"it is off and another machine has that address, run 'openstack compute service set --down %[1]s "+
+				"nova-compute', then repeat this command", host, address)}
 		}
 	}
 	return nil

@@ -34,7 +34,8 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 	overdue = slices.DeleteFunc(overdue, func(i evacuate.Verdict) bool { return len(ids) > 0 && !slices.Contains(ids, i.ID) })
 	for _, id := range ids {
 		if !slices.ContainsFunc(overdue, func(i evacuate.Verdict) bool { return i.ID == id }) {
-			return nil, fmt.Errorf("host %s: instance %s has no overdue rebuild; 'nova-evac status %[1]s --instances' has the ids", host, record.QuoteName(id))
+			return nil, fmt.Errorf("host %s: instance %s has no overdue rebuild; 'nova-evac status %[1]s "+
+				"--instances' lists the IDs", host, record.QuoteName(id))
 		}
 	}
 	if len(overdue) == 0 {

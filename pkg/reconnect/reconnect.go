@@ -109,7 +109,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		next, err := w.poll(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			w.log.Warnf("the compute hosts of a controller that dies may be fenced with it: %v", err)
+			w.log.Warnf("if a controller fails, the compute hosts connected to it may be fenced too: %v", err)
 		}
 		failing = err != nil
 		due := time.After(next)
@@ -209,8 +209,8 @@ func (w *Watcher) pause(ctx context.Context, connections []connection, unfenced 
 		until := w.hosts[c.host].until
 		err := w.cluster.Pause(ctx, c.host, until)
 		if err == nil {
-			w.log.WithField("host", c.host).Warnf("the host runs, but its pacemaker_remote still waits for a lost "+
-				"controller: its connection is unmanaged until it answers, at most until %s", until.UTC().Format(time.RFC3339))
+			w.log.WithField("host", c.host).Warnf("the host is running, but its pacemaker_remote is still waiting "+
+				"for a lost controller: its connection is unmanaged until it responds, or until %s at the latest", until.UTC().Format(time.RFC3339))
 		}
 		errs = append(errs, err)
 	}
@@ -223,10 +223,10 @@ func (w *Watcher) resume(ctx context.Context, host string) error {
 	}
 	log := w.log.WithField("host", host)
 	if w.hosts[host].state() == answered {
-		log.Info("pacemaker_remote of the host answers again: its connection is managed again")
+		log.Info("the host's pacemaker_remote responds again: its connection is managed again")
 	} else {
-		log.Warn("pacemaker_remote of the host has not answered: its connection is managed again, " +
-			"and Pacemaker fences the host unless it can connect")
+		log.Warn("the host's pacemaker_remote has not responded: its connection is managed again, and Pacemaker " +
+			"fences the host unless it can connect")
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func read(path string, pipes bool) ([]byte, fs.FileMode, error) {
 			return nil, mode, &Error{err}
 		}
 	default:
-		return nil, mode, Errorf("%s is no regular file", path)
+		return nil, mode, Errorf("%s is not a regular file", path)
 	}
 	content, err := io.ReadAll(io.LimitReader(f, Most+1))
 	switch {
@@ -93,7 +93,7 @@ func read(path string, pipes bool) ([]byte, fs.FileMode, error) {
 	}
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	if err != nil {
-		return nil, mode, Errorf("%s is no text: %w", path, err)
+		return nil, mode, Errorf("%s is not text: %w", path, err)
 	}
 	return text, mode, nil
 }

@@ -40,9 +40,9 @@ func TestOnlyAFileIsReadAndOnlyWithinItsBound(t *testing.T) {
 		{"a file that just fits is read", path("full"), ""},
 		{"a file that is missing is named", path("none"), "no such file or directory"},
 		{"a file that is too long is refused", path("long"), "is longer than 4 MiB"},
-		{"a directory is refused", dir, "is no regular file"},
-		{"a device without an end is refused", "/dev/zero", "is no regular file"},
-		{"a pipe is refused where only a file makes sense", path("pipe"), "is no regular file"},
+		{"a directory is refused", dir, "is not a regular file"},
+		{"a device without an end is refused", "/dev/zero", "is not a regular file"},
+		{"a pipe is refused where only a file makes sense", path("pipe"), "is not a regular file"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			content, err := Read(tt.path)

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrNotOurs: another user can change what is there.
-var ErrNotOurs = errors.New("another user can change what is there")
+// ErrNotOurs is returned for a file or directory that another user can modify.
+var ErrNotOurs = errors.New("another user can modify it")
 
 // CheckOwned gives an error unless a directory belongs to root or to this process's user,
 // and nobody else may write to it. The error says what to do. A missing directory is fine.
@@ -38,7 +38,7 @@ func resolve(dir string) (string, error) {
 	}
 	resolved, err := filepath.EvalSymlinks(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("%s is a link to nowhere", dir)
+		return "", fmt.Errorf("%s is a dangling symbolic link", dir)
 	}
 	return resolved, err
 }
@@ -90,12 +90,13 @@ func check(dir string, parent bool) error {
 	}
 	switch {
 	case at.Mode&unix.S_IFMT != unix.S_IFDIR:
-		return fmt.Errorf("%s is no directory", dir)
+		return fmt.Errorf("%s is not a directory", dir)
 	case !owned(at):
-		return fmt.Errorf("%s belongs to the user %d: %w; choose another directory, or chown it",
+		return fmt.Errorf("%s is owned by user %d: %w; choose another directory, or chown it",
 			dir, at.Uid, ErrNotOurs)
 	case at.Mode&0o022 != 0 && (!parent || at.Mode&unix.S_ISVTX == 0):
-		return fmt.Errorf("others may write to %s: %w; choose another directory, or 'chmod go-w' it", dir, ErrNotOurs)
+		return fmt.Errorf("%s is writable by group or others: %w; choose another directory, "+
+			"or 'chmod go-w' it", dir, ErrNotOurs)
 	}
 	return nil
 }
@@ -125,7 +126,7 @@ func OpenAppend(path string, mode os.FileMode) (*os.File, error) {
 	}
 	if err != nil {
 		file.Close()
-		return nil, fmt.Errorf("%s: %w; choose another place, or remove it", path, err)
+		return nil, fmt.Errorf("%s: %w; choose another path, or remove the file", path, err)
 	}
 	return file, nil
 }
@@ -172,7 +173,7 @@ func ReadOwned(path string) ([]byte, error) {
 		return nil, err
 	}
 	if at.Mode&unix.S_IFMT != unix.S_IFREG || !owned(at) || at.Mode&0o022 != 0 {
-		return nil, fmt.Errorf("%s: %w; use one that is yours, and that others may not write to", path, ErrNotOurs)
+		return nil, fmt.Errorf("%s: %w; use a file that you own, and that only you can write to", path, ErrNotOurs)
 	}
 	if at.Size > maxOwned {
 		return nil, fmt.Errorf("%s is longer than %d MiB", path, maxOwned>>20)

@@ -465,7 +465,7 @@ func TestANameThatFitsTwoHostsWaitsForTheRightOne(t *testing.T) {
 		if _, err := w.byHand("compute-1"); err == nil {
 			w.Error("by hand, it guesses")
 		}
-		if err := w.operator().Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "does not say which host it is") {
+		if err := w.operator().Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "matches no unique host in Nova") {
 			w.Errorf("admit: %v", err)
 		}
 		_, err := w.byHand("compute-1.a.org")

@@ -543,7 +543,7 @@ func TestAHostIsNotAdmittedWhileARequestOfItsDeadOwnerMayHangInNova(t *testing.T
 	simulate(t, 20, func(w *world) {
 		w.ownerDies()
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "freeze"}))
-		w.refused("The supervisors go on")
+		w.refused("The supervisors continue")
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "thaw"}))
 	})
 }

@@ -716,7 +716,7 @@ func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
 				return "192.0.2.1", answers[1]
 			}}
 		_, err := hand.Record(w.Context(), "compute-1")
-		if all, _ := w.records.Query(w.Context()); err == nil || !strings.Contains(err.Error(), "answers at 192.0.2.1") || len(all) > 0 {
+		if all, _ := w.records.Query(w.Context()); err == nil || !strings.Contains(err.Error(), "responds at 192.0.2.1") || len(all) > 0 {
 			w.Errorf("%v; records: %v", err, all)
 		}
 		w.must(w.cloud.SetService("compute-1", nova.ServiceChange{ForcedDown: new(true)}))

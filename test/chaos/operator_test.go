@@ -161,7 +161,7 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
 		peer := peerWanted.FindStringSubmatch(err.Error())[1]
 		w.log("an operator admits %s first: %v", peer, w.admit("peer "+about, peer, o))
-	case strings.Contains(err.Error(), "makes them one"):
+	case strings.Contains(err.Error(), "to merge the records"):
 		if w.powered(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)
 		}

@@ -252,7 +252,7 @@ func TestAdmitAndForgetBesideOlderSupervisors(t *testing.T) {
 			}
 			for _, command := range []string{"admit", "forget"} {
 				out, err := s.command(today, command, "--records", s.records, dead).CombinedOutput() // it must not even prompt
-				if err == nil || !strings.Contains(string(out), "ctl1 is of an older version") {
+				if err == nil || !strings.Contains(string(out), "ctl1 runs an older version") {
 					t.Errorf("%s: %v: %s", command, err, out)
 				}
 			}

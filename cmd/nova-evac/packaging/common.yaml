@@ -11,9 +11,10 @@ homepage: https://github.com/nova-evac/nova-evac
 license: Apache-2.0
 description: |-
   evacuate the instances of fenced OpenStack compute hosts: the program
-  The program nova-evac with its manual page and completions.
-  nova-evac makes a controller of it, nova-evac-compute a compute host with
-  a gate.
+  Instance high availability for OpenStack on Pacemaker. This package contains
+  the nova-evac program, its manual page and shell completions. Also install
+  nova-evac on controllers, or nova-evac-compute on compute hosts that need
+  the gate.
 umask: 0o022
 contents:
   - {src: "${BIN}/nova-evac", dst: /usr/sbin/nova-evac, expand: true, file_info: {mode: 0o755}}

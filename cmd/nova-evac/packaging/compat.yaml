@@ -10,9 +10,9 @@ homepage: https://github.com/nova-evac/nova-evac
 license: Apache-2.0
 description: |-
   evacuate the instances of fenced OpenStack compute hosts: drop-in names
-  nova-evac answers as fence_compute, fence_evacuate and
-  ocf:openstack:NovaEvacuate, so that a cluster that is configured for these
-  agents keeps its configuration. To be installed on all controllers.
+  Installs nova-evac as a drop-in replacement for fence_compute, fence_evacuate
+  and ocf:openstack:NovaEvacuate, so that a cluster that uses these agents can
+  keep its configuration. Install it on all controllers.
 umask: 0o022
 contents:
   - {src: nova-evac, dst: /usr/sbin/fence_compute, type: symlink, file_info: {mode: 0o777}}

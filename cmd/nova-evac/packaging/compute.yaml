@@ -10,10 +10,10 @@ homepage: https://github.com/nova-evac/nova-evac
 license: Apache-2.0
 description: |-
   evacuate the instances of fenced OpenStack compute hosts: the gate
-  Keeps nova-compute of a fenced host from starting until its instances have
-  left it: as a drop-in of systemd, and as the resource agent
-  ocf:openstack:nova-evac-gate.
-  For hosts that are powered on before that; others need no gate.
+  Keeps nova-compute on a fenced host from starting until its instances have
+  moved. Contains a systemd drop-in and the resource agent
+  ocf:openstack:nova-evac-gate. Only hosts that power on before their
+  evacuation has finished need it.
 umask: 0o022
 contents:
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evac-gate, type: symlink, file_info: {mode: 0o777}}

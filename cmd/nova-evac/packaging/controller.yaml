@@ -10,8 +10,10 @@ homepage: https://github.com/nova-evac/nova-evac
 license: Apache-2.0
 description: |-
   evacuate the instances of fenced OpenStack compute hosts: controllers
-  Pacemaker's fence agent fence_nova_evac records a fenced compute host, and the
-  resource agent ocf:openstack:nova-evacuate has its instances evacuated by Nova.
+  Instance high availability for OpenStack on Pacemaker. The fence agent
+  fence_nova_evac records a fenced compute host, and the resource agent
+  ocf:openstack:nova-evacuate has Nova evacuate its instances. Install it on
+  all controllers.
 umask: 0o022
 contents:
   - {src: nova-evac, dst: /usr/sbin/fence_nova_evac, type: symlink, file_info: {mode: 0o777}}
