@@ -78,6 +78,11 @@ func (d Daemon) Run(ctx context.Context) error {
 
 	group, ctx := errgroup.WithContext(ctx)
 	defer onSIGHUP(func() { reloadCredentials(ctx, d.Nova, log) })()
+	if inCluster {
+		failures := newDetections(events.Observer, log)
+		events.Sinks = append(events.Sinks, failures.observe)
+		go failures.run(ctx)
+	}
 	var attributes sync.WaitGroup // they are cleared before the process exits
 	defer attributes.Wait()
 	attributes.Go(func() {

@@ -7,6 +7,7 @@ package event
 import (
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/verify"
@@ -47,6 +48,8 @@ const (
 
 // The events that only the journal and the metrics have. A Notification has another name for some of them.
 const (
+	// Detected: the cluster shows when the fenced host had failed. It follows Fenced by a few seconds, if at all.
+	Detected Name = "detected"
 	// Claimed: a supervisor has claimed the host. If the previous owner died, the notification is TakenOver.
 	Claimed Name = "claimed"
 	// Released: the owner has released its claim.
@@ -103,6 +106,9 @@ type Event struct {
 	PreviousOwner string `json:"before,omitempty"`
 	// Hold is the kind of hold, for Held.
 	Hold record.Hold `json:"hold,omitempty"`
+
+	// Failure is when the host had failed, for Detected.
+	Failure cluster.Failure `json:"failure,omitzero"`
 
 	// Instance is the id of the instance that changed. Dest is the host that rebuilds it.
 	Instance     string `json:"instance,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -204,6 +205,14 @@ func (o *Observer) Unprotected(h status.Host) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
+}
+
+// OnFailure emits the event Detected for the fencing of an event Fenced.
+func (o *Observer) OnFailure(fenced Event, f cluster.Failure) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := record.Record{Host: fenced.Host, Node: fenced.Node, Gen: fenced.Gen, ID: fenced.ID}
+	o.emit(r, Event{Name: Detected, Preexisting: fenced.Preexisting, Failure: f})
 }
 
 // emit adds the time and the host's fields to an event, and passes it to the sinks.

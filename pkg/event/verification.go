@@ -44,6 +44,20 @@ func (o *Observer) OnVerifications(all []verify.Verification) {
 	o.verifications = current
 }
 
+// Result returns the result that an event of a verification reports.
+func (e Event) Result() verify.Result {
+	r := verify.Result{
+		Evacuation: e.Evacuation, Cause: e.Finding, Instance: e.Instance, Name: e.InstanceName, Host: e.Dest,
+		Subject: e.Subject, SilentAt: e.SilentAt, AliveAt: e.AliveAt,
+	}
+	for state, name := range eventOfResult {
+		if name == e.Name {
+			r.State = state
+		}
+	}
+	return r
+}
+
 func resultEvent(r verify.Result) Event {
 	e := Event{
 		Name: eventOfResult[r.State], Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,

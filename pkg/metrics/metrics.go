@@ -31,7 +31,7 @@ func New(version string) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_events_total",
-			Help: "Changes of state that this supervisor has seen, of hosts and of the instances that it carries: fenced, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; started, working, needs_look, not_verified, exempt."},
+			Help: "Changes of state that this supervisor has seen, of hosts and of the instances that it carries: fenced, detected, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; started, working, needs_look, not_verified, exempt."},
 			[]string{"event"}),
 		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
 			Help:    "From the request to evacuate an instance until Nova has it on another host, as this supervisor has seen both.",
@@ -61,7 +61,7 @@ func New(version string) *Metrics {
 
 // countedEvents have a counter each, which stands at 0 before the first event.
 var countedEvents = []event.Name{
-	event.Fenced, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
+	event.Fenced, event.Detected, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
 	event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt,

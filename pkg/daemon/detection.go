@@ -1,0 +1,74 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/event"
+)
+
+const (
+	// detectionDelay is the time between a new record and the query for its host's failure. The first evacuation requests
+	// are out by then, and hosts that fail together share one query. Pacemaker keeps the failure for about a minute.
+	detectionDelay = 5 * time.Second
+	// maxPendingDetections exceeds the number of hosts in a cluster.
+	maxPendingDetections = 1024
+)
+
+// detections journals when each fenced host had failed, before Pacemaker forgets it. Only reports use the result.
+type detections struct {
+	pending chan event.Event
+	read    func(context.Context) (cluster.FailureHistory, error)
+	emit    func(fenced event.Event, f cluster.Failure)
+	log     *logrus.Entry
+}
+
+func newDetections(observer *event.Observer, log *logrus.Entry) detections {
+	return detections{make(chan event.Event, maxPendingDetections), cluster.ReadFailureHistory, observer.OnFailure, log}
+}
+
+// observe is an event sink, and never blocks. It ignores a repeated fencing, whose report begins at that fencing.
+func (d detections) observe(e event.Event) {
+	if e.Name != event.Fenced || e.Gen > 1 {
+		return
+	}
+	select {
+	case d.pending <- e:
+	default:
+	}
+}
+
+// run queries the cluster once for each batch of new records, until ctx ends.
+func (d detections) run(ctx context.Context) {
+	for {
+		var batch []event.Event
+		select {
+		case <-ctx.Done():
+			return
+		case e := <-d.pending:
+			batch = append(batch, e)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(detectionDelay):
+		}
+		for len(d.pending) > 0 {
+			batch = append(batch, <-d.pending)
+		}
+		history, err := d.read(ctx)
+		if err != nil {
+			d.log.Debugf("reports will lack the time of a host's failure: %v", err)
+			continue
+		}
+		for _, e := range batch {
+			if f := history.Before(cmp.Or(e.Node, e.Host), e.Since); !f.IsZero() {
+				d.emit(e, f)
+			}
+		}
+	}
+}
