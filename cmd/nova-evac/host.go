@@ -276,6 +276,9 @@ func (f *follower) follow(ctx context.Context) error {
 		f.display.leave()
 	}
 	switch {
+	case err == nil && f.here:
+		fmt.Fprintf(f.out, "no supervisor verifies the evacuated instances; to check that they work: nova-evac report %s\n", f.order[0])
+		return nil
 	case err == nil:
 		fmt.Fprintf(f.out, "'nova-evac report %s' shows the timeline\n", f.order[0])
 		return nil

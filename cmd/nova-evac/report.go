@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -24,7 +27,7 @@ func reportCommand() *cli.Command {
 		ArgsUsage: "NAME",
 		Description: "Instances and their states come from Nova and the record, and are the same on every controller. The journal of\n" +
 			"this machine's supervisor adds who evacuated the host, takeovers and holds. The report says what it does not know.",
-		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"),
+		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir", "verify_timeout"),
 			&cli.IntFlag{Name: "gen", Usage: "the `NUMBER` of the fencing, where the host was fenced several times",
 				DefaultText: "the last one"},
 			reportFormats.flag(", which is one page with a chart")),
@@ -77,8 +80,31 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if facts.Fencing.Since.IsZero() && len(facts.Migrations) == 0 {
 		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and nothing here tells of a fencing", name)
 	}
+	stored, err := h.records.Verifications(c.Context)
+	if err != nil {
+		return report.Report{}, err
+	}
+	verifier := report.Verifier{Stored: stored, Cloud: h.nova, Timeout: supervisorSettings(c, h.cfg).VerifyTimeout}
+	verifier.Verify(c.Context, &facts)
+	if facts.Fencing.Failure.IsZero() {
+		if facts.Fencing.Failure, err = h.failure(c.Context, facts.Fencing); err != nil {
+			gaps = append(gaps, fmt.Sprintf("when the host failed: %v", err))
+		}
+	}
 	facts.Gaps = append(facts.Gaps, gaps...)
-	return report.Build(facts), nil
+	return report.Build(facts), c.Context.Err()
+}
+
+// failure returns the failure that led to a host's first fencing, if the cluster still has it.
+func (h foundHost) failure(ctx context.Context, f report.Fencing) (cluster.Failure, error) {
+	if h.fencings == nil || f.Since.IsZero() || f.Gen > 1 {
+		return cluster.Failure{}, nil
+	}
+	history, err := cluster.ReadFailureHistory(ctx)
+	if err != nil {
+		return cluster.Failure{}, err
+	}
+	return history.Before(cmp.Or(f.Node, hostname.NodeIn(history.Config, h.service.Host)), f.Since), nil
 }
 
 // readJournal returns a host's events in this machine's journal, and gaps for what could not be read.

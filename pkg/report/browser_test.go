@@ -58,6 +58,7 @@ func TestABrowserDrawsThePage(t *testing.T) {
 	for what, c := range map[string]color.RGBA{
 		"waiting": {0xcf, 0xd6, 0xe1, 255}, "rebuilding": {0x3b, 0x82, 0xf6, 255}, "failed": {0xdc, 0x26, 0x26, 255}, "retried": {0xf5, 0xb5, 0x4a, 255},
 		"a takeover": {0x7c, 0x3a, 0xed, 255}, "a hold": {0xb4, 0x53, 0x09, 255},
+		"detection": {0x64, 0x74, 0x8b, 255}, "fencing": {0xf4, 0x72, 0xb6, 255}, "boot": {0x5e, 0xea, 0xd4, 255},
 	} {
 		// The legend has each colour as well, so the page needs more dots than the legend has.
 		if least := 12 * 14; seen[c] <= least {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Facts are the input of Build.
@@ -32,6 +33,9 @@ type Facts struct {
 	ActionLogs map[string][]nova.Action
 	// GuestOff is true for an instance on the returned host whose guest does not run, although Nova shows it as running.
 	GuestOff map[string]bool
+	// Verifications has the result for each evacuated instance, by its id; see Verifier. It is nil in a rehearsal, whose
+	// report has neither verifications nor outages.
+	Verifications map[string]verify.Result
 	// Gaps lists the facts that could not be gathered.
 	Gaps []string
 }
@@ -59,8 +63,14 @@ func Build(f Facts) Report {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapActions, f.ActionsErr))
 	}
 	b.fenced, b.end = fenced, r.periodEnd()
+	r.Failure, r.hasVerification = b.failure(), f.Verifications != nil
 	for _, id := range b.instanceIDs() {
-		r.Instances = append(r.Instances, b.instance(id))
+		i := b.instance(id)
+		if r.hasVerification && i.State == Back {
+			i.Verification = b.verification(i)
+			i.Outage = b.outage(r, i)
+		}
+		r.Instances = append(r.Instances, i)
 	}
 	r.Events = b.timeline(r)
 	r.summarize()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -37,6 +38,10 @@ type Fencing struct {
 	History []time.Time
 	// Events are the journal's events of this fencing.
 	Events []event.Event
+	// Verifications are the journal's events of verifications, from all fencings of the host.
+	Verifications []event.Event
+	// Failure is when the host had failed, by a controller's clock, or zero if that is unknown.
+	Failure cluster.Failure
 }
 
 // SelectFencing returns the fencing with the number gen, or the last one if gen is 0. r is the host's record, or nil.
@@ -54,9 +59,18 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		}
 		return of[k]
 	}
+	var verifications []event.Event
+	failures := map[key]cluster.Failure{}
 	for _, e := range events {
-		if e.Name == event.Unfenced || e.Name == event.Unprotected || e.IsVerification() {
-			continue // this event belongs to no fencing
+		switch {
+		case e.Name == event.Unfenced, e.Name == event.Unprotected: // these belong to no fencing
+			continue
+		case e.IsVerification():
+			verifications = append(verifications, e)
+			continue
+		case e.Name == event.Detected: // it may follow the end of its fencing
+			failures[key{e.ID, e.Gen}] = e.Failure
+			continue
 		}
 		f := find(key{e.ID, e.Gen}, e.Node)
 		f.Events = append(f.Events, e)
@@ -85,6 +99,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 	for _, k := range slices.Backward(order) {
 		if gen == 0 || k.gen == gen {
 			f := *of[k]
+			f.Failure, f.Verifications = failures[k], verifications
 			f.Superseded, f.ByNumber = k != order[len(order)-1], gen != 0
 			if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
 				f.Until = r.Since
@@ -93,7 +108,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		}
 	}
 	if gen == 0 {
-		return Fencing{Here: here}, nil
+		return Fencing{Here: here, Verifications: verifications}, nil
 	}
 	var known []string
 	for _, k := range order {

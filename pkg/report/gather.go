@@ -120,7 +120,7 @@ func (f *Facts) correctStaleJournal(all []nova.Migration) {
 	case stale && old.ByNumber:
 		f.Fencing.Superseded, f.Fencing.Until = true, cmp.Or(old.Until, next.Add(-clockMargin))
 	case stale:
-		f.Fencing = Fencing{Here: old.Here, History: old.History}
+		f.Fencing = Fencing{Here: old.Here, History: old.History, Verifications: old.Verifications}
 	}
 }
 

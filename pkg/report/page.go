@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 //go:embed page.html
@@ -29,7 +30,16 @@ func (r Report) HTML(out io.Writer) error {
 
 // pageData is the input of page.html.
 type pageData struct {
-	Title, Summary, Incidents, Generated string
+	Title, Summary, Downtime, Incidents, Generated string
+	// Verified is true if the legend needs the colours of verifications and outages.
+	Verified bool
+	// Origin names the zero of the time axis.
+	Origin string
+
+	Findings []finding
+	// Outages is a table with a header, and Notes explain its unknown parts.
+	Outages [][]string
+	Notes   []string
 
 	Bars  []bar
 	Marks []mark
@@ -78,16 +88,28 @@ var attemptClasses = map[AttemptResult]string{
 	AttemptSucceeded: "rebuilding", AttemptInProgress: "rebuilding", AttemptFailed: "failed", AttemptNoResult: "failed",
 }
 
+// arrivalClasses has the CSS class of an evacuated instance by its verification, which a rehearsal lacks.
+var arrivalClasses = map[verify.State]string{
+	"": "back", verify.Working: "back", verify.NeedsLook: "finding",
+	verify.Starting: "unverified", verify.Unverified: "unverified", verify.Exempt: "unverified",
+}
+
 // sanitize removes control characters from the text of Nova or of a user, so that it is safe to print or copy.
 // html/template escapes it for the page.
 func sanitize(text string) string { return screen.Clean(screen.OneLine(text)) }
 
 func (r Report) view() pageData {
 	v := pageData{Title: sanitize(r.title()), Summary: sanitize(r.summary()), Incidents: r.incidents(),
-		Generated: r.Generated.Format(time.RFC3339)}
-	end := r.end()
+		Downtime: sanitize(r.outageSummary()), Verified: r.hasVerification, Findings: r.findingTexts(),
+		Outages: r.outageRows(), Notes: r.outageNotes(), Generated: r.Generated.Format(time.RFC3339)}
+	for _, row := range v.Outages {
+		row[0] = sanitize(row[0])
+	}
+	_, from := r.start()
+	v.Origin = startLabels[from]
+	origin, end := r.origin(), r.end()
 	scale := func(t time.Time) float64 {
-		return min(max(100*float64(t.Sub(r.Fenced))/float64(end.Sub(r.Fenced)), 0), 100)
+		return min(max(100*float64(t.Sub(origin))/float64(end.Sub(origin)), 0), 100)
 	}
 	between := func(kind string, from, to time.Time, what string) part {
 		at := scale(from)
@@ -103,8 +125,12 @@ func (r Report) view() pageData {
 	}
 	for n, why := range r.explanations() {
 		i := r.Instances[n]
-		one := bar{Name: sanitize(i.Name), ID: sanitize(i.ID), Down: i.downtimeText(), State: i.State.label(), On: sanitize(i.location()),
+		one := bar{Name: sanitize(i.Name), ID: sanitize(i.ID), Down: r.downtimeText(i), State: i.label(), On: sanitize(i.location()),
 			Why: sanitize(why), Tries: len(i.Attempts)}
+		if from == FromFailure {
+			one.Parts = append(one.Parts, between("detection", origin, r.detected(), "detection"),
+				between("fencing", r.detected(), r.Fenced, "fencing"))
+		}
 		at, kind := r.Fenced, "waiting"
 		for n, a := range i.Attempts {
 			one.Parts = append(one.Parts, between(kind, at, a.Began, kind))
@@ -121,7 +147,10 @@ func (r Report) view() pageData {
 		case i.State == Returned && !i.Since.IsZero():
 			one.Parts = append(one.Parts, between(kind, at, i.Since, kind), between("back", i.Since, end, "back on "+i.On))
 		case !i.Since.IsZero():
-			one.Parts = append(one.Parts, between("back", i.Since, end, "back on "+i.On))
+			if i.Outage.Boot != nil {
+				one.Parts = append(one.Parts, between("boot", i.Since, i.firstWrite(), "boot"))
+			}
+			one.Parts = append(one.Parts, between(arrivalClasses[i.Verification.State], i.firstWrite(), end, one.State+" on "+i.On))
 		case i.State.down() && i.State != Rebuilding:
 			one.Parts = append(one.Parts, between(kind, at, end, string(i.State)))
 		}
@@ -131,15 +160,15 @@ func (r Report) view() pageData {
 		v.Bars = append(v.Bars, one)
 	}
 	for _, e := range r.Events {
-		v.Steps = append(v.Steps, timelineRow{clockTime(e.Time), r.sinceFencing(e.Time), string(e.Name), sanitize(e.What)})
+		v.Steps = append(v.Steps, timelineRow{clockTime(e.Time), r.elapsed(e.Time), string(e.Name), sanitize(e.What)})
 		if kind := markClasses[e.Name]; kind != "" {
-			v.Marks = append(v.Marks, mark{kind, scale(e.Time), sanitize(fmt.Sprintf("%s: %s", r.sinceFencing(e.Time), e.What))})
+			v.Marks = append(v.Marks, mark{kind, scale(e.Time), sanitize(fmt.Sprintf("%s: %s", r.elapsed(e.Time), e.What))})
 		}
 	}
 	// Draw claims first: a claim immediately follows most other events, and would cover their marks.
 	slices.SortStableFunc(v.Marks, func(a, b mark) int { return claimsFirst(a) - claimsFirst(b) })
-	for at, step := time.Duration(0), tickStep(end.Sub(r.Fenced)); at < end.Sub(r.Fenced); at += step {
-		v.Ticks = append(v.Ticks, tick{scale(r.Fenced.Add(at)), Seconds(at).String()})
+	for at, step := time.Duration(0), tickStep(end.Sub(origin)); at < end.Sub(origin); at += step {
+		v.Ticks = append(v.Ticks, tick{scale(origin.Add(at)), Seconds(at).String()})
 	}
 	for _, l := range r.Gaps {
 		v.Gaps = append(v.Gaps, sanitize(l))
@@ -176,11 +205,14 @@ func (r Report) end() time.Time {
 			end = e.Time
 		}
 	}
+	for _, i := range r.Instances {
+		end = later(end, i.firstWrite())
+	}
 	minEnd := r.Fenced.Add(time.Second)
 	if end.Before(minEnd) {
 		return minEnd
 	}
-	return end.Add(end.Sub(r.Fenced) / 50)
+	return end.Add(end.Sub(r.origin()) / 12) // room for the state in which the last bar ends
 }
 
 // describe returns an attempt's tooltip.

@@ -1,15 +1,17 @@
-// Package report describes one evacuation, from the fencing of its host to the return of each instance. Gather queries
-// Nova; Build is pure.
+// Package report describes one evacuation, from the failure of its host to each instance's first sign of life. Gather
+// and Verifier query the cloud; Build is pure.
 //
 // The instances, their states and their attempts come from Nova and the record, so every controller reports the same. A
 // supervisor's journal only adds what neither of them keeps: owners, holds, refused requests, why an instance was
-// skipped, and the bounds of a fencing whose record is gone. A report lists its own gaps.
+// skipped, the bounds of a fencing whose record is gone, and the times of the failure and of the guests' first writes. A
+// report lists its own gaps.
 package report
 
 import (
 	"fmt"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/event"
 )
 
@@ -27,6 +29,8 @@ type Report struct {
 	Fenced        time.Time `json:"fenced"`
 	FencedUnknown bool      `json:"fenced_unknown,omitempty"`
 	Generated     time.Time `json:"made"`
+	// Failure is when the host had failed, or zero if the cluster does not know.
+	Failure cluster.Failure `json:"failure,omitzero"`
 	// Superseded is when the report of an earlier fencing ends: the record was deleted, or the host was fenced again.
 	// It is zero for the last fencing.
 	Superseded time.Time `json:"superseded,omitzero"`
@@ -43,6 +47,9 @@ type Report struct {
 	Events []TimelineEntry `json:"events"`
 	// Gaps lists what the report does not know, and why.
 	Gaps []string `json:"lacks"`
+
+	// hasVerification is false in a rehearsal.
+	hasVerification bool
 }
 
 // Counts count the instances by their states, and their evacuations.
@@ -125,6 +132,9 @@ type Instance struct {
 	// Why explains why the instance was not evacuated.
 	Why      string    `json:"why,omitempty"`
 	Attempts []Attempt `json:"attempts"`
+	// Verification and Outage are set only for an instance that was evacuated.
+	Verification Verification `json:"verification,omitzero"`
+	Outage       Outage       `json:"outage,omitzero"`
 
 	// cause is equal for instances whose Why differs only in detail. It is empty if Why is.
 	cause string
@@ -156,7 +166,7 @@ type Attempt struct {
 // TimelineEntry is an event of the host, or of one or more instances.
 type TimelineEntry struct {
 	Time time.Time `json:"time"`
-	// Name is an event of the journal, Takeover or InstanceBack.
+	// Name is an event of the journal, HostFailed, Takeover or InstanceBack.
 	Name event.Name `json:"event"`
 	// Instances are the ids of the affected instances. It is empty for an event of the host.
 	Instances []string `json:"instances,omitempty"`
@@ -166,6 +176,8 @@ type TimelineEntry struct {
 
 // The timeline's own events, which no journal has.
 const (
+	// HostFailed: the estimated moment of the failure for which the host was fenced.
+	HostFailed event.Name = "host_failed"
 	// Takeover: another controller has claimed the host after its owner had died.
 	Takeover event.Name = "takeover"
 	// InstanceBack: an instance is on another host, or was started again on its own.

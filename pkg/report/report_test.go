@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 	"github.com/nova-evac/nova-evac/test/golden"
 )
 
@@ -58,7 +59,7 @@ func eventful() Facts {
 	}
 	launched := func(seconds int, s nova.Server) nova.Server { s.Launched = after(seconds); return s }
 	return Facts{
-		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r, Events: events},
+		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r, Events: events, Failure: timedOut},
 		Now:     after(130), Service: nova.Service{Host: "compute-1.example.org"},
 		Migrations: []nova.Migration{
 			record(9, "id-7", "compute-4", nova.StatusPreMigrating, 110, 112),
@@ -82,6 +83,12 @@ func eventful() Facts {
 				action("req-6", 80, "compute-3", 126, "")},
 			"id-5": {}, "id-6": {}, "id-7": {action("req-7", 110, "compute-4", 0, "")}, "id-8": {action("req-8", 62, "compute-2", 70, "")},
 			"id-9": {action("req-9", 5, "compute-2", 19, "")},
+		},
+		Verifications: map[string]verify.Result{
+			"id-1": {State: verify.Working, SilentAt: after(30), AliveAt: after(41)},
+			"id-2": {State: verify.NeedsLook, Cause: verify.PortUnbound, Subject: "port-2", SilentAt: after(50), AliveAt: after(61)},
+			"id-3": {State: verify.Unverified, Cause: verify.NoDiagnostics}, "id-4": {State: verify.Starting},
+			"id-8": {State: verify.Exempt, Cause: verify.Inactive}, "id-9": {State: verify.Exempt, Cause: verify.Gone},
 		},
 		Gaps: []string{"3 events of some host, which the journal of this machine has lost"},
 	}

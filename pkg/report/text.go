@@ -13,14 +13,20 @@ import (
 // Text formats the report for a terminal.
 func (r Report) Text(terminal screen.Terminal) string {
 	var b strings.Builder
-	for _, line := range []string{r.title(), r.summary(), r.incidents()} {
+	for _, line := range []string{r.title(), r.summary(), r.outageSummary(), r.incidents()} {
 		if line != "" {
 			b.WriteString(screen.Note(line, terminal))
 		}
 	}
+	for _, f := range r.findingTexts() {
+		b.WriteString("\n" + screen.Note(f.Headline, terminal))
+		for _, line := range append([]string{f.LikelyCause}, f.Commands...) {
+			b.WriteString(screen.Indented(line, screen.Plain, terminal))
+		}
+	}
 	rows := [][]string{{"TIME", "AFTER", "WHAT"}}
 	for _, e := range r.Events {
-		rows = append(rows, []string{clockTime(e.Time), r.sinceFencing(e.Time), e.What})
+		rows = append(rows, []string{clockTime(e.Time), r.elapsed(e.Time), e.What})
 	}
 	b.WriteString("\n" + screen.Grid(rows, terminal))
 	if len(r.Instances) > 0 {
@@ -30,10 +36,16 @@ func (r Report) Text(terminal screen.Terminal) string {
 			if why != "" {
 				about += ": " + why
 			}
-			rows = append(rows, []string{cmp.Or(i.Name, "-"), i.downtimeText(), fmt.Sprint(len(i.Attempts)), i.State.label(),
+			rows = append(rows, []string{cmp.Or(i.Name, "-"), r.downtimeText(i), fmt.Sprint(len(i.Attempts)), i.label(),
 				cmp.Or(i.location(), "-"), about})
 		}
 		b.WriteString("\n" + screen.Grid(rows, terminal))
+	}
+	if rows := r.outageRows(); rows != nil {
+		b.WriteString("\n" + screen.Grid(rows, terminal))
+		for _, note := range r.outageNotes() {
+			b.WriteString(screen.Note(note, terminal))
+		}
 	}
 	if len(r.Gaps) > 0 {
 		b.WriteString("\n" + screen.Note("This report does not know:", terminal))
@@ -60,30 +72,44 @@ func (r Report) title() string {
 	return what
 }
 
-// summary returns how many instances are back, and how long they were down.
-func (r Report) summary() string {
-	c, d, from := r.Counts, r.Downtime, "the fencing"
-	if r.FencedUnknown {
-		from = "the first evacuation"
+// evacuated returns how many instances were evacuated, and how many of them are known to work.
+func (r Report) evacuated() string {
+	text := fmt.Sprintf("Evacuated: %d of %d instances.", r.Counts.Back, r.Counts.Instances)
+	if r.Counts.Back > 0 {
+		text += " Of these: " + r.verificationSummary() + "."
 	}
+	return text
+}
+
+// predicted returns how many instances a rehearsal brings back, and when.
+func (r Report) predicted() string {
+	c, d := r.Counts, r.Downtime
 	text := fmt.Sprintf("Back: %d of %d instances", c.Back, c.Instances)
 	switch {
 	case d.Counted == 1:
-		text += fmt.Sprintf(", %s after %s", d.Worst, from)
+		text += fmt.Sprintf(", %s after the fencing", d.Worst)
 	case d.Counted > 1:
-		text += fmt.Sprintf(", half of them within %s of %s, the last one (%s) after %s", d.Median, from,
+		text += fmt.Sprintf(", half of them within %s of the fencing, the last one (%s) after %s", d.Median,
 			record.QuoteName(d.WorstInstance), d.Worst)
 	}
-	text += "."
+	return text + "."
+}
+
+// summary counts the instances by their states.
+func (r Report) summary() string {
+	c, text := r.Counts, r.predicted()
+	if r.hasVerification {
+		text = r.evacuated()
+	}
 	if c.Returned > 0 {
 		text += fmt.Sprintf(" Returned with their host: %d.", c.Returned)
 	}
 	switch {
 	case c.NotBack == 0:
 	case r.Superseded.IsZero():
-		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, r.sinceFencing(r.Generated))
+		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, r.elapsed(r.Generated))
 	default:
-		text += fmt.Sprintf(" Not back after %s, where this report ends: %d.", r.sinceFencing(r.Superseded), c.NotBack)
+		text += fmt.Sprintf(" Not back after %s, where this report ends: %d.", r.elapsed(r.Superseded), c.NotBack)
 	}
 	if c.Deleted > 0 {
 		text += fmt.Sprintf(" Deleted by their users: %d.", c.Deleted)
@@ -108,28 +134,31 @@ func plural(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// sinceFencing formats the time from the fencing to t.
-func (r Report) sinceFencing(t time.Time) string { return Seconds(t.Sub(r.Fenced)).String() }
+// elapsed formats the time from the start of the outage to t.
+func (r Report) elapsed(t time.Time) string { return Seconds(t.Sub(r.origin())).String() }
 
 // downtimeText formats an instance's downtime. An ellipsis marks one that is still growing.
-func (i Instance) downtimeText() string {
+func (r Report) downtimeText(i Instance) string {
+	down := i.Downtime + Seconds(r.Fenced.Sub(r.origin()))
 	switch {
+	case !i.Outage.IsZero():
+		return i.Outage.String()
 	case i.State.down():
-		return i.Downtime.String() + "…"
+		return down.String() + "…"
 	case i.Stopped:
 		return "stopped"
 	case i.Since.IsZero():
 		return "-"
 	}
-	return i.Downtime.String()
+	return down.String()
 }
 
-// label returns the state for display. JSON keeps the ambiguous "left" for compatibility.
-func (s InstanceState) label() string {
-	if s == Remains {
+// label returns an instance's state for display. JSON keeps the ambiguous "left" for compatibility.
+func (i Instance) label() string {
+	if i.State == Remains {
 		return "stays"
 	}
-	return string(s)
+	return cmp.Or(verificationLabels[i.Verification.State], string(i.State))
 }
 
 // location returns the host on which an instance is back, or is being rebuilt.

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -29,8 +30,21 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 			all[n].Time = b.fenced
 		}
 	}
+	all = append(r.failureEntries(), all...)
 	slices.SortStableFunc(all, func(x, y TimelineEntry) int { return x.Time.Compare(y.Time) })
 	return all
+}
+
+// failureEntries returns the host's failure and its detection, if they are known.
+func (r Report) failureEntries() []TimelineEntry {
+	if r.Failure.IsZero() {
+		return nil
+	}
+	margin := math.Ceil(r.Failure.Latest.Sub(r.Failure.Earliest).Seconds() / 2)
+	return []TimelineEntry{
+		{Time: r.origin(), Name: HostFailed, What: fmt.Sprintf("the host failed (±%.0f s)", margin)},
+		{Time: r.detected(), Name: event.Detected, What: "Pacemaker detected the failure"},
+	}
 }
 
 // occurrence is an event of one instance. Instances with equal occurrences share one TimelineEntry.
