@@ -25,23 +25,26 @@ const forPatch = "patch"
 func setupCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "setup",
-		Usage: "configure this cluster for nova-evac, or print what it needs",
+		Usage: "configure this cluster for nova-evac, or print the required changes",
 		Description: "" +
-			"Reads the cluster's configuration and Nova's hosts, and prints what the cluster needs, and why: commands of\n" +
-			"crmsh or pcs, or a patch of the CIB. It changes nothing without --apply, and names what you have to decide.\n" +
-			"Exit codes: 0 done, or nothing to do; 1 you have something to do; 2 misuse; 3 with --diff, something is\n" +
-			"missing; 4 Nova does not answer; 5 the CIB does not answer, or somebody changed it meanwhile.",
+			"Reads the cluster configuration and Nova's hosts, and prints the required changes with their reasons, as\n" +
+			"crmsh or pcs commands or as a CIB patch. It reports anything that you must decide. It changes nothing\n" +
+			"without --apply, which needs neither crmsh nor pcs.\n" +
+			"Exit codes: 0 done, or nothing to do; 1 action required; 2 usage error; 3 with --diff, changes are needed;\n" +
+			"4 Nova is unreachable; 5 the CIB is unavailable, or was changed concurrently.",
 		Flags: append(parameterFlags(config.Login, "domain"),
 			&cli.StringFlag{
-				Name:  "for",
-				Usage: "write for this `TOOL`: crmsh, pcs or patch (default: the one that is installed)",
+				Name: "for",
+				Usage: "output format for `TOOL`: crmsh, pcs or patch (default: crmsh or pcs if installed, " +
+					"otherwise patch)",
 			},
 			&cli.BoolFlag{Name: "diff", Usage: "print only what is missing", DisableDefaultText: true},
-			&cli.BoolFlag{Name: "apply", Usage: "configure the cluster: check, show, ask, write", DisableDefaultText: true},
-			&cli.StringFlag{Name: "undo", Usage: "undo what --apply has done; it has named this `FILE`"},
+			&cli.BoolFlag{Name: "apply", Usage: "verify and show the changes, " +
+				"then apply them after confirmation", DisableDefaultText: true},
+			&cli.StringFlag{Name: "undo", Usage: "roll back an earlier --apply, using the undo `FILE` that it saved"},
 			&cli.StringFlag{
 				Name:  "save",
-				Usage: "the `FILE` in which --apply saves how to undo it (default: one in " + setup.UndoDir + ")",
+				Usage: "with --apply, save the undo file as `FILE` (default: a new file in " + setup.UndoDir + ")",
 			},
 			&cli.IntFlag{
 				Name: "batch-size", Value: setup.DefaultBatchSize,
@@ -49,13 +52,14 @@ func setupCommand() *cli.Command {
 			},
 			&cli.BoolFlag{
 				Name: "patience",
-				Usage: "have hosts that fall silent together asked for 90 s before their power is cut, " +
-					"as a switch may be rebooting",
+				Usage: "give hosts that become unreachable together a grace period of 90 s before fencing, " +
+					"in case a switch is rebooting",
 				DisableDefaultText: true,
 			},
 			&cli.StringSliceFlag{
-				Name:  "host-map",
-				Usage: "`NODE=HOST`: Nova's name of a node; NODE= where it is no compute host",
+				Name: "host-map",
+				Usage: "map a cluster node to its Nova host name, as `NODE=HOST`; " +
+					"use NODE= for a node that is not a compute host",
 			},
 			yesFlag),
 		Action: func(c *cli.Context) error {
@@ -90,13 +94,13 @@ func setupCommand() *cli.Command {
 				s.note("%s", text)
 			}
 			for _, p := range plan.Problems {
-				fmt.Fprintf(c.App.ErrWriter, "nova-evac: you have to do this: %s\n", p.Text)
+				fmt.Fprintf(c.App.ErrWriter, "nova-evac: action required: %s\n", p.Text)
 			}
 			if err != nil {
 				return err
 			}
 			if plan.Blocked() {
-				return refused("nothing was set up: solve the problems above first")
+				return refused("nothing was changed: fix the problems above first")
 			}
 			switch missing := plan.Missing(); {
 			case len(missing) == 0 && (c.Bool("apply") || c.Bool("diff")):
@@ -113,7 +117,7 @@ func setupCommand() *cli.Command {
 				err = s.print(text, plan.Steps)
 			}
 			if err == nil && len(plan.Problems) > 0 {
-				err = refused("something is left for you to do, as named above; then run this again")
+				err = refused("fix the problems above, then run setup again")
 			}
 			return err
 		},
@@ -125,19 +129,20 @@ func checkSetup(c *cli.Context) error {
 	tool := c.String("for")
 	switch {
 	case c.Args().Present():
-		return misuse("setup: %q: it takes options only; it is for all compute hosts of the cluster", c.Args().First())
+		return misuse("setup: unexpected argument %q: setup takes only options, "+
+			"and covers all compute hosts of the cluster", c.Args().First())
 	case c.IsSet("for") && !slices.Contains([]string{string(setup.Crmsh), string(setup.Pcs), forPatch}, tool):
-		return misuse("setup: --for %s: it can be crmsh, pcs or patch", tool)
+		return misuse("setup: --for %s: must be crmsh, pcs or patch", tool)
 	case c.Bool("apply") && (c.IsSet("for") || c.Bool("diff")):
-		return misuse("setup: --apply writes to the cluster and prints nothing for a tool: leave out --for and --diff")
+		return misuse("setup: --apply cannot be combined with --for or --diff")
 	case c.IsSet("undo") && (c.Bool("apply") || c.Bool("diff") || c.IsSet("for")):
-		return misuse("setup: --undo stands alone: leave out --apply, --diff and --for")
+		return misuse("setup: --undo cannot be combined with --apply, --diff or --for")
 	case c.IsSet("save") && !c.Bool("apply"):
-		return misuse("setup: --save is for --apply")
+		return misuse("setup: --save requires --apply")
 	case c.IsSet("batch-size") && !c.Bool("apply") && !c.IsSet("undo"):
-		return misuse("setup: --batch-size is for --apply and --undo")
+		return misuse("setup: --batch-size requires --apply or --undo")
 	case c.Int("batch-size") < 0:
-		return misuse("setup: --batch-size %d: give a number of resources, or 0 for all", c.Int("batch-size"))
+		return misuse("setup: --batch-size %d: must be a number of resources, or 0 for all", c.Int("batch-size"))
 	}
 	return nil
 }
@@ -172,8 +177,8 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	}
 	hypervisors, err := client.Hypervisors(s.ctx)
 	if err != nil {
-		s.note("Nova did not say which hosts are for Ironic, whose machines are not evacuated (%v). "+
-			"Name them with --host-map NODE=", err)
+		s.note("Cannot determine which Nova hosts serve Ironic, whose machines are not evacuated (%v). "+
+			"Exclude them with --host-map NODE=", err)
 	}
 	in.Services = nova.WithoutIronic(in.Services, hypervisors)
 	in.Domain = cfg.Supervisor.Domain
@@ -181,7 +186,7 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	named, in.Lacking = config.ForAgents(sources(s.Context))
 	if in.Lacking == nil && cfg.Cloud != "" {
 		if _, _, err := config.Load(config.Sources{Given: map[string]string{"cloud": cfg.Cloud}}); err != nil {
-			in.Lacking = fmt.Errorf("the agents read credentials from /etc/openstack only: "+
+			in.Lacking = fmt.Errorf("the agents read credentials only from /etc/openstack: "+
 				"copy clouds.yaml there on every controller: %w", err)
 		}
 	}
@@ -196,7 +201,7 @@ func hostMapFlag(values []string) (map[string]string, error) {
 	for _, value := range values {
 		node, host, ok := strings.Cut(value, "=")
 		if _, twice := hosts[node]; !ok || node == "" || twice {
-			return nil, misuse("setup: --host-map %s: give NODE=HOST, each node once", value)
+			return nil, misuse("setup: --host-map %s: expected NODE=HOST, with each node at most once", value)
 		}
 		hosts[node] = host
 	}
@@ -212,6 +217,9 @@ func (s clusterSetup) print(text []byte, steps []setup.Step) error {
 	if tool != forPatch {
 		_, err := io.WriteString(s.App.Writer, setup.Script(setup.Tool(tool), steps))
 		return err
+	}
+	if !s.IsSet("for") {
+		s.note("Neither crmsh nor pcs is installed, so this is a CIB patch. To apply it, run setup with --apply")
 	}
 	patch, err := setup.NewPatch(text, setup.Proposal{Steps: steps}.Missing())
 	if err != nil {
@@ -240,7 +248,7 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 	fmt.Fprint(s.App.Writer, setup.Changes(plan.Missing()))
 	done := "done"
 	if !plan.Tested {
-		fmt.Fprintln(s.App.Writer, "These changes are UNTESTED: Pacemaker has not simulated a dead host with them.")
+		fmt.Fprintln(s.App.Writer, "These changes are UNTESTED: Pacemaker could not simulate a host failure with them.")
 		done = "done, but untested"
 	}
 	if err := confirm(s.Context); err != nil {
@@ -251,12 +259,12 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 		return err
 	}
 	if setup.IsLive() {
-		fmt.Fprintln(s.App.Writer, "written; waiting for the resources to start")
+		fmt.Fprintln(s.App.Writer, "changes written; waiting for the resources to start")
 		if err = plan.WaitUntilStarted(s.ctx); err != nil {
-			done = "written, but not seen running"
+			done = "changes written, but the resources are not confirmed to be running"
 		}
 	}
-	fmt.Fprintf(s.App.Writer, "%s; 'nova-evac setup --undo %s' undoes it\n", done, file)
+	fmt.Fprintf(s.App.Writer, "%s; to roll back, run 'nova-evac setup --undo %s'\n", done, file)
 	return err
 }
 

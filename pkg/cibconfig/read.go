@@ -21,7 +21,7 @@ var ErrNoConfiguration = errors.New("no configuration")
 func Parse(cib []byte) (Config, error) {
 	root, err := ParseElement(cib)
 	if err != nil {
-		return Config{}, fmt.Errorf("read the cluster's configuration: the answer of cibadmin is not XML: %w", err)
+		return Config{}, fmt.Errorf("read the cluster's configuration: the output of cibadmin is not XML: %w", err)
 	}
 	configuration := root
 	if root.Name() == "cib" {

@@ -57,27 +57,29 @@ func (a *Applier) tempFile(name, text string) (string, error) {
 func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (string, error) {
 	if undoFile == "" {
 		if err := os.MkdirAll(UndoDir, 0o700); err != nil {
-			return "", fmt.Errorf("make a directory for the file that undoes the setup: %w; name another file with --save", err)
+			return "", fmt.Errorf("create the directory for the undo file: %w; choose another file with --save", err)
 		}
 		undoFile = filepath.Join(UndoDir, "undo-setup-"+time.Now().UTC().Format("20060102T150405Z")+".xml")
 	}
 	if err := safefile.WriteNew(undoFile, []byte(p.patch.UndoText())); err != nil {
-		return "", fmt.Errorf("nothing was written: save how to undo the setup: %w", err)
+		return "", fmt.Errorf("nothing was written: save the undo file: %w", err)
 	}
 	if len(p.patch.batches(a.BatchSize)) > 1 { // this process may be killed before it can report an error
-		a.progress("writing in batches; if this is interrupted, run it again, or undo it with 'nova-evac setup --undo %s'",
+		a.progress("writing in batches; if interrupted, run the same command again, "+
+			"or roll back with 'nova-evac setup --undo %s'",
 			undoFile)
 	}
 	err := a.Write(ctx, p.patch)
 	_, isPartial := errors.AsType[*partialError](err)
 	switch {
 	case isPartial:
-		return "", fmt.Errorf("%w; 'nova-evac setup --undo %s' undoes what was written", err, undoFile)
+		return "", fmt.Errorf("%w; to roll back what was written, run 'nova-evac setup --undo %s'", err, undoFile)
 	case errors.Is(err, cib.ErrConflict):
 		_ = os.Remove(undoFile) // there is nothing to undo
 		return "", err
 	case err != nil:
-		return "", fmt.Errorf("%w; if it was written all the same, 'nova-evac setup --undo %s' undoes it", err, undoFile)
+		return "", fmt.Errorf("%w; if the changes were written anyway, "+
+			"roll them back with 'nova-evac setup --undo %s'", err, undoFile)
 	}
 	return undoFile, nil
 }
@@ -95,7 +97,8 @@ type partialError struct {
 }
 
 func (e *partialError) Error() string {
-	return fmt.Sprintf("stopped after batch %d of %d: %v. Run this again to continue", e.written, e.total, e.err)
+	return fmt.Sprintf("stopped after batch %d of %d: %v. "+
+		"Run the same command again to continue", e.written, e.total, e.err)
 }
 
 func (e *partialError) Unwrap() error { return e.err }
@@ -118,11 +121,11 @@ func (a *Applier) Write(ctx context.Context, patch Patch) error {
 		case err != nil && n > 0:
 			return &partialError{n, len(batches), err}
 		case errors.Is(err, cib.ErrConflict):
-			return fmt.Errorf("%w, and nothing was written: run this again", err)
+			return fmt.Errorf("%w, and nothing was written: run the same command again", err)
 		case err != nil:
 			return err
 		case n+1 < len(batches):
-			a.progress("batch %d of %d is written; waiting for the cluster to settle", n+1, len(batches))
+			a.progress("batch %d of %d written; waiting for the cluster to settle", n+1, len(batches))
 			if err := settle(); err != nil {
 				return &partialError{n + 1, len(batches), err}
 			}
@@ -146,7 +149,7 @@ func (a *Applier) writeBatch(ctx context.Context, patch Patch) error {
 			return err
 		}
 		if patch, err = patch.For(text); errors.Is(err, ErrChanged) {
-			return fmt.Errorf("%w: somebody changed the cluster's configuration meanwhile", cib.ErrConflict)
+			return fmt.Errorf("%w: the cluster configuration was changed concurrently", cib.ErrConflict)
 		} else if err != nil {
 			return err
 		}
@@ -162,7 +165,7 @@ func (a *Applier) writeBatch(ctx context.Context, patch Patch) error {
 			return fmt.Errorf("%w: write its configuration: %w", cluster.ErrUnavailable, err)
 		}
 	}
-	return fmt.Errorf("%w: the cluster's status changes all the time", cib.ErrConflict)
+	return fmt.Errorf("%w: the cluster status keeps changing", cib.ErrConflict)
 }
 
 // settleTimeout is how long the cluster may work on one batch. A fence device whose BMC is unreachable takes the
@@ -174,7 +177,7 @@ func waitUntilSettled(ctx context.Context, before cluster.View) error {
 	if err := waitUntilIdle(ctx, settleTimeout); ctx.Err() != nil {
 		return errors.New("interrupted")
 	} else if err != nil {
-		return fmt.Errorf("the cluster has not settled, and 'crm_mon -1rf' shows why (%w)", err)
+		return fmt.Errorf("the cluster did not settle; run 'crm_mon -1rf' to see why (%w)", err)
 	}
 	now, _, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil {
@@ -208,8 +211,8 @@ func (p Proposal) WaitUntilStarted(ctx context.Context) error {
 		return err
 	}
 	if stopped := p.NotRunning(view, resources); len(stopped) > 0 {
-		return fmt.Errorf("not started by Pacemaker: %s. 'crm_mon -1rf' shows why. "+
-			"Correct that, then run 'crm_resource --cleanup'", strings.Join(stopped, ", "))
+		return fmt.Errorf("Pacemaker did not start %s. Run 'crm_mon -1rf' to see why, fix the cause, "+
+			"then run 'crm_resource --cleanup'", strings.Join(stopped, ", "))
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ func (c SetAttribute) edit(t *tree) error {
 	case c.Value != "":
 		t.setPair(sets[max(at, 0)], Pair{c.Name, c.Value})
 	case at < 0:
-		return fmt.Errorf("%s has %s from a template or by reference: take it out there, then run this again",
+		return fmt.Errorf("%s inherits %s from a template or an id-ref: remove it there, then run setup again",
 			c.Resource, c.Name)
 	default:
 		for _, set := range sets {
@@ -346,7 +346,7 @@ type SetLevel struct {
 func (c SetLevel) For() string {
 	switch {
 	case c.Pattern != "":
-		return "nodes like " + c.Pattern
+		return "nodes matching " + c.Pattern
 	case c.Attribute != "":
 		return fmt.Sprintf("nodes with %s=%s", c.Attribute, c.Value)
 	}
@@ -364,16 +364,20 @@ func (c SetLevel) What() string {
 // crmsh has all levels in one statement, numbers them anew, and takes no attribute whose value has a
 // space or a dot (seen on 4.4.1). So cibadmin changes them.
 func (c SetLevel) crmsh() (string, bool) {
-	const create = runCibadmin + "--modify --allow-create --scope configuration --xml-text "
 	level := cibconfig.NewElement("fencing-level", "id", c.ID, "devices", strings.Join(c.Devices, ","))
 	switch {
 	case len(c.Old) == 0:
-		topology := "<fencing-topology>" + oneLine(c.element()) + "</fencing-topology>"
-		return create + shell("<configuration>"+topology+"</configuration>") + "\n", false
+		return runCibadmin + c.createArguments() + "\n", false
 	case len(c.Devices) == 0:
 		return runCibadmin + "--delete --xml-text " + shell(oneLine(level)) + "\n", false
 	}
 	return runCibadmin + "--modify --xml-text " + shell(oneLine(level)) + "\n", false
+}
+
+// createArguments are the arguments with which cibadmin creates the level, even if the CIB has no fencing topology yet.
+func (c SetLevel) createArguments() string {
+	text := "<configuration><fencing-topology>" + oneLine(c.element()) + "</fencing-topology></configuration>"
+	return "--modify --allow-create --scope configuration --xml-text " + shell(text)
 }
 
 func (c SetLevel) pcs() (text string) {
@@ -417,7 +421,7 @@ type Alert struct{ ID, Path string }
 
 // What names the program.
 func (c Alert) What() string {
-	return fmt.Sprintf("%s: %s is told of nodes and fencings", c.ID, c.Path)
+	return fmt.Sprintf("%s: sends node and fencing events to %s", c.ID, c.Path)
 }
 
 func (c Alert) crmsh() (string, bool) { return fmt.Sprintf("alert %s \"%s\"\n", c.ID, c.Path), true }
@@ -453,8 +457,8 @@ func (c AddLocation) crmsh() (string, bool) {
 
 func (c AddLocation) pcs() string {
 	return fmt.Sprintf(`case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' %s %s ;;   # these know a rule in several arguments only
-*) set -- '#kind %[1]s %[2]s' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' %s %s ;;   # these versions need a rule as separate arguments
+*) set -- '#kind %[1]s %[2]s' ;;   # later versions deprecate that form
 esac
 `, c.Operation, c.Kind) + fmt.Sprintf("%sconstraint location %s rule%s score=%s constraint-id=%s \"$@\"\n",
 		runPcs, shell(c.Resource), c.discovery(), c.Score, shell(c.ID))

@@ -28,7 +28,8 @@ func (b *builder) connections() {
 	for _, p := range connections {
 		if p.Parameters["reconnect_interval"] != "" {
 			b.parameter(p, "reconnect_interval", "",
-				"with it Pacemaker first tries to connect again, and fences a dead host minutes later")
+				"reconnect_interval delays the fencing of a failed host by minutes, "+
+					"because Pacemaker first tries to reconnect")
 		}
 	}
 	for _, p := range connections {
@@ -44,11 +45,12 @@ func (b *builder) connections() {
 }
 
 func (b *builder) monitor(p cibconfig.Primitive) {
-	s := Step{Why: "the cluster notices a dead host after interval and timeout together"}
+	s := Step{Why: "detecting a failed host takes up to the monitor's interval plus its timeout"}
 	want := Monitor{Resource: p.ID, Interval: "3s", Timeout: "10s"}
 	if op, ok := p.Operation("monitor"); ok {
 		if op.Disabled {
-			b.problem("The monitor of %s is disabled: the cluster does not notice its death. Enable it", p.ID)
+			b.problem("The monitor of %s is disabled, so the cluster cannot detect a failure of that host. "+
+				"Enable the monitor", p.ID)
 			return
 		}
 		const usual = "20s" // Pacemaker's default

@@ -12,7 +12,7 @@ import (
 func (b *builder) devices() {
 	for _, p := range b.c.Primitives {
 		if flaw := p.Unreliable(); flaw != "" {
-			b.note("%s (%s) does not count as a power device: it %s", p.ID, p.Type, flaw)
+			b.note("%s (%s) is not accepted as proof that a machine is off: it %s", p.ID, p.Type, flaw)
 		}
 	}
 	b.decideRace()
@@ -22,8 +22,8 @@ func (b *builder) devices() {
 
 // preventRestarts keeps Pacemaker from restarting a power device whose BMC is unreachable.
 func (b *builder) preventRestarts() {
-	const why = "a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. " +
-		"Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, \"Unreachable BMCs\""
+	const why = "a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing " +
+		"of other hosts (docs/reference/cluster.md, \"Unreachable BMCs\")"
 	var shared []string
 	for _, p := range b.c.Primitives {
 		needs := b.c.StayPut(p)
@@ -47,8 +47,9 @@ func (b *builder) preventRestarts() {
 		}
 	}
 	if len(shared) > 0 {
-		b.note("These fence devices share their operations with other resources (id-ref), so the operations stay as they are: %s. "+
-			"docs/reference/cluster.md, \"Unreachable BMCs\", has what to set", abridged(shared))
+		b.note("These fence devices share their operations with other resources (id-ref), so setup does not change "+
+			"them: %s. For the recommended settings, "+
+			"see docs/reference/cluster.md, \"Unreachable BMCs\"", abridged(shared))
 	}
 }
 
@@ -62,12 +63,12 @@ func (b *builder) setRetries() {
 			delaying = append(delaying, fmt.Sprintf("%s (%s=%s)", r.Device.ID, r.Parameter, r.Value()))
 		case !r.HasFallback:
 			b.parameter(r.Device, r.Parameter, cmp.Or(r.Value(), cibconfig.FenceRetries),
-				"a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute")
+				"retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute")
 		}
 	}
 	if len(delaying) > 0 {
-		b.note("The retries of these fence devices delay the next fencing level: %s. "+
-			"Remove the parameter unless you want that", abridged(delaying))
+		b.note("Retries on these fence devices delay the next fencing level: %s. "+
+			"Remove the parameter unless this is intended", abridged(delaying))
 	}
 }
 
@@ -80,9 +81,10 @@ func (b *builder) decideRace() {
 	}
 	device := b.devicesOf(members[0])[0]
 	if b.fencesOneOf(device, members[1:]) {
-		b.parameter(device, "pcmk_delay_max", "30s", "two nodes that lose their link must not fence each other at the same moment")
+		b.parameter(device, "pcmk_delay_max", "30s", "a random delay keeps two nodes from fencing each other "+
+			"simultaneously when their link fails")
 		return
 	}
 	b.parameter(device, "pcmk_delay_base", cibconfig.FenceDelay,
-		"two nodes that lose their link must not fence each other: "+members[0]+" survives")
+		"a delay keeps two nodes from fencing each other when their link fails, so "+members[0]+" survives")
 }

@@ -24,7 +24,8 @@ func (b *builder) chooseHook() {
 			return
 		}
 	}
-	b.block("Other resources have the names %s and %s. Rename one of them, then run this again", id, hookType)
+	b.block("The resource IDs %s and %s are both in use. Rename one of those resources, "+
+		"then run setup again", id, hookType)
 }
 
 // hook sees to the hook. Its host map has only the nodes that have a level with a power device. For a
@@ -35,20 +36,20 @@ func (b *builder) hook() {
 	for _, p := range existing {
 		b.hostMap(p, len(existing) == 1)
 		b.parameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
-			"hosts that die together are recorded concurrently; by default the hook runs for one at a time")
+			"record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a time")
 		b.keepsRunning(p, nil)
 		b.optIn(p.ID+"-opt-in", p.ID)
 		for _, node := range b.hookTargets(p) {
 			if levels, _ := b.levelsOf(node); len(levels) == 0 && !slices.Contains(b.evacuated, node) {
-				b.problem("%s is for %s, which has no fencing level: Pacemaker may call the hook alone, and %[2]s would be "+
-					"evacuated while it runs. Give it a level with its power device first, or remove it from the host list of "+
-					"%[1]s", p.ID, node)
+				b.problem("%s covers %s, which has no fencing level. Pacemaker may call only the hook, and %[2]s "+
+					"would be evacuated while it is still running (split brain). Add a level that starts with its "+
+					"fence device, or remove it from the host list of %[1]s", p.ID, node)
 			}
 		}
 	}
 	for _, c := range b.computes {
 		if len(existing) > 1 && b.hookOf(c.node) == "" {
-			b.problem("None of %s names %s. Add it to the pcmk_host_map of one, then run this again",
+			b.problem("None of the hooks %s lists %s. Add it to the pcmk_host_map of one of them, then run setup again",
 				strings.Join(b.hookIDs, ", "), c.node)
 		}
 	}
@@ -66,7 +67,7 @@ func (b *builder) newHook(id string) {
 		}
 	}
 	if len(plugs) == 0 {
-		b.block("No compute host has a known power device. Solve the problems above, then run this again")
+		b.block("No compute host has a known fence device. Fix the problems above, then run setup again")
 		return
 	}
 	b.step(Step{
@@ -79,8 +80,8 @@ func (b *builder) newHook(id string) {
 			Meta:       b.againstDefaults(),
 			Operations: []Operation{{"monitor", "60s", "20s"}},
 		},
-		Why: "the hook: Pacemaker calls it when the power of a compute host is off; it records the host and tells Nova " +
-			"that it is down",
+		Why: "Pacemaker calls this hook once a compute host is powered off; " +
+			"it records the host and marks it down in Nova",
 	})
 	b.optIn(id+"-opt-in", id)
 }
@@ -124,7 +125,7 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 		value = strings.Join(entries, ";")
 	}
 	if value != "" {
-		b.parameter(hook, parameter, value, "the hook has to know every compute host, with its name in Nova")
+		b.parameter(hook, parameter, value, "the hook needs the Nova host name of every compute host")
 	}
 }
 
@@ -136,10 +137,10 @@ func (b *builder) needParameters() {
 	for _, p := range b.Parameters {
 		switch p.Name {
 		case "password_file":
-			b.note("Every controller needs nova-evac installed, and %s, readable by root alone", p.Value)
+			b.note("Every controller needs nova-evac and the file %s, readable only by root", p.Value)
 		case "cloud":
-			b.note("Every controller needs nova-evac installed, and /etc/openstack/clouds.yaml with the entry %s, "+
-				"readable by root alone", p.Value)
+			b.note("Every controller needs nova-evac and /etc/openstack/clouds.yaml with the entry %s, "+
+				"readable only by root", p.Value)
 		}
 	}
 }

@@ -53,18 +53,19 @@ func (b *builder) findComputes() {
 			c.host = m.Service.Host
 			b.computes = append(b.computes, c)
 			if c.resource == "" && !said {
-				b.note("%s is a full member of the cluster and a compute host. After a fencing it stays off until its "+
-					"instances have moved. If it never has any, as with Ironic, add --host-map %[1]s=", c.node)
+				b.note("%s is both a full cluster member and a compute host. Once fenced, it stays off until its "+
+					"instances have been evacuated. If it never runs instances, as with Ironic, "+
+					"add --host-map %[1]s=", c.node)
 			}
 		case m.State == hostname.Ambiguous:
 			b.mentioned = append(b.mentioned, m.Names()...)
-			b.problem("%s may be any of these hosts of Nova's: %s. Add --host-map %[1]s=HOST with the right one",
+			b.problem("%s matches several Nova hosts: %s. Choose one with --host-map %[1]s=HOST",
 				c.node, strings.Join(m.Names(), ", "))
 		case said:
 			b.block("--host-map %s=%s: %v", c.node, told, m.Err())
 		case plugged:
-			b.problem("The hook's pcmk_host_map calls %s by the name %s, which Nova does not know. "+
-				"Correct it, or add --host-map %[1]s=HOST", c.node, name)
+			b.problem("The hook's pcmk_host_map maps %s to %s, which Nova does not know. Correct the map, "+
+				"or add --host-map %[1]s=HOST", c.node, name)
 		case c.resource != "":
 			strangers = append(strangers, c.node)
 		}
@@ -72,8 +73,8 @@ func (b *builder) findComputes() {
 	b.rejectTwins()
 	b.explainStrangers(strangers)
 	if len(b.computes) == 0 {
-		b.block("No node of the cluster is a compute host of Nova's. " +
-			"Make the compute hosts remote nodes (ocf:pacemaker:remote), or add --host-map NODE=HOST for each")
+		b.block("No cluster node matches a Nova compute host. Add the compute hosts as remote nodes " +
+			"(ocf:pacemaker:remote), or add --host-map NODE=HOST for each")
 	}
 }
 
@@ -97,8 +98,8 @@ func (b *builder) rejectTwins() {
 	for _, host := range slices.Sorted(maps.Keys(nodes)) {
 		if twins := nodes[host]; len(twins) > 1 {
 			b.mentioned = append(b.mentioned, host)
-			b.problem("%s would all be the host %s in Nova. "+
-				"Add --host-map NODE=HOST for each, and --host-map NODE= for one that is no compute host",
+			b.problem("%s all match the Nova host %s. Add --host-map NODE=HOST for each, or --host-map NODE= for a "+
+				"node that is not a compute host",
 				strings.Join(twins, ", "), host)
 		}
 	}
@@ -120,14 +121,14 @@ func (b *builder) explainStrangers(strangers []string) {
 	slices.Sort(homeless)
 	switch {
 	case len(strangers) > 0 && len(homeless) > 0:
-		b.problem("Nova has no host with the name of these remote nodes: %s. These hosts of Nova's are no nodes: %s. "+
-			"Add --host-map NODE=HOST for each, and --host-map NODE= for one that is no compute host",
+		b.problem("These remote nodes match no Nova host: %s. These Nova hosts match no cluster node: %s. Add "+
+			"--host-map NODE=HOST for each, or --host-map NODE= for a node that is not a compute host",
 			strings.Join(strangers, ", "), abridged(homeless))
 	case len(strangers) > 0:
-		b.note("%s: no compute host of Nova's, so nothing changes for it", strings.Join(strangers, ", "))
+		b.note("%s: skipped, not a Nova compute host", strings.Join(strangers, ", "))
 	case len(homeless) > 0:
-		b.note("%s: no node of the cluster, so it is neither fenced nor evacuated by itself. To change that, make it a "+
-			"remote node (ocf:pacemaker:remote server=ADDRESS) with a power device, then run this again. "+
-			"By hand: nova-evac host NAME", abridged(homeless))
+		b.note("%s: not in the cluster, so neither fenced nor evacuated automatically. To protect a host, add it as a "+
+			"remote node (ocf:pacemaker:remote server=ADDRESS) with a fence device, then run setup again. To evacuate "+
+			"it manually, run 'nova-evac host NAME'", abridged(homeless))
 	}
 }

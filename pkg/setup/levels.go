@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	whyLast  = "Pacemaker calls the devices in this order: the hook comes when the power is off"
-	whyNever = "nothing in this level cuts the power: with the hook in it, a host that runs would be evacuated"
+	whyLast  = "Pacemaker calls a level's devices in order, so the hook runs only after the power is off"
+	whyNever = "no device in this level cuts the power, so the hook would have a running host evacuated (split brain)"
 )
 
 // wanted is what a fencing level is to have.
@@ -53,9 +53,9 @@ func (b *builder) levels() []Step {
 		others = append(others, steps...)
 	}
 	for _, level := range slices.Sorted(maps.Keys(powerless)) {
-		b.problem("%s of %s cuts no power. Pacemaker then takes the host for fenced, and its instances stay down. "+
-			"Add the power device of each host after it in that level, then run this again "+
-			"(docs/configuring.md, \"Kernel dumps\", has an example)", level, abridged(powerless[level]))
+		b.problem("%s of %s does not cut the power. If it succeeds, Pacemaker considers the host fenced, but its "+
+			"instances are not evacuated. Append each host's power fence device to that level, then run setup again "+
+			"(see docs/configuring.md, \"Kernel dumps\")", level, abridged(powerless[level]))
 	}
 	return append(asking, others...)
 }
@@ -65,8 +65,8 @@ func (b *builder) levels() []Step {
 func (b *builder) levelsToChange(c compute, hook string) (levels []cibconfig.Level, all []wanted) {
 	levels, clear := b.levelsOf(c.node)
 	if !clear {
-		b.problem("%s: several fencing levels fit it by pattern or attribute, and Pacemaker uses one of them. "+
-			"Give the host levels of its own", c.node)
+		b.problem("%s matches several fencing levels by pattern or attribute, "+
+			"and Pacemaker uses only one of them. Give the host its own levels", c.node)
 		return nil, nil
 	}
 	if !slices.ContainsFunc(levels, func(l cibconfig.Level) bool { return len(b.power(l)) > 0 }) {
@@ -76,8 +76,8 @@ func (b *builder) levelsToChange(c compute, hook string) (levels []cibconfig.Lev
 		}
 		all = []wanted{{[]string{device, hook}, whyLast}}
 	} else if other := b.alsoFor(levels[0]); other != "" {
-		b.problem("The fencing level %s is for %s and for %s, which is no compute host. "+
-			"Give the compute hosts levels of their own", levels[0].ID, c.node, other)
+		b.problem("The fencing level %s applies to both %s and %s, which is not a compute host. "+
+			"Give the compute hosts their own levels", levels[0].ID, c.node, other)
 		return nil, nil
 	}
 	b.evacuated = append(b.evacuated, c.node)
@@ -132,22 +132,25 @@ func (b *builder) arrange(node string, levels []cibconfig.Level, all []wanted) (
 func (b *builder) onlyPower(node string, levels []cibconfig.Level) string {
 	ids := func(devices []cibconfig.Primitive) string { return strings.Join(cibconfig.IDs(devices), ", ") }
 	devices, asked := b.c.PowerOf(node)
-	how := "'crm configure fencing_topology' or 'pcs stonith level add 1 " + node + " DEVICE', then run this again"
+	first := SetLevel{Level: cibconfig.Level{
+		ID: freeID("fl-"+node+"-1", b.ids), Target: node, Index: 1, Devices: []string{"DEVICE"},
+	}}
+	how := "Then run setup again. To add a level: cibadmin " + first.createArguments()
 	switch {
 	case len(levels) > 0:
-		b.problem("%s: its fencing levels have no power device, so it would be evacuated while it runs. "+
-			"Put its power device first in them, then run this again", node)
+		b.problem("%s: none of its fencing levels cuts the power, so it would be evacuated while it is still running "+
+			"(split brain). Put its power fence device first in each level, then run setup again", node)
 	case len(devices) > 1:
-		b.problem("%s has the power devices %s and no fencing level. "+
-			"Say by levels whether one of them is enough or all have to succeed: %s", node, ids(devices), how)
+		b.problem("%s has the fence devices %s but no fencing level. Put them in one level if all must succeed, or in "+
+			"separate levels if one is enough. %s", node, ids(devices), how)
 	case len(devices) == 1:
 		return devices[0].ID
 	case len(asked) > 0:
-		b.problem("%s has no fencing level, and no device names it in pcmk_host_list or pcmk_host_map (%s may fence it). "+
-			"Say by a level which device it is: %s", node, ids(asked), how)
+		b.problem("%s has no fencing level, and no device lists it in pcmk_host_list or pcmk_host_map (%s may fence "+
+			"it). Add a level with its fence device. %s", node, ids(asked), how)
 	default:
-		b.problem("%s has no power device: it cannot be fenced, so it is never evacuated by itself. "+
-			"Make one (fence_ipmilan or the like, with pcmk_host_list=%[1]s), then run this again", node)
+		b.problem("%s has no fence device that cuts its power, so it is never evacuated automatically. Create one "+
+			"(such as fence_ipmilan, with pcmk_host_list=%[1]s), then run setup again", node)
 	}
 	return ""
 }

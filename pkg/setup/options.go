@@ -17,13 +17,13 @@ var options = []struct {
 	why        string
 }{
 	{"stonith-enabled", "true", cibconfig.Truth,
-		"only a fenced host is evacuated"},
+		"only fenced hosts are evacuated"},
 	{"stonith-action", "off", func(value string) bool { return value == "off" },
-		"a fenced compute host stays off until its instances have moved; then nova-evac powers it on"},
+		"a fenced compute host must stay off until its instances have moved; nova-evac then powers it on"},
 	{"stonith-timeout", "60s", atLeast(time.Minute),
-		"the power device and the hook together have to finish within it"},
+		"the fence device and the hook must both finish within this timeout"},
 	{"concurrent-fencing", "true", cibconfig.Truth,
-		"two hosts that die together are fenced together; otherwise the second one waits for a minute"},
+		"fence hosts that fail together concurrently; otherwise the second one waits for a minute"},
 	{"load-threshold", "0%", func(value string) bool { return strings.TrimSuffix(value, "%") == "0" },
 		"a busy cluster would otherwise fence one host at a time"},
 }
@@ -42,8 +42,8 @@ func (b *builder) options() {
 		now, given := b.c.Properties[name]
 		switch {
 		case o.name == "stonith-action" && b.gated():
-			b.note("nova-evacuate has refence=no, so this cloud seems to have the gate, and its hosts may be powered on " +
-				"at once. stonith-action stays as it is")
+			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, so setup assumes that the gate is " +
+				"installed and that fenced hosts may reboot immediately")
 			continue
 		case o.name == "concurrent-fencing" && !given && b.c.Since(3, 20):
 			continue // Pacemaker 3 does it by itself
@@ -70,8 +70,8 @@ func (b *builder) schema() {
 	var major, minor int
 	_, err := fmt.Sscanf(b.c.ValidateWith, "pacemaker-%d.%d", &major, &minor)
 	if err == nil && (major < 2 || major == 2 && minor < 5) {
-		b.block("The cluster's configuration has the old schema %s, which knows no alerts. "+
-			"Run 'cibadmin --upgrade --force', then run this again", b.c.ValidateWith)
+		b.block("The CIB uses the old schema %s, which does not support alerts. "+
+			"Run 'cibadmin --upgrade --force', then run setup again", b.c.ValidateWith)
 	}
 }
 
@@ -81,6 +81,7 @@ func (b *builder) alert() {
 	b.step(Step{
 		Change: Alert{ID: "nova-evac-alert", Path: program},
 		There:  slices.ContainsFunc(b.c.Alerts, func(p string) bool { return path.Base(p) == path.Base(program) }),
-		Why:    "tells the supervisors at once of lost nodes and fencings; without it they ask every second",
+		Why: "notify the supervisors immediately of lost nodes and fencing; " +
+			"without this alert they poll every second",
 	})
 }

@@ -35,7 +35,7 @@ func NewPatch(cib []byte, steps []Step) (Patch, error) {
 }
 
 // ErrChanged: somebody has changed what a patch, or its undoing, would change.
-var ErrChanged = errors.New("it was changed since")
+var ErrChanged = errors.New("it has been changed in the meantime")
 
 // For returns the patch for a CIB that was read later. The status in that CIB may differ. If the
 // configuration differs, the error is ErrChanged.
@@ -84,7 +84,7 @@ func Undo(undo, cib []byte) (Patch, error) {
 	before := t.root.Clone()
 	diff, err := cibconfig.ParseElement(undo)
 	if err != nil || diff.Name() != "diff" || len(diff.Children) == 0 {
-		return Patch{}, errors.New("this is no patch that nova-evac setup has written")
+		return Patch{}, errors.New("not an undo file of nova-evac setup")
 	}
 	for _, change := range t.pending(diff.Children) {
 		if err := t.undo(change); err != nil {
@@ -99,7 +99,7 @@ func (t *tree) undo(change *cibconfig.Element) error {
 	path := change.Attr("path")
 	there, parent := t.at(path)
 	if there == nil {
-		return fmt.Errorf("%s is not there any more: %w", path, ErrChanged)
+		return fmt.Errorf("%s no longer exists: %w", path, ErrChanged)
 	}
 	var whole *cibconfig.Element // the element to make again, or to delete
 	if len(change.Children) > 0 {
@@ -108,7 +108,7 @@ func (t *tree) undo(change *cibconfig.Element) error {
 	switch operation := change.Attr("operation"); {
 	case operation == "create" && whole != nil:
 		if t.byID[whole.Attr("id")] != nil {
-			return fmt.Errorf("%s is there again: %w", step(whole), ErrChanged)
+			return fmt.Errorf("%s exists again: %w", step(whole), ErrChanged)
 		}
 		position, _ := strconv.Atoi(change.Attr("position"))
 		there.Children = slices.Insert(there.Children, min(position, len(there.Children)), whole)
@@ -121,12 +121,12 @@ func (t *tree) undo(change *cibconfig.Element) error {
 		for _, a := range change.Find("change-list", "change-attr") {
 			name, was := a.Attr("name"), a.Attr("was")
 			if now := there.Attr(name); now != was {
-				return fmt.Errorf("%s: %s is %q and not %q: %w", path, name, now, was, ErrChanged)
+				return fmt.Errorf("%s: %s is %q instead of %q: %w", path, name, now, was, ErrChanged)
 			}
 			there.Set(name, a.Attr("value"))
 		}
 	default:
-		return fmt.Errorf("%s: %q is no operation of a patch that nova-evac setup has written", path, operation)
+		return fmt.Errorf("%s: %q is not a valid operation in an undo file", path, operation)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (p Patch) What() (lines []string) {
 	for _, change := range p.changes() {
 		switch change.Attr("operation") {
 		case "create":
-			lines = append(lines, "make "+describe(change.Children[0]))
+			lines = append(lines, "create "+describe(change.Children[0]))
 		case "delete":
 			lines = append(lines, "delete "+describe(change.Children[0]))
 		case "modify":

@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-const whyAsked = "hosts that fall silent together are asked for a while before their power is cut: " +
-	"a switch that reboots has none of them shot"
+const whyAsked = "hosts that become unreachable together get a grace period before fencing, " +
+	"so a switch reboot does not get them powered off"
 
 // choosePatience finds the device that asks silent hosts, or an id for a new one if an operator wants one.
 func (b *builder) choosePatience() {
@@ -23,7 +23,7 @@ func (b *builder) choosePatience() {
 		b.patienceID = existing[0].ID
 	case !b.Patience:
 	case b.ids[id]:
-		b.block("%s is the name of another resource: give that another one, then run this again", id)
+		b.block("The resource ID %s is in use. Rename that resource, then run setup again", id)
 	default:
 		b.patienceID = id
 	}
@@ -58,8 +58,8 @@ func (b *builder) patience() {
 		}
 	}
 	if len(nodes) == 0 {
-		b.block("no compute host is a remote node with a power device: " +
-			"only such hosts can be asked before their power is cut")
+		b.block("The grace period applies only to compute hosts that are remote nodes with a fence device, " +
+			"and there are none")
 	} else if p, there := b.c.Primitive(b.patienceID); there {
 		b.oldPatience(p, nodes)
 	} else {
@@ -77,7 +77,7 @@ func (b *builder) patience() {
 	b.optIn(b.patienceID+"-opt-in", b.patienceID)
 }
 
-const whyPatience = "the device that asks hosts: it is for all of them at once, and is asked once"
+const whyPatience = "the grace period device probes all unreachable hosts concurrently, and must not be retried"
 
 func (b *builder) oldPatience(p cibconfig.Primitive, nodes []string) {
 	b.keepsRunning(p, nil)
@@ -110,11 +110,11 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) 
 // failureTimeout gives the failure-timeout that a connection is to have, and why. It keeps today's value
 // if that will do.
 func (b *builder) failureTimeout(now string) (timeout, why string) {
-	why = "brings a host back that boots for longer than Pacemaker tries to connect to it"
+	why = "reconnect to a host that takes longer to boot than Pacemaker keeps trying"
 	if b.patienceID == "" {
 		return cmp.Or(now, "120s"), why
 	}
-	why += "; until then Pacemaker remembers which hosts fell silent together"
+	why += "; until it expires, Pacemaker also remembers which hosts became unreachable together"
 	p, _ := b.c.Primitive(b.patienceID)
 	least := fence.Remembered(fence.PatienceOf(p))
 	if d, known := cibconfig.Duration(now); known && (d == 0 || d > least) {

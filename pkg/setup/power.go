@@ -20,10 +20,10 @@ func (b *builder) keepOff() {
 			switch now := p.Parameters[offAction]; {
 			case now == "" || now == "off":
 			case b.fencesOneOf(p, b.controllers()):
-				b.problem("%s fences controllers and the compute host %s, which would not stay off (%s=%s). "+
-					"Give the controllers a device of their own", p.ID, c.node, offAction, now)
+				b.problem("%s fences both controllers and the compute host %s, which would not stay off (%s=%s). Give "+
+					"the controllers their own fence device", p.ID, c.node, offAction, now)
 			default:
-				b.parameter(p, offAction, "", "a fenced compute host stays off until its instances have moved")
+				b.parameter(p, offAction, "", "a fenced compute host must stay off until its instances have moved")
 			}
 		}
 	}
@@ -36,10 +36,12 @@ func (b *builder) keepOff() {
 		for _, p := range devices {
 			now := p.Parameters[offAction]
 			if !b.fencesOneOf(p, b.computeNodes()) {
-				b.parameter(p, offAction, "reboot", "a fenced controller is rebooted: only compute hosts have to stay off")
+				b.parameter(p, offAction, "reboot", "reboot a fenced controller, "+
+					"because only compute hosts must stay off")
 			} else if now == "" || now == "off" {
-				b.note("%s fences controllers and compute hosts. A fenced controller stays off as well (stonith-action=off) "+
-					"until you power it on. A device of its own with %s=reboot would reboot it", p.ID, offAction)
+				b.note("%s fences both controllers and compute hosts. A fenced controller therefore stays off "+
+					"(stonith-action=off) until you power it on. To have it rebooted, "+
+					"give it its own device with %s=reboot", p.ID, offAction)
 			}
 		}
 	}
@@ -55,11 +57,11 @@ func (b *builder) keepSeveralOff(node string, devices []cibconfig.Primitive) {
 			return len(b.power(l)) > 1 && slices.Contains(l.Devices, p.ID)
 		})
 		if now != "" && now != "off" && withOthers {
-			b.problem("%s has %s=%s and fences %s together with other devices of its level. "+
-				"They are never off at the same time, so the host may run on. Remove that parameter", p.ID, offAction, now, node)
+			b.problem("%s has %s=%s and fences %s together with other devices in the same level. They are never off "+
+				"at the same time, so the host may keep running. Remove that parameter", p.ID, offAction, now, node)
 		}
 	}
-	b.note("%s has several power devices. After a fencing it stays off (stonith-action=off) until you power it on", node)
+	b.note("%s has several fence devices. Once fenced, it stays off (stonith-action=off) until you power it on", node)
 }
 
 // fenceControllers sees to it that each controller can be fenced. If a controller dies that cannot, Pacemaker waits
@@ -74,15 +76,15 @@ func (b *builder) fenceControllers() {
 			without = append(without, node)
 		}
 	}
-	const then = "Make one for each (fence_ipmilan or the like, with pcmk_host_list), then run this again"
+	const then = "Create one for each (such as fence_ipmilan, with pcmk_host_list), then run setup again"
 	switch {
 	case len(without) == 0:
 	case cibconfig.Truth(b.c.Property("stonith-enabled")):
-		b.problem("These controllers have no power device: %s. If one dies, the cluster waits for its fencing, "+
-			"and no other one continues its work. %s", abridged(without), then)
+		b.problem("These controllers have no fence device: %s. If one fails, the cluster waits for it to be fenced, "+
+			"and no other controller takes over. %s", abridged(without), then)
 	default:
-		b.block("These controllers have no power device: %s. nova-evac needs fencing, which is off. "+
-			"With fencing on, one of them that dies would stop the whole cluster. %s", abridged(without), then)
+		b.block("These controllers have no fence device: %s. nova-evac needs fencing, which is disabled. With fencing "+
+			"enabled, the failure of one of them would block the whole cluster. %s", abridged(without), then)
 	}
 }
 

@@ -15,10 +15,10 @@ const (
 )
 
 const scriptHead = `#!/bin/sh
-# What this cluster needs for nova-evac, as %s commands. It is made in a file, checked, and
-# written as a whole, as a patch: what somebody else changes meanwhile stays.
+# Configures this cluster for nova-evac with %s. The commands edit a copy of the CIB, which is
+# verified and then applied as a single patch, so concurrent changes are preserved.
 set -eu
-umask 077   # a CIB may hold passwords
+umask 077   # a CIB may contain passwords
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
@@ -26,12 +26,12 @@ cp "$dir/before.xml" "$dir/after.xml"
 `
 
 const scriptEnd = `
-# Errors and warnings of the cluster as it is, such as a failure of last night, are not in the way.
+# Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
-    echo "nothing was written: Pacemaker finds fault with what the configuration would be" >&2
+    echo "nothing was written: the resulting configuration would be invalid" >&2
     exit 1
 fi
-# crm_diff ends with 1 where there are differences.
+# crm_diff exits with 1 if the files differ.
 crm_diff --no-version --original "$dir/before.xml" --new "$dir/after.xml" >"$dir/patch.xml" || [ $? = 1 ]
 [ ! -s "$dir/patch.xml" ] || cibadmin --patch --xml-file "$dir/patch.xml"
 `
@@ -67,9 +67,9 @@ func Script(tool Tool, steps []Step) string {
 		why, loading = s.Why, load
 		switch {
 		case s.There:
-			b.WriteString(comment("there already: " + s.Change.What()))
+			b.WriteString(comment("already configured: " + s.Change.What()))
 		case s.Was != "":
-			b.WriteString(comment(s.Change.What() + "; now: " + s.Was))
+			b.WriteString(comment(s.Change.What() + "; currently: " + s.Was))
 		}
 		b.WriteString(text)
 	}
@@ -103,7 +103,7 @@ func Changes(steps []Step) string {
 		}
 		b.WriteString("    " + s.Change.What())
 		if s.Was != "" {
-			b.WriteString("; now: " + s.Was)
+			b.WriteString("; currently: " + s.Was)
 		}
 		b.WriteString("\n")
 	}

@@ -99,8 +99,8 @@ func New(in Input) Proposal {
 	}
 	for _, rival := range rivals {
 		for _, p := range b.c.OfType(rival) {
-			b.block("%s (%s) does the same work, and instances could run twice. "+
-				"Remove it from the cluster and its fencing levels, then run this again", p.ID, p.Agent())
+			b.block("%s (%s) also handles evacuations, so instances could run on two hosts (split brain). Remove it "+
+				"from the cluster and from the fencing levels, then run setup again", p.ID, p.Agent())
 		}
 	}
 	b.findComputes()

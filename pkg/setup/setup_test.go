@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -160,7 +161,7 @@ func TestAnUndoDoesNotUndoWhatCameLater(t *testing.T) {
 			"fence-nova"},
 		{"something else was changed", `lanplus" value="1"`, `lanplus" value="0"`, ""},
 		{"a property was changed", `name="load-threshold" value="0%"`, `name="load-threshold" value="80%"`, "load-threshold"},
-		{"a resource is gone", `id="nova-evacuate-clone"`, `id="another-clone"`, "is not there any more"},
+		{"a resource is gone", `id="nova-evacuate-clone"`, `id="another-clone"`, "no longer exists"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			later := strings.Replace(string(written(patch)), c.old, c.later, 1)
@@ -237,25 +238,25 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 	}{
 		{name: "a node that fits two hosts", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
 			in:      Input{Services: hosts("n1.a.org", "n1.b.org", "n2")},
-			problem: "n1 may be any of these hosts of Nova's: n1.a.org, n1.b.org. Add --host-map n1=HOST",
+			problem: "n1 matches several Nova hosts: n1.a.org, n1.b.org. Choose one with --host-map n1=HOST",
 			missing: "level 1 of n2: bmc,fence-nova", never: "of n1"},
 		{name: "and an operator says which", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
 			in:      Input{Services: hosts("n1.a.org", "n1.b.org", "n2"), HostMap: map[string]string{"n1": "n1.b.org"}},
-			note:    "n1.a.org: no node of the cluster",
+			note:    "n1.a.org: not in the cluster",
 			missing: "level 1 of n1: bmc,fence-nova"},
 		{name: "two nodes that are one host", cib: cibWith("", bmc+remote("n1")+remote("N1")+remote("n2"), "", ""),
 			in:      Input{Services: hosts("n1.a.org", "n2")},
-			problem: "n1, N1 would all be the host n1.a.org in Nova", missing: "level 1 of n2"},
+			problem: "n1, N1 all match the Nova host n1.a.org", missing: "level 1 of n2"},
 		{name: "names that do not match", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
 			in: Input{Services: hosts("n1", "rack7-u3")},
-			problem: "Nova has no host with the name of these remote nodes: n2. These hosts of Nova's are no nodes: " +
-				"rack7-u3. Add --host-map NODE=HOST",
+			problem: "These remote nodes match no Nova host: n2. These Nova hosts match no cluster node: rack7-u3. " +
+				"Add --host-map NODE=HOST",
 			missing: "level 1 of n1", never: "of n2"},
 		{name: "and an operator says that one is no compute host", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
 			in:   Input{Services: hosts("n1", "rack7-u3"), HostMap: map[string]string{"n2": ""}},
-			note: "rack7-u3: no node of the cluster", missing: "level 1 of n1", never: "of n2"},
+			note: "rack7-u3: not in the cluster", missing: "level 1 of n1", never: "of n2"},
 		{name: "a remote node that is no compute host", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
-			in: Input{Services: hosts("n1")}, note: "n2: no compute host", missing: "level 1 of n1", never: "of n2"},
+			in: Input{Services: hosts("n1")}, note: "n2: skipped", missing: "level 1 of n1", never: "of n2"},
 		{name: "an operator's word on a node that is not there", cib: cibWith("", bmc+remote("n1"), "", ""),
 			in:      Input{Services: hosts("n1"), HostMap: map[string]string{"n9": "n1"}},
 			problem: "--host-map n9=n1: the cluster has no node n9", blocks: true},
@@ -263,19 +264,19 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			in:      Input{Services: hosts("n2", "n1"), HostMap: map[string]string{"n1": "n9"}},
 			problem: "--host-map n1=n9: find the nova-compute of host n9: Nova knows no such nova-compute, only n1, n2",
 			blocks:  true,
-			note:    "n1: no node of the cluster"},
+			note:    "n1: not in the cluster"},
 		{name: "no compute host at all", cib: cibWith("", bmc, "", ""),
-			in: Input{Services: hosts("n1")}, problem: "No node of the cluster is a compute host of Nova's", blocks: true,
-			note: "n1: no node of the cluster"},
+			in: Input{Services: hosts("n1")}, problem: "No cluster node matches a Nova compute host", blocks: true,
+			note: "n1: not in the cluster"},
 		{name: "no power device", cib: cibWith("",
 			remote("n1")+device("ipmi", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1"}), "", ""),
-			in: Input{Services: hosts("n1")}, problem: "n1 has no power device: it cannot be fenced", blocks: true,
+			in: Input{Services: hosts("n1")}, problem: "n1 has no fence device that cuts its power", blocks: true,
 			never: "level"},
 		{name: "two power devices and no level",
 			cib: cibWith("", remote("n1")+bmc+device("pdu", "fence_apc", Pair{"pcmk_host_map", "n1:7"}), "", ""),
 			in:  Input{Services: hosts("n1")},
-			problem: "n1 has the power devices bmc, pdu and no fencing level. Say by levels whether one of them is enough " +
-				"or all have to succeed", blocks: true, never: "level"},
+			problem: "n1 has the fence devices bmc, pdu but no fencing level. Put them in one level if all must " +
+				"succeed", blocks: true, never: "level"},
 		{name: "a power device that Pacemaker asks",
 			cib: cibWith("", remote("n1")+device("vmware", "fence_vmware_soap"), "", ""),
 			in:  Input{Services: hosts("n1")}, problem: "(vmware may fence it)", blocks: true, never: "level"},
@@ -283,11 +284,11 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			cib: cibWith("", remote("n1")+bmc+device("evac", "fence_nova_evac"), "",
 				`<fencing-level id="l" target="n1" index="1" devices="evac"/>`),
 			in:      Input{Services: hosts("n1")},
-			problem: "n1: its fencing levels have no power device, so it would be evacuated while it runs", never: "level"},
+			problem: "n1: none of its fencing levels cuts the power, so it would be evacuated", never: "level"},
 		{name: "a schema of old", cib: strings.Replace(cibWith("", remote("n1")+bmc, "", ""), "pacemaker-3.9",
 			"pacemaker-2.4", 1),
 			in:      Input{Services: hosts("n1")},
-			problem: "the old schema pacemaker-2.4, which knows no alerts. Run 'cibadmin --upgrade --force'", blocks: true},
+			problem: "the old schema pacemaker-2.4, which does not support alerts. Run 'cibadmin --upgrade --force'", blocks: true},
 		{name: "the oldest schema that will do",
 			cib: strings.Replace(cibWith("", remote("n1")+bmc, "", ""), "pacemaker-3.9", "pacemaker-2.10", 1),
 			in:  Input{Services: hosts("n1")}, missing: "nova-evac-alert"},
@@ -295,17 +296,17 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			cib: unfenced(cibWith("", remote("n1")+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1 n1"}), "",
 				"")),
 			in:      Input{Services: hosts("n1")},
-			problem: "These controllers have no power device: ctl2. If one dies, the cluster waits",
-			note:    "bmc fences controllers and compute hosts.", missing: "level 1 of n1"},
+			problem: "These controllers have no fence device: ctl2. If one fails, the cluster waits",
+			note:    "bmc fences both controllers and compute hosts.", missing: "level 1 of n1"},
 		{name: "and fencing is still off",
 			cib:     unfenced(cibWith(nvpair("stonith-enabled", "false"), remote("n1")+bmc, "", "")),
 			in:      Input{Services: hosts("n1")},
-			problem: "These controllers have no power device: ctl1, ctl2. nova-evac needs fencing, which is off",
+			problem: "These controllers have no fence device: ctl1, ctl2. nova-evac needs fencing, which is disabled",
 			blocks:  true},
 		{name: "a controller that nothing but its storage is cut off from",
 			cib: unfenced(cibWith("", remote("n1")+bmc+device("san", "fence_scsi", Pair{"pcmk_host_list", "ctl1 ctl2"}), "",
 				"")),
-			in: Input{Services: hosts("n1")}, problem: "These controllers have no power device: ctl1, ctl2"},
+			in: Input{Services: hosts("n1")}, problem: "These controllers have no fence device: ctl1, ctl2"},
 		{name: "controllers of which Pacemaker asks a device",
 			cib: unfenced(cibWith("", remote("n1")+bmc+device("vmware", "fence_vmware_soap"), "", "")),
 			in:  Input{Services: hosts("n1")}, missing: "level 1 of n1"},
@@ -313,14 +314,14 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			cib: cibWith("", remote("n1")+bmc+device("kdump", "fence_kdump", Pair{"pcmk_host_list", "n1"}), "",
 				`<fencing-level id="a" target="n1" index="1" devices="kdump"/>`+
 					`<fencing-level id="b" target="n1" index="2" devices="bmc"/>`),
-			in: Input{Services: hosts("n1")}, problem: "level 1 (kdump) of n1 cuts no power",
+			in: Input{Services: hosts("n1")}, problem: "level 1 (kdump) of n1 does not cut the power",
 			missing: "level 2 of n1: bmc,fence-nova", never: "level 1"},
 		{name: "such a level with a hook that should not be there",
 			cib: cibWith("", remote("n1")+bmc+device("kdump", "fence_kdump", Pair{"pcmk_host_list", "n1"})+device("evac",
 				"fence_nova_evac", Pair{"pcmk_host_list", "n1"}), "",
 				`<fencing-level id="a" target="n1" index="1" devices="kdump,evac"/>`+
 					`<fencing-level id="b" target="n1" index="2" devices="bmc"/>`),
-			in: Input{Services: hosts("n1")}, problem: "level 1 (kdump) of n1 cuts no power", missing: "level 1 of n1: kdump\n"},
+			in: Input{Services: hosts("n1")}, problem: "level 1 (kdump) of n1 does not cut the power", missing: "level 1 of n1: kdump\n"},
 		{name: "the power behind a kernel dump",
 			cib: cibWith("", remote("n1")+bmc+device("kdump", "fence_kdump", Pair{"pcmk_host_list", "n1"}), "",
 				`<fencing-level id="a" target="n1" index="1" devices="kdump,bmc"/>`),
@@ -329,23 +330,23 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			cib: cibWith("", remote("n1")+device("san", "fence_newsan", Pair{"pcmk_host_list", "n1"}), "", ""),
 			in: Input{Services: hosts("n1"),
 				Cluster: cibconfig.Config{FenceActions: map[string][]string{"fence_newsan": {"on", "off", "status"}}}},
-			problem: "n1 has no power device", blocks: true, never: "level"},
+			problem: "n1 has no fence device", blocks: true, never: "level"},
 		{name: "a level for a controller and a compute host",
 			cib:     cibWith("", remote("n1")+bmc, "", `<fencing-level id="l" target-pattern=".*1" index="1" devices="bmc"/>`),
 			in:      Input{Services: hosts("n1")},
-			problem: "The fencing level l is for n1 and for ctl1, which is no compute host", blocks: true,
-			note: "bmc fences controllers and compute hosts.", never: "level"},
+			problem: "The fencing level l applies to both n1 and ctl1, which is not a compute host", blocks: true,
+			note: "bmc fences both controllers and compute hosts.", never: "level"},
 		{name: "levels of its own beside those of a pattern",
 			cib: cibWith("", remote("n1")+bmc, "",
 				`<fencing-level id="all" target-pattern=".*1" index="1" devices="bmc"/>`+
 					`<fencing-level id="l" target="n1" index="1" devices="bmc"/>`),
-			in: Input{Services: hosts("n1")}, note: "bmc fences controllers and compute hosts.",
+			in: Input{Services: hosts("n1")}, note: "bmc fences both controllers and compute hosts.",
 			missing: "level 1 of n1: bmc,fence-nova", never: "nodes like"},
 		{name: "levels of two patterns",
 			cib: cibWith("", remote("n1")+bmc, "",
 				`<fencing-level id="a" target-pattern="n1" index="1" devices="bmc"/>`+
 					`<fencing-level id="b" target-pattern="n.*" index="1" devices="bmc"/>`),
-			in: Input{Services: hosts("n1")}, problem: "n1: several fencing levels fit it by pattern or attribute",
+			in: Input{Services: hosts("n1")}, problem: "n1 matches several fencing levels by pattern or attribute",
 			blocks: true},
 		{name: "a level by a node attribute",
 			cib: strings.Replace(cibWith("", remote("n1")+bmc, "",
@@ -356,40 +357,40 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			in: Input{Services: hosts("n1")}, missing: "level 1 of nodes with role=compute: bmc,fence-nova"},
 		{name: "a device that fences both",
 			cib: cibWith("", remote("n1")+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1 ctl2 n1"}), "", ""),
-			in:  Input{Services: hosts("n1")}, note: "bmc fences controllers and compute hosts.",
+			in:  Input{Services: hosts("n1")}, note: "bmc fences both controllers and compute hosts.",
 			missing: "level 1 of n1: bmc,fence-nova", never: "pcmk_off_action"},
 		{name: "a device that reboots both",
 			cib: cibWith("", remote("n1")+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1 ctl2 n1"},
 				Pair{"pcmk_off_action", "reboot"}), "", ""),
 			in:      Input{Services: hosts("n1")},
-			problem: "bmc fences controllers and the compute host n1, which would not stay off (pcmk_off_action=reboot)"},
+			problem: "bmc fences both controllers and the compute host n1, which would not stay off (pcmk_off_action=reboot)"},
 		{name: "two devices that reboot a controller one after the other",
 			cib: cibWith("", bmc+remote("n1")+device("pdu-a", "fence_apc", Pair{"pcmk_host_list", "ctl1"},
 				Pair{"pcmk_off_action", "reboot"})+device("pdu-b", "fence_apc", Pair{"pcmk_host_list", "ctl1"}), "",
 				`<fencing-level id="l" target="ctl1" index="1" devices="pdu-a,pdu-b"/>`),
 			in: Input{Services: hosts("n1")}, problem: "They are never off at the same time",
-			note: "ctl1 has several power devices", never: "pdu-b with pcmk_off_action"},
+			note: "ctl1 has several fence devices", never: "pdu-b with pcmk_off_action"},
 		{name: "a hook that would be the only device of a node",
 			cib: cibWith("", bmc+remote("n1")+remote("n2")+remote("n3")+device("evac", "fence_nova_evac",
 				Pair{"pcmk_host_list", "n3"}), "", ""),
 			in: Input{Services: hosts("n1", "n2", "n3")},
-			problem: "evac is for n3, which has no fencing level: Pacemaker may call the hook alone, and n3 would be " +
-				"evacuated while it runs",
+			problem: "evac covers n3, which has no fencing level. Pacemaker may call only the hook, and n3 would be " +
+				"evacuated while it is still running",
 			missing: "evac with pcmk_host_map=n1:n1;n2:n2", never: "n3:n3"},
 		{name: "a hook for every node",
 			cib: cibWith("", bmc+remote("n1")+device("evac", "fence_nova_evac", Pair{"pcmk_host_check", "none"}), "",
 				`<fencing-level id="l" target="ctl2" index="1" devices="bmc"/>`),
-			in: Input{Services: hosts("n1")}, problem: "evac is for ctl1, which has no fencing level",
-			note: "bmc fences controllers and compute hosts.", missing: "level 1 of n1: bmc,evac"},
+			in: Input{Services: hosts("n1")}, problem: "evac covers ctl1, which has no fencing level",
+			note: "bmc fences both controllers and compute hosts.", missing: "level 1 of n1: bmc,evac"},
 		{name: "a hook that asks Nova for which hosts it is",
 			cib: cibWith("", bmc+remote("n1")+remote("n9")+device("evac", "fence_nova_evac",
 				Pair{"pcmk_host_check", "dynamic-list"}), "", ""),
-			in: Input{Services: hosts("n1", "n9")}, problem: "evac is for n9, which has no fencing level",
+			in: Input{Services: hosts("n1", "n9")}, problem: "evac covers n9, which has no fencing level",
 			missing: "level 1 of n1: bmc,evac"},
 		{name: "the agent of before", cib: cibWith("", bmc+remote("n1")+agent("old", "NovaEvacuate"), "", ""),
-			in: Input{Services: hosts("n1")}, problem: "old (ocf:openstack:NovaEvacuate) does the same work", blocks: true},
+			in: Input{Services: hosts("n1")}, problem: "old (ocf:openstack:NovaEvacuate) also handles evacuations", blocks: true},
 		{name: "the device of before", cib: cibWith("", bmc+remote("n1")+device("fence-nova", "fence_compute"), "", ""),
-			in: Input{Services: hosts("n1")}, problem: "fence-nova (stonith:fence_compute) does the same work", blocks: true},
+			in: Input{Services: hosts("n1")}, problem: "fence-nova (stonith:fence_compute) also handles evacuations", blocks: true},
 		{name: "no clone", cib: cibWith("", bmc+remote("n1")+agent("nova-evacuate", "nova-evacuate"), "", ""),
 			in: Input{Services: hosts("n1")}, problem: "nova-evacuate is not cloned", never: "clone of"},
 		{name: "credentials that cannot stand in the CIB", cib: cibWith("", bmc+remote("n1"), "", ""),
@@ -398,8 +399,8 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 		{name: "a host map with a name that Nova does not know",
 			cib:     cibWith("", bmc+remote("n1")+device("evac", "fence_nova_evac", Pair{"pcmk_host_map", "n1:gone"}), "", ""),
 			in:      Input{Services: hosts("n1", "n2")},
-			problem: "The hook's pcmk_host_map calls n1 by the name gone, which Nova does not know", blocks: true,
-			note: "n1, n2: no node of the cluster"},
+			problem: "The hook's pcmk_host_map maps n1 to gone, which Nova does not know", blocks: true,
+			note: "n1, n2: not in the cluster"},
 		{name: "a watchdog, and no gate",
 			cib: cibWith("", remote("n1"), "", `<fencing-level id="l" target="n1" index="1" devices="watchdog"/>`),
 			in:  Input{Services: hosts("n1")}, problem: "Install the gate", never: "watchdog,fence-nova"},
@@ -422,7 +423,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 		{name: "a compute host that is a full member",
 			cib: cibWith("", device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1"}), "", ""),
 			in:  Input{Services: hosts("ctl1")}, missing: "level 1 of ctl1: bmc,fence-nova",
-			note: "ctl1 is a full member of the cluster and a compute host"},
+			note: "ctl1 is both a full cluster member and a compute host"},
 		{name: "a full member with a nova-compute that has no instances",
 			cib:     cibWith("", bmc+remote("n1")+device("ipmi", "fence_ipmilan", Pair{"pcmk_host_list", "ctl1"}), "", ""),
 			in:      Input{Services: hosts("ctl1", "n1"), HostMap: map[string]string{"ctl1": ""}},
@@ -439,6 +440,9 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			var problems, what []string
 			for _, p := range plan.Problems {
 				problems = append(problems, p.Text)
+				if optionalTool.MatchString(p.Text) {
+					t.Errorf("the advice needs a tool that a controller may lack: %s", p.Text)
+				}
 			}
 			for _, s := range plan.Missing() {
 				what = append(what, s.Change.What())
@@ -658,3 +662,6 @@ func TestAllThatIsAddedMayRun(t *testing.T) {
 		})
 	}
 }
+
+// optionalTool matches commands that not every controller has. Kolla's containers have only Pacemaker's own tools.
+var optionalTool = regexp.MustCompile(`\b(crm|pcs|systemctl) `)

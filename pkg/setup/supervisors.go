@@ -16,13 +16,14 @@ const agentType = "nova-evacuate"
 func (b *builder) supervisors() {
 	existing := b.c.OfType(agentType)
 	if len(existing) > 1 {
-		b.block("There are several resources of %s (%s, %s). Keep one of them, cloned, then run this again",
+		b.block("There are several %s resources (%s, %s). Keep only one, as a clone, then run setup again",
 			existing[0].Agent(), existing[0].ID, existing[1].ID)
 		return
 	}
 	if len(existing) == 1 && existing[0].Clone == "" {
-		b.problem("%s is not cloned, so no other controller continues its work. Run 'crm configure clone %[1]s-clone %[1]s "+
-			"meta interleave=true' or 'pcs resource clone %[1]s meta interleave=true', then run this again", existing[0].ID)
+		b.problem("%s is not cloned, so no other controller can take over its work. Put it in a clone with "+
+			"interleave=true, then run setup again. Or note its parameters, run 'crm_resource --delete --resource "+
+			"%[1]s --resource-type primitive', and let setup create the clone", existing[0].ID)
 		return
 	}
 	clone := AddClone{
@@ -38,7 +39,8 @@ func (b *builder) supervisors() {
 		p := existing[0]
 		clone = AddClone{ID: p.Clone, Primitive: AddPrimitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.Type}}
 	} else if b.ids[clone.ID] || b.ids[clone.Primitive.ID] {
-		b.block("Another resource has the name %s or %s. Rename it, then run this again", clone.Primitive.ID, clone.ID)
+		b.block("The resource ID %s or %s is in use. Rename that resource, "+
+			"then run setup again", clone.Primitive.ID, clone.ID)
 		return
 	} else {
 		b.needParameters()
@@ -49,7 +51,7 @@ func (b *builder) supervisors() {
 	b.step(Step{
 		Change: clone,
 		There:  len(existing) == 1,
-		Why:    "the supervisors, one on each controller: one evacuates a host, and another one continues if it dies",
+		Why:    "run a supervisor on each controller; one evacuates a host, and another takes over if it fails",
 	})
 	if len(existing) == 1 {
 		around, _ := b.c.Clone(clone.ID)
@@ -57,7 +59,8 @@ func (b *builder) supervisors() {
 		if limit := b.cloneMax(); b.c.NeedsCloneMax(around) {
 			b.step(Step{
 				Change: SetAttribute{Resource: clone.ID, Meta: true, Name: limit.Name, Value: limit.Value},
-				Why:    "one instance for each controller: by default Pacemaker schedules one for each remote node, too",
+				Why: "limit the clone to the number of controllers; by default Pacemaker also schedules an " +
+					"instance for each remote node",
 			})
 		}
 	}
@@ -71,7 +74,7 @@ func (b *builder) cloneMax() Pair { return Pair{"clone-max", strconv.Itoa(len(b.
 // keepOnControllers keeps the supervisors off remote nodes and guests. Constraints may name the clone or
 // its primitive.
 func (b *builder) keepOnControllers(clone, primitive string) {
-	const why = "on controllers only"
+	const why = "run the supervisors on controllers only"
 	away := b.located(excludes("remote"), clone, primitive)
 	b.step(Step{
 		Change: AddLocation{
@@ -102,7 +105,7 @@ func (b *builder) optIn(id string, resources ...string) {
 	b.step(Step{
 		Change: AddLocation{ID: id, Resource: resources[0], Score: "0", Operation: "eq", Kind: "cluster"},
 		There:  b.located(includes, resources...),
-		Why:    "symmetric-cluster=false: a resource or fence device runs only where a constraint allows it",
+		Why:    "with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it",
 	})
 }
 
@@ -172,7 +175,8 @@ func (b *builder) keepsRunning(p cibconfig.Primitive, around map[string]string) 
 			b.step(Step{
 				Change: SetAttribute{Resource: p.ID, Fences: p.Fences(), Meta: true, Name: e.Name, Value: e.Value},
 				Was:    "the default " + b.c.RscDefaults[e.Name],
-				Why:    "with the cluster's defaults it would not run, or not again after a failure",
+				Why: "the cluster's resource defaults would keep it from starting, " +
+					"or from restarting after a failure",
 			})
 		}
 	}

@@ -23,7 +23,7 @@ type tree struct {
 func parseTree(cib []byte) (*tree, error) {
 	root, err := cibconfig.ParseElement(cib)
 	if err == nil && (root.Name() != "cib" || root.Child("configuration") == nil) {
-		err = errors.New("this is no whole CIB")
+		err = errors.New("not a complete CIB")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's configuration: %w", err)

@@ -19,8 +19,8 @@ type Simulate func(events ...string) (cluster.Simulation, error)
 // c is the configuration that the plan makes.
 func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 	if cibconfig.Truth(c.Property("maintenance-mode")) {
-		p.note("The cluster is in maintenance, so it was not tested what it would do with a dead host. " +
-			"Run 'nova-evac setup --diff' afterwards")
+		p.note("The cluster is in maintenance mode, so no host failure was simulated. " +
+			"Run 'nova-evac setup --diff' after the maintenance")
 		return nil
 	}
 	up, err := simulate()
@@ -35,8 +35,8 @@ func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 	for _, hook := range hooks {
 		on := up.Where(hook.ID)
 		if len(on) == 0 {
-			p.block("%s would run on no controller, and no compute host could be fenced. "+
-				"Check its location constraints and its target-role, then run this again", hook.ID)
+			p.block("%s would not run on any controller, so no compute host could be fenced. Check its location "+
+				"constraints and its target-role, then run setup again", hook.ID)
 			return nil
 		}
 		p.hooks = append(p.hooks, hook.ID)
@@ -49,8 +49,8 @@ func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 	if at >= 0 {
 		dying = append(dying, p.evacuated[at])
 	} else if len(p.evacuated) > 0 {
-		p.problem("The cluster would connect to no compute host, and notice no death. "+
-			"Check the target-role, is-managed and constraints of %s", p.evacuated[0])
+		p.problem("The cluster would not connect to any compute host, so it could not detect failures. Check the "+
+			"target-role, is-managed and constraints of %s", p.evacuated[0])
 	}
 	for _, node := range dying {
 		then, err := simulate(death(c, up, node))
@@ -58,13 +58,13 @@ func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 			return err
 		}
 		if !slices.ContainsFunc(then.Fenced, func(name string) bool { return strings.EqualFold(name, node) }) {
-			p.problem("If %s died, Pacemaker would not fence it. Check whether the node or its connection is unmanaged "+
-				"or in maintenance, and the on-fail of its monitor", node)
+			p.problem("If %s failed, Pacemaker would not fence it. Check whether the node or its connection is "+
+				"unmanaged or in maintenance, and check the on-fail setting of its monitor", node)
 		}
 		for _, hook := range hooks {
 			if len(then.Where(hook.ID)) == 0 && len(c.Members()) > 1 {
-				p.problem("If %s died, %s would run nowhere else, and no compute host could be fenced. "+
-					"Let it run on all controllers", node, hook.ID)
+				p.problem("If %s failed, %s could not run anywhere else, so no compute host could be fenced. "+
+					"Allow it to run on all controllers", node, hook.ID)
 			}
 		}
 	}
@@ -97,11 +97,19 @@ func (p *Proposal) tryTwice(c cibconfig.Config, simulate Simulate) error {
 		return err
 	}
 	for _, id := range fence.MayRunTwice(c, placed.May) {
-		p.block("%s may run on compute hosts, and is no clone. When one of them answers again that was silent, it "+
-			"would run twice. Keep it from there, then run this again: crm configure location %[1]s-not-on-hosts %[1]s "+
-			"rule -inf: '#kind' eq remote", id)
+		p.block("%s may run on compute hosts, and is not a clone. If an unreachable host recovers during the grace "+
+			"period, the resource would run on two nodes (split brain). "+
+			"Ban it from remote nodes with this command, then run setup again: %s", id, banFromRemotes(id))
 	}
 	return nil
+}
+
+// banFromRemotes returns the command that keeps a resource off all remote nodes.
+func banFromRemotes(resource string) string {
+	return "cibadmin --create --scope constraints --xml-text " + shell(fmt.Sprintf(
+		`<rsc_location id="%[1]s" rsc="%[2]s"><rule id="%[1]s-rule" score="-INFINITY">`+
+			`<expression id="%[1]s-kind" attribute="#kind" operation="eq" value="remote"/></rule></rsc_location>`,
+		resource+"-not-on-hosts", resource))
 }
 
 // NotRunning names the resources that Pacemaker has not started, although it did so in Try's simulation.

@@ -36,14 +36,14 @@ func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 		return Patch{}, err
 	}
 	if len(records) > 0 {
-		return Patch{}, fmt.Errorf("host %s is still being evacuated, and without nova-evac it would never be "+
-			"finished. Wait until 'nova-evac status' lists no host, or run 'nova-evac admit' or 'nova-evac forget'",
+		return Patch{}, fmt.Errorf("host %s is still being evacuated, and the evacuation cannot finish without "+
+			"nova-evac. Wait until 'nova-evac status' lists no host, or run 'nova-evac admit' or 'nova-evac forget'",
 			records[0].Host)
 	}
 	patch, err := Undo(saved, text)
 	if errors.Is(err, ErrChanged) {
-		return Patch{}, fmt.Errorf("%s: %w. If a later setup has done that, undo that one first. "+
-			"Else restore what was there, or remove that change from the file", file, err)
+		return Patch{}, fmt.Errorf("%s: %w. If a later run of setup changed it, undo that run first. Otherwise "+
+			"restore the previous value, or remove that change from the undo file", file, err)
 	}
 	if err != nil {
 		return Patch{}, &UndoFileError{file, err}

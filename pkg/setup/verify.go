@@ -14,7 +14,7 @@ import (
 )
 
 // errInvalidResult means that crm_verify finds a fault in the patched configuration that the current one lacks.
-var errInvalidResult = errors.New("the configuration would be wrong")
+var errInvalidResult = errors.New("the resulting configuration would be invalid")
 
 // Prepared is the patch that makes the missing steps, and the cluster's configuration after it.
 type Prepared struct {
@@ -37,7 +37,7 @@ func (a *Applier) Prepare(ctx context.Context, text []byte, in Input, plan *Prop
 		return made, fmt.Errorf("nothing was written: %w", err)
 	}
 	if err != nil && ctx.Err() == nil {
-		plan.Notes = append(plan.Notes, fmt.Sprintf("Pacemaker has not tested what it would do with a dead host: %v", err))
+		plan.Notes = append(plan.Notes, fmt.Sprintf("Pacemaker could not simulate a host failure: %v", err))
 		err = nil
 	}
 	return made, err
@@ -94,8 +94,8 @@ func (p Prepared) Verify(ctx context.Context, in Input, plan Proposal) error {
 	}
 	in.Cluster = p.cluster
 	if missing := New(in).Missing(); len(missing) > 0 {
-		return fmt.Errorf("nothing was written: with its own patch the cluster would still lack %s; "+
-			"'nova-evac setup --diff' prints what to do by hand", missing[0].Change.What())
+		return fmt.Errorf("nothing was written: after the patch, the cluster would still lack %s; run 'nova-evac "+
+			"setup --diff' and make the changes manually", missing[0].Change.What())
 	}
 	return nil
 }
@@ -105,8 +105,8 @@ func (p Prepared) Verify(ctx context.Context, in Input, plan Proposal) error {
 func findAgents(ctx context.Context, steps []Step) error {
 	for _, agent := range NewAgents(steps) {
 		if _, _, err := pacemaker.Run(ctx, 0, "crm_resource", "--show-metadata", agent); err != nil {
-			return fmt.Errorf("nothing was written: Pacemaker does not find the agent %s here: "+
-				"install it on every controller, as README.md has it, then run this again: %w", agent, err)
+			return fmt.Errorf("nothing was written: Pacemaker cannot find the agent %s on this node. Install it on "+
+				"every controller (docs/installing.md), then run setup again: %w", agent, err)
 		}
 	}
 	return nil
@@ -127,7 +127,7 @@ func (a *Applier) dryRun(ctx context.Context, text []byte, patch Patch) ([]byte,
 		err = errors.New("crm_diff printed nothing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("try the patch: %w", err)
+		return nil, fmt.Errorf("test the patch: %w", err)
 	}
 	is, err := a.verify(ctx, patched)
 	if err != nil {
@@ -142,11 +142,11 @@ func (a *Applier) dryRun(ctx context.Context, text []byte, patch Patch) ([]byte,
 	}
 	for _, finding := range is {
 		if !slices.Contains(was, finding) {
-			return nil, fmt.Errorf("%w, as Pacemaker says: %s", errInvalidResult, finding)
+			return nil, fmt.Errorf("%w: crm_verify reports: %s", errInvalidResult, finding)
 		}
 	}
 	if len(was) > 0 && a.Note != nil {
-		a.Note("Pacemaker already reports a fault in today's configuration (crm_verify -VV --live-check): " + was[0])
+		a.Note("The current configuration already has a problem (crm_verify -VV --live-check): " + was[0])
 	}
 	return patched, nil
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
-const whyWatchdog = "Pacemaker calls no device behind the watchdog: a supervisor records the host when that fencing is complete"
+const whyWatchdog = "Pacemaker calls no device after the watchdog, " +
+	"so a supervisor records the host once that fencing completes"
 
 // watchdogs sees to the compute hosts that fence themselves by sbd. A watchdog resets its machine, which then boots
 // while its instances are being evacuated.
@@ -16,12 +17,12 @@ func (b *builder) watchdogs() {
 		return
 	}
 	if !b.c.FencesItself() {
-		b.problem("%s: a fencing level has the watchdog, but the cluster does not rely on one, so that level always fails. "+
-			"Run sbd on all nodes and set %s, then run this again", abridged(nodes), b.c.Option("stonith-watchdog-timeout"))
+		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled, so that level always "+
+			"fails. Run sbd on all nodes and set %s, then run setup again", abridged(nodes), b.c.Option("stonith-watchdog-timeout"))
 	}
 	if !b.gated() {
-		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. "+
-			"Install the gate on each (docs/configuring.md, \"The gate\"), set refence=no on %s, then run this again",
+		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. Install the "+
+			"gate on each host (docs/configuring.md, \"The gate\"), set refence=no on %s, then run setup again",
 			abridged(nodes), agentType)
 	}
 }

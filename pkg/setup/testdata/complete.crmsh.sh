@@ -1,83 +1,84 @@
 #!/bin/sh
-# What this cluster needs for nova-evac, as crmsh commands. It is made in a file, checked, and
-# written as a whole, as a patch: what somebody else changes meanwhile stays.
+# Configures this cluster for nova-evac with crmsh. The commands edit a copy of the CIB, which is
+# verified and then applied as a single patch, so concurrent changes are preserved.
 set -eu
-umask 077   # a CIB may hold passwords
+umask 077   # a CIB may contain passwords
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 
-# a fenced controller is rebooted: only compute hosts have to stay off
-# there already: bmc-ctl with pcmk_off_action=reboot
+# reboot a fenced controller, because only compute hosts must stay off
+# already configured: bmc-ctl with pcmk_off_action=reboot
 
-# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
-# there already: bmc-ctl with pcmk_off_retries=20
-# there already: bmc with pcmk_off_retries=20
+# retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a
+# minute
+# already configured: bmc-ctl with pcmk_off_retries=20
+# already configured: bmc with pcmk_off_retries=20
 
-# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
-# other hosts. Nor does it leave a controller that has lost the BMC network: see
-# docs/reference/cluster.md, "Unreachable BMCs"
-# there already: bmc-ctl with op monitor interval=60s on-fail=ignore
-# there already: bmc-ctl with op start interval=0 on-fail=ignore
-# there already: bmc with op monitor interval=60s on-fail=ignore
-# there already: bmc with op start interval=0 on-fail=ignore
+# a fence device whose BMC is unreachable must not be restarted or moved, which would delay the
+# fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs")
+# already configured: bmc-ctl with op monitor interval=60s on-fail=ignore
+# already configured: bmc-ctl with op start interval=0 on-fail=ignore
+# already configured: bmc with op monitor interval=60s on-fail=ignore
+# already configured: bmc with op start interval=0 on-fail=ignore
 
-# the hook has to know every compute host, with its name in Nova
-# there already: fence-nova with
+# the hook needs the Nova host name of every compute host
+# already configured: fence-nova with
 # pcmk_host_map=compute-1:compute-1;compute-2:compute-2;compute-3:compute-3
 
-# hosts that die together are recorded concurrently; by default the hook runs for one at a time
-# there already: fence-nova with pcmk_action_limit=-1
+# record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a
+# time
+# already configured: fence-nova with pcmk_action_limit=-1
 
-# Pacemaker calls the devices in this order: the hook comes when the power is off
-# there already: level 1 of compute-1: bmc,fence-nova
-# there already: level 1 of compute-2: bmc,fence-nova
-# there already: level 1 of compute-3: bmc,fence-nova
+# Pacemaker calls a level's devices in order, so the hook runs only after the power is off
+# already configured: level 1 of compute-1: bmc,fence-nova
+# already configured: level 1 of compute-2: bmc,fence-nova
+# already configured: level 1 of compute-3: bmc,fence-nova
 
-# only a fenced host is evacuated
-# there already: property stonith-enabled=true
+# only fenced hosts are evacuated
+# already configured: property stonith-enabled=true
 
-# a fenced compute host stays off until its instances have moved; then nova-evac powers it on
-# there already: property stonith-action=off
+# a fenced compute host must stay off until its instances have moved; nova-evac then powers it on
+# already configured: property stonith-action=off
 
-# the power device and the hook together have to finish within it
-# there already: property stonith-timeout=60s
+# the fence device and the hook must both finish within this timeout
+# already configured: property stonith-timeout=60s
 
-# two hosts that die together are fenced together; otherwise the second one waits for a minute
-# there already: property concurrent-fencing=true
+# fence hosts that fail together concurrently; otherwise the second one waits for a minute
+# already configured: property concurrent-fencing=true
 
 # a busy cluster would otherwise fence one host at a time
-# there already: property load-threshold=0%
+# already configured: property load-threshold=0%
 
-# the cluster notices a dead host after interval and timeout together
-# there already: compute-1 with op monitor interval=3s timeout=10s
-# there already: compute-2 with op monitor interval=3s timeout=10s
-# there already: compute-3 with op monitor interval=3s timeout=10s
+# detecting a failed host takes up to the monitor's interval plus its timeout
+# already configured: compute-1 with op monitor interval=3s timeout=10s
+# already configured: compute-2 with op monitor interval=3s timeout=10s
+# already configured: compute-3 with op monitor interval=3s timeout=10s
 
-# brings a host back that boots for longer than Pacemaker tries to connect to it
-# there already: compute-1 with failure-timeout=120s
-# there already: compute-2 with failure-timeout=120s
-# there already: compute-3 with failure-timeout=120s
+# reconnect to a host that takes longer to boot than Pacemaker keeps trying
+# already configured: compute-1 with failure-timeout=120s
+# already configured: compute-2 with failure-timeout=120s
+# already configured: compute-3 with failure-timeout=120s
 
-# the supervisors, one on each controller: one evacuates a host, and another one continues if it
-# dies
-# there already: nova-evacuate-clone, clone of nova-evacuate (ocf:openstack:nova-evacuate)
+# run a supervisor on each controller; one evacuates a host, and another takes over if it fails
+# already configured: nova-evacuate-clone, clone of nova-evacuate (ocf:openstack:nova-evacuate)
 
-# on controllers only
-# there already: nova-evacuate-on-controllers: nova-evacuate-clone has -INFINITY where #kind ne
+# run the supervisors on controllers only
+# already configured: nova-evacuate-on-controllers: nova-evacuate-clone has -INFINITY where #kind ne
 # cluster
 
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
-# tells the supervisors at once of lost nodes and fencings; without it they ask every second
+# notify the supervisors immediately of lost nodes and fencing; without this alert they poll every
+# second
 alert nova-evac-alert "/usr/sbin/nova-evac"
 END
 
-# Errors and warnings of the cluster as it is, such as a failure of last night, are not in the way.
+# Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
-    echo "nothing was written: Pacemaker finds fault with what the configuration would be" >&2
+    echo "nothing was written: the resulting configuration would be invalid" >&2
     exit 1
 fi
-# crm_diff ends with 1 where there are differences.
+# crm_diff exits with 1 if the files differ.
 crm_diff --no-version --original "$dir/before.xml" --new "$dir/after.xml" >"$dir/patch.xml" || [ $? = 1 ]
 [ ! -s "$dir/patch.xml" ] || cibadmin --patch --xml-file "$dir/patch.xml"

@@ -3,11 +3,11 @@
     <source admin_epoch="0" epoch="2" num_updates="0"/>
     <target admin_epoch="0" epoch="3" num_updates="0"/>
   </version>
-  <!-- a fenced compute host stays off until its instances have moved; then nova-evac powers it on -->
+  <!-- a fenced compute host must stay off until its instances have moved; nova-evac then powers it on -->
   <change operation="create" path="/cib/configuration/crm_config/cluster_property_set[@id='cib-bootstrap-options']" position="1">
     <nvpair id="cib-bootstrap-options-stonith-action" name="stonith-action" value="off"/>
   </change>
-  <!-- two hosts that die together are fenced together; otherwise the second one waits for a minute -->
+  <!-- fence hosts that fail together concurrently; otherwise the second one waits for a minute -->
   <change operation="create" path="/cib/configuration/crm_config/cluster_property_set[@id='cib-bootstrap-options']" position="2">
     <nvpair id="cib-bootstrap-options-concurrent-fencing" name="concurrent-fencing" value="true"/>
   </change>
@@ -15,15 +15,15 @@
   <change operation="create" path="/cib/configuration/crm_config/cluster_property_set[@id='cib-bootstrap-options']" position="3">
     <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="0%"/>
   </change>
-  <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
+  <!-- reboot a fenced controller, because only compute hosts must stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/operations/op[@id='ipmi-ctl1-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -32,25 +32,25 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl1-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/operations" position="1">
     <op id="ipmi-ctl1-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']" position="2">
     <meta_attributes id="ipmi-ctl1-meta_attributes">
       <nvpair id="ipmi-ctl1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
+  <!-- reboot a fenced controller, because only compute hosts must stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/instance_attributes[@id='ipmi-ctl2-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/operations/op[@id='ipmi-ctl2-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -59,25 +59,25 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl2-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']/operations" position="1">
     <op id="ipmi-ctl2-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl2']" position="2">
     <meta_attributes id="ipmi-ctl2-meta_attributes">
       <nvpair id="ipmi-ctl2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fenced controller is rebooted: only compute hosts have to stay off -->
+  <!-- reboot a fenced controller, because only compute hosts must stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl3-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/instance_attributes[@id='ipmi-ctl3-instance_attributes']" position="6">
     <nvpair id="ipmi-ctl3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/operations/op[@id='ipmi-ctl3-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -86,21 +86,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-ctl3-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']/operations" position="1">
     <op id="ipmi-ctl3-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl3']" position="2">
     <meta_attributes id="ipmi-ctl3-meta_attributes">
       <nvpair id="ipmi-ctl3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/instance_attributes[@id='ipmi-compute-1-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-1-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/operations/op[@id='ipmi-compute-1-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -109,21 +109,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-1-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']/operations" position="1">
     <op id="ipmi-compute-1-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-1']" position="2">
     <meta_attributes id="ipmi-compute-1-meta_attributes">
       <nvpair id="ipmi-compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations/op[@id='ipmi-compute-2-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -132,21 +132,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations" position="1">
     <op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']" position="2">
     <meta_attributes id="ipmi-compute-2-meta_attributes">
       <nvpair id="ipmi-compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/instance_attributes[@id='ipmi-compute-3-instance_attributes']" position="5">
     <nvpair id="ipmi-compute-3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations/op[@id='ipmi-compute-3-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -155,17 +155,17 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-3-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations" position="1">
     <op id="ipmi-compute-3-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']" position="2">
     <meta_attributes id="ipmi-compute-3-meta_attributes">
       <nvpair id="ipmi-compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- the cluster notices a dead host after interval and timeout together -->
+  <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/operations/op[@id='compute-1-monitor-20s']">
     <change-list>
       <change-attr name="interval" operation="set" value="3s" was="20s"/>
@@ -175,13 +175,13 @@
       <op name="monitor" interval="3s" id="compute-1-monitor-20s" timeout="10s"/>
     </change-result>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']" position="2">
     <meta_attributes id="compute-1-meta_attributes">
       <nvpair id="compute-1-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
     </meta_attributes>
   </change>
-  <!-- the cluster notices a dead host after interval and timeout together -->
+  <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-2']/operations/op[@id='compute-2-monitor-20s']">
     <change-list>
       <change-attr name="interval" operation="set" value="3s" was="20s"/>
@@ -191,13 +191,13 @@
       <op name="monitor" interval="3s" id="compute-2-monitor-20s" timeout="10s"/>
     </change-result>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
     </meta_attributes>
   </change>
-  <!-- the cluster notices a dead host after interval and timeout together -->
+  <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-3']/operations/op[@id='compute-3-monitor-20s']">
     <change-list>
       <change-attr name="interval" operation="set" value="3s" was="20s"/>
@@ -207,13 +207,13 @@
       <op name="monitor" interval="3s" id="compute-3-monitor-20s" timeout="10s"/>
     </change-result>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-3']" position="2">
     <meta_attributes id="compute-3-meta_attributes">
       <nvpair id="compute-3-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
     </meta_attributes>
   </change>
-  <!-- the hook: Pacemaker calls it when the power of a compute host is off; it records the host and tells Nova that it is down -->
+  <!-- Pacemaker calls this hook once a compute host is powered off; it records the host and marks it down in Nova -->
   <change operation="create" path="/cib/configuration/resources" position="10">
     <primitive id="fence-nova" class="stonith" type="fence_nova_evac">
       <instance_attributes id="fence-nova-instance_attributes">
@@ -230,7 +230,7 @@
       </operations>
     </primitive>
   </change>
-  <!-- the supervisors, one on each controller: one evacuates a host, and another one continues if it dies -->
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
   <change operation="create" path="/cib/configuration/resources" position="11">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
@@ -251,7 +251,7 @@
       </primitive>
     </clone>
   </change>
-  <!-- on controllers only -->
+  <!-- run the supervisors on controllers only -->
   <change operation="create" path="/cib/configuration/constraints" position="1">
     <rsc_location id="nova-evacuate-on-controllers" rsc="nova-evacuate-clone" resource-discovery="never">
       <rule id="nova-evacuate-on-controllers-rule" score="-INFINITY">
@@ -259,7 +259,7 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-2']">
     <change-list>
       <change-attr name="devices" operation="set" value="ipmi-compute-1,fence-nova" was="ipmi-compute-1"/>
@@ -268,7 +268,7 @@
       <fencing-level target="compute-1" index="1" devices="ipmi-compute-1,fence-nova" id="fencing-2"/>
     </change-result>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-3']">
     <change-list>
       <change-attr name="devices" operation="set" value="ipmi-compute-2,fence-nova" was="ipmi-compute-2"/>
@@ -277,7 +277,7 @@
       <fencing-level target="compute-2" index="1" devices="ipmi-compute-2,fence-nova" id="fencing-3"/>
     </change-result>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-4']">
     <change-list>
       <change-attr name="devices" operation="set" value="ipmi-compute-3,fence-nova" was="ipmi-compute-3"/>
@@ -286,7 +286,7 @@
       <fencing-level target="compute-3" index="1" devices="ipmi-compute-3,fence-nova" id="fencing-4"/>
     </change-result>
   </change>
-  <!-- tells the supervisors at once of lost nodes and fencings; without it they ask every second -->
+  <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->
   <change operation="create" path="/cib/configuration" position="5">
     <alerts>
       <alert id="nova-evac-alert" path="/usr/sbin/nova-evac"/>

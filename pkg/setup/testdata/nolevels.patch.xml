@@ -3,7 +3,7 @@
     <source admin_epoch="0" epoch="2" num_updates="0"/>
     <target admin_epoch="0" epoch="3" num_updates="0"/>
   </version>
-  <!-- a fenced compute host stays off until its instances have moved; then nova-evac powers it on -->
+  <!-- a fenced compute host must stay off until its instances have moved; nova-evac then powers it on -->
   <change operation="create" path="/cib/configuration/crm_config" position="0">
     <cluster_property_set id="cib-bootstrap-options">
       <nvpair id="cib-bootstrap-options-stonith-action" name="stonith-action" value="off"/>
@@ -11,7 +11,7 @@
       <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="0%"/>
     </cluster_property_set>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='bmc']/operations/op[@id='bmc-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -20,17 +20,17 @@
       <op name="monitor" interval="60s" timeout="20s" id="bmc-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='bmc']/operations" position="1">
     <op id="bmc-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='bmc']" position="2">
     <meta_attributes id="bmc-meta_attributes">
       <nvpair id="bmc-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='other']/operations/op[@id='other-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -39,17 +39,17 @@
       <op name="monitor" interval="60s" timeout="20s" id="other-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='other']/operations" position="1">
     <op id="other-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='other']" position="2">
     <meta_attributes id="other-meta_attributes">
       <nvpair id="other-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='asked']/operations/op[@id='asked-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -58,17 +58,17 @@
       <op name="monitor" interval="60s" timeout="20s" id="asked-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='asked']/operations" position="1">
     <op id="asked-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='asked']" position="2">
     <meta_attributes id="asked-meta_attributes">
       <nvpair id="asked-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- the hook: Pacemaker calls it when the power of a compute host is off; it records the host and tells Nova that it is down -->
+  <!-- Pacemaker calls this hook once a compute host is powered off; it records the host and marks it down in Nova -->
   <change operation="create" path="/cib/configuration/resources" position="6">
     <primitive id="fence-nova" class="stonith" type="fence_nova_evac">
       <instance_attributes id="fence-nova-instance_attributes">
@@ -85,7 +85,7 @@
       </operations>
     </primitive>
   </change>
-  <!-- the supervisors, one on each controller: one evacuates a host, and another one continues if it dies -->
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
   <change operation="create" path="/cib/configuration/resources" position="7">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
@@ -106,7 +106,7 @@
       </primitive>
     </clone>
   </change>
-  <!-- on controllers only -->
+  <!-- run the supervisors on controllers only -->
   <change operation="create" path="/cib/configuration/constraints" position="0">
     <rsc_location id="nova-evacuate-on-controllers" rsc="nova-evacuate-clone" resource-discovery="never">
       <rule id="nova-evacuate-on-controllers-rule" score="-INFINITY">
@@ -114,13 +114,13 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="create" path="/cib/configuration" position="4">
     <fencing-topology>
       <fencing-level id="fl-compute-1-1" target="compute-1" index="1" devices="bmc,fence-nova"/>
     </fencing-topology>
   </change>
-  <!-- tells the supervisors at once of lost nodes and fencings; without it they ask every second -->
+  <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->
   <change operation="create" path="/cib/configuration" position="5">
     <alerts>
       <alert id="nova-evac-alert" path="/usr/sbin/nova-evac"/>

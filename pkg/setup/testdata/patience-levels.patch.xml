@@ -3,11 +3,11 @@
     <source admin_epoch="0" epoch="2" num_updates="0"/>
     <target admin_epoch="0" epoch="3" num_updates="0"/>
   </version>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']/instance_attributes[@id='pdu-a-instance_attributes']" position="2">
     <nvpair id="pdu-a-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='pdu-a']/operations/op[@id='pdu-a-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -16,21 +16,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="pdu-a-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']/operations" position="1">
     <op id="pdu-a-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-a']" position="2">
     <meta_attributes id="pdu-a-meta_attributes">
       <nvpair id="pdu-a-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']/instance_attributes[@id='pdu-b-instance_attributes']" position="2">
     <nvpair id="pdu-b-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='pdu-b']/operations/op[@id='pdu-b-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -39,21 +39,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="pdu-b-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']/operations" position="1">
     <op id="pdu-b-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='pdu-b']" position="2">
     <meta_attributes id="pdu-b-meta_attributes">
       <nvpair id="pdu-b-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fenced compute host stays off until its instances have moved -->
+  <!-- a fenced compute host must stay off until its instances have moved -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']/nvpair[@id='ipmi-compute-2-instance_attributes-pcmk_off_action']">
     <nvpair name="pcmk_off_action" value="reboot" id="ipmi-compute-2-instance_attributes-pcmk_off_action"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations/op[@id='ipmi-compute-2-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -62,21 +62,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-2-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/operations" position="1">
     <op id="ipmi-compute-2-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']" position="2">
     <meta_attributes id="ipmi-compute-2-meta_attributes">
       <nvpair id="ipmi-compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/instance_attributes[@id='ipmi-compute-3-instance_attributes']" position="2">
     <nvpair id="ipmi-compute-3-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations/op[@id='ipmi-compute-3-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -85,21 +85,21 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-compute-3-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']/operations" position="1">
     <op id="ipmi-compute-3-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-3']" position="2">
     <meta_attributes id="ipmi-compute-3-meta_attributes">
       <nvpair id="ipmi-compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute -->
+  <!-- retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/instance_attributes[@id='ipmi-rack-instance_attributes']" position="1">
     <nvpair id="ipmi-rack-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="20"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/operations/op[@id='ipmi-rack-monitor-60s']">
     <change-list>
       <change-attr name="on-fail" operation="set" value="ignore"/>
@@ -108,17 +108,17 @@
       <op name="monitor" interval="60s" timeout="20s" id="ipmi-rack-monitor-60s" on-fail="ignore"/>
     </change-result>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']/operations" position="1">
     <op id="ipmi-rack-start-0" name="start" interval="0" on-fail="ignore"/>
   </change>
-  <!-- a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of other hosts. Nor does it leave a controller that has lost the BMC network: see docs/reference/cluster.md, "Unreachable BMCs" -->
+  <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-rack']" position="2">
     <meta_attributes id="ipmi-rack-meta_attributes">
       <nvpair id="ipmi-rack-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- the hook has to know every compute host, with its name in Nova -->
+  <!-- the hook needs the Nova host name of every compute host -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']/nvpair[@id='evac-instance_attributes-pcmk_host_map']">
     <change-list>
       <change-attr name="value" operation="set" value="compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2" was="compute-1:c1.example.org;compute-2:c2.example.org"/>
@@ -127,11 +127,11 @@
       <nvpair name="pcmk_host_map" value="compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2" id="evac-instance_attributes-pcmk_host_map"/>
     </change-result>
   </change>
-  <!-- hosts that die together are recorded concurrently; by default the hook runs for one at a time -->
+  <!-- record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a time -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']" position="2">
     <nvpair id="evac-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it; until then Pacemaker remembers which hosts fell silent together -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/meta_attributes[@id='compute-1-meta_attributes']/nvpair[@id='compute-1-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -140,19 +140,19 @@
       <nvpair name="failure-timeout" value="300s" id="compute-1-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- the cluster notices a dead host after interval and timeout together -->
+  <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="1">
     <operations>
       <op id="compute-2-monitor-3s" name="monitor" interval="3s" timeout="10s"/>
     </operations>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it; until then Pacemaker remembers which hosts fell silent together -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="300s"/>
     </meta_attributes>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it; until then Pacemaker remembers which hosts fell silent together -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-3']/meta_attributes[@id='compute-3-meta_attributes']/nvpair[@id='compute-3-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -161,7 +161,7 @@
       <nvpair name="failure-timeout" value="300s" id="compute-3-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it; until then Pacemaker remembers which hosts fell silent together -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-1']/meta_attributes[@id='rack-1-meta_attributes']/nvpair[@id='rack-1-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -170,7 +170,7 @@
       <nvpair name="failure-timeout" value="300s" id="rack-1-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- brings a host back that boots for longer than Pacemaker tries to connect to it; until then Pacemaker remembers which hosts fell silent together -->
+  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-2']/meta_attributes[@id='rack-2-meta_attributes']/nvpair[@id='rack-2-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -179,7 +179,7 @@
       <nvpair name="failure-timeout" value="300s" id="rack-2-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- the device that asks hosts: it is for all of them at once, and is asked once -->
+  <!-- the grace period device probes all unreachable hosts concurrently, and must not be retried -->
   <change operation="create" path="/cib/configuration/resources" position="11">
     <primitive id="fence-patience" class="stonith" type="fence_nova_patience">
       <instance_attributes id="fence-patience-instance_attributes">
@@ -194,7 +194,7 @@
       </operations>
     </primitive>
   </change>
-  <!-- the supervisors, one on each controller: one evacuates a host, and another one continues if it dies -->
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
   <change operation="create" path="/cib/configuration/resources" position="12">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
@@ -215,7 +215,7 @@
       </primitive>
     </clone>
   </change>
-  <!-- symmetric-cluster=false: a resource or fence device runs only where a constraint allows it -->
+  <!-- with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it -->
   <change operation="create" path="/cib/configuration/constraints" position="0">
     <rsc_location id="evac-opt-in" rsc="evac">
       <rule id="evac-opt-in-rule" score="0">
@@ -223,7 +223,7 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- symmetric-cluster=false: a resource or fence device runs only where a constraint allows it -->
+  <!-- with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it -->
   <change operation="create" path="/cib/configuration/constraints" position="1">
     <rsc_location id="fence-patience-opt-in" rsc="fence-patience">
       <rule id="fence-patience-opt-in-rule" score="0">
@@ -231,7 +231,7 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- on controllers only -->
+  <!-- run the supervisors on controllers only -->
   <change operation="create" path="/cib/configuration/constraints" position="2">
     <rsc_location id="nova-evacuate-on-controllers" rsc="nova-evacuate-clone" resource-discovery="never">
       <rule id="nova-evacuate-on-controllers-rule" score="-INFINITY">
@@ -239,7 +239,7 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- symmetric-cluster=false: a resource or fence device runs only where a constraint allows it -->
+  <!-- with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it -->
   <change operation="create" path="/cib/configuration/constraints" position="3">
     <rsc_location id="nova-evacuate-opt-in" rsc="nova-evacuate-clone">
       <rule id="nova-evacuate-opt-in-rule" score="0">
@@ -247,7 +247,7 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- hosts that fall silent together are asked for a while before their power is cut: a switch that reboots has none of them shot -->
+  <!-- hosts that become unreachable together get a grace period before fencing, so a switch reboot does not get them powered off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-1']">
     <change-list>
       <change-attr name="devices" operation="set" value="fence-patience" was="pdu-a,pdu-b"/>
@@ -256,7 +256,7 @@
       <fencing-level target="compute-1" index="1" devices="fence-patience" id="fencing-1"/>
     </change-result>
   </change>
-  <!-- hosts that fall silent together are asked for a while before their power is cut: a switch that reboots has none of them shot -->
+  <!-- hosts that become unreachable together get a grace period before fencing, so a switch reboot does not get them powered off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-2']">
     <change-list>
       <change-attr name="devices" operation="set" value="fence-patience" was="ipmi-compute-2"/>
@@ -265,7 +265,7 @@
       <fencing-level target="compute-2" index="1" devices="fence-patience" id="fencing-2"/>
     </change-result>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-3']">
     <change-list>
       <change-attr name="devices" operation="set" value="ipmi-compute-2,evac" was="pdu-a"/>
@@ -274,7 +274,7 @@
       <fencing-level target="compute-2" index="2" devices="ipmi-compute-2,evac" id="fencing-3"/>
     </change-result>
   </change>
-  <!-- hosts that fall silent together are asked for a while before their power is cut: a switch that reboots has none of them shot -->
+  <!-- hosts that become unreachable together get a grace period before fencing, so a switch reboot does not get them powered off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-4']">
     <change-list>
       <change-attr name="devices" operation="set" value="fence-patience" was="evac,ipmi-compute-3"/>
@@ -283,7 +283,7 @@
       <fencing-level target="compute-3" index="1" devices="fence-patience" id="fencing-4"/>
     </change-result>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-5']">
     <change-list>
       <change-attr name="devices" operation="set" value="ipmi-compute-3,evac" was="evac"/>
@@ -292,7 +292,7 @@
       <fencing-level target="compute-3" index="2" devices="ipmi-compute-3,evac" id="fencing-5"/>
     </change-result>
   </change>
-  <!-- hosts that fall silent together are asked for a while before their power is cut: a switch that reboots has none of them shot -->
+  <!-- hosts that become unreachable together get a grace period before fencing, so a switch reboot does not get them powered off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-6']">
     <change-list>
       <change-attr name="devices" operation="set" value="fence-patience" was="ipmi-rack"/>
@@ -301,19 +301,19 @@
       <fencing-level index="1" devices="fence-patience" target-pattern="rack-.*" id="fencing-6"/>
     </change-result>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="create" path="/cib/configuration/fencing-topology" position="8">
     <fencing-level id="fl-compute-1-2" target="compute-1" index="2" devices="pdu-a,pdu-b,evac"/>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="create" path="/cib/configuration/fencing-topology" position="9">
     <fencing-level id="fl-compute-2-3" target="compute-2" index="3" devices="pdu-a,evac"/>
   </change>
-  <!-- Pacemaker calls the devices in this order: the hook comes when the power is off -->
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
   <change operation="create" path="/cib/configuration/fencing-topology" position="10">
     <fencing-level id="fl-rack-1-2" target-pattern="rack-.*" index="2" devices="ipmi-rack,evac"/>
   </change>
-  <!-- tells the supervisors at once of lost nodes and fencings; without it they ask every second -->
+  <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->
   <change operation="create" path="/cib/configuration" position="5">
     <alerts>
       <alert id="nova-evac-alert" path="/usr/sbin/nova-evac"/>

@@ -1,26 +1,26 @@
 #!/bin/sh
-# What this cluster needs for nova-evac, as pcs commands. It is made in a file, checked, and
-# written as a whole, as a patch: what somebody else changes meanwhile stays.
+# Configures this cluster for nova-evac with pcs. The commands edit a copy of the CIB, which is
+# verified and then applied as a single patch, so concurrent changes are preserved.
 set -eu
-umask 077   # a CIB may hold passwords
+umask 077   # a CIB may contain passwords
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 
-# a fenced compute host stays off until its instances have moved
-# ipmi-compute-2 without pcmk_off_action; now: reboot
+# a fenced compute host must stay off until its instances have moved
+# ipmi-compute-2 without pcmk_off_action; currently: reboot
 pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_action=
 
-# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+# retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a
+# minute
 pcs -f "$dir/after.xml" stonith update pdu-a pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update pdu-b pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-compute-3 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-rack pcmk_off_retries=20
 
-# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
-# other hosts. Nor does it leave a controller that has lost the BMC network: see
-# docs/reference/cluster.md, "Unreachable BMCs"
+# a fence device whose BMC is unreachable must not be restarted or moved, which would delay the
+# fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs")
 CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="pdu-a-monitor-60s" on-fail="ignore"/>'
 CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="pdu-a"><operations><op id="pdu-a-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
 case $(pcs --version) in
@@ -57,123 +57,124 @@ case $(pcs --version) in
 esac
 pcs -f "$dir/after.xml" "$@" ipmi-rack resource-stickiness=1
 
-# the hook has to know every compute host, with its name in Nova
+# the hook needs the Nova host name of every compute host
 # evac with
 # pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2;
-# now: compute-1:c1.example.org;compute-2:c2.example.org
+# currently: compute-1:c1.example.org;compute-2:c2.example.org
 pcs -f "$dir/after.xml" stonith update evac 'pcmk_host_map=compute-1:c1.example.org;compute-2:c2.example.org;compute-3:compute-3;rack-1:rack-1;rack-2:rack-2'
 
-# hosts that die together are recorded concurrently; by default the hook runs for one at a time
+# record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a
+# time
 pcs -f "$dir/after.xml" stonith update evac pcmk_action_limit=-1
 
-# symmetric-cluster=false: a resource or fence device runs only where a constraint allows it
+# with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these know a rule in several arguments only
-*) set -- '#kind eq cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind eq cluster' ;;   # later versions deprecate that form
 esac
 pcs -f "$dir/after.xml" constraint location evac rule score=0 constraint-id=evac-opt-in "$@"
 
-# the device that asks hosts: it is for all of them at once, and is asked once
+# the grace period device probes all unreachable hosts concurrently, and must not be retried
 pcs -f "$dir/after.xml" stonith create fence-patience fence_nova_patience pcmk_host_check=static-list 'pcmk_host_list=compute-1 compute-2 compute-3 rack-1 rack-2' pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s \
     op monitor interval=60s timeout=20s
 
-# symmetric-cluster=false: a resource or fence device runs only where a constraint allows it
+# with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these know a rule in several arguments only
-*) set -- '#kind eq cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind eq cluster' ;;   # later versions deprecate that form
 esac
 pcs -f "$dir/after.xml" constraint location fence-patience rule score=0 constraint-id=fence-patience-opt-in "$@"
 
-# hosts that fall silent together are asked for a while before their power is cut: a switch that
-# reboots has none of them shot
-# level 1 of compute-1: fence-patience; now: pdu-a,pdu-b
+# hosts that become unreachable together get a grace period before fencing, so a switch reboot does
+# not get them powered off
+# level 1 of compute-1: fence-patience; currently: pdu-a,pdu-b
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-1
 pcs -f "$dir/after.xml" stonith level add 1 compute-1 fence-patience
-# level 1 of compute-2: fence-patience; now: ipmi-compute-2
+# level 1 of compute-2: fence-patience; currently: ipmi-compute-2
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-2
 pcs -f "$dir/after.xml" stonith level add 1 compute-2 fence-patience
-# level 1 of compute-3: fence-patience; now: evac,ipmi-compute-3
+# level 1 of compute-3: fence-patience; currently: evac,ipmi-compute-3
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-3
 pcs -f "$dir/after.xml" stonith level add 1 compute-3 fence-patience
-# level 1 of nodes like rack-.*: fence-patience; now: ipmi-rack
+# level 1 of nodes matching rack-.*: fence-patience; currently: ipmi-rack
 pcs -f "$dir/after.xml" stonith level delete 1 target 'regexp%rack-.*'
 pcs -f "$dir/after.xml" stonith level add 1 'regexp%rack-.*' fence-patience
 
-# Pacemaker calls the devices in this order: the hook comes when the power is off
+# Pacemaker calls a level's devices in order, so the hook runs only after the power is off
 pcs -f "$dir/after.xml" stonith level add 2 compute-1 pdu-a pdu-b evac
-# level 2 of compute-2: ipmi-compute-2,evac; now: pdu-a
+# level 2 of compute-2: ipmi-compute-2,evac; currently: pdu-a
 pcs -f "$dir/after.xml" stonith level delete 2 target compute-2
 pcs -f "$dir/after.xml" stonith level add 2 compute-2 ipmi-compute-2 evac
 pcs -f "$dir/after.xml" stonith level add 3 compute-2 pdu-a evac
-# level 2 of compute-3: ipmi-compute-3,evac; now: evac
+# level 2 of compute-3: ipmi-compute-3,evac; currently: evac
 pcs -f "$dir/after.xml" stonith level delete 2 target compute-3
 pcs -f "$dir/after.xml" stonith level add 2 compute-3 ipmi-compute-3 evac
 pcs -f "$dir/after.xml" stonith level add 2 'regexp%rack-.*' ipmi-rack evac
 
-# only a fenced host is evacuated
-# there already: property stonith-enabled=true
+# only fenced hosts are evacuated
+# already configured: property stonith-enabled=true
 
-# a fenced compute host stays off until its instances have moved; then nova-evac powers it on
-# there already: property stonith-action=off
+# a fenced compute host must stay off until its instances have moved; nova-evac then powers it on
+# already configured: property stonith-action=off
 
-# the power device and the hook together have to finish within it
-# there already: property stonith-timeout=60s
+# the fence device and the hook must both finish within this timeout
+# already configured: property stonith-timeout=60s
 
-# two hosts that die together are fenced together; otherwise the second one waits for a minute
-# there already: property concurrent-fencing=true
+# fence hosts that fail together concurrently; otherwise the second one waits for a minute
+# already configured: property concurrent-fencing=true
 
 # a busy cluster would otherwise fence one host at a time
-# there already: property load-threshold=0%
+# already configured: property load-threshold=0%
 
-# the cluster notices a dead host after interval and timeout together
-# there already: compute-1 with op monitor interval=5s timeout=10s
+# detecting a failed host takes up to the monitor's interval plus its timeout
+# already configured: compute-1 with op monitor interval=5s timeout=10s
 pcs -f "$dir/after.xml" resource update compute-2 op monitor interval=3s timeout=10s
-# there already: compute-3 with op monitor interval=3s timeout=10s
-# there already: rack-1 with op monitor interval=3s timeout=10s
-# there already: rack-2 with op monitor interval=3s timeout=10s
+# already configured: compute-3 with op monitor interval=3s timeout=10s
+# already configured: rack-1 with op monitor interval=3s timeout=10s
+# already configured: rack-2 with op monitor interval=3s timeout=10s
 
-# brings a host back that boots for longer than Pacemaker tries to connect to it; until then
-# Pacemaker remembers which hosts fell silent together
-# compute-1 with failure-timeout=300s; now: 60s
+# reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires,
+# Pacemaker also remembers which hosts became unreachable together
+# compute-1 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta compute-1 failure-timeout=300s
 pcs -f "$dir/after.xml" resource meta compute-2 failure-timeout=300s
-# compute-3 with failure-timeout=300s; now: 60s
+# compute-3 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta compute-3 failure-timeout=300s
-# rack-1 with failure-timeout=300s; now: 60s
+# rack-1 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta rack-1 failure-timeout=300s
-# rack-2 with failure-timeout=300s; now: 60s
+# rack-2 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta rack-2 failure-timeout=300s
 
-# the supervisors, one on each controller: one evacuates a host, and another one continues if it
-# dies
+# run a supervisor on each controller; one evacuates a host, and another takes over if it fails
 pcs -f "$dir/after.xml" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
     op start interval=0 timeout=20s \
     op stop interval=0 timeout=20s \
     op monitor interval=10s timeout=20s
 pcs -f "$dir/after.xml" resource clone nova-evacuate nova-evacuate-clone meta interleave=true
 
-# on controllers only
+# run the supervisors on controllers only
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these know a rule in several arguments only
-*) set -- '#kind ne cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind ne cluster' ;;   # later versions deprecate that form
 esac
 pcs -f "$dir/after.xml" constraint location nova-evacuate-clone rule resource-discovery=never score=-INFINITY constraint-id=nova-evacuate-on-controllers "$@"
 
-# symmetric-cluster=false: a resource or fence device runs only where a constraint allows it
+# with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these know a rule in several arguments only
-*) set -- '#kind eq cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind eq cluster' ;;   # later versions deprecate that form
 esac
 pcs -f "$dir/after.xml" constraint location nova-evacuate-clone rule score=0 constraint-id=nova-evacuate-opt-in "$@"
 
-# tells the supervisors at once of lost nodes and fencings; without it they ask every second
+# notify the supervisors immediately of lost nodes and fencing; without this alert they poll every
+# second
 pcs -f "$dir/after.xml" alert create id=nova-evac-alert path=/usr/sbin/nova-evac
 
-# Errors and warnings of the cluster as it is, such as a failure of last night, are not in the way.
+# Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
-    echo "nothing was written: Pacemaker finds fault with what the configuration would be" >&2
+    echo "nothing was written: the resulting configuration would be invalid" >&2
     exit 1
 fi
-# crm_diff ends with 1 where there are differences.
+# crm_diff exits with 1 if the files differ.
 crm_diff --no-version --original "$dir/before.xml" --new "$dir/after.xml" >"$dir/patch.xml" || [ $? = 1 ]
 [ ! -s "$dir/patch.xml" ] || cibadmin --patch --xml-file "$dir/patch.xml"

@@ -1,28 +1,28 @@
 #!/bin/sh
-# What this cluster needs for nova-evac, as pcs commands. It is made in a file, checked, and
-# written as a whole, as a patch: what somebody else changes meanwhile stays.
+# Configures this cluster for nova-evac with pcs. The commands edit a copy of the CIB, which is
+# verified and then applied as a single patch, so concurrent changes are preserved.
 set -eu
-umask 077   # a CIB may hold passwords
+umask 077   # a CIB may contain passwords
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 
-# a fenced controller is rebooted: only compute hosts have to stay off
+# reboot a fenced controller, because only compute hosts must stay off
 pcs -f "$dir/after.xml" stonith update ipmi-ctl1 pcmk_off_action=reboot
 pcs -f "$dir/after.xml" stonith update ipmi-ctl2 pcmk_off_action=reboot
 pcs -f "$dir/after.xml" stonith update ipmi-ctl3 pcmk_off_action=reboot
 
-# a fence device that is busy for a few seconds is retried; a failed fencing would cost a minute
+# retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a
+# minute
 pcs -f "$dir/after.xml" stonith update ipmi-ctl1 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-ctl2 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-ctl3 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-compute-1 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_retries=20
 
-# a fence device is not restarted while its BMC is unreachable: that would hold up the fencing of
-# other hosts. Nor does it leave a controller that has lost the BMC network: see
-# docs/reference/cluster.md, "Unreachable BMCs"
+# a fence device whose BMC is unreachable must not be restarted or moved, which would delay the
+# fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs")
 CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="ipmi-ctl1-monitor-interval-60s" on-fail="ignore"/>'
 CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="ipmi-ctl1"><operations><op id="ipmi-ctl1-start-0" name="start" interval="0" on-fail="ignore"/></operations></primitive>'
 case $(pcs --version) in
@@ -59,74 +59,75 @@ case $(pcs --version) in
 esac
 pcs -f "$dir/after.xml" "$@" ipmi-compute-2 resource-stickiness=1
 
-# the hook: Pacemaker calls it when the power of a compute host is off; it records the host and
-# tells Nova that it is down
+# Pacemaker calls this hook once a compute host is powered off; it records the host and marks it
+# down in Nova
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac cloud=prod pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1.example.org;compute-2:compute-2.example.org' pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
 
-# Pacemaker calls the devices in this order: the hook comes when the power is off
-# level 1 of compute-1: ipmi-compute-1,fence-nova; now: ipmi-compute-1
+# Pacemaker calls a level's devices in order, so the hook runs only after the power is off
+# level 1 of compute-1: ipmi-compute-1,fence-nova; currently: ipmi-compute-1
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-1
 pcs -f "$dir/after.xml" stonith level add 1 compute-1 ipmi-compute-1 fence-nova
-# level 1 of compute-2: ipmi-compute-2,fence-nova; now: ipmi-compute-2
+# level 1 of compute-2: ipmi-compute-2,fence-nova; currently: ipmi-compute-2
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-2
 pcs -f "$dir/after.xml" stonith level add 1 compute-2 ipmi-compute-2 fence-nova
 
-# only a fenced host is evacuated
-# there already: property stonith-enabled=true
+# only fenced hosts are evacuated
+# already configured: property stonith-enabled=true
 
-# a fenced compute host stays off until its instances have moved; then nova-evac powers it on
-# property stonith-action=off; now: reboot
+# a fenced compute host must stay off until its instances have moved; nova-evac then powers it on
+# property stonith-action=off; currently: reboot
 pcs -f "$dir/after.xml" property set stonith-action=off
 
-# the power device and the hook together have to finish within it
-# there already: property stonith-timeout=120s
+# the fence device and the hook must both finish within this timeout
+# already configured: property stonith-timeout=120s
 
-# two hosts that die together are fenced together; otherwise the second one waits for a minute
+# fence hosts that fail together concurrently; otherwise the second one waits for a minute
 pcs -f "$dir/after.xml" property set concurrent-fencing=true
 
 # a busy cluster would otherwise fence one host at a time
 pcs -f "$dir/after.xml" property set load-threshold=0%
 
-# the cluster notices a dead host after interval and timeout together
-# compute-1 with op monitor interval=3s timeout=10s; now: interval=20 timeout=the default
+# detecting a failed host takes up to the monitor's interval plus its timeout
+# compute-1 with op monitor interval=3s timeout=10s; currently: interval=20 timeout=the default
 pcs -f "$dir/after.xml" resource update compute-1 op monitor interval=3s timeout=10s
-# compute-2 with op monitor interval=3s timeout=10s; now: interval=20 timeout=the default
+# compute-2 with op monitor interval=3s timeout=10s; currently: interval=20 timeout=the default
 pcs -f "$dir/after.xml" resource update compute-2 op monitor interval=3s timeout=10s
 
-# with it Pacemaker first tries to connect again, and fences a dead host minutes later
-# compute-1 without reconnect_interval; now: 60
+# reconnect_interval delays the fencing of a failed host by minutes, because Pacemaker first tries
+# to reconnect
+# compute-1 without reconnect_interval; currently: 60
 pcs -f "$dir/after.xml" resource update compute-1 reconnect_interval=
-# compute-2 without reconnect_interval; now: 60
+# compute-2 without reconnect_interval; currently: 60
 pcs -f "$dir/after.xml" resource update compute-2 reconnect_interval=
 
-# brings a host back that boots for longer than Pacemaker tries to connect to it
+# reconnect to a host that takes longer to boot than Pacemaker keeps trying
 pcs -f "$dir/after.xml" resource meta compute-1 failure-timeout=120s
 pcs -f "$dir/after.xml" resource meta compute-2 failure-timeout=120s
 
-# the supervisors, one on each controller: one evacuates a host, and another one continues if it
-# dies
+# run a supervisor on each controller; one evacuates a host, and another takes over if it fails
 pcs -f "$dir/after.xml" resource create nova-evacuate ocf:openstack:nova-evacuate cloud=prod \
     op start interval=0 timeout=20s \
     op stop interval=0 timeout=20s \
     op monitor interval=10s timeout=20s
 pcs -f "$dir/after.xml" resource clone nova-evacuate nova-evacuate-clone meta interleave=true
 
-# on controllers only
+# run the supervisors on controllers only
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these know a rule in several arguments only
-*) set -- '#kind ne cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind ne cluster' ;;   # later versions deprecate that form
 esac
 pcs -f "$dir/after.xml" constraint location nova-evacuate-clone rule resource-discovery=never score=-INFINITY constraint-id=nova-evacuate-on-controllers "$@"
 
-# tells the supervisors at once of lost nodes and fencings; without it they ask every second
+# notify the supervisors immediately of lost nodes and fencing; without this alert they poll every
+# second
 pcs -f "$dir/after.xml" alert create id=nova-evac-alert path=/usr/sbin/nova-evac
 
-# Errors and warnings of the cluster as it is, such as a failure of last night, are not in the way.
+# Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
-    echo "nothing was written: Pacemaker finds fault with what the configuration would be" >&2
+    echo "nothing was written: the resulting configuration would be invalid" >&2
     exit 1
 fi
-# crm_diff ends with 1 where there are differences.
+# crm_diff exits with 1 if the files differ.
 crm_diff --no-version --original "$dir/before.xml" --new "$dir/after.xml" >"$dir/patch.xml" || [ $? = 1 ]
 [ ! -s "$dir/patch.xml" ] || cibadmin --patch --xml-file "$dir/patch.xml"
