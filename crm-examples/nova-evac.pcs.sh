@@ -1,17 +1,17 @@
 #!/bin/sh
-# The configuration of nova-evac.crm, with its explanations, as pcs commands: made in
-# a file, checked, and pushed to the cluster as a whole. For pcs 0.11 and 0.12.
+# The pcs equivalent of nova-evac.crm, which explains the settings. The commands edit a copy of the
+# CIB, which is verified and then pushed as a whole. For pcs 0.11 and 0.12.
 set -eu
 cib=${1:-nova-evac.xml}
 pcs cluster cib "$cib"
 
-# stonith-action=off: a fenced compute host stays off until its instances have left it
+# stonith-action=off: a fenced compute host stays off until its instances have moved.
 pcs -f "$cib" property set stonith-enabled=true stonith-action=off stonith-timeout=60s concurrent-fencing=true load-threshold=0%
 
-# power: one device for each machine; a controller that is fenced is rebooted
+# Fence devices: one for each machine. A fenced controller is rebooted.
 # password_script is an executable that prints the BMC's password, not a file that contains it.
-# pcmk_off_retries: a BMC that is busy for a few seconds does not fail the fencing
-# on-fail, resource-stickiness: a device is not restarted while its BMC is unreachable
+# pcmk_off_retries: a BMC that is busy for a few seconds does not fail the fencing.
+# on-fail, resource-stickiness: a device is not restarted while its BMC is unreachable.
 for host in ctl1 ctl2 ctl3 compute-1 compute-2 compute-3; do
     reboot=
     case $host in ctl*) reboot=pcmk_off_action=reboot;; esac
@@ -21,14 +21,14 @@ for host in ctl1 ctl2 ctl3 compute-1 compute-2 compute-3; do
         meta resource-stickiness=1
 done
 
-# the hook: called when the power is off for sure, records the host
-# pcmk_action_limit: by default Pacemaker calls it for one host at a time.
+# The hook records a host once its power is confirmed to be off.
+# pcmk_action_limit: by default, Pacemaker calls it for one host at a time.
 pcs -f "$cib" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac \
     password_file=/etc/nova-evac/password tenant_name=service \
     pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" \
     pcmk_action_limit=-1 op monitor interval=60s timeout=20s
 
-# the compute hosts; no reconnect_interval
+# The compute hosts. Do not set reconnect_interval.
 n=101
 for host in compute-1 compute-2 compute-3; do
     pcs -f "$cib" resource create "$host" ocf:pacemaker:remote server="192.0.2.$n" \
@@ -36,7 +36,7 @@ for host in compute-1 compute-2 compute-3; do
     n=$((n + 1))
 done
 
-# Both devices of a level have to succeed, in this order.
+# Both devices of a level must succeed, in this order.
 for host in ctl1 ctl2 ctl3; do
     pcs -f "$cib" stonith level add 1 "$host" "ipmi-$host" --force
 done
@@ -44,25 +44,26 @@ for host in compute-1 compute-2 compute-3; do
     pcs -f "$cib" stonith level add 1 "$host" "ipmi-$host" fence-nova --force
 done
 
-# the address of the APIs
+# The virtual IP address of the APIs.
 pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 cidr_netmask=24 op monitor interval=10s timeout=20s
 
-# the supervisors, on all controllers only, and not even probed elsewhere
+# The supervisors run on controllers only, and are not probed elsewhere.
 pcs -f "$cib" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 \
     username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
     op start timeout=20s op stop timeout=20s op monitor interval=10s timeout=20s
-# clone-max is the number of controllers: raise it when you add one
+# clone-max is the number of controllers: raise it when you add one.
 pcs -f "$cib" resource clone nova-evacuate meta interleave=true clone-max=3
 case $(pcs --version) in
-0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these know a rule in several arguments only
-*)                       set -- '#kind ne cluster' ;;   # and these will not any more
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' ne cluster ;;   # these versions need a rule as separate arguments
+*)                       set -- '#kind ne cluster' ;;   # later versions deprecate that form
 esac
 for rsc in nova-evacuate-clone api-address; do
     pcs -f "$cib" constraint location "$rsc" rule resource-discovery=never score=-INFINITY "$@"
 done
 pcs -f "$cib" constraint order api-address then nova-evacuate-clone kind=Optional
 
-# tells the supervisors at once of nodes and fencings; without it they ask every second
+# Notifies the supervisors immediately of node and fencing events. Without it they poll every
+# second.
 pcs -f "$cib" alert create id=nova-evac-alert path=/usr/sbin/nova-evac
 
 crm_verify --xml-file "$cib" --verbose

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What patience.crm adds, with its explanations, as pcs commands: after nova-evac.pcs.sh.
+# The pcs equivalent of patience.crm, which explains the settings. Run it after nova-evac.pcs.sh.
 set -eu
 cib=${1:-patience.xml}
 pcs cluster cib "$cib"
@@ -9,11 +9,11 @@ pcs -f "$cib" stonith create fence-patience fence_nova_patience \
     pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s op monitor interval=60s timeout=20s
 
 for host in compute-1 compute-2 compute-3; do
-    # It stands alone in the first level, and what was there moves up.
+    # The device is alone in level 1, and the previous level 1 becomes level 2.
     pcs -f "$cib" stonith level delete 1 target "$host"
     pcs -f "$cib" stonith level add 1 "$host" fence-patience --force
     pcs -f "$cib" stonith level add 2 "$host" "ipmi-$host" fence-nova --force
-    # For so long Pacemaker remembers which hosts fell silent together.
+    # failure-timeout is how long Pacemaker remembers which hosts became unreachable together.
     pcs -f "$cib" resource meta "$host" failure-timeout=300s
 done
 

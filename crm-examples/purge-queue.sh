@@ -3,7 +3,7 @@
 # nova-evacuate, on every controller:
 #
 #   install -D purge-queue.sh /usr/local/sbin/purge-queue
-#   crm resource param nova-evacuate set after_evacuation /usr/local/sbin/purge-queue
+#   crm_resource -r nova-evacuate -p after_evacuation -v /usr/local/sbin/purge-queue
 #
 # Users' requests to a dead host, such as a stop or a start, stay in the queue compute.HOST. Unless
 # it is purged, nova-compute carries them out when the host returns, although the instances have moved.
@@ -17,7 +17,7 @@
 #
 # nova-evac trusts the queue to be empty only after exit code 0 and the line "nova-evac: queue purged".
 #
-#   purged, and seen empty            0, with that line
+#   purged and verified empty         0, with that line
 #   no such queue, or several         0, without it: a retry would not help. nova-evac then checks for
 #                                     queued messages itself, and keeps the host off if it finds one.
 #   rabbitmqctl failed, or messages   1: nova-evac retries, and the host stays off meanwhile. It also
