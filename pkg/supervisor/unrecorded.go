@@ -136,7 +136,7 @@ func fencingIsOff(option string) blocker {
 		Reason:  record.ReasonUnprotected,
 		Problem: "Fencing is switched off (" + option + "=false).",
 		Next:    "No host that dies is evacuated.",
-		Action:  "If every node has a power device, switch it on; to see what is missing: nova-evac setup",
+		Action:  "To review what is missing and enable fencing, run: nova-evac setup --apply",
 	}
 }
 
