@@ -57,7 +57,7 @@ func TestASupervisorShowsMetricsWhereItIsAskedTo(t *testing.T) {
 	}
 	shown(`nova_evac_hosts{phase="evacuated"} 1`, `nova_evac_host_instances{host="compute-1",outcome="done"} 4`,
 		`nova_evac_events_total{event="left"} 4`, `nova_evac_instance_seconds_count 4`, `nova_evac_host_seconds_count 1`)
-	if text := shownAt(fmt.Sprintf("http://%s/", address)); !strings.Contains(text, "4 of 4 back") {
+	if text := shownAt(fmt.Sprintf("http://%s/", address)); !strings.Contains(text, "4 of 4 evacuated") {
 		t.Error(text)
 	}
 }
