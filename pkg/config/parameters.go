@@ -58,6 +58,8 @@ type Parameter struct {
 	// with a warning: operators write 999999999 for "unlimited", and earlier versions accepted that.
 	Max         int
 	MaxDuration time.Duration
+	// zeroDisables allows the duration 0, which turns a feature off.
+	zeroDisables bool
 	// StrictMax makes a Number above Max an error instead.
 	StrictMax bool
 	// Default is the text that counts if none is given. If Default is empty, Otherwise tells people what happens then.
@@ -415,7 +417,7 @@ func table(c *Config) []Parameter {
 		},
 		{
 			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180", Value: "seconds",
-			into:  &c.Supervisor.VerifyTimeout,
+			into: &c.Supervisor.VerifyTimeout, zeroDisables: true,
 			Short: "seconds before an evacuated guest without a sign of life is reported",
 			Long: "How many seconds an evacuated guest may take to write to a disk and to exchange packets before it is " +
 				"reported as a suspect. 0 disables the verification of evacuated instances.",

@@ -125,13 +125,13 @@ func (p Parameter) number(text string) (int, error) {
 	return 0, fmt.Errorf("%s is %q: expected a whole number of 1 or more", p.Name, text)
 }
 
-// duration accepts zero and less only as the parameter's default.
+// duration accepts zero and less only as the parameter's default, and zero also if it disables a feature.
 func (p Parameter) duration(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
 	d, err := parseDuration(text)
-	if err != nil || d <= 0 && text != p.Default {
+	if err != nil || d <= 0 && text != p.Default && !(d == 0 && p.zeroDisables) {
 		return 0, fmt.Errorf("%s is %q: expected a positive duration in seconds, such as 60, or with a unit, "+
 			"such as 60s or 2m",
 			p.Name, text)
