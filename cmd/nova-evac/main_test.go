@@ -50,6 +50,11 @@ func TestMain(m *testing.M) {
 //	room N HOST         the host has room for so many instances
 //	force_down HOST     an operator does
 //	disable HOST        an operator does
+//	defect NAME DEFECT  gives an instance a novasim.Defect; negated, mends the instance
+//	webhook FILE        starts a receiver at $WEBHOOK that appends each event to a file
+//	free_address VAR    sets a variable to an unused address of the loopback
+//	get URL             prints the body of a response
+//	until_stdout RE COMMAND...  runs a command until its output matches; negated, until it does not
 //	terminal COMMAND    a program that runs a command on a terminal
 //	quoted PAGE NAME    the page shows the output of the command before, under this name
 func TestScripts(t *testing.T) {
@@ -65,6 +70,7 @@ func TestScripts(t *testing.T) {
 			"cloud": startCloud, "power": power, "unharmed": unharmed, "exits": exits, "wait_for": waitFor,
 			"log_has": logHas, "hangup": hangup, "until": until, "password": password,
 			"cluster": startCluster, "edit": edit, "instances": moreInstances, "room": room, "force_down": forceDown, "disable": disable, "quoted": quoted,
+			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout,
 		},
 	})
 }
