@@ -188,7 +188,7 @@ func TestTheLiveViewIsDrawnInItsPlaceAndCanBeLeft(t *testing.T) {
 	store := recorded(t)
 	twice := func(printed string) bool { return strings.Contains(printed, "A\x1b[J") }
 	code, printed := onTerminal(t, 80, nil, twice, "nova-evac", "status", "--records", store.Path, "--watch")
-	if code != exitDone || !twice(printed) || !strings.Contains(printed, "Ctrl-C leaves this view; nothing is stopped by that") {
+	if code != exitDone || !twice(printed) || !strings.Contains(printed, "Ctrl-C closes this view; evacuations continue") {
 		t.Errorf("%d, %q", code, printed)
 	}
 	held := func(printed string) bool { return strings.Contains(printed, "compute-1: held") }
@@ -276,7 +276,7 @@ func TestAChangeIsALineWhereThereIsNoTerminal(t *testing.T) {
 	show([]status.Host{host}, nil, false)
 	show(nil, nil, false)
 	want := "compute-1: evacuating, 1 of 2 instances on other hosts\ncompute-1: evacuating, 2 of 2 instances on other hosts\n" +
-		"compute-1: no record any more: it returned to service, or was forgotten; 'nova-evac report compute-1' tells what happened\n"
+		"compute-1: its record is gone: it returned to service, or was forgotten; 'nova-evac report compute-1' shows the timeline\n"
 	if out.String() != want {
 		t.Errorf("%q", out.String())
 	}
@@ -297,7 +297,7 @@ func TestAHostThatIsLetInWhileSomebodyLooksIsNotJustGone(t *testing.T) {
 	if show(hosts, nil, false); strings.Contains(d.shown, hint) {
 		t.Errorf("it was fenced again: %q", d.shown)
 	}
-	if show(nil, nil, false); !strings.HasPrefix(d.shown, "compute-1: no record any more") {
+	if show(nil, nil, false); !strings.HasPrefix(d.shown, "compute-1: its record is gone") {
 		t.Errorf("all are gone: %q", d.shown)
 	}
 }
@@ -310,7 +310,7 @@ func TestAHostThatWasFencedAfterAllHasNoReport(t *testing.T) {
 		show([]status.Host{{Host: "compute-1", Phase: status.Unfenced, WaitingFor: "See to its power."}}, nil, false)
 		show(nil, nil, true)
 	}
-	const over = "compute-1: its power was cut after all, or it is back\n"
+	const over = "compute-1: it has now been fenced, or is back online\n"
 	if d.shown != over || lines.String() != "compute-1: unfenced. See to its power.\n"+over {
 		t.Errorf("%q, %q", d.shown, lines.String())
 	}

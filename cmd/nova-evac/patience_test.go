@@ -36,7 +36,7 @@ func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	show(hosts[:1], nil, false)
 	show([]status.Host{}, nil, false)
 	if lines := strings.Split(out.String(), "\n"); len(lines) != 3 ||
-		!strings.HasPrefix(lines[0], "compute-1: asked. It became") || !strings.Contains(lines[1], "it answers again") {
+		!strings.HasPrefix(lines[0], "compute-1: asked. It became") || !strings.Contains(lines[1], "it is reachable again") {
 		t.Errorf("%q", lines)
 	}
 }

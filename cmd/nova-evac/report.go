@@ -23,14 +23,15 @@ var reportFormats = formats{"text", "json", "html"}
 func reportCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "report",
-		Usage:     "tell how an evacuation went, and how long each instance was down",
+		Usage:     "show an evacuation's timeline, and each instance's downtime and verification",
 		ArgsUsage: "NAME",
 		Description: "Instances and their states come from Nova and the record, and are the same on every controller. The journal of\n" +
-			"this machine's supervisor adds who evacuated the host, takeovers and holds. The report says what it does not know.",
+			"this machine's supervisor adds owners, takeovers, holds and boot times. Instances that no supervisor has\n" +
+			"verified are probed now. The report lists any data that is missing.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir", "verify_timeout"),
-			&cli.IntFlag{Name: "gen", Usage: "the `NUMBER` of the fencing, where the host was fenced several times",
-				DefaultText: "the last one"},
-			reportFormats.flag(", which is one page with a chart")),
+			&cli.IntFlag{Name: "gen", Usage: "the generation `NUMBER`, for a host that was fenced several times",
+				DefaultText: "the latest"},
+			reportFormats.flag(", a self-contained page with a chart")),
 		Action: func(c *cli.Context) error {
 			name, format, err := oneHost(c, reportFormats)
 			if err != nil {
@@ -65,7 +66,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if h.fencings != nil && r == nil {
 		all, err := h.fencings(c.Context)
 		if err != nil && fencing.Since.IsZero() {
-			gaps = append(gaps, fmt.Sprintf("what the cluster's fencing history tells: %v", err))
+			gaps = append(gaps, fmt.Sprintf("the cluster's fencing history: %v", err))
 		}
 		for _, f := range all {
 			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.service.Host)) {
@@ -78,7 +79,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 		return report.Report{}, err
 	}
 	if facts.Fencing.Since.IsZero() && len(facts.Migrations) == 0 {
-		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and nothing here tells of a fencing", name)
+		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and no fencing of it is recorded here", name)
 	}
 	stored, err := h.records.Verifications(c.Context)
 	if err != nil {
@@ -88,7 +89,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	verifier.Verify(c.Context, &facts)
 	if facts.Fencing.Failure.IsZero() {
 		if facts.Fencing.Failure, err = h.failure(c.Context, facts.Fencing); err != nil {
-			gaps = append(gaps, fmt.Sprintf("when the host failed: %v", err))
+			gaps = append(gaps, fmt.Sprintf("the time of the host's failure: %v", err))
 		}
 	}
 	facts.Gaps = append(facts.Gaps, gaps...)
@@ -110,11 +111,11 @@ func (h foundHost) failure(ctx context.Context, f report.Fencing) (cluster.Failu
 // readJournal returns a host's events in this machine's journal, and gaps for what could not be read.
 func readJournal(dir, name, host string, r *record.Record) (events []event.Event, gaps []string) {
 	if err := safefile.CheckOwned(dir); err != nil {
-		return nil, []string{fmt.Sprintf("what the journal of this machine tells, which is not to be trusted: %v", err)}
+		return nil, []string{fmt.Sprintf("the local journal, which cannot be trusted: %v", err)}
 	}
 	all, malformed, err := event.ReadJournal(dir)
 	if err != nil {
-		return nil, []string{fmt.Sprintf("what the journal of this machine tells: %v", err)}
+		return nil, []string{fmt.Sprintf("the local journal: %v", err)}
 	}
 	var hosts []hostname.Names // of each event
 	for _, e := range all {
@@ -134,7 +135,7 @@ func readJournal(dir, name, host string, r *record.Record) (events []event.Event
 		}
 	}
 	if lost > 0 {
-		gaps = append(gaps, fmt.Sprintf("%d events of some host, which the journal of this machine has lost", lost))
+		gaps = append(gaps, fmt.Sprintf("%d events that the local journal has lost, possibly of other hosts", lost))
 	}
 	return events, gaps
 }

@@ -28,9 +28,14 @@ type told struct {
 		Counted int `json:"counted"`
 	}
 	Instances []struct {
-		ID       string
-		State    string
-		Downtime float64 `json:"downtime_seconds"`
+		ID           string
+		State        string
+		Downtime     float64 `json:"downtime_seconds"`
+		Verification struct{ State string }
+		Outage       struct {
+			Min float64 `json:"min_seconds"`
+			Max float64 `json:"max_seconds"`
+		}
 		Attempts []struct {
 			Request string `json:"request_id"`
 			Why     string
@@ -118,6 +123,9 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 				if off := (down - truth[i.ID]).Abs(); off > time.Second+late {
 					t.Errorf("%s was down for %v, and the report says %v", i.ID, truth[i.ID], down)
 				}
+				if o := i.Outage; truth[i.ID].Seconds() < o.Min || truth[i.ID].Seconds() > o.Max || i.Verification.State != "working" && i.Verification.State != "starting" {
+					t.Errorf("%s was down for %v: %+v", i.ID, truth[i.ID], i)
+				}
 				for n, a := range i.Attempts {
 					if a.Request == "" || n < len(i.Attempts)-1 && a.Why != fault {
 						t.Errorf("%+v", a)
@@ -135,7 +143,7 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 	}
 
 	code, out := reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "compute-1")
-	if code != exitDone || !strings.Contains(string(out), "ctl2 continues for ctl1") || !strings.Contains(string(out), "failed on compute-2: "+fault) {
+	if code != exitDone || !strings.Contains(string(out), "ctl2 took over from ctl1") || !strings.Contains(string(out), "failed on compute-2: "+fault) {
 		t.Errorf("%d, %s", code, out)
 	}
 	code, out = reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--output", "html", "--gen", "1", "compute-1")
@@ -143,7 +151,7 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 		t.Errorf("%d, %s", code, out)
 	}
 	code, out = reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--gen", "2", "compute-1")
-	if code != exitFailed || !strings.Contains(string(out), "nothing here tells of fencing 2, only of 1") {
+	if code != exitFailed || !strings.Contains(string(out), "generation 2 is unknown here; known generations: 1") {
 		t.Errorf("%d, %s", code, out)
 	}
 }

@@ -21,16 +21,16 @@ var statusFormats = formats{"table", "json"}
 func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "status",
-		Usage:     "show which hosts are down, and what happens to their instances",
+		Usage:     "show which hosts are down, and the state of their instances",
 		ArgsUsage: "[NAME…]",
 		Flags: append(parameterFlags("records", "state_dir"),
 			&cli.BoolFlag{
 				Name: "watch", DisableDefaultText: true,
-				Usage: "show them again and again, until Ctrl-C: live on a terminal, a line a change elsewhere",
+				Usage: "keep updating until Ctrl-C: a live view on a terminal, otherwise one line per change",
 			},
 			&cli.BoolFlag{
 				Name: "instances", DisableDefaultText: true,
-				Usage: "name the instances that are not back yet, with the reason",
+				Usage: "list the instances that are still down or need a look, with the reason",
 			},
 			statusFormats.flag("")),
 		Action: showStatus,
@@ -43,7 +43,7 @@ func showStatus(c *cli.Context) error {
 		return err
 	}
 	if format == "json" && c.Bool("watch") {
-		return misuse("status: --watch shows hosts to people; leave out --output json, or --watch")
+		return misuse("status: --watch cannot be combined with --output json")
 	}
 	b, err := openBackend(c.String("records"))
 	if err != nil {
@@ -77,13 +77,13 @@ func showStatus(c *cli.Context) error {
 	}
 	if supervisor.Degraded != "" {
 		fmt.Fprintf(c.App.ErrWriter,
-			"nova-evac: the supervisor of %s runs, but can evacuate nothing, or not for long: %s\n",
+			"nova-evac: the supervisor of %s is running, but cannot evacuate, or soon will not: %s\n",
 			supervisor.Node, supervisor.Degraded)
 	}
 	if onCluster {
 		if !supervisor.OK {
-			fmt.Fprintln(c.App.ErrWriter, "nova-evac: no supervisor answers on this machine. "+
-				"Run this on a controller with one to see also the hosts that are lost and have no record: crm_mon -1")
+			fmt.Fprintln(c.App.ErrWriter, "nova-evac: no supervisor responds on this machine. "+
+				"Lost hosts without a record are shown only where one runs. To check the cluster: crm_mon -1")
 		}
 		for _, line := range olderSupervisors(c.Context) {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: "+line)
@@ -120,7 +120,7 @@ func showStatus(c *cli.Context) error {
 // watchStatus shows the hosts that look gives until it is interrupted.
 func watchStatus(c *cli.Context, terminal func(context.Context) ([]status.Host, error)) error {
 	show := viewer(c.App.Writer, newDisplay(c.App.Writer), c.Bool("instances"),
-		"Ctrl-C leaves this view; nothing is stopped by that")
+		"Ctrl-C closes this view; evacuations continue")
 	err := watch(c.Context, terminal, show, func([]status.Host) (bool, error) { return false, nil })
 	if errors.Is(err, errInterrupted) {
 		return nil // nothing else ends it

@@ -16,33 +16,33 @@ import (
 // Name identifies a kind of event. The values are a public interface, and never change.
 type Name string
 
-// The events that operators are told of. docs/reference/metrics.md is made of these comments.
+// The events that operators are notified of. docs/reference/metrics.md is made of these comments.
 const (
-	// Fenced: a host was fenced, and is recorded.
+	// Fenced: a host was fenced and recorded.
 	Fenced Name = "fenced"
-	// Begun: the first instance is on its way to another host.
+	// Begun: the evacuation of the host's first instance was requested.
 	Begun Name = "begun"
-	// Held: no more instances are evacuated for now; the reason says why, and what to do.
+	// Held: the evacuation is paused; the reason gives the cause and what to do.
 	Held Name = "held"
-	// Resumed: the evacuation is not held any more.
+	// Resumed: the evacuation is no longer held.
 	Resumed Name = "resumed"
-	// TakenOver: the controller that evacuated the host is gone, and another one goes on.
+	// TakenOver: the controller that was evacuating the host has failed, and another one has taken over.
 	TakenOver Name = "taken_over"
-	// Failed: an instance could not be evacuated; nova-evac tries again.
+	// Failed: an instance could not be evacuated; nova-evac retries.
 	Failed Name = "failed"
-	// Evacuated: every instance is on another host, or stays for a reason that is named.
+	// Evacuated: every instance is on another host, or remains for a stated reason.
 	Evacuated Name = "evacuated"
-	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason says why, and what to do.
+	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
 	// Unprotected: under the cluster's configuration the host, or with * every host, would not be evacuated.
 	Unprotected Name = "unprotected"
-	// ReturnedToService: the host is back in service, or an operator had it forgotten.
+	// ReturnedToService: the host is back in service, or an operator has run `nova-evac forget`.
 	ReturnedToService Name = "let_in"
 	// NeedsLook: an evacuated instance is broken (`instance_broken`), or shows no sign of life (`instance_suspect`).
 	NeedsLook Name = "needs_look"
 	// Working: an evacuated instance works. This is notified only if it needed a look before.
 	Working Name = "working"
-	// NotVerified: it cannot be verified that evacuated instances work. This is notified once for each cause.
+	// NotVerified: evacuated instances cannot be verified. This is notified once for each cause.
 	NotVerified Name = "not_verified"
 )
 

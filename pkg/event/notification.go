@@ -138,11 +138,11 @@ func (n Notification) text() string {
 	case Held:
 		what = "The evacuation of " + n.Host + " is held."
 	case Resumed:
-		what = "The evacuation of " + n.Host + " is not held any more."
+		what = "The evacuation of " + n.Host + " has resumed."
 	case TakenOver:
-		return n.Owner + " evacuates " + n.Host + " now, because " + n.Reason + "."
+		return n.Owner + " has taken over the evacuation of " + n.Host + ", because " + n.Reason + "."
 	case Failed:
-		what = fmt.Sprintf("Instance %s of %s could not be evacuated. nova-evac tries again.",
+		what = fmt.Sprintf("Instance %s of %s could not be evacuated. nova-evac retries.",
 			record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
 	case Evacuated:
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
@@ -151,11 +151,11 @@ func (n Notification) text() string {
 	case Working:
 		what = n.evacuatedInstance() + " works now."
 	case NotVerified:
-		return "It is unknown whether the instances that were evacuated from " + n.Host + " work: " + n.Reason + "."
+		return "The instances evacuated from " + n.Host + " cannot be verified: " + n.Reason + "."
 	case Unfenced, Unprotected:
 		return n.Reason
 	case ReturnedToService:
-		what = n.Host + " is back in service, or an operator had it forgotten."
+		what = n.Host + " is back in service, or an operator has deleted its record."
 	}
 	return strings.TrimSpace(what + " " + n.Reason)
 }

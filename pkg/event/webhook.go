@@ -153,7 +153,7 @@ func (w *Webhook) send(ctx context.Context, n Notification) {
 // log logs each change of the delivery error, and each notification that is dropped.
 func (w *Webhook) log(err error, n Notification, giveUp bool) {
 	if dropped := w.dropped.Swap(0); dropped > 0 {
-		w.Log.Warnf("webhook: %d events were lost: the receiver takes too few", dropped)
+		w.Log.Warnf("webhook: %d events were dropped: the receiver is too slow", dropped)
 	}
 	lastError := ""
 	if err != nil {
@@ -163,9 +163,9 @@ func (w *Webhook) log(err error, n Notification, giveUp bool) {
 	case giveUp && err != nil:
 		w.Log.Warnf("webhook: event %s of %s was not delivered: %s", n.Name, n.Host, lastError)
 	case lastError != w.lastError && lastError != "":
-		w.Log.Warnf("webhook: %s; trying again", lastError)
+		w.Log.Warnf("webhook: %s; retrying", lastError)
 	case lastError != w.lastError:
-		w.Log.Info("webhook: the receiver takes events again")
+		w.Log.Info("webhook: the receiver accepts events again")
 	}
 	w.lastError = lastError
 }

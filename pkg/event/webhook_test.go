@@ -64,7 +64,7 @@ func TestANoticeReachesItsReceiver(t *testing.T) {
 		log     string
 	}{
 		{"at once", nil, 0, "a b", ""},
-		{"when it is back, in order", []int{0, 503, 401, 302}, 16 * time.Second, "a b", "refused; trying again"},
+		{"when it is back, in order", []int{0, 503, 401, 302}, 16 * time.Second, "a b", "refused; retrying"},
 		{"unless it cannot read it", []int{400}, 0, "b", "event fenced of compute-1 was not delivered"},
 		{"or is away for an hour", slices.Repeat([]int{503}, 80), 62 * time.Minute, "", "was not delivered"},
 	} {

@@ -21,24 +21,24 @@ func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []ch
 		return v
 	}
 	vector("nova_evac_check_timestamp_seconds",
-		"When nova-evac check was run, in seconds since 1970.").WithLabelValues().Set(float64(at.Unix()))
+		"When nova-evac check was run, as Unix time.").WithLabelValues().Set(float64(at.Unix()))
 	found := vector("nova_evac_check_findings",
-		"Findings of nova-evac check, by severity (broken, warning, hint, fine) and by what was checked.", "severity",
+		"Findings of nova-evac check, by severity (broken, warning, hint, fine) and by check.", "severity",
 		"check")
 	for _, f := range findings {
 		found.WithLabelValues(f.Severity.String(), string(f.Topic)).Inc()
 	}
 	instances := vector("nova_evac_check_host_instances",
-		"Instances of a host that would be evacuated if it died.", "host")
+		"Instances of a host that would be evacuated if it failed.", "host")
 	without := vector("nova_evac_check_host_instances_without_room",
-		"Those of them that would find no room on other hosts.", "host")
+		"Instances of a host for which the other hosts lack capacity.", "host")
 	for _, l := range losses {
 		instances.WithLabelValues(l.Host).Set(float64(l.Instances))
 		without.WithLabelValues(l.Host).Set(float64(l.Left))
 	}
 	if bears != nil {
 		vector("nova_evac_check_bearable_host_failures",
-			"How many hosts may die one after another, the fullest first, until instances find no room.").
+			"How many successive host failures, fullest host first, the spare capacity tolerates.").
 			WithLabelValues().Set(float64(bears.Hosts))
 	}
 	families, err := registry.Gather()

@@ -29,33 +29,33 @@ var phases = []record.Phase{
 
 var (
 	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
-		"Hosts on record, by phase. All controllers show the same.", []string{"phase"}, nil)
+		"Recorded hosts, by phase. All controllers report the same values.", []string{"phase"}, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
-		"Instances of a host on record: total, and of them done, failed (tried again) and skipped (left with a reason).",
+		"Instances of a recorded host: total, done, failed (being retried) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
 	arrivalsDesc = prometheus.NewDesc("nova_evac_host_arrivals",
 		"Instances that were evacuated from a host, by the state of their verification: working, starting, broken, suspect and not_verified.",
 		[]string{"host", "state"}, nil)
 	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
-		"When a host on record was fenced, in seconds since 1970 by the clock that recorded it.",
+		"When a recorded host was fenced, as Unix time on the clock that recorded it.",
 		[]string{"host", "phase"}, nil)
 	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
-		"1 while an unfinished host waits for something that nova-evac status names, else 0.", []string{"host"}, nil)
+		"1 while an unfinished host is waiting, otherwise 0. nova-evac status shows the reason.", []string{"host"}, nil)
 	reasonDesc = prometheus.NewDesc("nova_evac_host_reason",
-		"1 for what a host on record waits for, with the urgency: action_required, deferred or none.",
+		"1 for the reason why a recorded host is waiting, with its urgency: action_required, deferred or none.",
 		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
-		"1 while a person has to act for a host on record, else 0: nova-evac status says how.", []string{"host"}, nil)
+		"1 while a recorded host requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
-		"Instances of a host that the cluster has lost or fenced, and that has no record. Where there is no such host, there is no such metric.", []string{"host", "node", "cause"}, nil)
+		"Instances of a host that the cluster has lost or fenced, and that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
-		"1 for a host that would not be evacuated under the cluster's configuration; * is every host. Otherwise there is no such metric.", []string{"host", "cause"}, nil)
+		"1 for a host that would not be evacuated under the cluster's configuration; * is every host. Absent otherwise.", []string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
-		"1 for the controller that carries the evacuation of a host.", []string{"host", "owner"}, nil)
+		"1 for the controller that owns the evacuation of a host.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",
-		"1 while the supervisor runs and can evacuate nothing, since Keystone refuses its login, else 0.", nil, nil)
+		"1 while the supervisor is running but cannot evacuate because Keystone refuses its login, otherwise 0.", nil, nil)
 	healthyDesc = prometheus.NewDesc("nova_evac_healthy",
-		"1 while the supervisor's loop comes round, as its monitor sees it, else 0.", nil, nil)
+		"1 while the supervisor's main loop is responsive, as its Pacemaker monitor checks it, otherwise 0.", nil, nil)
 )
 
 // stateCollector is a prometheus.Collector of a supervisor's current state.

@@ -25,7 +25,7 @@ func clockOffset(s nova.Skew) time.Duration {
 func (f Facts) fencedAt() (at time.Time, gaps []string) {
 	marker, ours := record.ParseMarker(f.Service.DisabledReason)
 	since, stampedHere := f.Fencing.Since, f.Fencing.By == f.Fencing.Here
-	by := cmp.Or(f.Fencing.By, "whoever recorded it")
+	by := cmp.Or(f.Fencing.By, "an unknown machine")
 	markerMatches := ours && marker.Gen == f.Fencing.Gen && marker.ID == f.Fencing.ID && f.Fencing.Gen > 0
 	switch {
 	case since.IsZero() && len(f.Migrations) == 0:

@@ -189,7 +189,7 @@ func TestEarlierFencingEndsAtTheNextOne(t *testing.T) {
 	o.act(605, "kept", "evacuate", "active")
 	delete(o.onHost, "kept")
 	r := o.report(t, o.journal, 1)
-	if statesOf(r) != "idle=left kept=left moved=back" || !strings.HasSuffix(r.summary(), "after 10m0s, where this report ends: 2.") {
+	if statesOf(r) != "idle=left kept=left moved=back" || !strings.HasSuffix(r.summary(), "after 10m0s, when this report ends: 2.") {
 		t.Errorf("%s: %s", statesOf(r), r.summary())
 	}
 }

@@ -115,7 +115,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		known = append(known, fmt.Sprint(k.gen))
 	}
 	if len(known) == 0 {
-		return Fencing{}, fmt.Errorf("nothing here tells of fencing %d: there is no record and no journal of the host; without --gen, Nova's records are shown", gen)
+		return Fencing{}, fmt.Errorf("generation %d is unknown: the host has no record and no journal here; omit --gen to use Nova's records", gen)
 	}
-	return Fencing{}, fmt.Errorf("nothing here tells of fencing %d, only of %s", gen, strings.Join(known, ", "))
+	return Fencing{}, fmt.Errorf("generation %d is unknown here; known generations: %s", gen, strings.Join(known, ", "))
 }

@@ -166,7 +166,7 @@ func TestWhatNovaDoesNotTellIsSaid(t *testing.T) {
 		}
 	}
 	gaps := strings.Join(r.Gaps, "\n")
-	for _, want := range []string{"list actions: the policy", "when 1 of the instances were back", "in which second 1 of the instances ran again"} {
+	for _, want := range []string{"list actions: the policy", "the recovery time of 1 of", "the exact start time of 1 of"} {
 		if !strings.Contains(gaps, want) {
 			t.Errorf("it does not say %q: %s", want, gaps)
 		}

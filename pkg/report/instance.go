@@ -168,7 +168,7 @@ func (b *builder) fromRecord(m nova.Migration, last bool) Attempt {
 	case nova.StatusDone:
 		attempt.Result, attempt.Ended = AttemptSucceeded, b.launchedAt(m.Instance, m.Created, m.Updated)
 	case nova.StatusFailed, nova.StatusError:
-		attempt.Result, attempt.Ended, attempt.Why = AttemptFailed, m.Updated.Add(halfSecond), "its evacuation ended as "+string(m.Status)
+		attempt.Result, attempt.Ended, attempt.Why = AttemptFailed, m.Updated.Add(halfSecond), "the migration's status is "+string(m.Status)
 	case nova.StatusCompleted:
 		// The source's nova-compute has started since, and has overwritten both the status and its time.
 		if s, listed := b.Servers[m.Instance]; listed && s.Host != b.Service.Host && last {

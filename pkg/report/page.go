@@ -138,7 +138,7 @@ func (r Report) view() pageData {
 			if to.IsZero() && n < len(i.Attempts)-1 {
 				to = i.Attempts[n+1].Began
 			} else if to.IsZero() {
-				to = end
+				to = r.periodEnd()
 			}
 			one.Parts = append(one.Parts, between(attemptClasses[a.Result], a.Began, to, a.describe()))
 			at, kind = to, "retried"
@@ -152,7 +152,7 @@ func (r Report) view() pageData {
 			}
 			one.Parts = append(one.Parts, between(arrivalClasses[i.Verification.State], i.firstWrite(), end, one.State+" on "+i.On))
 		case i.State.down() && i.State != Rebuilding:
-			one.Parts = append(one.Parts, between(kind, at, end, string(i.State)))
+			one.Parts = append(one.Parts, between(kind, at, r.periodEnd(), string(i.State)))
 		}
 		for _, e := range faults[i.ID] {
 			one.Parts = append(one.Parts, part{Kind: "fault", At: scale(e.Time), What: sanitize(e.What)})

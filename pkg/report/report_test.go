@@ -90,7 +90,7 @@ func eventful() Facts {
 			"id-3": {State: verify.Unverified, Cause: verify.NoDiagnostics}, "id-4": {State: verify.Starting},
 			"id-8": {State: verify.Exempt, Cause: verify.Inactive}, "id-9": {State: verify.Exempt, Cause: verify.Gone},
 		},
-		Gaps: []string{"3 events of some host, which the journal of this machine has lost"},
+		Gaps: []string{"3 events that the local journal has lost, possibly of other hosts"},
 	}
 }
 
@@ -175,13 +175,13 @@ func TestTheMomentOfTheFencingIsByNovasClock(t *testing.T) {
 		{"stamped elsewhere, and Nova was told by somebody who agrees", Facts{Fencing: there, Service: marked(1, t0)}, t0.Add(halfSecond), ""},
 		{"stamped elsewhere, and Nova was told by somebody who is a minute behind",
 			Facts{Fencing: there, Service: marked(1, t0.Add(time.Minute))}, t0.Add(time.Minute + time.Second), ""},
-		{"Nova was told of another fencing", Facts{Fencing: there, Service: marked(2, t0.Add(time.Minute))}, t0.Add(halfSecond), "how far the clock of ctl1"},
+		{"Nova was told of another fencing", Facts{Fencing: there, Service: marked(2, t0.Add(time.Minute))}, t0.Add(halfSecond), "the clock skew between Nova and ctl1"},
 		{"stamped elsewhere, and seen here at once", Facts{Fencing: seen(after(1))}, t0.Add(halfSecond), ""},
-		{"stamped elsewhere, by a clock that is wrong", Facts{Fencing: seen(after(300))}, after(300), "the exact moment of the fencing"},
+		{"stamped elsewhere, by a clock that is wrong", Facts{Fencing: seen(after(300))}, after(300), "the exact time of the fencing"},
 		{"nobody knows, but Nova shows evacuations",
 			Facts{Migrations: []nova.Migration{{Created: after(9)}, {Created: after(5)}}}, after(5).Add(halfSecond),
-			"when the host was fenced"},
-		{"nobody knows anything", Facts{Now: after(9)}, after(9), "nothing here or in Nova tells"},
+			"the time of the fencing"},
+		{"nobody knows anything", Facts{Now: after(9)}, after(9), "neither this machine nor Nova"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, gaps := c.f.fencedAt()
@@ -224,8 +224,8 @@ func TestTheFencingIsChosen(t *testing.T) {
 		{"one of the life before", &now, events, 2, 60, 100, ""},
 		{"the record was lost, and written again", nil, append(events[:5:5], seen(110, "a", 2, event.Claimed)), 0, 60, 0, ""},
 		{"nothing is known", nil, nil, 0, -1, 0, ""},
-		{"one that nobody knows", &now, events, 7, 0, 0, "nothing here tells of fencing 7, only of 1, 2, 1"},
-		{"one, and nothing is known at all", nil, nil, 1, 0, 0, "without --gen, Nova's records are shown"},
+		{"one that nobody knows", &now, events, 7, 0, 0, "generation 7 is unknown here; known generations: 1, 2, 1"},
+		{"one, and nothing is known at all", nil, nil, 1, 0, 0, "omit --gen to use Nova's records"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f, err := SelectFencing(c.r, c.events, c.gen, "ctl1")
@@ -263,7 +263,7 @@ func TestWhatBefallsManyAtOnceIsOneEvent(t *testing.T) {
 	for _, e := range got {
 		said = append(said, fmt.Sprintf("%d %s", len(e.Instances), e.What))
 	}
-	want := []string{"4 a, c, d and 1 more are back on compute-2", "1 b is back on compute-3", "1 f is back on compute-2",
+	want := []string{"4 a, c, d and 1 more were evacuated to compute-2", "1 b was evacuated to compute-3", "1 f was evacuated to compute-2",
 		"2 h, i failed on compute-3: no space", "1 j failed on compute-3: no network"}
 	if !slices.Equal(said, want) {
 		t.Errorf("%q", said)

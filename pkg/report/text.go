@@ -24,7 +24,7 @@ func (r Report) Text(terminal screen.Terminal) string {
 			b.WriteString(screen.Indented(line, screen.Plain, terminal))
 		}
 	}
-	rows := [][]string{{"TIME", "AFTER", "WHAT"}}
+	rows := [][]string{{"TIME", "AFTER", "EVENT"}}
 	for _, e := range r.Events {
 		rows = append(rows, []string{clockTime(e.Time), r.elapsed(e.Time), e.What})
 	}
@@ -48,7 +48,7 @@ func (r Report) Text(terminal screen.Terminal) string {
 		}
 	}
 	if len(r.Gaps) > 0 {
-		b.WriteString("\n" + screen.Note("This report does not know:", terminal))
+		b.WriteString("\n" + screen.Note("Missing from this report:", terminal))
 		for _, gap := range r.Gaps {
 			b.WriteString(screen.Item(gap, terminal))
 		}
@@ -63,11 +63,11 @@ func (r Report) title() string {
 		what += " (node " + r.Node + ")"
 	}
 	if r.FencedUnknown {
-		return what + " has been evacuated since " + r.Fenced.Format(time.RFC3339)
+		return what + " was evacuated, starting at " + r.Fenced.Format(time.RFC3339)
 	}
 	what += " was fenced at " + r.Fenced.Format(time.RFC3339)
 	if r.Gen > 1 {
-		what += fmt.Sprintf(", fencing no. %d", r.Gen)
+		what += fmt.Sprintf(", generation %d", r.Gen)
 	}
 	return what
 }
@@ -109,7 +109,7 @@ func (r Report) summary() string {
 	case r.Superseded.IsZero():
 		text += fmt.Sprintf(" Still down: %d, for %s.", c.NotBack, r.elapsed(r.Generated))
 	default:
-		text += fmt.Sprintf(" Not back after %s, where this report ends: %d.", r.elapsed(r.Superseded), c.NotBack)
+		text += fmt.Sprintf(" Not recovered after %s, when this report ends: %d.", r.elapsed(r.Superseded), c.NotBack)
 	}
 	if c.Deleted > 0 {
 		text += fmt.Sprintf(" Deleted by their users: %d.", c.Deleted)
@@ -123,7 +123,7 @@ func (r Report) incidents() string {
 	if c.Failures+c.Retries+c.Takeovers == 0 {
 		return ""
 	}
-	return "On the way: " + strings.Join([]string{plural(c.Failures, "failure", "failures"),
+	return "Incidents: " + strings.Join([]string{plural(c.Failures, "failure", "failures"),
 		plural(c.Retries, "retry", "retries"), plural(c.Takeovers, "takeover", "takeovers")}, ", ") + "."
 }
 
@@ -178,7 +178,7 @@ func (r Report) explanations() []string {
 	first := map[string]string{} // by cause
 	for n, i := range r.Instances {
 		if name, seen := first[i.cause]; seen && i.cause != "" {
-			all[n] = "like " + name
+			all[n] = "same as " + name
 			continue
 		}
 		all[n], first[i.cause] = i.Why, i.displayName()

@@ -63,17 +63,17 @@ func (i Instance) occurrences() []occurrence {
 		switch a.Result {
 		case AttemptFailed:
 			all = append(all, occurrence{cmp.Or(a.Ended, a.Began), event.Failed, "failed", "failed",
-				fmt.Sprintf("on %s: %s", dest, cmp.Or(record.Foreign(a.Why), "Nova does not say why"))})
+				fmt.Sprintf("on %s: %s", dest, cmp.Or(record.Foreign(a.Why), "Nova reports no cause"))})
 		case AttemptNoResult:
 			all = append(all, occurrence{a.Began, event.Failed, "was", "were",
-				fmt.Sprintf("sent to %s, and Nova shows no result", dest)})
+				fmt.Sprintf("scheduled to %s, but Nova shows no result", dest)})
 		}
 	}
 	if i.State == Back && !i.Since.IsZero() {
-		all = append(all, occurrence{i.Since, InstanceBack, "is", "are", "back on " + cmp.Or(i.On, "another host")})
+		all = append(all, occurrence{i.Since, InstanceBack, "was", "were", "evacuated to " + cmp.Or(i.On, "another host")})
 	}
 	if i.State == Returned && !i.Since.IsZero() {
-		all = append(all, occurrence{i.Since, InstanceBack, "is", "are", "started again on " + i.On})
+		all = append(all, occurrence{i.Since, InstanceBack, "was", "were", "restarted on " + i.On})
 	}
 	return all
 }
@@ -112,12 +112,12 @@ func abridged(names []string) string { return hostname.Abridged(names, 3) }
 
 // holdLabels describes the reasons of holds.
 var holdLabels = map[record.Reason]string{
-	record.ReasonStorm:           "held, since too many hosts were down",
+	record.ReasonStorm:           "held because too many hosts were down",
 	record.ReasonMaintenance:     "held for maintenance",
 	record.ReasonOperatorHold:    "held by an operator",
-	record.ReasonHostPoweredOn:   "held, since the host is on",
-	record.ReasonHostUnknown:     "held, since it is unclear which host it is",
-	record.ReasonDuplicateRecord: "held, since the host has another record",
+	record.ReasonHostPoweredOn:   "held because the host is powered on",
+	record.ReasonHostUnknown:     "held because the host's name in Nova is unclear",
+	record.ReasonDuplicateRecord: "held because the host has another record",
 }
 
 // impliedReasons has the kinds of holds that have only one reason. For the others, a journal of an earlier version does
@@ -152,27 +152,27 @@ func (b *builder) hostEntries() []TimelineEntry {
 			owner = e.Owner
 			switch {
 			case before == "":
-				one.What = e.Owner + " evacuates it"
+				one.What = e.Owner + " started the evacuation"
 			case before == e.Owner:
-				one.What = e.Owner + " continues"
+				one.What = e.Owner + " continued the evacuation"
 			default:
-				one.Name, one.What = Takeover, fmt.Sprintf("%s continues for %s", e.Owner, before)
+				one.Name, one.What = Takeover, fmt.Sprintf("%s took over from %s", e.Owner, before)
 			}
 		case event.Released:
-			owner, one.What = "", e.Owner+" stops, and leaves it to another controller"
+			owner, one.What = "", e.Owner+" released the host to another controller"
 		case event.Held:
 			one.What, held = describeHold(e), true
 		case event.Resumed:
-			one.What, held = "the evacuation continues", false
+			one.What, held = "the evacuation was resumed", false
 		case event.Evacuated:
 			owner, one.What = "", fmt.Sprintf("evacuated: %d of %d instances on other hosts", e.Done, e.Total)
 		case event.Returning:
-			one.What = "the host is on again"
+			one.What = "the host is powered on again"
 		case event.RecordDeleted:
 			if !e.Time.Equal(b.Fencing.Until) {
 				continue
 			}
-			one.What = "done: the host is back in service, or its record was dropped"
+			one.What = "done: the host returned to service, or its record was deleted"
 		default:
 			continue
 		}

@@ -18,13 +18,13 @@ func TestHoldIsDescribedByItsReason(t *testing.T) {
 		reason record.Reason // empty in the journal of an earlier version
 		want   string
 	}{
-		{record.HeldByGuard, record.ReasonStorm, "held, since too many hosts were down"},
+		{record.HeldByGuard, record.ReasonStorm, "held because too many hosts were down"},
 		{record.HeldByGuard, record.ReasonMaintenance, "held for maintenance"},
 		{record.HeldByGuard, record.ReasonNovaUnavailable, "held"},
 		{record.HeldByGuard, "", "held"},
-		{record.HeldByName, record.ReasonDuplicateRecord, "held, since the host has another record"},
+		{record.HeldByName, record.ReasonDuplicateRecord, "held because the host has another record"},
 		{record.HeldByOperator, "", "held by an operator"},
-		{record.HeldBySource, record.ReasonUnknown, "held, since the host is on"},
+		{record.HeldBySource, record.ReasonUnknown, "held because the host is powered on"},
 	} {
 		if got := describeHold(event.Event{Hold: c.hold, Reason: c.reason}); got != c.want {
 			t.Errorf("%s, %s: %q", c.hold, c.reason, got)
@@ -53,7 +53,7 @@ func TestSharedCauseIsExplainedOnce(t *testing.T) {
 	}
 	r := o.report(t, o.journal, 0)
 	text := r.Text(screen.Terminal{})
-	if strings.Count(text, "has a local disk") != 2 || strings.Count(text, ": like vm-00") != 13 ||
+	if strings.Count(text, "has a local disk") != 2 || strings.Count(text, ": same as vm-00") != 13 ||
 		!strings.Contains(text, "and 11 more not evacuated, for example: vm-00 has") || !strings.Contains(text, "kept: kept stays by a rule") {
 		t.Error(text)
 	}

@@ -70,7 +70,7 @@ var states = []struct {
 func instances(h Host, view Viewer) string {
 	var b strings.Builder
 	if down, _ := h.down(); view.Instances && len(h.Instances) == 0 && down > 0 {
-		noNames := "Its instances are not listed yet: run this again."
+		noNames := "Its instances are not listed yet. Retry in a few seconds."
 		if h.Phase == Unfenced { // supervisors only count those
 			noNames = "To list its instances: openstack server list --all-projects --host " + h.Host
 		}
@@ -102,7 +102,7 @@ func instances(h Host, view Viewer) string {
 		if r.Name != "" && r.Why != "" {
 			name := record.QuoteName(r.Name)
 			if reason := strings.ReplaceAll(r.Why, name, ""); first[reason] != "" {
-				r.Why = "as " + first[reason]
+				r.Why = "same as " + first[reason]
 			} else {
 				first[reason] = name
 			}

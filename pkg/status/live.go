@@ -34,7 +34,7 @@ func (l *Live) Picture(view Viewer) string {
 	case len(l.hosts) > 0:
 		parts = append(parts, screen.Heading(Summary(l.hosts, l.pace, view), view.Terminal))
 	case len(l.gone) == 0:
-		const later = " One that dies stands here once the cluster has fenced it."
+		const later = " A failed host appears here once the cluster has fenced it."
 		parts = append(parts, screen.Note(nobody+later, view.Terminal))
 	}
 	for _, h := range l.hosts {
@@ -84,17 +84,17 @@ func bar(h Host, terminal screen.Terminal) string {
 func (l *Live) progress(h Host, now time.Time) []string {
 	var parts []string
 	if left, known := l.pace.remaining(h, now); known {
-		speed := fmt.Sprintf("%.0f a minute", l.pace.perMinute(h, now))
+		speed := fmt.Sprintf("%.0f per minute", l.pace.perMinute(h, now))
 		if perMinute := l.pace.perMinute(h, now); perMinute < 1 {
-			speed = fmt.Sprintf("%.0f an hour", 60*perMinute)
+			speed = fmt.Sprintf("%.0f per hour", 60*perMinute)
 		}
 		parts = append(parts, speed, "about "+roughly(left)+" left")
 	}
 	if h.Failed > 0 {
-		parts = append(parts, fmt.Sprintf("%d failed and tried again", h.Failed))
+		parts = append(parts, fmt.Sprintf("%d failed and being retried", h.Failed))
 	}
 	if h.Skipped > 0 {
-		parts = append(parts, fmt.Sprintf("%d stay on it", h.Skipped))
+		parts = append(parts, fmt.Sprintf("%d remain on the host", h.Skipped))
 	}
 	return parts
 }
@@ -105,24 +105,24 @@ func circumstances(h Host, now time.Time) []string {
 	case Asked:
 		return []string{"lost " + ago(now, h.Since)}
 	case Unprotected:
-		return []string{"noticed " + ago(now, h.Since)}
+		return []string{"detected " + ago(now, h.Since)}
 	case Unfenced:
 		if h.Cause != "" && h.Cause != FencingFailed {
-			return []string{"noticed " + ago(now, h.Since)}
+			return []string{"detected " + ago(now, h.Since)}
 		}
-		return []string{"its fencing failed " + ago(now, h.Since), "tried last " + ago(now, h.Updated)}
+		return []string{"fencing failed " + ago(now, h.Since), "last attempt " + ago(now, h.Updated)}
 	}
 	var parts []string
 	switch {
 	case h.Owner != "":
 		parts = append(parts, "evacuated by "+h.Owner)
 	case h.inProgress():
-		parts = append(parts, "no controller evacuates it yet")
+		parts = append(parts, "not claimed by a controller yet")
 	}
 	if h.Gen > 0 {
 		parts = append(parts, "fenced "+ago(now, h.Since))
 	}
-	power := map[string]string{"off": "off", "on": "powered on", "running": "its nova-compute runs"}
+	power := map[string]string{"off": "off", "on": "powered on", "running": "nova-compute is running"}
 	if text := power[h.Power]; text != "" {
 		parts = append(parts, text)
 	}
@@ -158,7 +158,7 @@ func line(h Host) string {
 		text += fmt.Sprintf(", %d failed", h.Failed)
 	}
 	if h.Skipped > 0 {
-		text += fmt.Sprintf(", %d stay", h.Skipped)
+		text += fmt.Sprintf(", %d remain", h.Skipped)
 	}
 	if h.WaitingFor != "" {
 		text += ". " + h.WaitingFor
@@ -174,14 +174,14 @@ func gone(h Host) string {
 	host := screen.OneLine(h.Host)
 	switch h.Phase {
 	case Unprotected:
-		return host + ": it is not unprotected any more"
+		return host + ": no longer unprotected"
 	case Unfenced:
-		return host + ": its power was cut after all, or it is back"
+		return host + ": it has now been fenced, or is back online"
 	case Verifying:
 		return host + ": the verification of its instances has ended; 'nova-evac report " + host + "' has the results"
 	case Asked:
-		return host + ": it answers again, or its power is cut now"
+		return host + ": it is reachable again, or has now been fenced"
 	}
-	return host + ": no record any more: it returned to service, or was forgotten; " +
-		"'nova-evac report " + host + "' tells what happened"
+	return host + ": its record is gone: it returned to service, or was forgotten; " +
+		"'nova-evac report " + host + "' shows the timeline"
 }

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	nobody    = "Nothing to do. No compute host is down, or being evacuated."
-	noRecords = "No host has a record. Without a supervisor on this machine, it is not known whether a host is lost."
-	noQuorum  = "YOU HAVE TO ACT: this part of the cluster has no quorum, and evacuates nothing. " +
-		"First look at the status on another controller. If none has quorum, start the controllers that are down."
+	nobody    = "Nothing to do. No compute host is down or being evacuated."
+	noRecords = "No host has a record. Without a supervisor on this machine, lost hosts cannot be detected."
+	noQuorum  = "YOU HAVE TO ACT: this cluster partition has no quorum, and cannot evacuate. " +
+		"Check the status on another controller first. If none has quorum, start the controllers that are down."
 )
 
 // sum aggregates the hosts for Summary.
@@ -106,7 +106,7 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 		text += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))
 	}
 	if s.mayRun > 0 {
-		text += fmt.Sprintf(" Nobody knows whether %s of %s run.", instancesOf(s.mayRun), some(s.mayRunOn))
+		text += fmt.Sprintf(" Possibly still running: %s of %s.", instancesOf(s.mayRun), some(s.mayRunOn))
 	}
 	switch {
 	case len(s.downOn)+len(s.uncounted) == 0 && (s.mayRun+len(s.spared)+s.needLook+s.starting > 0 || s.unknown):
@@ -127,11 +127,11 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 	case len(s.toAct) > 0: // for how long depends on the operator
 		return text + "."
 	case s.waits:
-		return text + "; see below until when."
+		return text + "; see below for how long."
 	case len(s.uncounted) == 0:
 		return text + "; they are being started on other hosts."
 	}
-	return text + "; how long is not known yet."
+	return text + "; there is no estimate yet."
 }
 
 func instancesOf(n int) string {

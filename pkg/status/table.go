@@ -31,7 +31,7 @@ type column struct {
 
 func plain(text string) screen.Cell { return screen.Cell{Text: text} }
 
-// columns are all columns but WHAT TO KNOW.
+// columns are all columns but DETAILS.
 var columns = []column{
 	{"HOST", func(h Host, _ time.Time) screen.Cell {
 		return screen.Cell{Text: screen.OneLine(h.Host), Style: screen.Bold}
@@ -108,7 +108,7 @@ func Table(hosts []Host, view Viewer) string {
 	oneLine := view.Width == 0
 	if oneLine {
 		widths = append(widths, 0)
-		titles = append(titles, screen.Cell{Text: "WHAT TO KNOW", Style: screen.Bold})
+		titles = append(titles, screen.Cell{Text: "DETAILS", Style: screen.Bold})
 	}
 	if oneLine || len(shown) > 1 {
 		b.WriteString(view.Row(titles, widths))

@@ -11,7 +11,7 @@ import (
 const silenceTimeout = 2 * time.Minute
 
 // noAnswerYet stands in for the status of a host whose owner has not counted its instances.
-var noAnswerYet = record.Join(record.NoActionNeeded(record.ReasonNovaUnavailable, "Nova has not answered yet.", "nova-evac keeps asking.").
+var noAnswerYet = record.Join(record.NoActionNeeded(record.ReasonNovaUnavailable, "Nova has not answered yet.", "nova-evac keeps retrying.").
 	Unless(silenceTimeout, "check nova-api and its database."))
 
 // withDefaultStatus fills in the status of a host under evacuation whose record has none.
@@ -69,5 +69,5 @@ func (h Host) textAt(now time.Time) string {
 	if h.timeout() > 0 { // the text says what to do
 		return text
 	}
-	return record.Steps(text, "Look at the host's console, and at its instances: nova-evac status "+h.Host+" --instances")
+	return record.Steps(text, "Check the host's console and its instances: nova-evac status "+h.Host+" --instances")
 }

@@ -22,14 +22,14 @@ func TestHeadline(t *testing.T) {
 		host Host
 		want string
 	}{
-		"an instance waits for its host": {host(record.Evacuated, skipped, 20*time.Minute, moving), "Nothing to do. Down: 1 instance of h; see below until when."},
+		"an instance waits for its host": {host(record.Evacuated, skipped, 20*time.Minute, moving), "Nothing to do. Down: 1 instance of h; see below for how long."},
 		"it is overdue":                  {host(record.Evacuated, skipped, 21*time.Minute, moving), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"it is overdue without a text":   {host(record.Returning, skipped, time.Hour, record.Status{}), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"nothing is down":                {host(record.Evacuated, moved, time.Hour, moving), "Nothing to do. No instances are down."},
-		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below until when."},
+		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below for how long."},
 		"a window, and nothing has died": {host(Disarmed, record.Counts{}, time.Hour, window), "Nothing to do. No instances are down."},
 		"nobody has counted":             {host(record.Returning, record.Counts{}, 0, moving), "Nothing to do."},
-		"a row has more than the counts": {withRow, "Nothing to do. Down: 1 instance of h; see below until when."},
+		"a row has more than the counts": {withRow, "Nothing to do. Down: 1 instance of h; see below for how long."},
 		"it is probed before fencing":    {host(Asked, record.Counts{}, 0, moving), "Nothing to do. Unreachable, and probed before fencing: h; instances there may still run."},
 	} {
 		if got := Summary([]Host{c.host}, Pace{}, Viewer{Now: now}); got != c.want {
