@@ -58,7 +58,7 @@ func Connect(o Options) (*Client, error) {
 	if o.EndpointType, err = Endpoint(o.EndpointType); err != nil {
 		return nil, err
 	}
-	allowed := stoppedVersion
+	allowed := sharesVersion
 	if o.MaxMicroversion != "" {
 		if allowed, err = parseMicroversion(o.MaxMicroversion); err != nil {
 			return nil, fmt.Errorf("max_microversion: %w", err)

@@ -141,17 +141,19 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 type Image struct {
 	Tags       []string
 	Properties map[string]string
+	// Deleted is true if Glance no longer has the image. It then has no tags and no properties.
+	Deleted bool
 }
 
 // Image returns the image with the given ID. If the image was deleted, which is possible while instances use it, the
-// result is zero and there is no error.
+// result is marked as Deleted and there is no error.
 func (c *Client) Image(ctx context.Context, id string) (Image, error) {
 	r := request{op: "show image " + id, service: image, path: "v2/images/" + url.PathEscape(id)}
 	fields, err := c.fields(ctx, r)
 	// Glance responds "No image found with ID …" (glance/db/sqlalchemy/api.py, _image_get). A 404 without the id comes
 	// from another server at this address.
 	if e := details(err); e.Code == http.StatusNotFound && strings.Contains(e.Message, id) {
-		return Image{}, nil
+		return Image{Deleted: true}, nil
 	}
 	if err != nil {
 		return Image{}, err

@@ -274,7 +274,7 @@ func TestAnImageHasItsTagsAndProperties(t *testing.T) {
 	if err != nil || !slices.Equal(image.Tags, []string{"gold"}) || image.Properties["os_type"] != "windows" {
 		t.Errorf("%+v, %v", image, err)
 	}
-	if image, err = client.Image(t.Context(), "gone"); err != nil || len(image.Tags)+len(image.Properties) > 0 {
+	if image, err = client.Image(t.Context(), "gone"); err != nil || !image.Deleted || len(image.Tags)+len(image.Properties) > 0 {
 		t.Errorf("one that was deleted: %+v, %v", image, err)
 	}
 	if _, err = client.Image(t.Context(), "wrong-address"); !errors.Is(err, ErrRefused) {

@@ -82,7 +82,7 @@ type Options struct {
 
 	// Timeout limits each HTTP request, from connecting to the last byte of the response. Zero means DefaultTimeout.
 	Timeout time.Duration
-	// MaxMicroversion is the highest microversion that may be used. The default is 2.95.
+	// MaxMicroversion is the highest microversion that may be used. The default is 2.97.
 	MaxMicroversion string
 	// UserAgent is prepended to gophercloud's User-Agent in every request.
 	UserAgent string

@@ -16,7 +16,7 @@ const (
 	// minVersion is the lowest supported microversion (Pike): services have a UUID, and one request can both force
 	// them down and disable them.
 	minVersion microversion = 53
-	// maxVersion is the highest microversion used, except by EvacuateStopped.
+	// maxVersion is the highest microversion used, except by EvacuateStopped and HasShares.
 	maxVersion = stoppedVersion - 1
 	// stoppedVersion is the first with which Nova leaves evacuated instances stopped. It came with Nova 27.0
 	// (2023.1).
@@ -40,6 +40,7 @@ type api struct {
 	root     string       // the address before the path of each request; ends with a slash
 	version  microversion // for all requests that do not name their own
 	stops    bool         // Nova can leave evacuated instances stopped
+	shares   bool         // Nova can attach Manila shares
 }
 
 // negotiate returns the API root and the microversion to use. It runs discovery once per endpoint.
@@ -107,6 +108,7 @@ func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 			highest, minVersion))
 	}
 	a.version, a.stops = min(highest, c.allowed, maxVersion), min(highest, c.allowed) >= stoppedVersion
+	a.shares = min(highest, c.allowed) >= sharesVersion
 	c.log.WithField("microversion", a.version.String()).Debug("nova: version negotiated")
 	return a, nil
 }

@@ -1,0 +1,89 @@
+package nova
+
+import (
+	"context"
+	"net/url"
+	"path"
+)
+
+// The queries in this file find the devices that restrict the evacuation of an instance: special ports, volumes and
+// shares. Only check, plan and rehearse need them.
+
+// vnicPort is a port in Neutron's JSON.
+type vnicPort struct {
+	ID     string `json:"id"`
+	Device string `json:"device_id"`
+	Type   string `json:"binding:vnic_type"`
+}
+
+func (p vnicPort) id() string { return p.ID }
+
+// SpecialVNICs returns the vNIC types other than "normal" of all ports, by the ID of the port's instance. It lists
+// all ports, because Neutron cannot filter by this field (neutron_lib/api/definitions/portbindings.py).
+func (c *Client) SpecialVNICs(ctx context.Context) (map[string][]string, error) {
+	query := url.Values{"fields": {"id", "device_id", "binding:vnic_type"}, "limit": {pageSize}}
+	r := request{op: "list the vNIC types of ports", service: network, path: "v2.0/ports", query: query}
+	ports, err := list[vnicPort](ctx, c, r, "ports")
+	types := map[string][]string{}
+	for _, p := range ports {
+		if p.Device != "" && p.Type != "" && p.Type != "normal" {
+			types[p.Device] = append(types[p.Device], p.Type)
+		}
+	}
+	return types, err
+}
+
+// VolumeSummary holds the fields of a Cinder volume that affect the evacuation of its instance.
+type VolumeSummary struct {
+	ID     string `json:"id"`
+	Status string `json:"status"`
+	// ImageProperties are those of the image from which the volume was created. Nova applies them to an instance that
+	// boots from the volume (nova/block_device.py, get_bdm_image_metadata).
+	ImageProperties map[string]string `json:"volume_image_metadata"`
+	Attachments     []VolumeDevice    `json:"attachments"`
+}
+
+// VolumeDevice is the name that a volume has in an instance, such as /dev/vda.
+type VolumeDevice struct {
+	Server string `json:"server_id"`
+	Device string `json:"device"`
+}
+
+func (v VolumeSummary) id() string { return v.ID }
+
+// IsRootOf reports whether the volume is the root disk of an instance.
+func (v VolumeSummary) IsRootOf(s Server) bool {
+	for _, a := range v.Attachments {
+		if a.Server == s.ID && a.Device != "" && path.Base(a.Device) == path.Base(s.RootDevice) {
+			return true
+		}
+	}
+	// Cinder does not list an attachment that a failed rebuild has left incomplete.
+	return !s.FromImage && len(s.Volumes) == 1 && s.Volumes[0] == v.ID
+}
+
+// VolumeSummaries returns the volumes of all projects, by ID.
+func (c *Client) VolumeSummaries(ctx context.Context) (map[string]VolumeSummary, error) {
+	query := url.Values{"all_tenants": {"1"}, "limit": {pageSize}}
+	r := request{op: "list the volumes of all projects", service: blockStorage, path: "volumes/detail", query: query}
+	all, err := list[VolumeSummary](ctx, c, r, "volumes")
+	volumes := map[string]VolumeSummary{}
+	for _, v := range all {
+		volumes[v.ID] = v
+	}
+	return volumes, err
+}
+
+// sharesVersion is the first microversion that attaches Manila shares to instances. It came with Nova 31.0 (2025.1).
+const sharesVersion microversion = 97
+
+// HasShares reports whether a Manila share is attached to an instance. It sends no request to a Nova that is too old
+// for shares.
+func (c *Client) HasShares(ctx context.Context, id string) (bool, error) {
+	op := "list the shares of instance " + id
+	if _, a, err := c.ready(ctx, op); err != nil || !a.shares {
+		return false, err
+	}
+	shares, err := get[[]struct{}](ctx, c, request{op: op, path: serverPath(id, "/shares"), exactly: sharesVersion}, "shares")
+	return len(shares) > 0, err
+}
