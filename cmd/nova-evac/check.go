@@ -20,11 +20,11 @@ var checkFormats = formats{"table", "json", "prometheus"}
 func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "check",
-		Usage: "test whether the instances of a host that dies would come back",
-		Description: "Asks the cluster, Keystone, Nova and placement, and changes nothing. It lists the worst first.\n" +
-			"Exit codes: 0 fine, or hints only; 1 broken; 4 Nova does not answer; 5 the cluster does not answer; 6 warnings.",
+		Usage: "check whether the instances of a failed host would be recovered",
+		Description: "Queries the cluster and the OpenStack APIs, and changes nothing. The most severe findings come first.\n" +
+			"Exit codes: 0 fine, or hints only; 1 broken; 4 Nova is unavailable; 5 the cluster is unavailable; 6 warnings.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
-			checkFormats.flag(", which is for a collector of text files")),
+			checkFormats.flag(", for the textfile collector of node_exporter")),
 		Action: func(c *cli.Context) error {
 			format, err := checkFormats.chosen(c)
 			switch {

@@ -21,11 +21,11 @@ var planFormats = formats{"table", "json"}
 func planCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "plan",
-		Usage:     "show what would happen to a host's instances if it died now",
+		Usage:     "show what would happen to a host's instances if it failed now",
 		ArgsUsage: "NAME",
 		Description: "" +
-			"Shows their order, the rule for each, which ones stay and why, where they fit, and how long it would take. It\n" +
-			"changes nothing. It uses the settings of the supervisors; options that you give here replace them.",
+			"Shows the evacuation order, which instances would not be recovered and why, where they fit, and the duration. It\n" +
+			"changes nothing. It uses the settings of the supervisors; options given here override them.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
 			planFormats.flag("")),
 		Action: func(c *cli.Context) error {
@@ -55,8 +55,12 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		return plan, err
 	}
 	services := &facts.Cloud.Services
-	if services.Answer, services.Err = h.nova.Services(c.Context); services.Err == nil {
-		facts.Cloud.QueryInventory(c.Context, h.nova, settings.Policy.Rules)
+	if services.Answer, services.Err = h.nova.Services(c.Context); services.Err != nil {
+		return plan, services.Err
+	}
+	facts.Cloud.QueryInventory(c.Context, h.nova, settings.Policy.Rules)
+	if err := facts.Cloud.Instances[host].Err; err != nil {
+		return plan, err // its obstacles would go unnoticed
 	}
 	took, unknown := check.EvacuationDurations(c.Context, h.nova)
 	plan = check.NewForecast(facts, host, foreseen, took)
@@ -65,9 +69,6 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		if node := h.record.NodeName(); node != host {
 			plan.Node = node
 		}
-	}
-	if err := facts.Cloud.Placement.Err; err != nil {
-		plan.Notes = append(plan.Notes, "Where they fit is not known: "+err.Error())
 	}
 	if unknown != nil {
 		plan.Notes = append(plan.Notes, unknown.Error())
@@ -99,9 +100,9 @@ func already(s cib.Stored) string {
 	}
 	switch {
 	case s.OnHold():
-		return fmt.Sprintf("It was fenced, and its evacuation is held; 'nova-evac resume %s' has this done.", s.Host)
+		return fmt.Sprintf("It was fenced, and its evacuation is held; 'nova-evac resume %s' starts it.", s.Host)
 	case s.Phase == record.Evacuating || s.Phase == record.Fenced:
-		return fmt.Sprintf("It was fenced, and is being evacuated: 'nova-evac status %s' shows how far that is.", s.Host)
+		return fmt.Sprintf("It was fenced, and is being evacuated: 'nova-evac status %s' shows the progress.", s.Host)
 	}
 	return fmt.Sprintf("It was fenced, and its record is %s.", s.Phase)
 }

@@ -23,20 +23,20 @@ import (
 func rehearseCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "rehearse",
-		Usage:     "let hosts die in a simulation of this cloud, and report what happens",
+		Usage:     "simulate the failure of hosts in a copy of this cloud, and report the result",
 		ArgsUsage: "NAME…",
-		Description: "Reads the cloud as it is now into a simulated one. " +
-			"There the hosts lose their power, and the real code evacuates\n" +
-			"them within seconds. Nothing happens to your cloud. The report looks like that of 'nova-evac report'.",
+		Description: "Copies the current state of the cloud into a simulation. " +
+			"There the hosts lose power, and the real code evacuates\n" +
+			"them within seconds. Your cloud is not changed. The report has the format of 'nova-evac report'.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
 			&cli.BoolFlag{
 				Name: "owner-dies",
-				Usage: "let the controller that evacuates the first host die as well, " +
-					"when a third of the instances are back",
+				Usage: "also fail the controller that evacuates the first host, " +
+					"once a third of the instances have moved",
 				DisableDefaultText: true,
 			},
 			spanFlag("rebuild-time", "the `TIME` that one evacuation takes, such as 30 or 2m "+
-				"(default: as long as the last ones of this cloud, or 30s)"),
+				"(default: the mean of this cloud's recent evacuations, or 30s)"),
 			reportFormats.flag(", which is one page with a chart")),
 		Action: func(c *cli.Context) error {
 			names, err := hostNames(c)
@@ -48,11 +48,11 @@ func rehearseCommand() *cli.Command {
 			case err != nil:
 				return err
 			case format == "html" && len(names) > 1:
-				return misuse("rehearse: --output html: a page tells of one host")
+				return misuse("rehearse: --output html: an HTML report covers only one host")
 			case c.IsSet("rebuild-time") && spanOf(c, "rebuild-time") <= 0:
-				return misuse("rehearse: --rebuild-time %v: it has to be above zero", spanOf(c, "rebuild-time"))
+				return misuse("rehearse: --rebuild-time %v: it must be greater than zero", spanOf(c, "rebuild-time"))
 			}
-			facts, basis, err := rehearsalFacts(c, names)
+			facts, notes, err := rehearsalFacts(c, names)
 			if err != nil {
 				return err
 			}
@@ -61,29 +61,44 @@ func rehearseCommand() *cli.Command {
 				return err
 			}
 			text := func(terminal screen.Terminal) string {
-				text := screen.Note(fmt.Sprintf("A rehearsal: nothing has happened to %s. Each evacuation takes about %s.",
-					strings.Join(facts.FailingHosts, " and "), basis), terminal)
+				text := screen.Note(fmt.Sprintf("This is a simulation: nothing has happened to %s. Each evacuation takes about %s.",
+					strings.Join(facts.FailingHosts, " and "), notes.basis), terminal)
+				for _, caveat := range notes.caveats {
+					text += screen.Note(caveat, terminal)
+				}
 				for _, r := range reports {
 					text += "\n" + r.Text(terminal)
 				}
 				return text
+			}
+			if format == "json" || format == "html" { // these are the formats of a real report, which has no caveats
+				for _, caveat := range notes.caveats {
+					fmt.Fprint(c.App.ErrWriter, screen.Note(caveat, screen.Terminal{}))
+				}
 			}
 			return printout{value: reports, text: text, own: reports[0].HTML}.print(c, format)
 		},
 	}
 }
 
-// rehearsalFacts reads the current state of the cloud and the cluster. basis is a phrase with the assumed duration of
-// one evacuation, and its source.
-func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, basis string, err error) {
+// assumptions are what a rehearsal rests on.
+type assumptions struct {
+	// basis is a phrase with the assumed duration of one evacuation, and its source.
+	basis string
+	// caveats name what the simulation cannot judge, and assumes to go well.
+	caveats []string
+}
+
+// rehearsalFacts reads the current state of the cloud and the cluster.
+func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes assumptions, err error) {
 	var h foundHost
 	for _, name := range names {
 		if h, err = findHost(c, name); err != nil {
-			return f, "", err
+			return f, notes, err
 		}
 		if h.recorded {
-			return f, "", refused("rehearse: host %s: it was fenced: "+
-				"'nova-evac status %[1]s' and 'nova-evac report %[1]s' tell of that", name)
+			return f, notes, refused("rehearse: host %s: it was fenced: "+
+				"'nova-evac status %[1]s' and 'nova-evac report %[1]s' show the real evacuation", name)
 		}
 		if !slices.Contains(f.FailingHosts, h.service.Host) {
 			f.FailingHosts = append(f.FailingHosts, h.service.Host)
@@ -95,45 +110,56 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, basis st
 		EvacuateDelay: settings.EvacuateDelay, Reserve: settings.Reserve,
 	}
 	if f.Records, err = h.records.Query(c.Context); err != nil {
-		return f, "", err
+		return f, notes, err
 	}
 	if f.Controllers, err = controllers(c.Context, h.members); err != nil {
-		return f, "", err
+		return f, notes, err
 	}
 	if f.OwnerDies = c.Bool("owner-dies"); f.OwnerDies && len(f.Controllers) < 2 {
-		return f, "", refused("rehearse: --owner-dies: there is no other controller that could take over")
+		return f, notes, refused("rehearse: --owner-dies: there is no other controller that could take over")
 	}
-	if err := cloudFacts(c.Context, h.nova, settings, &f); err != nil {
-		return f, "", err
+	if notes.caveats, err = cloudFacts(c.Context, h.nova, settings, &f); err != nil {
+		return f, notes, err
 	}
 	f.Now = time.Now()
-	f.Rebuild, basis, err = rebuildTime(c, h.nova)
-	return f, basis, err
+	f.Rebuild, notes.basis, err = rebuildTime(c, h.nova)
+	return f, notes, err
 }
 
+// cloudFacts copies the cloud into f, and returns the caveats about the failing hosts.
 func cloudFacts(
 	ctx context.Context, client *nova.Client, settings supervisor.Settings, f *rehearsal.Facts,
-) (err error) {
+) (caveats []string, err error) {
 	start := time.Now()
 	cloud := check.Cloud{Reached: true}
 	if cloud.Services.Answer, err = client.Services(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	f.Latency = time.Since(start)
 	cloud.QueryInventory(ctx, client, settings.Policy.Rules)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
-	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume
+	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Answer
 	f.Instances = map[string][]nova.Server{}
 	for host, instances := range cloud.Instances {
 		if instances.Err != nil {
-			return instances.Err
+			return nil, instances.Err
 		}
 		f.Instances[host] = instances.Answer
 	}
-	if s := check.NewScheduler(check.Facts{Cloud: &cloud, Supervisor: settings}); s != nil {
+	f.Refusals, f.Faults = map[string]string{}, map[string]string{}
+	for id, o := range check.Obstacles(&cloud, f.FailingHosts...) {
+		switch o.Outcome {
+		case check.Refused:
+			f.Refusals[id] = o.Cause
+		case check.Fails:
+			f.Faults[id] = o.Cause
+		}
+	}
+	facts := check.Facts{Cloud: &cloud, Supervisor: settings}
+	if s := check.NewScheduler(facts); s != nil {
 		f.Fits = s.Fits
 	}
-	return nil
+	return check.Caveats(facts, f.FailingHosts...), nil
 }
 
 // controllers returns the full members of the cluster that are online. Without a cluster there may be none,
@@ -161,14 +187,14 @@ const assumedRebuild = 30 * time.Second
 // rebuildTime returns the duration of one evacuation, and a phrase that names its source.
 func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, error) {
 	if given := spanOf(c, "rebuild-time"); given > 0 {
-		return given, given.String() + ", as --rebuild-time has it", nil
+		return given, given.String() + ", as set by --rebuild-time", nil
 	}
 	durations, err := check.EvacuationDurations(c.Context, client)
 	if err != nil {
 		return 0, "", err
 	}
 	if len(durations) == 0 {
-		return assumedRebuild, fmt.Sprintf("%v, which is assumed: Nova shows no evacuation yet that has succeeded, "+
+		return assumedRebuild, fmt.Sprintf("%v, an assumed value: Nova has no record of a successful evacuation, "+
 			"and --rebuild-time is not given", assumedRebuild), nil
 	}
 	var sum time.Duration
@@ -176,5 +202,5 @@ func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, er
 		sum += d
 	}
 	mean := max(sum/time.Duration(len(durations)), time.Second)
-	return mean, fmt.Sprintf("%s, as the last %d of this cloud did", report.Seconds(mean), len(durations)), nil
+	return mean, fmt.Sprintf("%s, the mean of the last %d in this cloud", report.Seconds(mean), len(durations)), nil
 }

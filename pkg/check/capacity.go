@@ -31,6 +31,23 @@ func (p Placement) localDisks() map[string]bool {
 	return local
 }
 
+// pooledDisks returns the instances whose disks are on a provider outside the tree of any hypervisor. That is how
+// placement models storage that hosts share.
+func (p Placement) pooledDisks() map[string]bool {
+	isHypervisor, pooled := map[string]bool{}, map[string]bool{}
+	for _, h := range p.Hypervisors {
+		isHypervisor[h.ID] = true
+	}
+	for _, provider := range p.Providers {
+		for instance, resources := range p.Rooms[provider.ID].Allocations {
+			if !isHypervisor[provider.Root] && resources["DISK_GB"] > 0 {
+				pooled[instance] = true
+			}
+		}
+	}
+	return pooled
+}
+
 // Loss is what would become of the instances of a host if it died today.
 type Loss struct {
 	Host string `json:"host"`
@@ -43,12 +60,28 @@ type Loss struct {
 	Names []string `json:"names,omitempty"`
 	// Short says what the other hosts lack for these instances, the largest shortage first.
 	Short []Shortage `json:"short,omitempty"`
+	// Blocked is how many of the instances have an obstacle that prevents their evacuation. Uncertain is how many fit
+	// according to placement, but have an obstacle that makes the result unknown.
+	Blocked   int `json:"blocked,omitempty"`
+	Uncertain int `json:"uncertain,omitempty"`
+
+	homeless map[string][]Shortage // what each instance without room lacks, by its id
+}
+
+// otherZone returns a sentence about the instances that fit only in another zone, or "" if there are none. Nova keeps an
+// instance in a zone only if its request named the zone (nova/scheduler/request_filter.py, map_az_to_placement_aggregate).
+func (l Loss) otherZone() string {
+	if l.OtherZone == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". %d would fit in another availability zone, which Nova uses unless the instance is pinned to its zone",
+		l.OtherZone)
 }
 
 // Remedy says what an operator can do for the instances without room.
 func (l Loss) Remedy() string {
-	const room = "make room or add a host; they come back as soon as there is room"
-	const group = "delete the server group: its instances can then go anywhere"
+	const room = "free capacity or add a host; the instances are recovered as soon as they fit"
+	const group = "delete the server group, so that its instances can go to any host"
 	switch {
 	case !slices.ContainsFunc(l.Short, func(s Shortage) bool { return s.Resource == besideAnother }):
 		return room
@@ -91,8 +124,11 @@ func Losses(f Facts) []Loss {
 func (s stock) losses() []Loss {
 	var losses []Loss
 	for _, dead := range s.rooms {
-		if guests := s.guests[dead.host]; len(guests) > 0 {
-			losses = append(losses, s.lose(dead, guests))
+		if guests := s.guests[dead.host]; len(guests)+len(s.blocked[dead.host]) > 0 {
+			loss := s.lose(dead, guests)
+			loss.Blocked = len(s.blocked[dead.host])
+			loss.Instances += loss.Blocked
+			losses = append(losses, loss)
 		}
 	}
 	slices.SortStableFunc(losses, func(a, b Loss) int {
@@ -108,10 +144,21 @@ func (s stock) lose(dead *room, guests []guest) Loss {
 	defer restore()
 	moves, left := zone.fit(guests)
 	defer zone.undo(moves)
+	for _, m := range moves {
+		if m.guest.uncertain {
+			loss.Uncertain++
+		}
+	}
 	if len(left) == 0 {
 		return loss
 	}
+	loss.homeless = map[string][]Shortage{}
+	byShape := map[string][]Shortage{}
 	for _, g := range left {
+		if byShape[g.shape] == nil {
+			byShape[g.shape] = short([]guest{g}, zone.rooms)
+		}
+		loss.homeless[g.id] = byShape[g.shape]
 		loss.Names = append(loss.Names, g.name)
 	}
 	slices.Sort(loss.Names)
@@ -215,7 +262,7 @@ func votes(f Facts) (voters map[string]bool, spare int) {
 // short returns what these hosts lack for instances that found no room on them.
 func short(left []guest, rooms []*room) []Shortage {
 	if len(rooms) == 0 {
-		return []Shortage{{Resource: "hosts in its zone that can take instances"}}
+		return []Shortage{{Resource: "usable hosts in its availability zone"}}
 	}
 	needed := map[string]int64{}
 	lacking, shapes := map[string]bool{}, map[string]bool{}
@@ -247,51 +294,59 @@ func short(left []guest, rooms []*room) []Shortage {
 }
 
 // nPlusOne says whether the cloud bears the loss of a host.
-func (ck *checker) nPlusOne(f Facts) {
+func (ck *checker) nPlusOne(f Facts, losses []Loss) {
 	if f.Cloud == nil || !f.Cloud.Reached || f.Cloud.NoPlacement {
 		return
 	}
 	if err := f.Cloud.Placement.Err; err != nil {
-		ck.refused(err, Warning, "It is unknown whether instances would find room elsewhere",
+		ck.refused(err, Warning, "Spare capacity is unknown",
 			"placement:resource_providers:list")
 		return
 	}
 	if err := f.Cloud.Aggregates.Err; err != nil {
-		ck.refused(err, Hint, "The forecast of room ignores host aggregates", "os_compute_api:os-aggregates:index")
+		ck.refused(err, Hint, "The capacity check ignores host aggregates", "os_compute_api:os-aggregates:index")
 	}
 	if err := f.Cloud.Groups.Err; err != nil {
-		ck.refused(err, Hint, "The forecast of room ignores server groups",
+		ck.refused(err, Hint, "The capacity check ignores server groups",
 			"os_compute_api:os-server-groups:index:all_projects")
 	}
-	losses := Losses(f)
-	borne := 0
+	down := map[string]bool{}
+	for _, s := range f.Cloud.Services.Answer {
+		down[s.Host] = s.ForcedDown
+	}
+	safe, uncertain := 0, 0
 	for _, loss := range losses {
+		uncertain += loss.Uncertain
+		if loss.Left+loss.Blocked == 0 {
+			safe++
+		}
 		if loss.Left == 0 {
-			borne++
 			continue
 		}
-		found := fmt.Sprintf("If it died today, %d of its %s would find no room (%s). Missing: %s",
-			loss.Left, number(loss.Instances, "instance"), some(loss.Names), listed(loss.Short))
-		if loss.OtherZone > 0 {
-			found += fmt.Sprintf(". %d would fit in another zone", loss.OtherZone)
+		format := "If this host failed now, there would be no capacity for %d of its %s (%s). Missing: %s"
+		if down[loss.Host] {
+			format = "This host is down, and there is no capacity for %d of its %s (%s). Missing: %s"
 		}
-		ck.add(Warning, NPlusOne, loss.Host, found, loss.Remedy())
+		found := fmt.Sprintf(format, loss.Left, number(loss.Instances, "instance"), some(loss.Names), listed(loss.Short))
+		ck.add(Warning, NPlusOne, loss.Host, found+loss.otherZone(), loss.Remedy())
 	}
-	if len(losses) == 0 {
-		ck.add(Fine, NPlusOne, "", "No host has instances", "")
-		return
+	severity, proviso := Fine, ""
+	if uncertain > 0 {
+		severity, proviso = Hint, ". This is unverified for "+number(uncertain, "instance")+": see the check 'instances'"
 	}
-	if borne < len(losses) {
-		found := fmt.Sprintf("%d of the %d hosts with instances can fail without leaving any of them down", borne,
-			len(losses))
-		ck.add(Hint, NPlusOne, "", found, "")
-		return
+	switch {
+	case len(losses) == 0:
+		ck.add(Fine, NPlusOne, "", "No host has instances that would be evacuated", "")
+	case safe < len(losses):
+		found := fmt.Sprintf("%d of the %d hosts with instances can fail without leaving any of them down", safe, len(losses))
+		ck.add(Hint, NPlusOne, "", found+proviso, "")
+	default:
+		bears, _ := Borne(f)
+		found := fmt.Sprintf("Any one of %s can fail: its instances fit elsewhere. %d can fail in succession, the fullest first",
+			plural(len(losses), "host with instances", "hosts with instances"), bears.Hosts)
+		if len(bears.Short) > 0 {
+			found += ". Missing after that: " + listed(bears.Short)
+		}
+		ck.add(severity, NPlusOne, "", found+proviso, "")
 	}
-	bears, _ := Borne(f)
-	found := fmt.Sprintf("Any one of %s can fail: its instances fit elsewhere. %d can fail in turn, the fullest first",
-		plural(len(losses), "host with instances", "hosts with instances"), bears.Hosts)
-	if len(bears.Short) > 0 {
-		found += ". Missing after that: " + listed(bears.Short)
-	}
-	ck.add(Fine, NPlusOne, "", found, "")
 }

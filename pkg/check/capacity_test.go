@@ -88,15 +88,15 @@ func TestLosses(t *testing.T) {
 		{"a host that is disabled takes none", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.service("b").Enabled = false
-		}, []string{"a 1/1 hosts in its zone that can take instances"}},
+		}, []string{"a 1/1 usable hosts in its availability zone"}},
 		{"nor does one that placement has disabled", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.traits("b", "COMPUTE_STATUS_DISABLED")
-		}, []string{"a 1/1 hosts in its zone that can take instances"}},
+		}, []string{"a 1/1 usable hosts in its availability zone"}},
 		{"nor does one that is down", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.service("b").Up = false
-		}, []string{"a 1/1 hosts in its zone that can take instances"}},
+		}, []string{"a 1/1 usable hosts in its availability zone"}},
 		{"instances stay in their zone", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 3000)
 			c.boot("b", "2", 1, 3000)
@@ -133,21 +133,18 @@ func TestLosses(t *testing.T) {
 			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"aggregate_instance_extra_specs:disk": "ssd"}
 			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"a"}, Metadata: map[string]string{"disk": "ssd"}},
 				{Hosts: []string{"b"}, Metadata: map[string]string{"disk": "hdd"}}}
-		}, []string{"a 1/1 hosts of an aggregate with disk=ssd"}},
+		}, []string{`a 1/1 hosts in an aggregate that matches disk="ssd" (AggregateInstanceExtraSpecsFilter)`}},
 		{"an aggregate may have several values", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"aggregate_instance_extra_specs:disk": "ssd"}
 			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"a", "b"}, Metadata: map[string]string{"disk": "hdd, ssd"}}}
-		}, []string{"a 0/1"}},
-		{"what is asked for with an operator is not judged", []string{"a", "b"}, func(c *Cloud) {
-			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"aggregate_instance_extra_specs:disks": ">= 4"}
 		}, []string{"a 0/1"}},
 		{"a server group keeps its members apart", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
 			c.boot("c", "3", 1, 1)
 			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2", "3"}}}
-		}, []string{"a 1/1 hosts without another of its server group", "b 1/1 hosts without another of its server group",
-			"c 1/1 hosts without another of its server group"}},
+		}, []string{"a 1/1 " + notBesideAnother, "b 1/1 " + notBesideAnother,
+			"c 1/1 " + notBesideAnother}},
 		{"a group of two finds room on a third host", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
@@ -167,7 +164,7 @@ func TestLosses(t *testing.T) {
 			c.boot("a", "1", 1, 1)
 			c.boot("a", "2", 1, 1)
 			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
-		}, []string{"a 1/2 hosts without another of its server group"}},
+		}, []string{"a 1/2 " + notBesideAnother}},
 		{"a group that stays together goes to none but its own hosts", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("a", "2", 1, 1)
@@ -188,7 +185,7 @@ func TestLosses(t *testing.T) {
 			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"b"},
 				Metadata: map[string]string{"filter_tenant_id": "two,three"}},
 				{Hosts: []string{"c"}, Metadata: map[string]string{"filter_tenant_id": "two"}}}
-		}, []string{"a 1/1 hosts that are not for other projects", "b 0/1", "c 0/1"}},
+		}, []string{"a 1/1 hosts that are not reserved for other projects (AggregateMultiTenancyIsolation)", "b 0/1", "c 0/1"}},
 		{"what is left anyway needs no room", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("a", "2", 9, 9999).VMState = "paused"
@@ -221,8 +218,8 @@ func TestLosses(t *testing.T) {
 
 func TestWhatCanBeDoneForThoseWithoutRoom(t *testing.T) {
 	memory, group := Shortage{"MEMORY_MB", 512}, Shortage{besideAnother, 0}
-	const room, alone = "make room or add a host; they come back as soon as there is room",
-		"delete the server group: its instances can then go anywhere"
+	const room, alone = "free capacity or add a host; the instances are recovered as soon as they fit",
+		"delete the server group, so that its instances can go to any host"
 	for _, test := range []struct {
 		short []Shortage
 		want  string
@@ -243,11 +240,11 @@ func TestBorne(t *testing.T) {
 	}{
 		{"a cloud without instances bears all it has", []string{"a", "b"}, func(*Cloud) {}, 0, ""},
 		{"a host alone bears nothing", []string{"a"}, func(c *Cloud) { c.boot("a", "1", 1, 1) }, 0,
-			"hosts in its zone that can take instances"},
+			"usable hosts in its availability zone"},
 		{"of three almost empty hosts two may die", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
-		}, 2, "hosts in its zone that can take instances"},
+		}, 2, "usable hosts in its availability zone"},
 		{"of four that are half full, two, too", []string{"a", "b", "c", "d"}, func(c *Cloud) {
 			for n, host := range []string{"a", "a", "b", "b", "c", "c", "d", "d"} {
 				c.boot(host, fmt.Sprint(n), 2, 1024)

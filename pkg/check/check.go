@@ -47,82 +47,78 @@ type Topic string
 
 // The topics.
 const (
-	// Login: credentials that Keystone or Nova refuses, of a resource or of the command; a catalogue
-	// without Nova of this type and region.
+	// Login: credentials of a resource or of the command that Keystone or Nova rejects; a catalogue without a Nova
+	// endpoint of this type and region.
 	Login Topic = "login"
-	// Password: a password in the CIB, where the group haclient reads it.
+	// Password: a password in the CIB, where the group haclient can read it.
 	Password Topic = "password"
-	// Policy: a policy of Nova or placement that refuses a question or hides fields; a user without the
-	// role admin; a user who cannot fetch, and so cannot evacuate, an instance of another project.
+	// Policy: a Nova or placement policy that denies a query or hides fields; a user without the role admin; a user
+	// who cannot fetch, and so cannot evacuate, an instance of another project.
 	Policy Topic = "policy"
-	// Catalogue: a catalogue without placement of this type and region.
+	// Catalogue: a catalogue without a placement endpoint of this type and region.
 	Catalogue Topic = "catalogue"
-	// Version: a Nova below microversion 2.69, which does not tell of cells that are down.
+	// Version: a Nova below microversion 2.69, which does not report cells that are down.
 	Version Topic = "microversion"
-	// NovaAnswers: questions that Nova did not answer; cells that are down.
+	// NovaAnswers: failed queries to Nova; cells that are down.
 	NovaAnswers Topic = "nova"
-	// Clock: clocks of controllers and of Nova that differ. If Nova's answers show no clock, as under
-	// uwsgi alone, it is known to ten seconds.
+	// Clock: clock skew between the controllers and Nova. If Nova's responses have no Date header, as under plain
+	// uwsgi, it is accurate to ten seconds.
 	Clock Topic = "clock"
-	// Controllers: no conductor or no scheduler that is up.
+	// Controllers: no running conductor or scheduler.
 	Controllers Topic = "nova-services"
-	// Stonith: fencing that is off, startup-fencing=false, maintenance mode, concurrent-fencing,
-	// load-threshold.
+	// Stonith: disabled fencing, startup-fencing=false, maintenance mode, concurrent-fencing, load-threshold.
 	Stonith Topic = "stonith"
-	// Level: a fencing level without the hook, without a power device, in the wrong order, or with a
-	// device that is not for this node; no level at all.
+	// Level: a fencing level without the hook, without a device that cuts the power, in the wrong order, or with a
+	// device that does not cover the node; no level at all.
 	Level Topic = "level"
-	// Hook: no fence_nova_evac, or one that is stopped, fails or is switched off by record_only; a
-	// parameter that does not exist.
+	// Hook: a fence_nova_evac that is missing, stopped, failing or disabled by record_only; an unknown parameter.
 	Hook Topic = "hook"
-	// Power: a power device that is stopped or fails; a fenced compute host that is on again at once; a
-	// fenced controller that stays off; a controller that no device fences; compute hosts whose power a BMC
-	// alone can cut; retries that are missing, or that delay a fallback level; devices that are restarted while
-	// they are unreachable.
+	// Power: a fence device that is stopped or failing; a fenced compute host that reboots immediately; a fenced
+	// controller that stays off; a controller without a fence device; compute hosts that only a BMC can power off;
+	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable.
 	Power Topic = "power"
-	// Patience: limits of Pacemaker's that are too short for fence_nova_patience, which asks silent hosts
-	// before their power is cut; resources that might run twice where it is used.
+	// Patience: Pacemaker limits that are too low for fence_nova_patience, which probes unreachable hosts before
+	// their power is cut; resources that it exposes to split brain.
 	Patience Topic = "patience"
-	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where the death of a
-	// controller can have healthy compute hosts fenced.
+	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where a controller's failure
+	// can get healthy compute hosts fenced.
 	Reconnect Topic = "reconnect"
-	// Gate: no gate where one is needed. A drop-in of systemd cannot be seen from here.
+	// Gate: a missing gate where one is needed. The check cannot see a systemd drop-in.
 	Gate Topic = "gate"
-	// Timeout: time limits that are too short; monitors and reconnect_interval that notice a dead host
-	// late.
+	// Timeout: timeouts that are too short; monitors and reconnect_interval that detect a failed host late.
 	Timeout Topic = "timeout"
 	// Quorum: no quorum; no-quorum-policy=ignore.
 	Quorum Topic = "quorum"
-	// Clone: supervisors that do not run, fail or cannot log in, with the controller and the reason; a
-	// nova-evacuate that is missing, is no clone, has no monitor, ends for good by migration-threshold, or
-	// runs on compute hosts; other versions; a NovaEvacuate beside it.
+	// Clone: supervisors that are stopped, failing or unable to authenticate, with the controller and the reason; a
+	// nova-evacuate that is missing, not cloned, not monitored, banned by migration-threshold, or running on compute
+	// hosts; mixed versions; a NovaEvacuate that is also configured.
 	Clone Topic = "clone"
-	// CIB: a CIB that takes no change. One that changes nothing is tried.
+	// CIB: a CIB that rejects changes. The check tries an update that changes nothing.
 	CIB Topic = "cib"
 	// Size: more than 100 remote nodes in one cluster; a clone of supervisors without clone-max in a large cluster, or
 	// with one below the number of controllers.
 	Size Topic = "size"
-	// Names: nodes that are no host of Nova's, or several; hosts of Nova's that are no node; wrong names
-	// in the host map.
+	// Names: nodes that match no Nova host, or several; Nova hosts that are not cluster nodes; wrong names in the host
+	// map.
 	Names Topic = "names"
-	// Silent: nova-computes that do not report.
+	// Silent: nova-compute services without a recent heartbeat.
 	Silent Topic = "silent"
-	// Down: hosts that are forced down, or disabled by nova-evac, without a record; hosts that are
-	// disabled or being evacuated; records that cannot be read.
+	// Down: hosts that are forced down, or disabled by nova-evac, without a record; hosts that are disabled or being
+	// evacuated; unreadable records.
 	Down Topic = "down"
-	// Instances: instances that would stay: by their state, by leave_error and reset_states, or by
-	// instance_rules; Octavia's amphorae that would not.
+	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
+	// Nova refuses, that fail to rebuild, or whose result is unknown; the faults of failed evacuations; Octavia's
+	// amphorae.
 	Instances Topic = "instances"
-	// Disks: instances with a root or ephemeral disk that is no volume, on hosts that no aggregate declares to share
-	// their disks; aggregates that cannot be read.
+	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
+	// their disks; unreadable aggregates.
 	Disks Topic = "disks"
-	// NPlusOne: of each host, whether its instances fit elsewhere today: by room and traits, availability
-	// zone, server groups and aggregates. What is short; how many hosts may die one after another, the
-	// fullest first.
+	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
+	// groups and aggregates; what is missing; how many hosts can fail in succession, the fullest first.
 	NPlusOne Topic = "n+1"
-	// Masakari: hosts that are in one of its failover segments, or that it has reported or disabled.
+	// Masakari: hosts that are in one of Masakari's failover segments, or that it has reported or disabled.
 	Masakari Topic = "masakari"
-	// Disarmed: hosts, or all, that are in maintenance.
+	// Disarmed: hosts whose evacuation an operator has disabled for maintenance.
 	Disarmed Topic = "disarmed"
 )
 
@@ -212,14 +208,21 @@ type Cloud struct {
 	// MayChange and Migrations are the errors of asking whether the user may change services, and of
 	// asking for evacuation records.
 	MayChange, Migrations error
+	// Actions is the error of reading the action log of one instance.
+	Actions error
 	// Instances are by the name of their host in Nova.
 	Instances   map[string]Asked[[]nova.Server]
 	NoPlacement bool
 	Placement   Asked[Placement]
-	// Images are the images of the instances, by id. Err is set only if instance_rules need images.
+	// Images are the images of the instances, by id.
 	Images Asked[map[string]nova.Image]
 	// RootOnVolume is as in rules.HostFacts. An instance about which Nova did not answer counts as having a local disk.
-	RootOnVolume map[string]bool
+	RootOnVolume Asked[map[string]bool]
+	// Volumes are by their id. VNICs has the special vNIC types of each instance's ports, and Shares the instances with
+	// a Manila share, both by the instance's id.
+	Volumes Asked[map[string]nova.VolumeSummary]
+	VNICs   Asked[map[string][]string]
+	Shares  Asked[map[string]bool]
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]
 	Groups     Asked[[]nova.Group]
@@ -240,7 +243,11 @@ func Findings(f Facts) []Finding {
 	ck.services(f)
 	ck.masakari(f, h)
 	ck.instances(f)
-	ck.nPlusOne(f)
+	losses := Losses(f)
+	ck.nPlusOne(f, losses)
+	if f.Cloud != nil {
+		ck.failedEvacuations(f.Cloud, losses)
+	}
 	slices.SortStableFunc(ck.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity),
 			cmp.Compare(slices.Index(topics, a.Topic), slices.Index(topics, b.Topic)))
@@ -266,14 +273,14 @@ func (ck *checker) add(s Severity, t Topic, about, found, do string) {
 
 func (ck *checker) disarmed(f Facts) {
 	for _, d := range f.Disarmed {
-		about, what, arm := d.Host, "It is not evacuated if it dies", "nova-evac arm "+d.Host
+		about, what, arm := d.Host, "This host is disarmed, and is not evacuated if it fails", "nova-evac arm "+d.Host
 		if d.Host == record.AllHosts {
-			about, what, arm = "", "No host that dies is evacuated", "nova-evac arm"
+			about, what, arm = "", "Evacuation is disarmed, and no failed host is evacuated", "nova-evac arm"
 		}
 		if !d.Until.IsZero() {
 			what += " before " + d.Until.UTC().Format(time.RFC3339)
 		}
-		ck.add(Warning, Disarmed, about, what+". An operator has said so: "+d.Reason, "to end this now: "+arm)
+		ck.add(Warning, Disarmed, about, what+". The operator's reason: "+d.Reason, "to rearm now: "+arm)
 	}
 }
 
@@ -284,6 +291,11 @@ func oneLine(err error) string {
 
 // some names a few, and says how many more there are.
 func some(names []string) string { return hostname.Abridged(names, 4) }
+
+// instancesNamed counts instances and names a few: "2 instances (web, db)".
+func instancesNamed(names []string) string {
+	return number(len(names), "instance") + " (" + some(names) + ")"
+}
 
 // sole returns the name if there is only one. A list would make the column ABOUT as wide as the cluster is large.
 func sole(names []string) string {

@@ -134,7 +134,7 @@ func readable(t *testing.T, f Finding) {
 func TestNothingIsFoundWhereAllIsWell(t *testing.T) {
 	findings := Findings(sound(t, nil))
 	if len(findings) != 2 || Worst(findings) != Fine ||
-		findings[0].Found != "The supervisors of ctl1, ctl2, ctl3 work (version 1.0)" || findings[1].Topic != NPlusOne {
+		findings[0].Found != "The supervisors of ctl1, ctl2, ctl3 are healthy (version 1.0)" || findings[1].Topic != NPlusOne {
 		t.Errorf("%+v", findings)
 	}
 }
@@ -147,7 +147,7 @@ func TestASupervisorThatDoesNotRunIsNamedWithTheReason(t *testing.T) {
 		want   string
 	}{
 		{"it was never started", func(c *Cluster) { c.Resources = c.Resources[1:] },
-			"It does not run on ctl1 (" + reason + ")"},
+			"It is not running on ctl1 (" + reason + ")"},
 		{"it has failed", func(c *Cluster) { c.Resources[0].Failed = true }, "It failed on ctl1 (" + reason + ")"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -31,15 +31,19 @@ func (ck *checker) cloud(f Facts) {
 	if c.Migrations != nil {
 		ck.refused(c.Migrations, Broken, "Evacuation records cannot be read", "os_compute_api:os-migrations:index")
 	}
+	if c.Actions != nil {
+		ck.refused(c.Actions, Warning, "Instance actions cannot be read, so failed evacuations may not be retried",
+			"os_compute_api:os-instance-actions:list")
+	}
 	ck.clock(c.Skew, f.Cluster)
 	var minor int
 	if _, err := fmt.Sscanf(c.Microversion, "2.%d", &minor); err == nil && minor < 69 {
 		ck.add(Hint, Version, "",
-			"Nova speaks "+c.Microversion+": before 2.69 a cell that is down looks like one without hosts", "")
+			"Nova's microversion is "+c.Microversion+": before 2.69, a cell that is down looks like a cell without hosts", "")
 	}
 	if c.NoPlacement {
 		ck.add(Warning, Catalogue, "",
-			"The catalogue has no placement of this type and region: it is unknown whether instances find room, "+
+			"The catalogue has no placement endpoint of this type and region: spare capacity is unknown, "+
 				"and some evacuations take longer",
 			"correct endpoint_type and region_name, or add the endpoint to the catalogue")
 	}
@@ -49,7 +53,7 @@ func (ck *checker) cloud(f Facts) {
 	if missing := c.Missing.Answer; len(missing) > 0 {
 		ck.add(Broken, Controllers, "",
 			"Nova has no "+strings.Join(missing, " and no ")+" that is up: every evacuation fails",
-			"start one; 'openstack compute service list' shows which are down")
+			"start the service; 'openstack compute service list' shows which are down")
 	}
 }
 
@@ -76,7 +80,7 @@ func (ck *checker) accounts(c *Cloud) {
 		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden && e.Proxy == "":
 			ck.refused(a.Err, Broken, "Nova refuses the user of "+of, "os_compute_api:os-services:list")
 		default:
-			ck.add(Broken, Login, of, "The login fails ("+oneLine(a.Err)+")", Advice(a.Err))
+			ck.add(Broken, Login, of, "Authentication fails ("+oneLine(a.Err)+")", Advice(a.Err))
 		}
 	}
 }
@@ -93,7 +97,7 @@ func Advice(err error) string {
 	e := &nova.Error{}
 	switch known := errors.As(err, &e); {
 	case errors.Is(err, cluster.ErrUnavailable):
-		return "run this as root on a controller, or say how to log in"
+		return "run this as root on a controller, or pass credentials"
 	case known && e.Proxy != "":
 		return bypassProxy(e.Proxy)
 	case known && e.Code == http.StatusUnauthorized:
@@ -101,11 +105,11 @@ func Advice(err error) string {
 	case known && e.Code == http.StatusForbidden:
 		return roleAdmin
 	case known && e.Code != 0, known && errors.Is(err, nova.ErrUnknownOutcome):
-		return "look into Keystone's log, then run nova-evac check again"
+		return "check Keystone's log, then run nova-evac check again"
 	case known && errors.Is(err, nova.ErrNotSent):
-		return "check that Keystone and Nova run, and auth_url, region_name and endpoint_type"
+		return "check that Keystone and Nova are running, and verify auth_url, region_name and endpoint_type"
 	}
-	return "correct the parameters that say how to log in"
+	return "correct the authentication parameters"
 }
 
 func bypassProxy(proxy string) string {
@@ -125,7 +129,7 @@ func (ck *checker) refused(err error, s Severity, what, policy string) {
 	case e.Code == http.StatusForbidden:
 		ck.add(s, Policy, policy, what+": "+oneLine(err), allowPolicy)
 	default:
-		ck.add(s, NovaAnswers, "", what+": "+oneLine(err), "look into nova-api's log, then run nova-evac check again")
+		ck.add(s, NovaAnswers, "", what+": "+oneLine(err), "check nova-api's log, then run nova-evac check again")
 	}
 }
 
@@ -138,9 +142,9 @@ const (
 
 // clock compares the clocks of Nova, of this machine and of the other controllers.
 func (ck *checker) clock(skew nova.Skew, cluster *Cluster) {
-	const do = "have all controllers use one time server; 'chronyc tracking' shows what they do"
+	const do = "synchronize all controllers with the same NTP server; 'chronyc tracking' shows their state"
 	if apart := skew.Max - skew.Min; apart > clocksApart && !skew.ByHeartbeats {
-		ck.add(Warning, Clock, "", fmt.Sprintf("Nova's own clocks are %v apart", apart.Round(time.Second)), do)
+		ck.add(Warning, Clock, "", fmt.Sprintf("The clocks of Nova's API servers differ by %v", apart.Round(time.Second)), do)
 		return // then no other clock can be compared with Nova's
 	}
 	compare := func(about, whose string, far time.Duration) {
@@ -149,7 +153,7 @@ func (ck *checker) clock(skew nova.Skew, cluster *Cluster) {
 			severity = Warning
 		}
 		if far > clocksAgree {
-			ck.add(severity, Clock, about, fmt.Sprintf("%s clock and Nova's are %v apart", whose, far.Round(time.Second)), do)
+			ck.add(severity, Clock, about, fmt.Sprintf("%s clock differs from Nova's by %v", whose, far.Round(time.Second)), do)
 		}
 	}
 	compare("", "This machine's", skew.Magnitude())

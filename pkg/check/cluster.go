@@ -36,7 +36,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone, agents.Gate.Name: Gate} {
 		for _, p := range c.Config.OfType(kind) {
 			for _, unknown := range agents.Unknown(p.Parameters) {
-				ck.add(Warning, topic, p.ID, "A parameter has no effect: "+unknown, "correct its name, or remove it")
+				ck.add(Warning, topic, p.ID, "A parameter is ignored: "+unknown, "correct its name, or remove it")
 			}
 		}
 	}
@@ -47,8 +47,8 @@ func (ck *checker) hooks(c Cluster) {
 	hooks := c.Config.OfType(agents.Hook.Name)
 	if len(hooks) == 0 {
 		ck.add(Broken, Hook, "",
-			"There is no fence device "+agents.Hook.Name+": nova-evac does not learn that a host was fenced",
-			"make one: crm-examples has it, and 'nova-evac setup' prints it")
+			"There is no fence device "+agents.Hook.Name+": nova-evac is not notified when a host is fenced",
+			"create it: see crm-examples, or run 'nova-evac setup'")
 	}
 	nodes := c.Config.NodeNames()
 	for _, hook := range hooks {
@@ -57,18 +57,18 @@ func (ck *checker) hooks(c Cluster) {
 		parameters := config.Parameters(hook.Parameters)
 		if only := strings.ToLower(parameters["record_only"]); only == "2" || only == "disabled" {
 			ck.add(Broken, Hook, hook.ID,
-				"record_only="+parameters["record_only"]+" switches it off: no host is recorded, so none is evacuated",
+				"record_only="+parameters["record_only"]+" disables it: no host is recorded or evacuated",
 				"remove record_only")
 		}
 		if hook.Parameters[cibconfig.ActionLimit] == "" {
 			ck.add(Hint, Hook, hook.ID,
-				"Pacemaker calls it for one host at a time: of many hosts that die together, the last are recorded late",
+				"Pacemaker calls it for one host at a time: if many hosts fail together, some are recorded late",
 				"set "+cibconfig.ActionLimit+"="+cibconfig.NoActionLimit+"; 'nova-evac setup' does that")
 		}
 		for _, name := range hook.Targets() {
 			if !slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, name) }) {
 				ck.add(Warning, Names, hook.ID,
-					"Its pcmk_host_map or pcmk_host_list names "+name+", which is no node of the cluster",
+					"Its pcmk_host_map or pcmk_host_list names "+name+", which is not a cluster node",
 					"correct the name, or remove it")
 			}
 		}
@@ -80,8 +80,8 @@ func (ck *checker) hooks(c Cluster) {
 func (ck *checker) password(p cibconfig.Primitive) {
 	if password := p.Parameters["password"]; password != "" && password != "lrm://" {
 		ck.add(Hint, Password, p.ID,
-			"Its password stands in the CIB, where every member of the group haclient reads it",
-			"put it into a file on each controller, and give password_file")
+			"Its password is stored in the CIB, where every member of the group haclient can read it",
+			"store it in a file on each controller, and set password_file")
 	}
 }
 
@@ -98,7 +98,7 @@ func (ck *checker) limits(c cibconfig.Config, hook cibconfig.Primitive, paramete
 		takes, err := config.Duration(action.wait, parameters[action.wait])
 		if known && err == nil && limit < takes+hookMargin {
 			ck.add(Warning, Timeout, hook.ID,
-				fmt.Sprintf("Its action %s may take %v (%s), but Pacemaker ends it after %v. Then the whole fencing level fails",
+				fmt.Sprintf("Its action %s may take %v (%s), but Pacemaker times it out after %v. The whole fencing level then fails",
 					action.name, takes, action.wait, limit),
 				fmt.Sprintf("raise %s, or lower %s", action.limit, action.wait))
 		}
@@ -116,7 +116,7 @@ func (ck *checker) device(c Cluster, topic Topic, device cibconfig.Primitive) {
 	for _, state := range c.Resources {
 		if state.ID == device.ID && (state.Failed || !state.Active) {
 			ck.add(Warning, topic, device.ID,
-				"Its monitor fails, or it does not run: it may also fail when a host has to be fenced",
+				"Its monitor fails, or it is not running: fencing with it may fail too",
 				"crm_mon -1rf shows why; then crm_resource --cleanup -r "+device.ID)
 			return
 		}
@@ -133,7 +133,7 @@ func (ck *checker) ignoredFailure(c Cluster, topic Topic, device cibconfig.Primi
 		for _, node := range state.Nodes {
 			if c.Results[node][device.ID].Code != 0 {
 				ck.add(Warning, topic, device.ID,
-					"Its monitor fails on "+node+". Pacemaker still fences from there (on-fail=ignore), so a fencing may fail too",
+					"Its monitor fails on "+node+". Pacemaker still fences from there (on-fail=ignore), so fencing may fail too",
 					"fix the device; if only "+node+" cannot reach it: crm_resource --ban -r "+device.ID+" -N "+node)
 				return
 			}
@@ -156,25 +156,25 @@ func (ck *checker) connection(c cibconfig.Config, name string) {
 	}
 	if interval := connection.Parameters["reconnect_interval"]; interval != "" && interval != "0" {
 		ck.add(Warning, Timeout, name,
-			"reconnect_interval="+interval+": Pacemaker tries to connect again first, and fences a dead host minutes later",
+			"reconnect_interval="+interval+": Pacemaker first tries to reconnect, which delays the fencing of a failed host by minutes",
 			"remove reconnect_interval")
 	}
-	const do = "op monitor interval=3s timeout=10s"
+	const do = "give its connection a monitor operation with interval=3s and timeout=10s"
 	monitor, ok := connection.Operation("monitor")
 	if !ok || monitor.Disabled {
-		ck.add(Broken, Timeout, name, "Its connection has no monitor: the cluster does not notice that the host dies", do)
+		ck.add(Broken, Timeout, name, "Its connection has no monitor: the cluster does not detect a failure of the host", do)
 		return
 	}
 	interval, _ := cibconfig.Duration(monitor.Interval)
 	timeout, _ := cibconfig.Duration(cmp.Or(monitor.Timeout, c.OpDefaults["timeout"], defaultTimeout))
 	if notice := interval + timeout; notice > slowNotice {
 		ck.add(Hint, Timeout, name,
-			fmt.Sprintf("The cluster notices its death after up to %v (monitor interval %v, timeout %v)",
+			fmt.Sprintf("The cluster needs up to %v to detect its failure (monitor interval %v, timeout %v)",
 				notice, interval, timeout), do)
 	}
 	if connection.Meta["failure-timeout"] == "" && c.RscDefaults["failure-timeout"] == "" {
 		ck.add(Hint, Timeout, name,
-			"It has no failure-timeout: if it boots for longer than Pacemaker tries to connect, it stays out until you clean up",
-			"meta failure-timeout=120s")
+			"It has no failure-timeout: if it boots for longer than Pacemaker retries the connection, it stays offline until you clean up the resource",
+			"crm_resource --meta -r "+name+" -p failure-timeout -v 120s")
 	}
 }

@@ -38,6 +38,7 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 		}
 	}
 	cloud.QueryInventory(ctx, client, set)
+	cloud.Actions = probeActions(ctx, client, listedInstances(cloud))
 	cloud.Masakari = result(client.MasakariHosts(ctx, time.Now().Add(-MasakariMemory)))
 	cloud.Skew = client.Skew()
 	return cloud
@@ -66,27 +67,83 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 		cloud.Placement = result(queryPlacement(ctx, client))
 	}
 	cloud.Aggregates = result(client.Aggregates(ctx))
-	ids := map[string]bool{}
+	ids, hasVolumes := map[string]bool{}, false
 	for _, of := range cloud.Instances {
 		for _, i := range of.Answer {
-			ids[i.Image] = true
+			ids[i.Image], hasVolumes = true, hasVolumes || len(i.Volumes) > 0
 		}
 	}
 	delete(ids, "") // an instance on a volume has no image
 	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
-	if !set.Instances.Images() {
-		cloud.Images.Err = nil // only the traits that images require are missing
-	}
 	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	cloud.Groups = result(client.Groups(ctx))
-	open := cloud.UnknownRootDisks(set)
-	cloud.RootOnVolume, _ = queryEach(ctx, slices.Collect(maps.Keys(open)), func(ctx context.Context, id string) (bool, error) {
-		onVolume, err := client.RootOnVolume(ctx, open[id])
+	cloud.RootOnVolume = queryInstances(ctx, cloud.unknownRootDisks(set), client.RootOnVolume)
+	cloud.Shares = queryInstances(ctx, cloud.mayHaveShares(), func(ctx context.Context, i nova.Server) (bool, error) {
+		return client.HasShares(ctx, i.ID)
+	})
+	cloud.VNICs = result(client.SpecialVNICs(ctx))
+	if hasVolumes {
+		cloud.Volumes = result(client.VolumeSummaries(ctx))
+	}
+}
+
+// queryInstances asks a question about each of some instances, which are by id. It omits those deleted meanwhile.
+func queryInstances(
+	ctx context.Context, instances map[string]nova.Server, ask func(context.Context, nova.Server) (bool, error),
+) Asked[map[string]bool] {
+	return result(queryEach(ctx, slices.Collect(maps.Keys(instances)), func(ctx context.Context, id string) (bool, error) {
+		answer, err := ask(ctx, instances[id])
 		if errors.Is(err, nova.ErrNotFound) {
 			err = errGone
 		}
-		return onVolume, err
-	})
+		return answer, err
+	}))
+}
+
+// unknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
+func (c *Cloud) unknownRootDisks(set rules.Set) map[string]nova.Server {
+	open := map[string]nova.Server{}
+	factsOf := c.hostFacts()
+	for host, instances := range c.Instances {
+		on := factsOf(host)
+		for _, i := range instances.Answer {
+			if set.Missing(i, on) == rules.RootDisk || c.Images.Answer[i.Image].Deleted && len(i.Volumes) > 0 {
+				open[i.ID] = i
+			}
+		}
+	}
+	return open
+}
+
+// mayHaveShares returns the instances to which Nova would attach a Manila share, by id. They need virtiofs and shared
+// memory (nova/virt/hardware.py, check_shares_supported). No list shows shares, so each of them costs a request.
+func (c *Cloud) mayHaveShares() map[string]nova.Server {
+	candidates := map[string]nova.Server{}
+	for _, h := range c.Placement.Answer.Hypervisors {
+		traits := c.Placement.Answer.Rooms[h.ID].Traits
+		if !slices.Contains(traits, "COMPUTE_STORAGE_VIRTIO_FS") {
+			continue
+		}
+		fileBacked := slices.Contains(traits, "COMPUTE_MEM_BACKING_FILE")
+		for _, i := range c.Instances[h.Host].Answer {
+			if fileBacked || i.ExtraSpecs["hw:mem_page_size"] != "" {
+				candidates[i.ID] = i
+			}
+		}
+	}
+	return candidates
+}
+
+// probeActions reads the action log of one instance, as the supervisors do to learn the result of an evacuation.
+func probeActions(ctx context.Context, client *nova.Client, listed []nova.Server) error {
+	at := slices.IndexFunc(listed, func(i nova.Server) bool { return !i.Partial })
+	if at < 0 {
+		return nil
+	}
+	if _, err := client.Actions(ctx, listed[at].ID); !errors.Is(err, nova.ErrNotFound) {
+		return err
+	}
+	return nil // the instance was deleted; Credentials.OtherProjects covers a user who cannot fetch it
 }
 
 func queryPlacement(ctx context.Context, client *nova.Client) (placement Placement, err error) {

@@ -13,14 +13,14 @@ func (ck *checker) reliability(c cibconfig.Config, h hosts) {
 	for _, p := range c.Primitives {
 		if flaw := p.Unreliable(); flaw != "" {
 			ck.add(Warning, Power, p.ID,
-				"Its agent "+p.Type+" "+flaw+": a machine that it has fenced may still run",
-				"fence by the machine's BMC instead (fence_ipmilan, fence_redfish)")
+				"Its agent "+p.Type+" "+flaw+": a machine that it has fenced may still be running",
+				"fence through the machine's BMC instead (fence_ipmilan, fence_redfish)")
 		}
 	}
 	if c.MayFenceEachOther() && slices.ContainsFunc(h.nodes, func(n node) bool { return !n.remote }) {
 		ck.add(Warning, Power, strings.Join(c.Members(), ", "),
-			"If the link between the two breaks, they fence each other at the same moment, unless there is a quorum device",
-			"pcmk_delay_base="+cibconfig.FenceDelay+" on the power device of the node that is to survive")
+			"If the link between the two nodes fails, they fence each other simultaneously, unless there is a quorum device",
+			"set pcmk_delay_base="+cibconfig.FenceDelay+" on the fence device of the node that should survive")
 	}
 }
 
@@ -63,7 +63,7 @@ func (ck *checker) restarts(c cibconfig.Config) {
 	}
 	if len(ids) > 0 {
 		ck.add(Hint, Power, sole(ids),
-			"Pacemaker may restart "+some(ids)+" while the device is unreachable: each attempt holds up the fencing of other hosts",
+			"Pacemaker may restart "+some(ids)+" while the device is unreachable: each attempt delays the fencing of other hosts",
 			"set on-fail=ignore for start and monitor, and "+cibconfig.Stickiness+"=1; 'nova-evac setup' does that")
 	}
 }

@@ -49,7 +49,7 @@ func EvacuationDurations(ctx context.Context, n EvacuationHistory) ([]time.Durat
 		}
 	}
 	if err := group.Wait(); err != nil {
-		return nil, fmt.Errorf("how long evacuations took: %w", err)
+		return nil, fmt.Errorf("read the durations of past evacuations: %w", err)
 	}
 	return slices.DeleteFunc(took, func(d time.Duration) bool { return d < 0 }), nil
 }

@@ -19,12 +19,12 @@ func (ck *checker) levels(c Cluster, n node) {
 		hook = hooks[0].ID
 	}
 	if len(levels) == 0 {
-		found := "It has no fencing level: no hook is called, so it is never evacuated"
+		found := "It has no fencing level: the hook is not called, so the host is never evacuated"
 		if n.hook != "" {
 			found = "It has no fencing level: Pacemaker may call the hook without cutting the power, " +
-				"and a host that runs is evacuated"
+				"and a running host would be evacuated (split brain)"
 		}
-		ck.add(Broken, Level, n.name, found, "give it a level with its power device, then the hook")
+		ck.add(Broken, Level, n.name, found, "add a fencing level with its fence device, followed by the hook")
 	}
 	for at, level := range levels {
 		if ck.asksFirst(c, n, level, at == 0, at == len(levels)-1) {
@@ -37,19 +37,19 @@ func (ck *checker) levels(c Cluster, n node) {
 			ck.watchdogLevel(c.Config, n, level, where, hookAt)
 		case hookAt < 0 && powerAt < 0:
 			ck.add(Broken, Level, n.name,
-				where+" cuts no power: Pacemaker takes the host for fenced, and its instances stay down",
-				"add its power device after it, then "+hook+": docs/configuring.md, \"Kernel dumps\"")
+				where+" does not cut the power: Pacemaker considers the host fenced, and its instances stay down",
+				"append its fence device to the level, followed by "+hook+": docs/configuring.md, \"Kernel dumps\"")
 		case hookAt < 0:
 			ck.add(Broken, Level, n.name,
-				where+" has no hook: a host that it fences is not recorded, so not evacuated",
-				"add "+hook+" at its end")
+				where+" has no hook: a host that it fences is neither recorded nor evacuated",
+				"append "+hook+" to the level")
 		case powerAt < 0:
 			ck.add(Broken, Level, n.name,
-				where+" has no power device: the host is evacuated while it runs",
-				"put its power device before the hook")
+				where+" has no device that cuts the power: a running host would be evacuated (split brain)",
+				"put its fence device before the hook")
 		case hookAt < powerAt:
 			ck.add(Broken, Level, n.name,
-				where+" calls the hook before the power is off: the host may be evacuated while it runs",
+				where+" calls the hook before the power is off: a running host may be evacuated (split brain)",
 				"put the hook last")
 		}
 	}
@@ -81,8 +81,8 @@ func (ck *checker) devices(c cibconfig.Config, n node, level cibconfig.Level, wh
 			hook = at
 		case device.Type == agents.FenceCompute.Name, device.Type == agents.FenceEvacuate.Name:
 			ck.add(Warning, Level, n.name,
-				fmt.Sprintf("%s has the old %s as well: Nova is told of each fencing twice", where, device.Type),
-				"take "+id+" out of the level")
+				fmt.Sprintf("%s also has the old %s: each fencing is reported to Nova twice", where, device.Type),
+				"remove "+id+" from the level")
 		case c.CutsPower(device):
 			power = at
 		}
@@ -113,7 +113,7 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 				if staysOn(device) {
 					ck.add(Warning, Power, id,
 						"pcmk_off_action="+device.Parameters["pcmk_off_action"]+
-							": a fenced compute host is on again before its instances have moved",
+							": a fenced compute host boots again before its instances have moved",
 						"remove pcmk_off_action from the devices of compute hosts")
 				}
 			}
@@ -135,12 +135,12 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 		case compute[name]:
 		case len(devices) == 0 && !c.Config.FencesItself():
 			ck.add(Warning, Power, name,
-				"No device cuts the power of this controller: if it dies, no other one continues its evacuations",
-				"make a fence device for it (fence_ipmilan or the like, with pcmk_host_list="+name+")")
+				"This controller has no fence device: if it fails, no other controller takes over its evacuations",
+				"create a fence device for it (such as fence_ipmilan, with pcmk_host_list="+name+")")
 		case off && len(h.nodes) > 0 && !slices.ContainsFunc(devices, staysOn):
 			ck.add(Hint, Power, name,
-				"This controller stays off after a fencing ("+option+"="+action+")",
-				"pcmk_off_action=reboot on a power device that is for controllers alone")
+				"This controller stays off after it is fenced ("+option+"="+action+")",
+				"set pcmk_off_action=reboot on a fence device that serves only controllers")
 		}
 	}
 	if !ck.watchdogGate(c.Config, h.nodes, settings.Refence) && !off && len(h.nodes) > 0 {
@@ -158,17 +158,17 @@ func (ck *checker) onAtOnce(c Cluster, option, action string, refence bool) {
 		if refence {
 			ck.add(Hint, Gate, gates[0].ID,
 				"refence=yes: a fenced host is fenced again before it reaches the gate",
-				"refence=no on "+agents.Supervisor.Name)
+				"set refence=no on "+agents.Supervisor.Name)
 		}
 	case refence:
 		ck.add(Warning, Power, option,
-			"It is "+action+": a fenced host is on again at once, and has to be fenced a second time before it is evacuated",
+			"It is "+action+": a fenced host reboots immediately, and must be fenced a second time before it is evacuated",
 			"crm_attribute --name "+option+" --update off")
 	default:
 		ck.add(Warning, Gate, "",
-			"A fenced host is on again at once ("+option+"="+action+"), and refence=no. "+
-				"It is evacuated only behind a gate, and the cluster has none",
-			"see that each compute host has nova-compute-gate.conf (it cannot be seen from here), or set "+option+"=off")
+			"A fenced host reboots immediately ("+option+"="+action+"), and refence=no. "+
+				"Its evacuation then needs the gate, and the cluster has none",
+			"verify that each compute host has nova-compute-gate.conf (check cannot see it), or set "+option+"=off")
 	}
 }
 
@@ -192,8 +192,8 @@ func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
 	}
 	if len(names) > 0 {
 		ck.add(Hint, Power, sole(names),
-			"Only a BMC can cut the power of "+some(names)+". If it dies with its host, the instances are down "+
+			"Only a BMC can cut the power of "+some(names)+". If the BMC fails with its host, the instances stay down "+
 				"until an operator confirms that the host is off",
-			"a second fencing level with a PDU: crm-examples/second-level.crm")
+			"add a second fencing level with a PDU: crm-examples/second-level.crm")
 	}
 }

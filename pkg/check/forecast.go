@@ -47,6 +47,10 @@ type Prospect struct {
 	Hosts []string `json:"hosts"`
 	// Rule says in words by which rule it is sent, or not.
 	Rule string `json:"rule"`
+	// Outcome is the expected result. Obstacle is its cause if it is Refused, Fails or Unknown; it is nil for an
+	// instance whose result is unknown only because placement did not answer.
+	Outcome  Outcome   `json:"outcome"`
+	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }
 
 // Estimate is how long an evacuation would take, from the fencing to the last instance's return.
@@ -66,18 +70,32 @@ func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []ti
 	if f.Cloud.Services.Err == nil {
 		c.AtOnce = min(c.AtOnce, policy.Limit(len(history.Destinations(f.Cloud.Services.Answer, host))))
 	}
+	obstacleOf := Obstacles(f.Cloud, host)
 	var sent []string
 	for _, i := range foreseen {
-		if i.Turn > 0 {
+		if i.Turn > 0 && !obstacleOf[i.ID].prevents() {
 			sent = append(sent, i.ID)
 		}
 	}
 	c.Evacuated, c.Left = len(sent), len(foreseen)-len(sent)
 	room, hosts, told := Room(f, host, sent)
+	var remaining []Prospect
 	for _, i := range foreseen {
-		c.Instances = append(c.Instances, Prospect{ID: i.ID, Name: i.Name, State: i.Server.VMState, Turn: i.Turn,
-			Tier: i.Tier, To: i.To, Hosts: hosts[i.ID], Rule: i.Rule})
+		p := Prospect{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule, Outcome: Skipped}
+		switch o := obstacleOf[i.ID]; {
+		case i.Turn == 0:
+			remaining = append(remaining, p)
+		case o.prevents():
+			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Cause
+			remaining = append(remaining, p)
+		default:
+			p.Turn, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
+			p.expect(room, o)
+			c.Instances = append(c.Instances, p)
+		}
 	}
+	c.Instances = append(c.Instances, remaining...)
+	c.Notes = append(c.Notes, Caveats(f, host)...)
 	if told {
 		c.Room = &room
 	}
@@ -85,6 +103,20 @@ func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []ti
 		c.Time.Whole += reports.Seconds(max(begin, f.Supervisor.EvacuateDelay))
 	}
 	return c
+}
+
+// expect sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
+func (p *Prospect) expect(room Loss, o *Obstacle) {
+	switch missing, homeless := room.homeless[p.ID]; {
+	case homeless:
+		p.Outcome, p.Rule = NoHost, "down until a host accepts it. Missing: "+listed(missing)
+	case o != nil:
+		p.Outcome, p.Obstacle, p.Rule = Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
+	case p.Hosts == nil:
+		p.Outcome = Unknown
+	default:
+		p.Outcome = Recovered
+	}
 }
 
 const (

@@ -29,18 +29,19 @@ func TestTextOnATerminal(t *testing.T) {
 		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},
 		[]time.Duration{20 * time.Second, 10 * time.Second})
 	c.Node, c.Notes = "rack1-7", []string{"It was fenced, and is being evacuated."}
-	const want = `If compute-1 (node rack1-7) died now, 2 of its 3 instances would be evacuated, 2
-at a time, and 1 would not.
-Room: 1 of them find none today. Missing: 1024 MEMORY_MB. To help: make room or
-add a host; they come back as soon as there is room. 1 would fit in another
-zone.
+	const want = `If compute-1 (node rack1-7) failed now, 2 of its 3 instances would be evacuated,
+2 at a time, and 1 would not.
+Capacity: no host for 1 of them. Missing: 1024 MEMORY_MB. 1 would fit in another
+availability zone, which Nova uses unless the instance is pinned to its zone. To
+fix this: free capacity or add a host; the instances are recovered as soon as
+they fit.
 Time: about 24s after the fencing, if they take as long as the last 2
 evacuations of this cloud (median 20s, worst 20s).
 It was fenced, and is being evacuated.
 
 TURN  INSTANCE  FITS ON  RULE
 1     web-1     2 hosts  active: evacuated, and runs
-2     web-2     no host  stopped: evacuated, and stays stopped
+2     web-2     no host  down until a host accepts it. Missing: 1024 MEMORY_MB
 -     db-1      -        Nova does not evacuate an instance that is paused
 `
 	if got := c.Text(screen.Terminal{Width: 80}); got != want {
@@ -55,7 +56,7 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	f := Facts{Cloud: &Cloud{}}
 	f.Supervisor.Policy = evacuate.Policy{MaxInFlight: 16, TierDelay: time.Minute}
 	c := NewForecast(f, "compute-1", []evacuate.Prediction{database, web, left}, []time.Duration{10 * time.Second})
-	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      ?\n2     500   web-1     ?\n-     -     " +
+	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      unknown\n2     500   web-1     unknown\n-     -     " +
 		"ci-1      -\n"
 	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {
 		t.Errorf("%s", got)

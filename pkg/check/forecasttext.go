@@ -34,8 +34,11 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 		if i.Turn > 0 {
 			turn, tier, style = fmt.Sprint(i.Turn), fmt.Sprint(i.Tier), screen.Plain
 		}
-		if i.Hosts != nil && len(i.Hosts) == 0 {
+		switch i.Outcome {
+		case Refused, Fails, NoHost:
 			style = screen.Red
+		case Unknown:
+			style = screen.Yellow
 		}
 		row := []string{turn, cmp.Or(i.Name, i.ID), i.fits(), i.Rule}
 		if tiers {
@@ -54,14 +57,14 @@ func (c Forecast) summary() string {
 	}
 	switch {
 	case len(c.Instances) == 0:
-		return fmt.Sprintf("If %s died now, nothing would have to be evacuated: it has no instances.", host)
+		return fmt.Sprintf("If %s failed now, nothing would have to be evacuated: it has no instances.", host)
 	case c.Evacuated == 0:
-		return fmt.Sprintf("If %s died now, none of its %s would be evacuated.", host, number(c.Left, "instance"))
+		return fmt.Sprintf("If %s failed now, none of its %s would be evacuated.", host, number(c.Left, "instance"))
 	case c.Left == 0:
-		return fmt.Sprintf("If %s died now, its %s would be evacuated, %d at a time.", host,
+		return fmt.Sprintf("If %s failed now, its %s would be evacuated, %d at a time.", host,
 			number(c.Evacuated, "instance"), c.AtOnce)
 	}
-	return fmt.Sprintf("If %s died now, %d of its %s would be evacuated, %d at a time, and %d would not.", host,
+	return fmt.Sprintf("If %s failed now, %d of its %s would be evacuated, %d at a time, and %d would not.", host,
 		c.Evacuated, number(c.Evacuated+c.Left, "instance"), c.AtOnce, c.Left)
 }
 
@@ -69,22 +72,20 @@ func (c Forecast) summary() string {
 func (c Forecast) room() string {
 	switch {
 	case c.Room == nil:
-		return "Room: unknown."
-	case c.Room.Left == 0:
-		return "Room: all of them fit on other hosts today."
+		return "Capacity: unknown."
+	case c.Room.Left > 0:
+		return fmt.Sprintf("Capacity: no host for %d of them. Missing: %s%s. To fix this: %s.", c.Room.Left,
+			listed(c.Room.Short), c.Room.otherZone(), c.Room.Remedy())
+	case c.Room.Uncertain > 0:
+		return fmt.Sprintf("Capacity: placement has enough, but the result is unknown for %d of them.", c.Room.Uncertain)
 	}
-	text := fmt.Sprintf("Room: %d of them find none today. Missing: %s. To help: %s.", c.Room.Left,
-		listed(c.Room.Short), c.Room.Remedy())
-	if c.Room.OtherZone > 0 {
-		text += fmt.Sprintf(" %d would fit in another zone.", c.Room.OtherZone)
-	}
-	return text
+	return "Capacity: all of them currently fit on other hosts."
 }
 
 // time says how long the evacuation takes, and on what that estimate rests.
 func (c Forecast) time() string {
 	if c.Time == nil {
-		return "Time: unknown, since Nova shows no successful evacuation to judge by."
+		return "Time: unknown, because Nova has no record of a successful evacuation."
 	}
 	return fmt.Sprintf("Time: about %s after the fencing, if they take as long as the last %s of this cloud (median "+
 		"%s, worst %s).",
@@ -96,12 +97,12 @@ func (i Prospect) fits() string {
 	switch {
 	case i.Turn == 0:
 		return "-"
-	case i.To != "":
-		return "sent to " + i.To
-	case i.Hosts == nil:
-		return "?"
-	case len(i.Hosts) == 0:
+	case i.Outcome == NoHost:
 		return "no host"
+	case i.Outcome == Unknown:
+		return "unknown"
+	case i.To != "":
+		return i.To
 	case len(i.Hosts) == 1:
 		return i.Hosts[0]
 	}

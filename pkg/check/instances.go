@@ -24,16 +24,13 @@ func (ck *checker) instances(f Facts) {
 		return
 	}
 	ck.unlisted(c)
-	if err := c.Images.Err; err != nil {
-		ck.add(Warning, Instances, "images",
-			"Images cannot be read: "+err.Error()+". Instances whose images rules name are not evacuated meanwhile",
-			"let nova-evac's user read images")
-	}
+	ck.unread(c, f.Supervisor.Policy.Rules)
 	inState := map[string][]string{}       // stay, by their state
 	left := map[evacuate.Reason][]string{} // stay for another reason
 	var hidden, amphorae []string          // that Nova does not show; Octavia's
 	var losing, losingHosts []string       // would lose the data on their disks; their hosts
 	undecided := false                     // the aggregates decide where an instance may go, and are not known
+	hindered, demandOf := byObstacle{}, c.demands()
 	factsOf, localDisks := c.hostFacts(), c.Placement.Answer.localDisks()
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		on := factsOf(host)
@@ -49,12 +46,19 @@ func (ck *checker) instances(f Facts) {
 			case reason != evacuate.NoReason:
 				left[reason] = append(left[reason], name)
 			default:
+				o := demandOf(host, i).obstacle()
+				if o != nil {
+					hindered[o] = append(hindered[o], name)
+				}
+				if o.prevents() {
+					continue
+				}
 				if strings.HasPrefix(i.Name, amphora) {
 					amphorae = append(amphorae, name)
 				}
 				if has, _ := on.HasDiskOf(i); has && c.Aggregates.Err != nil {
 					undecided = true
-				} else if has && !on.SharesDisks() && localDisks[i.ID] {
+				} else if hasUndeclaredDisk(i, on, localDisks) {
 					losing = append(losing, name)
 					losingHosts = append(losingHosts, host)
 				}
@@ -65,33 +69,55 @@ func (ck *checker) instances(f Facts) {
 		severity, why, do := stays(state)
 		ck.about(severity, Instances, state, inState[state], "would not be evacuated: "+why, do)
 	}
-	if n := len(hidden); n > 0 {
+	hindered.each(func(o *Obstacle, sentence string) {
+		severity := Hint // an operator can do little about it, and check must be able to pass
+		if o.prevents() {
+			severity = Warning
+		}
+		ck.add(severity, Instances, o.ID, sentence, o.Remedy)
+	})
+	if len(hidden) > 0 {
 		ck.add(Warning, Instances, "",
-			"Nova tells nothing about "+number(n, "instance")+" ("+some(hidden)+"), which would keep their hosts off",
+			"Nova returns no details of "+instancesNamed(hidden)+", which would keep their hosts powered off",
 			"check the cell's database, then: openstack server show ID")
 	}
-	ck.about(Hint, Instances, "rules", left[evacuate.SkippedByRule], "would wait for their hosts, as instance_rules says", "")
+	ck.about(Hint, Instances, "rules", left[evacuate.SkippedByRule], "would remain on their hosts, as instance_rules specifies", "")
 	ck.about(Warning, Instances, "octavia", amphorae,
-		"would be evacuated without the files that Octavia has put into them, and their load balancers stay in error. "+
+		"would be evacuated without the files that Octavia injected, and their load balancers would stay in error. "+
 			"Octavia replaces its instances itself",
-		`leave them: instance_rules="leave name:amphora-*"`)
+		`exclude them: instance_rules="leave name:amphora-*"`)
 	ck.about(Warning, Instances, "stopped", left[evacuate.CannotStop],
-		"would wait for their hosts: instance_rules wants them stopped after the evacuation, but this Nova starts them",
+		"would remain on their hosts: instance_rules wants them stopped after the evacuation, but this Nova starts them",
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
 	ck.about(Hint, Disks, "left", left[evacuate.LocalDisk],
-		"would wait for their hosts, which have their disks (local_disks=leave)",
+		"would remain on their hosts to keep their disks (local_disks=leave)",
 		"if the hosts share their disks: "+declareShared)
 	if undecided {
 		ck.refused(c.Aggregates.Err, Broken, "Instances with a local disk would wait until the aggregates can be read",
 			"os_compute_api:os-aggregates:index")
 	}
 	if len(losing) > 0 {
-		ck.add(Hint, Disks, "",
-			fmt.Sprintf("The root or ephemeral disks of %s on %s are no volumes (%s), and no aggregate says who shares them. "+
-				"Unless all hosts do (Ceph, NFS), an evacuation can give them blank disks, and the old host deletes their data",
-				number(len(losing), "instance"), some(slices.Compact(losingHosts)), some(losing)),
-			"have them wait for their hosts (local_disks=leave), or for each group of hosts that share their disks: "+declareShared)
+		ck.add(Hint, Disks, "", undeclaredDisks(losing, slices.Compact(losingHosts)), undeclaredDisksRemedy)
 	}
+}
+
+// undeclaredDisks describes instances whose disks may or may not be shared. No API shows a host's images_type or what is
+// mounted at its instances_path: with Ceph, too, each host reports the pool to placement as its own DISK_GB
+// (nova/virt/libvirt/driver.py, _get_local_gb_info).
+func undeclaredDisks(names, hosts []string) string {
+	return fmt.Sprintf("It is unknown whether the root or ephemeral disks of %s on %s are shared: no API tells Ceph or NFS "+
+		"from local disks. If they are local, an evacuation creates blank disks, and the old host deletes the data",
+		instancesNamed(names), some(hosts))
+}
+
+const undeclaredDisksRemedy = "if they are shared, put the hosts of each Ceph pool or NFS export into an aggregate, then: " +
+	declareShared + ". If they are local, local_disks=leave keeps the data"
+
+// hasUndeclaredDisk reports whether an instance has a disk in its host's instance storage, and nothing says that other
+// hosts reach it. local is the result of Placement.localDisks.
+func hasUndeclaredDisk(i nova.Server, on rules.HostFacts, local map[string]bool) bool {
+	has, _ := on.HasDiskOf(i)
+	return has && !on.SharesDisks() && local[i.ID]
 }
 
 // declareShared is the command by which an operator says that hosts share their disks.
@@ -100,7 +126,7 @@ const declareShared = "openstack aggregate set --property " + rules.SharedDisks 
 // about adds a finding about instances, if there are any.
 func (ck *checker) about(s Severity, t Topic, about string, names []string, found, do string) {
 	if len(names) > 0 {
-		ck.add(s, t, about, fmt.Sprintf("%s (%s) %s", number(len(names), "instance"), some(names), found), do)
+		ck.add(s, t, about, instancesNamed(names)+" "+found, do)
 	}
 }
 
@@ -119,24 +145,9 @@ func (c *Cloud) hostFacts() func(host string) rules.HostFacts {
 	return func(host string) rules.HostFacts {
 		on := rules.FactsOf(services[host], nil)
 		on.Aggregates = aggregates[host]
-		on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume
+		on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume.Answer
 		return on
 	}
-}
-
-// UnknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
-func (c *Cloud) UnknownRootDisks(set rules.Set) map[string]nova.Server {
-	open := map[string]nova.Server{}
-	factsOf := c.hostFacts()
-	for host, instances := range c.Instances {
-		on := factsOf(host)
-		for _, i := range instances.Answer {
-			if set.Missing(i, on) == rules.RootDisk {
-				open[i.ID] = i
-			}
-		}
-	}
-	return open
 }
 
 // unlisted names the hosts whose instances Nova did not list. If Nova refuses this for one host, it does
@@ -161,7 +172,7 @@ func stays(state string) (severity Severity, why, do string) {
 	case "error":
 		return Hint, "leave_error is set", "find out why they are in error, or remove leave_error"
 	case "paused", "suspended", "rescued":
-		return Warning, why, "reset_states=" + state + " has them evacuated; their memory is lost with the host in any case"
+		return Warning, why, "reset_states=" + state + " evacuates them; their memory is lost with the host anyway"
 	case "resized":
 		return Warning, "Nova does not evacuate instances whose resize is not confirmed", "openstack server resize confirm ID"
 	case "building":

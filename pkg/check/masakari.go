@@ -30,17 +30,17 @@ func (ck *checker) masakari(f Facts, h hosts) {
 			mayAct = append(mayAct, s.Host)
 		}
 	}
-	const stop = "stop masakari-hostmonitor on every machine, or take the hosts out of their segments"
+	const stop = "stop masakari-hostmonitor on every machine, or remove the hosts from their segments"
 	switch {
 	case len(acts) > 0:
 		ck.add(Warning, Masakari, "",
-			"Masakari has lately reported or disabled "+some(acts)+". If it evacuates beside nova-evac, instances run twice", stop)
+			"Masakari has recently reported or disabled "+some(acts)+". If both Masakari and nova-evac evacuate, instances can run on two hosts (split brain)", stop)
 	case len(mayAct) > 0:
 		ck.add(Hint, Masakari, "",
-			"Masakari has "+some(mayAct)+" in a failover segment. If its host monitor runs, it evacuates beside nova-evac, "+
-				"and instances run twice", stop)
+			"Masakari has "+some(mayAct)+" in a failover segment. If its host monitor runs, both Masakari and nova-evac evacuate, "+
+				"and instances can run on two hosts (split brain)", stop)
 	case c.Masakari.Err != nil:
 		ck.add(Hint, Masakari, "",
-			"The catalogue has a Masakari, which does not say which hosts it evacuates: "+oneLine(c.Masakari.Err), stop)
+			"The catalogue lists Masakari, but its hosts cannot be read: "+oneLine(c.Masakari.Err), stop)
 	}
 }

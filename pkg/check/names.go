@@ -86,18 +86,18 @@ func (ck *checker) names(f Facts, h hosts) {
 			host := n.match.Service.Host
 			if other, taken := nodes[host]; taken {
 				ck.add(Broken, Names, n.name,
-					fmt.Sprintf("The nodes %s and this one are the same host of Nova's, %s: when one is fenced, the other "+
+					fmt.Sprintf("This node and %s map to the same Nova host, %s: when one is fenced, the other "+
 						"is evacuated",
 						other, host), hostMap)
 			}
 			nodes[host] = n.name
 		case hostname.Unknown:
 			ck.add(Broken, Names, n.name,
-				"Nova knows no host "+n.plug+": if it dies, nothing is evacuated until you say which host it is",
+				"Nova knows no host "+n.plug+": if this node fails, nothing is evacuated until you name its host",
 				hostMap+": "+oneLine(n.match.Err()))
 		default:
 			ck.add(Broken, Names, n.name,
-				"Several hosts of Nova's may be this node, so nothing is evacuated until you say which ("+
+				"Several Nova hosts match this node, so nothing is evacuated until you name the right one ("+
 					oneLine(n.match.Err())+")",
 				hostMap+", or delete the old service")
 			for _, host := range n.match.Names() {
@@ -110,16 +110,16 @@ func (ck *checker) names(f Facts, h hosts) {
 		case nodes[s.Host] != "" || maybe[s.Host]:
 		case s.Up && s.Enabled:
 			ck.add(Warning, Names, s.Host,
-				"This host of Nova's is no node of the cluster: if it dies, it is neither fenced nor evacuated",
-				"make it a remote node with a power device; then nova-evac setup --apply")
+				"This Nova host is not a cluster node: if it fails, it is neither fenced nor evacuated",
+				"add it as a remote node with a fence device, then run nova-evac setup --apply")
 		default:
-			ck.add(Hint, Names, s.Host, "This host of Nova's is no node of the cluster, and not in use", "")
+			ck.add(Hint, Names, s.Host, "This Nova host is not a cluster node, and is not in use", "")
 		}
 	}
 	for _, remote := range f.Cluster.Config.Remotes() {
 		if !slices.ContainsFunc(h.nodes, func(n node) bool { return n.name == remote.Name }) {
 			ck.add(Hint, Names, remote.Name,
-				"Nova knows no such host, and no hook names it: nova-evac takes it for no compute host",
+				"Nova knows no such host, and no hook names it: nova-evac does not treat it as a compute host",
 				"if it is one, add it to pcmk_host_map of the hook")
 		}
 	}
@@ -136,7 +136,7 @@ func (ck *checker) services(f Facts) {
 		return
 	}
 	if len(c.Services.Answer) == 0 {
-		ck.add(Broken, Names, "", "Nova has no nova-compute at all", "check region_name and endpoint_type")
+		ck.add(Broken, Names, "", "Nova lists no nova-compute service", "check region_name and endpoint_type")
 	}
 	clock := history.ClockOf(c.Skew)
 	cloud := hostname.NewDirectory(c.Services.Answer, f.Supervisor.Domain, clock)
@@ -149,7 +149,7 @@ func (ck *checker) services(f Facts) {
 		!slices.ContainsFunc(c.Aggregates.Answer,
 			func(a nova.Aggregate) bool { return a.Name == reserve && len(a.Hosts) > 0 }) {
 		ck.add(Warning, Down, reserve,
-			"The parameter reserve names this aggregate, but it has no hosts in Nova: no host stands by",
+			"The parameter reserve names this aggregate, but it has no hosts in Nova: no host is reserved",
 			"openstack aggregate add host "+reserve+" HOST")
 	}
 	for _, record := range f.Records {
@@ -159,7 +159,7 @@ func (ck *checker) services(f Facts) {
 				"nova-evac forget "+record.Host+", or correct it in the CIB, in the property set nova-evac")
 		} else if cloud.Of(record.Record).State != hostname.Unique {
 			ck.add(Warning, Down, record.Host,
-				"It is unclear which of Nova's hosts this record is about: nothing is evacuated",
+				"This record does not match exactly one Nova host: nothing is evacuated",
 				"nova-evac status "+record.Host)
 		}
 	}
@@ -170,34 +170,34 @@ const longSilent = time.Hour
 
 // service looks at a nova-compute. silence is for how long Nova has not heard from it.
 func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silence time.Duration) {
-	silent := "Nova has not heard from it since " + s.Updated.UTC().Format(time.RFC3339)
+	silent := "Its last heartbeat in Nova was at " + s.Updated.UTC().Format(time.RFC3339)
 	switch {
 	case s.Partial:
 		ck.add(Warning, NovaAnswers, s.Host,
-			"The cell of this host does not answer Nova",
+			"The cell of this host is unreachable",
 			"check the cell's database and message queue")
 	case len(records) > 0 && records[0].OnHold():
 		ck.add(Warning, Down, s.Host, "It was fenced, and its evacuation is held", "nova-evac status "+s.Host)
 	case len(records) > 0:
 		ck.add(Hint, Down, s.Host,
-			fmt.Sprintf("It was fenced, and nova-evac is at work (%s)", records[0].Phase),
+			fmt.Sprintf("It was fenced, and nova-evac is handling it (%s)", records[0].Phase),
 			"nova-evac status "+s.Host)
 	case s.ForcedDown:
 		ck.add(Warning, Down, s.Host,
-			"It is forced down, but nova-evac has no record of it: it takes no instances, and its own are not evacuated",
-			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it runs: 'openstack compute service set --up %[1]s nova-compute'",
+			"It is forced down, but nova-evac has no record of it: it accepts no instances, and its own are not evacuated",
+			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: 'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
 	case !s.Enabled && s.DisabledByUs():
 		ck.add(Warning, Down, s.Host,
-			"It was disabled when it failed, but nova-evac has no record of it: it takes no instances",
-			"'openstack compute service set --enable "+s.Host+" nova-compute', if it runs")
+			"It was disabled when it failed, but nova-evac has no record of it: it accepts no instances",
+			"if it is running: 'openstack compute service set --enable "+s.Host+" nova-compute'")
 	case !s.Up && silence > longSilent:
 		ck.add(Warning, Silent, s.Host, silent,
-			"if the host is gone: 'openstack compute service delete "+s.ID+"'; if it is there: start nova-compute")
+			"if the host was decommissioned: 'openstack compute service delete "+s.ID+"'; otherwise start nova-compute")
 	case !s.Up:
-		ck.add(Warning, Silent, s.Host, silent, "check whether nova-compute runs there")
+		ck.add(Warning, Silent, s.Host, silent, "check that nova-compute is running there")
 	case !s.Enabled && !rules.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Answer):
-		why := cmp.Or(s.DisabledReason, "without a reason")
+		why := cmp.Or(s.DisabledReason, "no reason given")
 		ck.add(Hint, Down, s.Host, "It is disabled ("+why+"): no instances are evacuated to it", "")
 	}
 }

@@ -18,21 +18,21 @@ var options = []struct {
 	found, want string
 }{
 	{"stonith-enabled", untrue, Broken, Stonith,
-		"Fencing is off (VALUE): no host is ever fenced, so none is evacuated", "true"},
+		"Fencing is disabled (VALUE): no host is fenced or evacuated", "true"},
 	{"startup-fencing", untrue, Broken, Stonith,
-		"It is VALUE: Pacemaker takes a node that it has not seen since its start for off, though that may run. " +
-			"Instances could run twice", "true"},
+		"It is VALUE: Pacemaker assumes that a node is off if it has not seen it since startup. " +
+			"Instances could run on two hosts (split brain)", "true"},
 	{"no-quorum-policy", func(value string) bool { return value == "ignore" }, Warning, Quorum,
-		"It is VALUE: two parts of the cluster that do not see each other fence each other", "stop"},
+		"It is VALUE: the partitions of a split cluster fence each other", "stop"},
 	{"stonith-timeout", func(value string) bool {
 		limit, known := cibconfig.Duration(value)
 		return !known || limit < leastFencing
 	}, Warning, Timeout,
 		"It is VALUE: a fence device that takes longer counts as failed", "60s"},
 	{"concurrent-fencing", untrue, Hint, Stonith,
-		"It is off: when two hosts die together, the second is fenced about a minute later", "true"},
+		"It is disabled: when two hosts fail together, the second is fenced about a minute later", "true"},
 	{"load-threshold", func(value string) bool { return strings.TrimSuffix(value, "%") != "0" }, Hint, Stonith,
-		"It is VALUE: on a busy controller Pacemaker slows itself down, and fences one host at a time", "0%"},
+		"It is VALUE: on a busy controller Pacemaker throttles itself, and fences one host at a time", "0%"},
 }
 
 func untrue(value string) bool { return !cibconfig.Truth(value) }
@@ -53,17 +53,17 @@ func (ck *checker) options(c Cluster) {
 	}
 	if c.View.Maintenance || cibconfig.Truth(c.Config.Property("maintenance-mode")) {
 		ck.add(Broken, Stonith, "maintenance-mode",
-			"The cluster is in maintenance mode: no new evacuation begins",
+			"The cluster is in maintenance mode: no new evacuation starts",
 			"when the work is done: crm_attribute --name maintenance-mode --update false")
 	}
 	if !c.View.Quorum {
 		ck.add(Broken, Quorum, "",
-			"This part of the cluster has no quorum: it fences and evacuates nothing",
+			"This partition has no quorum: it cannot fence or evacuate",
 			"crm_mon -1 shows which controllers are missing")
 	}
 	if c.Unwritable != nil {
 		ck.add(Broken, CIB, "",
-			"The CIB does not take a change: "+oneLine(c.Unwritable),
+			"The CIB rejects changes: "+oneLine(c.Unwritable),
 			"see pacemaker.log (pacemaker-based) on this controller")
 	}
 }

@@ -16,19 +16,19 @@ func (ck *checker) patience(c Cluster, h hosts) {
 		asks := fence.PatienceOf(device)
 		if device.Parameters["pcmk_action_limit"] != "-1" {
 			ck.add(Warning, Patience, device.ID,
-				"Pacemaker has it ask one host after another (pcmk_action_limit): the last ones lose their power",
-				"pcmk_action_limit=-1")
+				"Pacemaker lets it probe only one host at a time (pcmk_action_limit): the last hosts are powered off",
+				"set pcmk_action_limit=-1")
 		}
 		if device.Parameters["pcmk_off_retries"] != "1" {
 			ck.add(Warning, Patience, device.ID,
-				"Pacemaker has it ask each dead host twice (pcmk_off_retries), and recovers nothing meanwhile",
-				"pcmk_off_retries=1")
+				"Pacemaker makes it probe each failed host twice (pcmk_off_retries), and recovers nothing meanwhile",
+				"set pcmk_off_retries=1")
 		}
 		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeout], c.Config.Property("stonith-timeout")))
 		if known && limit < asks+fence.OffMargin {
 			ck.add(Warning, Patience, device.ID,
-				fmt.Sprintf("It asks hosts for %v, and Pacemaker ends it after %v: then it cuts their power", asks, limit),
-				fmt.Sprintf("%s=%.0fs", fence.OffTimeout, (asks+fence.OffMargin).Seconds()))
+				fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power", asks, limit),
+				fmt.Sprintf("set %s=%.0fs", fence.OffTimeout, (asks+fence.OffMargin).Seconds()))
 		}
 		var forgets []string
 		for _, n := range h.nodes {
@@ -40,15 +40,15 @@ func (ck *checker) patience(c Cluster, h hosts) {
 		}
 		if len(forgets) > 0 {
 			ck.add(Warning, Patience, device.ID,
-				"Pacemaker forgets too soon which hosts fell silent together (failure-timeout of "+some(forgets)+")",
-				fmt.Sprintf("meta failure-timeout=%.0fs, or more", (fence.Remembered(asks)+fence.OffMargin).Seconds()))
+				"Pacemaker forgets too soon which hosts became unreachable together (failure-timeout of "+some(forgets)+")",
+				fmt.Sprintf("set the meta attribute failure-timeout to at least %.0fs", (fence.Remembered(asks)+fence.OffMargin).Seconds()))
 		}
 	}
 	if len(devices) > 0 && c.May != nil {
 		for _, id := range fence.MayRunTwice(c.Config, c.May) {
 			ck.add(Broken, Patience, id,
-				"It is no clone, and may run on compute hosts: it runs twice when a host answers again that was silent",
-				"keep it from there: location … rule -inf: #kind eq remote")
+				"It is not a clone, and may run on compute hosts: when an unreachable host reconnects, it runs on two nodes (split brain)",
+				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote")
 		}
 	}
 }
@@ -66,25 +66,25 @@ func (ck *checker) asksFirst(c Cluster, n node, level cibconfig.Level, first, la
 		return false
 	}
 	where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
-	alone := "put " + device.ID + " alone into the first level"
+	alone := "put " + device.ID + " alone in the first level"
 	switch {
 	case len(level.Devices) > 1:
 		ck.add(Broken, Level, n.name,
-			where+" fails when this host alone is dead: "+device.ID+" cuts no power, and lets the next level do that", alone)
+			where+" fails when only this host is down: "+device.ID+" leaves cutting the power to the next level", alone)
 	case last:
 		ck.add(Broken, Level, n.name,
-			"Nothing cuts its power after "+where+": if it dies alone, it is never fenced",
-			"add a level with its power device, then the hook")
+			"Nothing cuts its power after "+where+": if only this host fails, it is never fenced",
+			"add a level with its fence device, followed by the hook")
 	case !first:
-		ck.add(Broken, Level, n.name, where+" asks the host after another level has tried to cut its power", alone)
+		ck.add(Broken, Level, n.name, where+" probes the host after another level has tried to cut its power", alone)
 	case !n.remote:
 		ck.add(Hint, Level, n.name,
-			where+" has no effect: only remote nodes are asked, and this is a full member",
-			"take the level out")
+			where+" has no effect: only remote nodes are probed, and this is a full member",
+			"remove the level")
 	case !covers(device, n.name):
 		ck.add(Warning, Level, n.name,
 			where+" has no effect: pcmk_host_list of "+device.ID+" does not name this node",
-			"add "+n.name+" there")
+			"add "+n.name+" to that list")
 	}
 	return true
 }

@@ -27,8 +27,8 @@ func (ck *checker) reconnect(c Cluster, h hosts, version string) {
 	}
 	if running > 0 && able < 2 { // a cluster without supervisors has a worse finding
 		ck.add(Warning, Reconnect, "",
-			"If a controller dies in the middle of a monitor, this Pacemaker fences healthy compute hosts. "+
-				"Supervisors prevent that, but fewer than two of version "+version+" run",
+			"If a controller fails during a monitor operation, this Pacemaker version fences healthy compute hosts. "+
+				"Supervisors prevent that, but fewer than two of version "+version+" are running",
 			"run this version's supervisor on every controller, as a clone")
 	}
 }

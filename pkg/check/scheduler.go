@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,8 +19,9 @@ type room struct {
 	index      int  // its position in stock.rooms
 	usable     bool // it can take instances
 	traits     map[string]bool
-	metadata   map[string]map[string]bool // of its aggregates, each value on its own
-	members    map[string]int             // how many instances of a server group it has, by the group's id
+	aggregates restrictions
+	instances  int            // how many it has
+	members    map[string]int // how many instances of a server group it has, by the group's id
 	// capacity, free and units are by resource class. units bounds what one instance may take.
 	capacity, free map[string]int64
 	units          map[string]nova.Inventory
@@ -33,10 +33,13 @@ type guest struct {
 	needs               []need // sorted by class
 	classes             string // the classes of needs, as one key
 	required, forbidden []string
-	aggregate           [][2]string // metadata that an aggregate of its host must have
-	project             string
-	group               nova.Group      // if it says on which hosts the instance may be
-	peers               map[string]bool // the hosts that reach its disk; nil: it may go anywhere
+	aggregate           []wantedMetadata
+	project, flavor     string
+	image               map[string]string // its image properties
+	confined            bool              // it can go only to the aggregates of its project
+	uncertain           bool              // it may not fit where placement has capacity
+	group               nova.Group        // if it says on which hosts the instance may be
+	peers               map[string]bool   // the hosts that reach its disk; nil: it may go anywhere
 	// shape is equal for instances that fit on the same hosts.
 	shape string
 }
@@ -55,25 +58,22 @@ const (
 	together = "affinity"
 )
 
-// besideAnother is what an instance of a group with the policy affinity lacks.
-const besideAnother = "hosts with another of its server group, which has the policy affinity"
-
+// These are what an instance lacks if its server group has the policy affinity, or anti-affinity.
 const (
-	// aggregateSpec begins the extra specs of a flavor that ask for the metadata of an aggregate
-	// (nova/scheduler/filters/aggregate_instance_extra_specs.py).
-	aggregateSpec = "aggregate_instance_extra_specs:"
-	// projectsKey is the metadata of an aggregate whose hosts are for some projects alone
-	// (nova/scheduler/filters/aggregate_multitenancy_isolation.py).
-	projectsKey = "filter_tenant_id"
-	// disabledTrait is on a provider to which Nova gives no instances, whatever the host's service says
-	// (nova/compute/manager.py, update_compute_provider_status).
-	disabledTrait = "COMPUTE_STATUS_DISABLED"
+	besideAnother    = "hosts with another member of its affinity server group"
+	notBesideAnother = "hosts without another member of its anti-affinity server group"
 )
+
+// disabledTrait is on a provider to which Nova gives no instances, whatever the host's service says
+// (nova/compute/manager.py, update_compute_provider_status).
+const disabledTrait = "COMPUTE_STATUS_DISABLED"
 
 // stock is the room of a cloud, and the instances that would need it.
 type stock struct {
 	rooms  []*room            // sorted by host
 	guests map[string][]guest // by their host
+	// blocked has the ids of the instances that an obstacle keeps from being evacuated, by their host.
+	blocked map[string][]string
 	// roomsOf has the rooms by host. A host has one for each of its hypervisors.
 	roomsOf map[string][]*room
 	// inZone and outsideZone cache the pools of destinations, by availability zone.
@@ -88,12 +88,13 @@ func newStock(f Facts) (s stock, told bool) {
 	}
 	p := f.Cloud.Placement.Answer
 	s.guests, s.roomsOf = map[string][]guest{}, map[string][]*room{}
+	s.blocked = map[string][]string{}
 	s.inZone, s.outsideZone = map[string]*pool{}, map[string]*pool{}
 	providers := map[string][]nova.Provider{} // by their root
 	for _, provider := range p.Providers {
 		providers[provider.Root] = append(providers[provider.Root], provider)
 	}
-	factsOf := f.Cloud.hostFacts()
+	factsOf, demandOf, confined := f.Cloud.hostFacts(), f.Cloud.demands(), f.Cloud.confinedProjects()
 	peersOf := map[string]map[string]bool{} // by the names of a host's aggregates
 	services := map[string]nova.Service{}
 	for _, service := range hostname.Distinct(f.Cloud.Services.Answer) {
@@ -114,7 +115,7 @@ func newStock(f Facts) (s stock, told bool) {
 		}
 		r, needs := newRoom(h.Host, providers[h.ID], p.Rooms)
 		on := factsOf(h.Host)
-		r.zone, r.metadata = service.Zone, metadataOf(on.Aggregates)
+		r.zone, r.aggregates, r.instances = service.Zone, restrictionsOf(on.Aggregates), len(f.Cloud.Instances[h.Host].Answer)
 		// A host in reserve is enabled when it is needed.
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Answer)
 		r.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !r.traits[disabledTrait])
@@ -131,13 +132,25 @@ func newStock(f Facts) (s stock, told bool) {
 			if g, kept := groups[i.ID]; kept {
 				r.members[g.ID]++
 			}
-			if needs[i.ID] != nil && !i.Partial && evacuate.SkipReason(i, on, f.Supervisor.Policy) == evacuate.NoReason {
-				g := newGuest(i, needs[i.ID], groups[i.ID], f.Cloud.Images.Answer[i.Image])
-				if shared, _ := on.SharesDiskOf(i); shared {
-					g.peers, g.shape = peersOf[aggregates], g.shape+" of "+h.Host
-				}
-				s.guests[h.Host] = append(s.guests[h.Host], g)
+			policy := f.Supervisor.Policy
+			if failedToEvacuate(i, service) && foundNoHost(i) {
+				policy.LeaveError = false // its evacuation has put it in error
 			}
+			if needs[i.ID] == nil || i.Partial || evacuate.SkipReason(i, on, policy) != evacuate.NoReason {
+				continue
+			}
+			d := demandOf(h.Host, i)
+			obstacle := d.obstacle()
+			if obstacle.prevents() {
+				s.blocked[h.Host] = append(s.blocked[h.Host], i.ID)
+				continue
+			}
+			g := newGuest(d, needs[i.ID], groups[i.ID], r.aggregates)
+			g.confined, g.uncertain = confined[i.Project], obstacle != nil
+			if shared, _ := on.SharesDiskOf(i); shared {
+				g.peers, g.shape = peersOf[aggregates], g.shape+" of "+h.Host
+			}
+			s.guests[h.Host] = append(s.guests[h.Host], g)
 		}
 	}
 	slices.SortFunc(s.rooms, func(a, b *room) int { return strings.Compare(a.host, b.host) })
@@ -180,52 +193,16 @@ func newRoom(
 	return r, consumed
 }
 
-// metadataOf is the metadata of a host's aggregates. A value may be a list with commas.
-func metadataOf(aggregates []nova.Aggregate) map[string]map[string]bool {
-	metadata := map[string]map[string]bool{}
-	for _, a := range aggregates {
-		for key, values := range a.Metadata {
-			if metadata[key] == nil {
-				metadata[key] = map[string]bool{}
-			}
-			for value := range strings.SplitSeq(values, ",") {
-				metadata[key][strings.TrimSpace(value)] = true
-			}
-		}
-	}
-	return metadata
-}
-
-// newGuest reads what an instance needs: its allocations, and the traits and aggregates that its flavor asks for.
-// The traits are trait:NAME=required; a number behind trait means a part of the host. An aggregate that the
-// flavor asks for by an operator such as >= does not count. An image can only require traits
-// (nova/objects/image_meta.py, _set_attr_from_trait_names).
-func newGuest(i nova.Server, needs map[string]int64, group nova.Group, image nova.Image) guest {
-	g := guest{id: i.ID, name: cmp.Or(i.Name, i.ID), project: i.Project, group: group}
+// newGuest returns an instance with its allocations and constraints. home are the restrictions of its own host.
+func newGuest(d demand, needs map[string]int64, group nova.Group, home restrictions) guest {
+	g := guest{id: d.ID, name: d.name(), project: d.Project, flavor: d.Flavor, image: d.image, group: group,
+		aggregate: metadataWantedBy(d.ExtraSpecs, home)}
 	for _, class := range slices.Sorted(maps.Keys(needs)) {
 		g.needs = append(g.needs, need{class, needs[class]})
 		g.classes += class + " "
 	}
-	for _, spec := range slices.Sorted(maps.Keys(i.ExtraSpecs)) {
-		value := i.ExtraSpecs[spec]
-		if key, ok := strings.CutPrefix(spec, aggregateSpec); ok && !strings.ContainsAny(value, "<>= ") {
-			g.aggregate = append(g.aggregate, [2]string{key, value})
-		}
-		part, trait, _ := strings.Cut(spec, ":")
-		switch {
-		case !strings.HasPrefix(part, "trait"):
-		case value == "required":
-			g.required = append(g.required, trait)
-		case value == "forbidden":
-			g.forbidden = append(g.forbidden, trait)
-		}
-	}
-	for _, property := range slices.Sorted(maps.Keys(image.Properties)) {
-		if trait, ok := strings.CutPrefix(property, "trait:"); ok && image.Properties[property] == "required" {
-			g.required = append(g.required, trait)
-		}
-	}
-	g.shape = fmt.Sprint(g.needs, g.required, g.forbidden, g.aggregate, g.project, g.group.ID)
+	g.required, g.forbidden = d.traits()
+	g.shape = fmt.Sprintln(g.needs, g.required, g.forbidden, g.aggregate, g.project, g.flavor, g.group.ID, g.image)
 	return g
 }
 
@@ -245,19 +222,14 @@ func (r *room) lacks(g guest) string {
 			return "hosts without the trait " + trait
 		}
 	}
-	for _, want := range g.aggregate {
-		if !r.metadata[want[0]][want[1]] {
-			return fmt.Sprintf("hosts of an aggregate with %s=%s", want[0], want[1])
-		}
+	if lacking := r.aggregates.lacks(g, r.instances); lacking != "" {
+		return lacking
 	}
-	members, projects := r.members[g.group.ID], r.metadata[projectsKey]
-	switch {
-	case projects != nil && !projects[g.project]:
-		return "hosts that are not for other projects"
+	switch members := r.members[g.group.ID]; {
 	case g.group.Policy == together && members == 0:
 		return besideAnother
 	case g.group.Policy == apart && members >= g.group.PerHost:
-		return "hosts without another of its server group"
+		return notBesideAnother
 	}
 	for _, n := range g.needs {
 		if n.amount > r.free[n.class] || !r.units[n.class].Accepts(n.amount) {
@@ -272,6 +244,7 @@ func (r *room) add(g guest) {
 		r.free[n.class] -= n.amount
 	}
 	r.members[g.group.ID]++
+	r.instances++
 }
 
 // release reverses add.
@@ -280,6 +253,7 @@ func (r *room) release(g guest) {
 		r.free[n.class] += n.amount
 	}
 	r.members[g.group.ID]--
+	r.instances--
 }
 
 func (r *room) clone() *room {

@@ -19,21 +19,21 @@ import (
 func (ck *checker) supervisors(c Cluster, version string) {
 	for _, p := range c.Config.OfType(agents.NovaEvacuate.Name) {
 		ck.add(Broken, Clone, p.ID,
-			"The old NovaEvacuate is configured as well: both evacuate one host, and an instance may run twice",
+			"The old NovaEvacuate is also configured: both evacuate the same host, and an instance may run on two hosts (split brain)",
 			"crm_resource --meta -r "+p.ID+" -p target-role -v Stopped, then remove it")
 	}
 	resources := c.Config.OfType(agents.Supervisor.Name)
 	if len(resources) == 0 {
 		ck.add(Broken, Clone, "",
 			"There is no resource "+agents.Supervisor.Name+": nothing is evacuated",
-			"make one: crm-examples has it, and 'nova-evac setup' prints it")
+			"create it: see crm-examples, or run 'nova-evac setup'")
 	}
 	for _, p := range resources {
 		clone, cloned := c.Config.Clone(p.Clone)
 		if !cloned {
 			ck.add(Warning, Clone, p.ID,
-				"It is not cloned: when its controller dies, an evacuation waits until Pacemaker has started it elsewhere",
-				"clone "+p.ID)
+				"It is not cloned: when its controller fails, an evacuation waits until Pacemaker has started it elsewhere",
+				"configure "+p.ID+" as a clone")
 		}
 		ck.password(p)
 		ck.operations(c.Config, p)
@@ -43,7 +43,7 @@ func (ck *checker) supervisors(c Cluster, version string) {
 		failures, _ := strconv.Atoi(meta("migration-threshold"))
 		if failures > 0 && failures < 1000000 && meta("failure-timeout") == "" {
 			ck.add(Warning, Clone, p.ID,
-				fmt.Sprintf("migration-threshold=%d: after so many failures on a controller it is never started there again",
+				fmt.Sprintf("migration-threshold=%d: after that many failures on a controller, it is never restarted there",
 					failures),
 				"crm_resource --meta -r "+p.ID+" -p migration-threshold -v INFINITY")
 		}
@@ -58,22 +58,22 @@ const leastOperation = 10 * time.Second
 
 // operations looks at the monitor and the time limits of the supervisors' resource.
 func (ck *checker) operations(c cibconfig.Config, p cibconfig.Primitive) {
-	const do = "op monitor interval=10s timeout=20s"
+	const do = "give it a monitor operation with interval=10s and timeout=20s"
 	monitor, ok := p.Operation("monitor")
 	if !ok || monitor.Disabled {
-		ck.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that dies is not started again", do)
+		ck.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that crashes is not restarted", do)
 	} else if interval, known := cibconfig.Duration(monitor.Interval); known && interval > slowNotice {
 		ck.add(Hint, Timeout, p.ID,
-			fmt.Sprintf("The cluster notices after up to %v that a supervisor has died", interval), do)
+			fmt.Sprintf("The cluster needs up to %v to detect that a supervisor has crashed", interval), do)
 	}
 	for _, name := range []string{"start", "stop", "monitor"} {
 		operation, _ := p.Operation(name)
 		limit, known := cibconfig.Duration(cmp.Or(operation.Timeout, c.OpDefaults["timeout"]))
 		if known && limit < leastOperation {
 			ck.add(Warning, Timeout, p.ID,
-				fmt.Sprintf("Its action %s is ended after %v: on a busy controller a healthy supervisor counts as failed",
+				fmt.Sprintf("Its action %s times out after %v: on a busy controller a healthy supervisor counts as failed",
 					name, limit),
-				fmt.Sprintf("op %s timeout=20s", name))
+				fmt.Sprintf("set timeout=20s on its %s operation", name))
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 		}
 		if !state.Managed && !c.View.Maintenance {
 			ck.add(Warning, Clone, p.ID,
-				"Pacemaker does not manage it: a supervisor that dies is not started again",
+				"Pacemaker does not manage it: a supervisor that crashes is not restarted",
 				"crm_resource --meta -r "+p.ID+" -p is-managed -v true")
 			return
 		}
@@ -107,8 +107,8 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 		switch {
 		case !c.View.Nodes[name].Live():
 			ck.add(Warning, Clone, name,
-				"This controller is not in the cluster",
-				"start it: if one more dies, the cluster may lose its quorum")
+				"This controller is offline",
+				"start it: if another controller fails, the cluster may lose quorum")
 		case on[name].Failed:
 			failed = append(failed, named(name))
 		case !on[name].Active:
@@ -127,10 +127,10 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 			"It is stopped (target-role): nothing is evacuated",
 			"crm_resource --meta -r "+cmp.Or(p.Clone, p.ID)+" -p target-role -v Started")
 	case len(on) == 0:
-		ck.add(Broken, Clone, p.ID, "It runs nowhere: nothing is evacuated", why+p.ID)
+		ck.add(Broken, Clone, p.ID, "It is not running on any node: nothing is evacuated", why+p.ID)
 	case p.Clone != "" && len(without) > 0:
 		ck.add(Warning, Clone, p.ID,
-			"It does not run on "+some(without),
+			"It is not running on "+some(without),
 			why+p.ID)
 	}
 	if len(failed) > 0 {
@@ -138,9 +138,8 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 	}
 	if len(remote) > 0 {
 		ck.add(Warning, Clone, p.ID,
-			"It runs on "+some(remote)+", which are no controllers",
-			"keep it off remote nodes: location nova-evacuate-on-controllers "+p.ID+
-				" resource-discovery=never rule -inf: #kind ne cluster")
+			"It runs on "+some(remote)+", which are not controllers",
+			"ban it from remote nodes with a location rule: score -INFINITY if #kind ne cluster, and resource-discovery=never")
 	}
 }
 
@@ -154,8 +153,8 @@ func (ck *checker) well(c Cluster, p cibconfig.Primitive, version string) {
 		last, its := c.Results[name][p.ID], c.Versions[name]
 		if last.Degraded() {
 			ck.add(Warning, Clone, name,
-				"Its supervisor runs, but cannot evacuate: "+cmp.Or(last.Reason, "it has not said why"),
-				"check on "+name+": the password's file, clouds.yaml, certificates, the network to Keystone")
+				"Its supervisor is running, but cannot evacuate: "+cmp.Or(last.Reason, "no reason reported"),
+				"check on "+name+": the password file, clouds.yaml, certificates, and the connection to Keystone")
 		}
 		switch {
 		case its == "":
@@ -164,13 +163,13 @@ func (ck *checker) well(c Cluster, p cibconfig.Primitive, version string) {
 		case its != version:
 			ck.add(Warning, Clone, name,
 				"Its supervisor has version "+its+", and this program is "+version,
-				"install one version on all controllers, then 'crm_resource --restart -r "+cmp.Or(p.Clone, p.ID)+"'")
+				"install the same version on all controllers, then 'crm_resource --restart -r "+cmp.Or(p.Clone, p.ID)+"'")
 		case !last.Degraded():
 			fine = append(fine, name)
 		}
 	}
 	if len(fine) > 0 {
-		ck.add(Fine, Clone, p.ID, "The supervisors of "+strings.Join(fine, ", ")+" work (version "+version+")", "")
+		ck.add(Fine, Clone, p.ID, "The supervisors of "+strings.Join(fine, ", ")+" are healthy (version "+version+")", "")
 	}
 }
 
@@ -206,9 +205,9 @@ func (c Cluster) Older(version string) (lines []string) {
 
 // older returns the finding about a supervisor that tells no version.
 func older(p cibconfig.Primitive, version string) (found, do string) {
-	found = ". New features wait until all controllers have one version"
+	found = ". New features wait until all controllers have the same version"
 	if names := ignored(p); len(names) > 0 {
-		found = ", and evacuates hosts without regard to " + strings.Join(names, ", ")
+		found = ", and ignores " + strings.Join(names, ", ") + " when it evacuates a host"
 	}
 	return "Its supervisor is older than " + version + found,
 		"install " + version + " there, then 'crm_resource --restart -r " + cmp.Or(p.Clone, p.ID) + "'"

@@ -11,22 +11,22 @@ import (
 
 // watchdogLevel looks at a level in which a host fences itself. hookAt is the place of its hook, -1 for none.
 func (ck *checker) watchdogLevel(c cibconfig.Config, n node, level cibconfig.Level, where string, hookAt int) {
-	const without = "take the hook out of this level: a supervisor records the host when the watchdog's time is over"
+	const without = "remove the hook from this level: a supervisor records the host when the watchdog timeout has expired"
 	switch {
 	case hookAt >= 0 && hookAt < slices.Index(level.Devices, cluster.Watchdog):
 		ck.add(Broken, Level, n.name,
-			where+" calls the hook before the watchdog has reset the host: the host may be evacuated while it runs", without)
+			where+" calls the hook before the watchdog has reset the host: a running host may be evacuated (split brain)", without)
 	case hookAt >= 0:
-		ck.add(Broken, Level, n.name, where+" has the hook behind the watchdog, where Pacemaker never calls it", without)
+		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it", without)
 	case !c.FencesItself():
-		ck.add(Broken, Level, n.name, where+" always fails: the cluster does not rely on a watchdog",
+		ck.add(Broken, Level, n.name, where+" always fails: watchdog fencing is not enabled in the cluster",
 			"run sbd on all nodes, and set "+c.Option("stonith-watchdog-timeout"))
 	case n.hook == "":
-		ck.add(Broken, Level, n.name, where+" fences a host that no hook names: it is not recorded, so not evacuated",
+		ck.add(Broken, Level, n.name, where+" fences a host that no hook names: it is neither recorded nor evacuated",
 			"add "+n.name+" to pcmk_host_map of the hook")
 	case c.MaySpare(n.name):
 		ck.add(Broken, Level, n.name,
-			where+" follows a level that may spare the host. Both end as a success, so the host is not recorded",
+			where+" follows a level that may spare the host. Both report success, so the host is not recorded",
 			"remove this host's level with "+agents.Patience.Name+": its watchdog resets it anyway")
 	}
 }
@@ -46,10 +46,10 @@ func (ck *checker) watchdogGate(c cibconfig.Config, nodes []node, refence bool) 
 		return false
 	case refence:
 		ck.add(Broken, Gate, about, reboots+". That needs the gate, and refence=no: a watchdog cannot keep a host off",
-			"install the gate (docs/configuring.md, \"The gate\"), then refence=no on "+agents.Supervisor.Name)
+			"install the gate (docs/configuring.md, \"The gate\"), then set refence=no on "+agents.Supervisor.Name)
 	case len(gates) == 0:
 		ck.add(Warning, Gate, about, reboots+". That needs the gate, and the cluster has none",
-			"see that each of these hosts has nova-compute-gate.conf (it cannot be seen from here)")
+			"verify that each of these hosts has nova-compute-gate.conf (check cannot see it)")
 	default:
 		ck.add(Fine, Gate, gates[0].ID, "It keeps nova-compute of a host that its watchdog has rebooted from starting "+
 			"until its instances have moved", "")

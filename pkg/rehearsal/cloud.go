@@ -17,7 +17,7 @@ const (
 )
 
 // cloud is an in-memory copy of the real cloud. Each evacuation takes Facts.Rebuild, and fails only for lack of
-// capacity.
+// capacity, or as Facts.Refusals and Facts.Faults say.
 type cloud struct {
 	facts *Facts
 	now   func() time.Time
@@ -151,6 +151,13 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		ended := c.stamp()
+		if fault := c.facts.Faults[i.ID]; fault != "" {
+			i.VMState, i.TaskState, i.Fault, i.Updated = "error", "", fault, ended
+			e.record.Status, e.record.Updated = nova.StatusFailed, ended
+			e.action.Finished, e.action.Failed, e.action.Err = ended, true, fault
+			dest.allocated = slices.DeleteFunc(dest.allocated, func(id string) bool { return id == i.ID })
+			return
+		}
 		i.Host, i.VMState, i.TaskState, i.Fault, i.Updated, i.Launched = dest.Host, after, "", "", ended, ended
 		e.record.Status, e.record.Updated, e.action.Finished = nova.StatusDone, ended, ended
 		source.instances = slices.DeleteFunc(source.instances, func(other *instance) bool { return other == i })

@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -142,11 +143,24 @@ func (c client) do(id string, change func(*instance)) error {
 }
 
 func (c client) Evacuate(_ context.Context, id, dest string) error {
-	return c.do(id, func(i *instance) { c.evacuate(i, dest, false) })
+	return c.requestEvacuation(id, dest, false)
 }
 
 func (c client) EvacuateStopped(_ context.Context, id, dest string) error {
-	return c.do(id, func(i *instance) { c.evacuate(i, dest, true) })
+	return c.requestEvacuation(id, dest, true)
+}
+
+func (c client) requestEvacuation(id, dest string, stop bool) error {
+	refusal := c.facts.Refusals[id]
+	err := c.do(id, func(i *instance) {
+		if refusal == "" {
+			c.evacuate(i, dest, stop)
+		}
+	})
+	if err == nil && refusal != "" {
+		return &nova.Error{Op: "evacuate instance " + id, Kind: nova.ErrRefused, Code: http.StatusBadRequest, Message: refusal}
+	}
+	return err
 }
 
 func (c client) Reset(_ context.Context, id, vmState string) error {

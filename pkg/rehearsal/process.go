@@ -23,7 +23,7 @@ func (p *process) kill() {
 	p.stop()
 }
 
-var errDead = errors.New("this controller is dead")
+var errDead = errors.New("this controller has failed")
 
 // ifAlive runs a request of a process, or returns errDead if the process was killed.
 func ifAlive[T any](p *process, request func() (T, error)) (answer T, err error) {

@@ -47,6 +47,9 @@ type Facts struct {
 	StopsEvacuated bool
 	// Fits reports whether a host has capacity for an instance in addition to others. If it is nil, every host has.
 	Fits func(instance, host string, others []string) bool
+	// Refusals has the reason why Nova rejects the evacuation of an instance, and Faults the reason why its rebuild
+	// fails on every host. Both are by the instance's id.
+	Refusals, Faults map[string]string
 	// Rebuild is how long one evacuation takes, and Latency a request to Nova.
 	Rebuild, Latency time.Duration
 }
@@ -205,7 +208,7 @@ func (s *simulation) failingRecords(ctx context.Context) ([]record.Record, error
 	for _, host := range s.FailingHosts {
 		r, found := cib.Find(all, host)
 		if !found || r.Err != nil {
-			return nil, fmt.Errorf("rehearse the death of host %s: its record is lost: %w", host, r.Err)
+			return nil, fmt.Errorf("rehearse the failure of host %s: its record is missing: %w", host, r.Err)
 		}
 		records = append(records, r.Record)
 	}

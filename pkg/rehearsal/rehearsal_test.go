@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -144,5 +145,21 @@ func TestItWorksOutsideOfTests(t *testing.T) {
 	out, err := exec.Command("go", "run", "./testdata/program").CombinedOutput()
 	if err != nil || string(out) != "1\n" {
 		t.Errorf("%s, %v", out, err)
+	}
+}
+
+func TestRefusalsAndFaultsKeepInstancesDown(t *testing.T) {
+	f := cloudOf(3)
+	refused, failing := f.Instances["compute-1"][0].ID, f.Instances["compute-1"][1].ID
+	f.Refusals, f.Faults = map[string]string{refused: "it has a vTPM"}, map[string]string{failing: "its image was deleted"}
+	r := rehearse(t, f)[0]
+	if r.Counts.Back != 1 || r.Counts.NotBack != 2 {
+		t.Errorf("%+v", r.Counts)
+	}
+	text := strings.Join(strings.Fields(r.Text(screen.Terminal{})), " ")
+	for _, reason := range []string{f.Refusals[refused], f.Faults[failing]} {
+		if !strings.Contains(text, reason) {
+			t.Errorf("the report does not say that %s", reason)
+		}
 	}
 }

@@ -45,6 +45,19 @@ func (c *Cloud) Attachments(id string) (port Attachment, volumes []Attachment, e
 	return Attachment{ID: "port-" + i.id, Instance: i.id, Host: i.portOn}, i.volumes(), nil
 }
 
+// VolumeIDs returns the IDs of the volumes of all instances.
+func (c *Cloud) VolumeIDs() (ids []string) {
+	defer c.look()()
+	for _, i := range c.instances {
+		for _, v := range i.volumes() {
+			if !i.deleted {
+				ids = append(ids, v.ID)
+			}
+		}
+	}
+	return ids
+}
+
 // InstanceOf returns the id of the instance that has a port or a volume.
 func InstanceOf(attachment string) string {
 	_, id, _ := strings.Cut(attachment, "-")

@@ -51,6 +51,9 @@ func (s *Server) listVolumeDetails(r *request) (any, error) {
 	if json.Unmarshal([]byte(q.Get("id")), &ids) != nil {
 		ids = q["id"]
 	}
+	if !q.Has("id") {
+		ids = s.cloud.VolumeIDs()
+	}
 	for _, id := range ids {
 		if volume, err := s.volume(id); err == nil && r.admin && q.Has("all_tenants") && (limit == 0 || len(list) < limit) {
 			list = append(list, volume)

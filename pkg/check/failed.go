@@ -1,0 +1,58 @@
+package check
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// The status of a host sends operators here when the evacuation of an instance keeps failing. The obstacles and the
+// capacity explain most failures. This file reports the rest.
+
+// failedToEvacuate reports whether an instance is in error, with a fault, on a host that is being evacuated.
+func failedToEvacuate(i nova.Server, host nova.Service) bool {
+	return host.ForcedDown && i.VMState == "error" && i.Fault != ""
+}
+
+// foundNoHost reports whether the instance's last fault is the scheduler's NoValidHost. The API has only its text.
+func foundNoHost(i nova.Server) bool { return strings.HasPrefix(i.Fault, "No valid host") }
+
+// failedEvacuations reports the instances in error on hosts that are down, by their faults. It omits those that another
+// finding explains: an obstacle that prevents the evacuation, or a loss for lack of capacity.
+func (ck *checker) failedEvacuations(c *Cloud, losses []Loss) {
+	short := map[string]bool{}
+	for _, loss := range losses {
+		for id := range loss.homeless {
+			short[id] = true
+		}
+	}
+	demandOf := c.demands()
+	for _, service := range c.Services.Answer {
+		var rejected []string
+		byFault := map[string][]string{}
+		for _, i := range c.Instances[service.Host].Answer {
+			if !failedToEvacuate(i, service) {
+				continue
+			}
+			switch d := demandOf(service.Host, i); {
+			case d.obstacle().prevents():
+			case !foundNoHost(i):
+				fault := record.Foreign(strings.ReplaceAll(i.FaultCause(), i.ID, "ID"))
+				byFault[fault] = append(byFault[fault], d.name())
+			case !short[i.ID]:
+				rejected = append(rejected, d.name())
+			}
+		}
+		ck.about(Warning, Instances, service.Host, rejected,
+			"found no valid host, and the APIs show no shortage. Capacity may have been freed since, or a scheduler "+
+				"filter rejects the hosts (NUMA, PCI, scheduler hints)",
+			"search nova-scheduler's log for 'Filtering removed all hosts', which names the filter")
+		for _, fault := range slices.Sorted(maps.Keys(byFault)) {
+			ck.about(Warning, Instances, service.Host, byFault[fault], "failed with this fault: "+fault,
+				"'openstack server migration list --server ID' shows the destinations; see nova-compute's log there")
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package check
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+)
+
+type specs = map[string]string
+
+// quirk gives the instance vm, on host a, some property.
+type quirk func(c *Cloud, vm *nova.Server)
+
+func withFlavor(s specs) quirk { return func(_ *Cloud, vm *nova.Server) { vm.ExtraSpecs = s } }
+
+func withImage(image nova.Image) quirk {
+	return func(c *Cloud, vm *nova.Server) {
+		vm.FromImage, vm.Image, c.Images.Answer = true, "i", map[string]nova.Image{"i": image}
+	}
+}
+
+// withVolumes gives the instance a data volume and a boot volume.
+func withVolumes(data, root nova.VolumeSummary) quirk {
+	return func(c *Cloud, vm *nova.Server) {
+		data.Attachments = []nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vdb"}}
+		root.Attachments = []nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vda"}}
+		vm.Volumes, vm.RootDevice = []string{"data", "root"}, "/dev/vda"
+		c.Volumes.Answer = map[string]nova.VolumeSummary{"data": data, "root": root}
+	}
+}
+
+func withPort(vnic string) quirk {
+	return func(c *Cloud, vm *nova.Server) { c.VNICs.Answer = map[string][]string{vm.ID: {vnic}} }
+}
+
+func withAggregate(metadata specs, hosts ...string) quirk {
+	return func(c *Cloud, _ *nova.Server) {
+		c.Aggregates.Answer = append(c.Aggregates.Answer, nova.Aggregate{Hosts: hosts, Metadata: metadata})
+	}
+}
+
+// planOf returns a cloud of the hosts a and b with the instance vm on a, and the plan for a.
+func planOf(quirks ...quirk) (Facts, Forecast) {
+	f := cloudOf("a", "b")
+	vm := f.Cloud.boot("a", "vm", 1, 1)
+	vm.Project, vm.Flavor = "ours", "small"
+	for _, give := range quirks {
+		give(f.Cloud, vm)
+	}
+	return *f, NewForecast(*f, "a", []evacuate.Prediction{foreseen("vm", "active", "evacuated", 1)}, nil)
+}
+
+func TestObstacles(t *testing.T) {
+	tpm, deleted := specs{"hw_tpm_version": "2.0"}, withImage(nova.Image{Deleted: true})
+	var plain nova.VolumeSummary
+	seen := map[string]bool{}
+	for _, test := range []struct {
+		name    string
+		quirks  []quirk
+		id      string
+		outcome Outcome
+	}{
+		{"a plain instance", nil, "", Recovered},
+		{"vTPM by flavor", []quirk{withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", Refused},
+		{"vTPM by image", []quirk{withImage(nova.Image{Properties: tpm})}, "vtpm", Refused},
+		{"vTPM by boot volume", []quirk{withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "vtpm", Refused},
+		{"a data volume's metadata is ignored", []quirk{withVolumes(nova.VolumeSummary{ImageProperties: tpm}, plain)}, "", Recovered},
+		{"an image overrides the boot volume",
+			[]quirk{withImage(nova.Image{}), withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "", Recovered},
+		{"a refusal comes before a failure", []quirk{deleted, withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", Refused},
+		{"accelerator port", []quirk{withPort("accelerator-direct")}, "accelerator-port", Refused},
+		{"share", []quirk{func(c *Cloud, _ *nova.Server) { c.Shares.Answer = map[string]bool{"vm": true} }}, "share", Refused},
+		{"SEV", []quirk{withFlavor(specs{"hw:mem_encryption": "true"})}, "", Recovered},
+		{"VMware", []quirk{func(c *Cloud, _ *nova.Server) {
+			c.Placement.Answer.Hypervisors[0].Type = "VMware vCenter Server"
+		}}, "hypervisor", Fails},
+		{"volume in error", []quirk{withVolumes(nova.VolumeSummary{Status: "error_extending"}, plain)}, "volume-error", Fails},
+		{"deleted image", []quirk{deleted}, "image-deleted", Fails},
+		{"deleted image, shared disks", []quirk{deleted, withAggregate(specs{rules.SharedDisks: "true"}, "a", "b")},
+			"image-unknown", Unknown},
+		{"deleted image, disk in a pool of placement", []quirk{deleted, func(c *Cloud, _ *nova.Server) {
+			c.part("pool", "pool", specs64{"DISK_GB": 100}, map[string]specs64{"vm": {"DISK_GB": 1}})
+		}}, "image-unknown", Unknown},
+		{"deleted image, root on a volume", []quirk{deleted, func(c *Cloud, _ *nova.Server) {
+			c.RootOnVolume.Answer = map[string]bool{"vm": true}
+		}}, "image-unknown", Unknown},
+		{"Glance fails", []quirk{func(c *Cloud, vm *nova.Server) { vm.Image, c.Images.Err = "i", errors.New("503") }},
+			"image-unknown", Unknown},
+		{"Cinder fails", []quirk{func(c *Cloud, vm *nova.Server) { vm.Volumes, c.Volumes.Err = []string{"v"}, errors.New("503") }},
+			"image-unknown", Unknown},
+		{"huge pages", []quirk{withFlavor(specs{"hw:mem_page_size": "1GB"})}, "huge-pages", Unknown},
+		{"small pages", []quirk{withFlavor(specs{"hw:mem_page_size": "small"})}, "numa", Unknown},
+		{"pinning by image", []quirk{withImage(nova.Image{Properties: specs{"hw_cpu_policy": "dedicated"}})}, "numa", Unknown},
+		{"shared CPUs", []quirk{withFlavor(specs{"hw:cpu_policy": "shared"})}, "", Recovered},
+		{"PCI alias", []quirk{withFlavor(specs{"pci_passthrough:alias": "gpu:1"})}, "pci", Unknown},
+		{"vDPA port", []quirk{withPort("vdpa")}, "pci", Unknown},
+		{"capabilities", []quirk{withFlavor(specs{"capabilities:cpu_info:vendor": "AMD"})}, "capabilities", Unknown},
+	} {
+		seen[test.id] = true
+		t.Run(test.name, func(t *testing.T) {
+			f, plan := planOf(test.quirks...)
+			p, id := plan.Instances[0], ""
+			if p.Obstacle != nil {
+				id = p.Obstacle.ID
+			}
+			stays := test.outcome == Refused || test.outcome == Fails
+			if id != test.id || p.Outcome != test.outcome || stays != (plan.Left == 1) || stays != (p.Turn == 0) {
+				t.Errorf("obstacle %q: %+v", id, plan)
+			}
+			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == Unknown) {
+				t.Errorf("notes: %q", plan.Notes)
+			}
+			var got []string
+			for _, finding := range Findings(f) {
+				readable(t, finding)
+				got = append(got, brief(finding))
+			}
+			want := map[Outcome]string{Recovered: "fine n+1 ", Unknown: "hint instances " + id,
+				Refused: "warning instances " + id, Fails: "warning instances " + id}[test.outcome]
+			if !slices.Contains(got, want) || slices.Contains(got, "fine n+1 ") != (test.outcome == Recovered) {
+				t.Errorf("findings %q, want %q", got, want)
+			}
+		})
+	}
+	for _, o := range obstacles {
+		if !seen[o.ID] {
+			t.Errorf("no case has the obstacle %s", o.ID)
+		}
+	}
+}
+
+type specs64 = map[string]int64
+
+func TestObstaclesThatPreventAnEvacuationFreeCapacity(t *testing.T) {
+	f := cloudOf("a", "b")
+	f.Cloud.boot("a", "windows", 1, 3000).ExtraSpecs = specs{"hw:tpm_version": "2.0"}
+	f.Cloud.boot("a", "web", 1, 1000)
+	f.Cloud.boot("b", "db", 1, 3000)
+	if _, hosts, _ := Room(*f, "a", []string{"web"}); len(hosts["web"]) != 1 {
+		t.Errorf("web fits on %v", hosts)
+	}
+	at := slices.IndexFunc(Losses(*f), func(l Loss) bool { return l.Host == "a" })
+	if l := Losses(*f)[at]; l.Instances != 2 || l.Blocked != 1 || l.Left != 0 {
+		t.Errorf("%+v", l)
+	}
+}
+
+func TestFailedQueriesAreNamed(t *testing.T) {
+	err := &nova.Error{Op: "ask", Kind: nova.ErrRefused, Code: 403, Message: "no"}
+	for _, test := range []struct {
+		fail    func(c *Cloud)
+		finding string
+		noted   bool
+	}{
+		{func(c *Cloud) { c.Images.Err = err }, "hint instances images", true},
+		{func(c *Cloud) { c.Volumes.Err = err }, "hint instances volumes", true},
+		{func(c *Cloud) { c.VNICs.Err = err }, "hint instances ports", true},
+		{func(c *Cloud) { c.Shares.Err = err }, "hint instances shares", true},
+		{func(c *Cloud) { c.Aggregates.Err = err }, "hint policy os_compute_api:os-aggregates:index", true},
+		{func(c *Cloud) { c.Groups.Err = err }, "hint policy os_compute_api:os-server-groups:index:all_projects", true},
+		{func(c *Cloud) { c.Placement.Err = err }, "warning policy placement:resource_providers:list", true},
+		{func(c *Cloud) { c.RootOnVolume.Err = err }, "warning policy os_compute_api:os-volumes-attachments:index", false},
+		{func(c *Cloud) { c.Actions = err }, "warning policy os_compute_api:os-instance-actions:list", false},
+	} {
+		f, plan := planOf(func(c *Cloud, _ *nova.Server) { test.fail(c) })
+		if first := Findings(f)[0]; brief(first) != test.finding || test.noted != (len(plan.Notes) == 1) {
+			t.Errorf("%s: %+v, notes %q", test.finding, first, plan.Notes)
+		}
+	}
+}
+
+func TestFailedEvacuationsAreExplained(t *testing.T) {
+	const noHost = "No valid host was found. "
+	full := func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }
+	for _, test := range []struct {
+		name, fault string
+		quirk       quirk
+		leaveError  bool
+		want        string
+	}{
+		{"any fault", "Instance vm could not attach", withFlavor(nil), false, "(vm) failed with this fault: Instance ID could not attach"},
+		{"a filter", noHost, withFlavor(nil), false, "(vm) found no valid host"},
+		{"capacity", noHost, full, false, "This host is down, and there is no capacity for 1 of its 1 instance (vm). Missing: 1 VCPU"},
+		{"capacity, with leave_error", noHost, full, true, "This host is down"},
+		{"an obstacle", "Image i could not be found.", withImage(nova.Image{Deleted: true}), false, "deleted from Glance"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			f, _ := planOf(test.quirk, func(c *Cloud, vm *nova.Server) {
+				vm.VMState, vm.Fault, c.service("a").ForcedDown = "error", test.fault, true
+			})
+			f.Supervisor.Policy.LeaveError = test.leaveError
+			about := slices.DeleteFunc(Findings(f), func(f Finding) bool {
+				return f.Severity != Warning || !strings.Contains(f.Found, "(vm)")
+			})
+			if len(about) != 1 || !strings.Contains(about[0].Found, test.want) {
+				t.Fatalf("%+v", about)
+			}
+			readable(t, about[0])
+		})
+	}
+}
