@@ -684,8 +684,14 @@ type novaAPI struct{ url, token string }
 
 func (c *cluster) nova() novaAPI {
 	c.Helper()
+	return c.novaIn(lab.Project)
+}
+
+// novaIn logs the administrator in to a project.
+func (c *cluster) novaIn(project string) novaAPI {
+	c.Helper()
 	body := fmt.Sprintf(`{"auth":{"identity":{"methods":["password"],"password":{"user":{"name":%q,"domain":{"id":"default"},"password":%q}}},`+
-		`"scope":{"project":{"name":%q,"domain":{"id":"default"}}}}}`, lab.User, lab.Password, lab.Project)
+		`"scope":{"project":{"name":%q,"domain":{"id":"default"}}}}}`, lab.User, lab.Password, project)
 	r, err := http.NewRequestWithContext(c.Context(), http.MethodPost, c.CloudURL()+"/v3/auth/tokens", strings.NewReader(body))
 	c.must(err)
 	r.Header.Set("Content-Type", "application/json")

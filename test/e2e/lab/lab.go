@@ -401,6 +401,12 @@ func (l *Lab) Control(ctx context.Context, args ...string) error {
 	return err
 }
 
+// BesideNova runs a command in the network of the real Nova, with the administrator's credentials in its environment,
+// and returns its standard output. A lab without nodes has no other place for it.
+func (l *Lab) BesideNova(ctx context.Context, args ...string) (string, error) {
+	return l.run(ctx, longTimeout, unix.SIGTERM, "nova/control.sh", append([]string{"run"}, args...)...)
+}
+
 // PowerCuts returns how often the BMC was asked to switch a node off. fence_ipmilan does not ask that
 // for a node that is off.
 func (l *Lab) PowerCuts(node string) (int, error) {

@@ -11,6 +11,7 @@
 # control.sh backup|restore: the cell's database, but for the services
 # control.sh soft-delete SERVER: as a delete does where reclaim_instance_interval is set
 # control.sh purge HOST: empty that host's queue, by the example that is shipped
+# control.sh strict: restart the scheduler with all filters for aggregates and NUMA
 # control.sh run COMMAND...: in Nova's directory, with the administrator's credentials and rabbitmqctl
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
@@ -33,6 +34,12 @@ soft-delete*)
 purge*)
     . "$RUN/etc/rabbit.sh"
     PATH=/usr/lib/rabbitmq/bin:$PATH NOVA_EVAC_HOST=$2 exec sh "$ROOT/crm-examples/purge-queue.sh" ;;
+"strict ")
+    printf '%s\n' '[scheduler]' 'enable_isolated_aggregate_filtering = true' '[filter_scheduler]' \
+        "$(grep '^enabled_filters' "$RUN/etc/nova.conf"),NUMATopologyFilter$(printf ',Aggregate%s' InstanceExtraSpecsFilter \
+            ImagePropertiesIsolation MultiTenancyIsolation TypeAffinityFilter NumInstancesFilter)" >"$RUN/etc/strict.conf"
+    stop nova-scheduler KILL
+    spawn nova-scheduler nova-scheduler $(printf -- '--config-file %s ' "$RUN"/etc/{nova,nova-db,strict}.conf); exit ;;
 "run "*) . "$RUN/etc/rabbit.sh"; cd "$RUN" && PATH=/usr/lib/rabbitmq/bin:$PATH exec "${@:2}"; exit ;;
 "freeze database") sql -e "alter user cell@localhost account lock; kill user cell@localhost"; exit ;;
 "thaw database")   sql -e "alter user cell@localhost account unlock"; exit ;;
@@ -59,5 +66,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,14s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,15s/^# //p' "$0"; exit 2 ;;
 esac
