@@ -43,7 +43,7 @@ func TestConnectNamesTheOptionThatIsWrong(t *testing.T) {
 		{"a certificate file without one", func(o *Options) { o.CACert = empty },
 			"cacert: there is no PEM certificate in"},
 		{"a certificate file that is a device without an end", func(o *Options) { o.CACert = "/dev/zero" },
-			"cacert: /dev/zero is no regular file"},
+			"cacert: /dev/zero is not a regular file"},
 		{"an override that is no address", func(o *Options) { o.ComputeEndpoint = "nova:8774" },
 			"compute_endpoint_override must look like https://HOST:8774/v2.1"},
 		{"a client certificate that is none", func(o *Options) { o.ClientCert = empty }, "cert and key:"},
