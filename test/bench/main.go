@@ -62,7 +62,7 @@ func main() {
 		}
 	}
 	if *update {
-		if err := updatePage(results, time.Now()); err != nil {
+		if err := updatePage(results); err != nil {
 			fmt.Fprintln(os.Stderr, "bench:", err)
 			os.Exit(1)
 		}

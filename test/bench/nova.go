@@ -36,14 +36,16 @@ const (
 type way struct {
 	name string
 	send func(ctx context.Context, claim record.NovaMarker) error
-	took []taken
+	// verifies is true if the instances are verified meanwhile, as a supervisor does.
+	verifies bool
+	took     []taken
 }
 
 // taken is what one run took: until half of the guests and until all of them were back, and how many
-// requests nova-api has answered meanwhile.
+// requests nova-api has answered meanwhile. Those of the verification are counted apart.
 type taken struct {
-	half, all time.Duration
-	requests  int
+	half, all                      time.Duration
+	requests, diagnostics, lookups int
 }
 
 // realNova measures how long a host takes to be empty on the lab's real Nova: by a plain loop of
@@ -69,11 +71,9 @@ func realNova(ctx context.Context) error {
 	ways := []*way{
 		{name: "a plain loop of requests",
 			send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }},
-		{name: "nova-evac", send: func(ctx context.Context, claim record.NovaMarker) error {
-			return evacuateWith(ctx, client,
-				claim, 16)
-		}},
-		{name: "nova-evac, max_in_flight=64",
+		{name: "nova-evac", verifies: true,
+			send: func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim, 16) }},
+		{name: "nova-evac, max_in_flight=64", verifies: true,
 			send: func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim, 64) }},
 	}
 	if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() == nil {
@@ -118,13 +118,17 @@ func (w *way) compared(to *way) string {
 		return fmt.Sprintf("%.1f s, %.2f (%.2f to %.2f) of the loop", (sum / time.Duration(len(w.took))).Seconds(),
 			ratios[len(ratios)/2], ratios[0], ratios[len(ratios)-1])
 	}
-	requests := 0
+	var requests, diagnostics, lookups float64
+	instances := float64(len(w.took) * novaServers)
 	for _, t := range w.took {
-		requests += t.requests
+		requests, diagnostics, lookups = requests+float64(t.requests), diagnostics+float64(t.diagnostics), lookups+float64(t.lookups)
 	}
-	return fmt.Sprintf("all back after %s; half after %s; %.1f requests an instance",
-		spread(func(t taken) time.Duration { return t.all }), spread(func(t taken) time.Duration { return t.half }),
-		float64(requests)/float64(len(w.took)*novaServers))
+	text := fmt.Sprintf("all back after %s; half after %s; %.1f requests per instance",
+		spread(func(t taken) time.Duration { return t.all }), spread(func(t taken) time.Duration { return t.half }), requests/instances)
+	if w.verifies {
+		text += fmt.Sprintf(", and %.1f diagnostics and %.1f other requests to verify it", diagnostics/instances, lookups/instances)
+	}
+	return text
 }
 
 // once fills the host, has it die, and has it emptied.
@@ -147,13 +151,20 @@ func (w *way) once(ctx context.Context, l *lab.Lab, client *nova.Client) (taken,
 	}
 	took, seen := taken{}, make(chan error, 1)
 	go func() { seen <- took.watch(l, ids, began) }()
+	probes, verified := &countingCloud{Client: client}, make(chan error, 1)
+	if w.verifies {
+		go func() { verified <- verifyAll(ctx, probes, began) }()
+	} else {
+		verified <- nil
+	}
 	if err := w.send(ctx, claim); err != nil {
 		return taken{}, err
 	}
-	if err := <-seen; err != nil {
+	if err := errors.Join(<-seen, <-verified); err != nil {
 		return taken{}, err
 	}
-	took.requests = l.Requests() - asked
+	took.diagnostics, took.lookups = int(probes.diagnostics.Load()), int(probes.lookups.Load())
+	took.requests = l.Requests() - asked - took.diagnostics - took.lookups
 	if err := readmit(ctx, l, client); err != nil {
 		return taken{}, err
 	}

@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 )
 
 // page has the last result of each measurement. `make bench UPDATE=yes` writes into it what it has measured.
@@ -27,21 +26,21 @@ func tell(part, what, measured, goal string) {
 }
 
 // updatePage writes results into the page.
-func updatePage(results []result, at time.Time) error {
+func updatePage(results []result) error {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(page, []byte(updated(string(text), results, at)), 0o644)
+	return os.WriteFile(page, []byte(updated(string(text), results)), 0o644)
 }
 
 // updated replaces the rows of a page that have the parts and the names of results. The row of a new
 // result follows the last row of its part, or the last row of all.
-func updated(text string, results []result, at time.Time) string {
+func updated(text string, results []result) string {
 	lines := strings.Split(text, "\n")
 	for _, r := range results {
 		begin := fmt.Sprintf("| `%s` | %s |", r.part, r.what)
-		row := fmt.Sprintf("%s %s | %s | %s |", begin, r.measured, r.goal, at.Format(time.DateOnly))
+		row := fmt.Sprintf("%s %s | %s |", begin, r.measured, r.goal)
 		last := 0
 		for n, line := range lines {
 			if strings.HasPrefix(line, "| `"+r.part+"` |") || last == 0 && strings.HasPrefix(line, "| `") &&
