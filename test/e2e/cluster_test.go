@@ -114,6 +114,15 @@ func (c *cluster) alive(args ...string) (string, error) {
 
 // record is a host's record, as `nova-evac status` shows it.
 func (c *cluster) record(host string) (status.Host, error) {
+	h, err := c.hostStatus(host)
+	if h.Phase == status.Verifying {
+		return status.Host{}, fmt.Errorf("there is no record of host %s, only a verification", host)
+	}
+	return h, err
+}
+
+// hostStatus is what `nova-evac status` shows of a host.
+func (c *cluster) hostStatus(host string) (status.Host, error) {
 	out, err := c.alive("nova-evac", "status", "--output", "json", host)
 	if err != nil {
 		return status.Host{}, err

@@ -18,6 +18,8 @@ func TestGuestsOnCeph(t *testing.T) {
 	c := upWithGuests(t, lab.Ceph, true)
 	c.scenario("a host loses its power and its guests write and answer ping again",
 		powerCut("image-a", "image-b", "volume-a", "volume-b"))
+	c.scenario("guests without a disk or a network are named", brokenGuests)
+	c.scenario("none of twenty healthy guests is a suspect", healthyGuests)
 	c.scenario("our client finds root disks, ports and attachments", clientOnCinder)
 	c.scenario("ceph-locks.sh removes the locks that nova-compute may not break", cephLocks)
 	c.scenario("ceph-locks.sh ends the watches of a host", cephWatches)
@@ -25,11 +27,18 @@ func TestGuestsOnCeph(t *testing.T) {
 	c.scenario("the lab notices two writers", twoWriters)
 }
 
-// clientOnCinder: an instance's image id does not say where its root disk is.
-func clientOnCinder(c *cluster) {
+// client returns our client of the lab's cloud.
+func (c *cluster) client() *nova.Client {
+	c.Helper()
 	client, err := nova.Connect(nova.Options{AuthURL: c.CloudURL() + "/v3", Username: lab.User, Password: lab.Password,
 		ProjectName: lab.Project, Dial: c.HTTP().Transport.(*http.Transport).DialContext})
 	c.must(err)
+	return client
+}
+
+// clientOnCinder: an instance's image id does not say where its root disk is.
+func clientOnCinder(c *cluster) {
+	client := c.client()
 	for _, g := range c.bootGuests("compute-2", "image", "volume", "volume-with-image") {
 		s, err := client.Server(c.Context(), g.ID)
 		c.must(err)
@@ -66,16 +75,21 @@ func (c *cluster) ceph(args ...string) string {
 	return out
 }
 
+// cephCaps changes the capabilities of nova-compute in Ceph, for the time of the test.
+func (c *cluster) cephCaps(which string) {
+	set := func(ctx context.Context, which string) {
+		_, err := c.Ceph(ctx, "caps", which)
+		c.must(err)
+	}
+	set(c.Context(), which)
+	c.Cleanup(func() { set(context.Background(), "profile") })
+}
+
 // cephLocks: with the old capabilities, an evacuated guest is ACTIVE and all its writes fail, unless somebody
 // removes the dead host's lock.
 func cephLocks(c *cluster) {
 	const host = "compute-1"
-	caps := func(ctx context.Context, which string) {
-		_, err := c.Ceph(ctx, "caps", which)
-		c.must(err)
-	}
-	caps(c.Context(), "old")
-	c.Cleanup(func() { caps(context.Background(), "profile") })
+	c.cephCaps("old")
 	command := c.cephLocksCommand()
 	c.parameter("before_evacuation", command+" before vms")
 	c.parameter("after_evacuation", command+" after")

@@ -178,6 +178,7 @@ func powerCut(names ...string) func(c *cluster) {
 		c.back(host)
 		// Only now: a returning host deletes the disks that it takes for its own.
 		c.runsAgain(guests, "compute-2", "compute-3")
+		c.reportedAsWorking(host, guests)
 		domains, err := c.OnHypervisor(c.Context(), host, "virsh", "list", "--all", "--uuid")
 		c.must(err)
 		if strings.TrimSpace(domains) != "" {

@@ -27,3 +27,4 @@ int virtio_done(struct queue *q);
 /* net.c */
 void net_open(void);
 void net_answer(void);
+void net_greet(void);           /* sends one packet, until the gateway has answered a ping */

@@ -63,6 +63,7 @@ void main(void) {
             entry.first = now();    /* Only the next write can record when this one has ended. */
             continue;
         }
+        net_greet();
         await_next_second();
     }
 }

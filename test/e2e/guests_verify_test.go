@@ -1,0 +1,224 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// brokenGuests evacuates guests that Nova has as ACTIVE afterwards, and that do not work: one's disk stays locked, one's
+// port points to the dead host, one's port is not wired up, and the host compute-3 has no uplink.
+func brokenGuests(c *cluster) {
+	const host, isolated = "compute-1", "compute-3"
+	guests := c.bootGuests(host, "locked", "unbound", "unwired", "a", "b", "c", "volume-d", "volume-e")
+	locked, unbound, unwired, others := guests[0], guests[1], guests[2], guests[3:]
+	c.cephCaps("old") // nova-compute cannot break a lock
+	uplink := func(ctx context.Context, args ...string) {
+		_, err := c.OnHypervisor(ctx, isolated, append(append([]string{"ovs-vsctl"}, args...), "br-lab", "eth0")...)
+		c.must(err)
+	}
+	uplink(c.Context(), "del-port")
+	c.Cleanup(func() { uplink(context.Background(), "--may-exist", "add-port") })
+
+	c.must(c.Kill(c.Context(), host, "power"))
+	for _, g := range others {
+		c.breakLock(g)
+	}
+	// Their locks keep these two from being verified before their ports are broken.
+	c.arrives(unbound, host)
+	c.operate("openstack", "port", "set", "--host", host, unbound.Port)
+	c.breakLock(unbound)
+	tap := "tap" + unwired.Port[:11]
+	_, err := c.OnHypervisor(c.Context(), c.arrives(unwired, host), "ovs-vsctl", "remove", "interface", tap, "external_ids", "iface-id")
+	c.must(err)
+	c.breakLock(unwired)
+
+	want := map[string]verify.Cause{locked.ID: verify.NoWrites, unbound.ID: verify.PortUnbound, unwired.ID: verify.PortDown}
+	for _, g := range others {
+		if c.arrives(g, host) == isolated {
+			want[g.ID] = verify.NoPackets
+		}
+	}
+	if len(want) == 3 || len(want) == len(guests) {
+		c.Fatalf("the scheduler was to use both hosts: %v", want)
+	}
+	c.awaitFindings(host, want, len(guests)-len(want))
+	c.logFindingDelays(guests)
+
+	// The findings outlive the host's record, and the supervisors.
+	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to return to service", func(context.Context) error {
+		if h, err := c.hostStatus(host); err != nil || h.Phase != status.Verifying {
+			return fmt.Errorf("%s, %v", h.Phase, err)
+		}
+		return nil
+	}))
+	c.restartSupervisors()
+	found := c.awaitFindings(host, want, len(guests)-len(want))
+	shown, err := c.alive("nova-evac", "status", "--instances")
+	c.must(err)
+	c.Log(shown)
+	if !strings.HasPrefix(shown, "YOU HAVE TO ACT") {
+		c.Error("a broken port does not page")
+	}
+
+	// The commands of the findings lead to the faults, and a repair resolves them.
+	for _, f := range found {
+		_, command, _ := strings.Cut(f.Commands[1], ": ")
+		switch f.ID {
+		case locked.ID:
+			if c.ceph(strings.Fields(strings.Replace(command, "POOL", "vms", 1))...) == "" {
+				c.Errorf("%s shows no lock", command)
+			}
+			c.breakLock(locked)
+		case unbound.ID:
+			c.operate(strings.Fields(command)...)
+		}
+	}
+	uplink(c.Context(), "add-port")
+	c.awaitFindings(host, map[string]verify.Cause{unwired.ID: verify.PortDown}, len(guests)-1)
+	c.do("nova-evac", "forget", "--findings", host)
+	c.back(host)
+}
+
+// healthyGuests evacuates enough guests to keep Nova, Ceph and OVN busy for minutes.
+func healthyGuests(c *cluster) {
+	const host = "compute-1"
+	var names []string
+	for n := range 20 {
+		names = append(names, fmt.Sprint([]string{"volume-", "image-", "image-", "image-"}[n%4], n))
+	}
+	guests := c.bootGuests(host, names...)
+	c.cutPower(host)
+	for _, g := range guests {
+		c.arrives(g, host)
+	}
+	c.back(host)
+	c.reportedAsWorking(host, guests)
+	for _, node := range lab.Controllers {
+		for _, e := range c.findingEvents(node) {
+			if slices.ContainsFunc(guests, func(g guest) bool { return g.ID == e.Instance }) {
+				c.Errorf("%s suspected %s: %s", node, e.InstanceName, e.Why)
+			}
+		}
+	}
+}
+
+// reportedAsWorking checks that the report has each guest as working, and that the gap in the guest's own writes lies
+// within the report's bounds for its outage. It logs how wide those are.
+func (c *cluster) reportedAsWorking(host string, guests []guest) {
+	c.Helper()
+	out, err := c.alive("nova-evac", "report", "--output", "json", host)
+	c.must(err)
+	type instance struct {
+		ID           string
+		Verification struct{ State verify.State }
+		Outage       struct {
+			Min float64 `json:"min_seconds"`
+			Max float64 `json:"max_seconds"`
+		}
+	}
+	var report struct{ Instances []instance }
+	c.must(json.Unmarshal([]byte(out), &report))
+	disks, err := c.GuestDisks(c.Context())
+	c.must(err)
+	var lines []string
+	for _, g := range guests {
+		disk, err := g.diskIn(disks)
+		c.must(err)
+		n := slices.IndexFunc(report.Instances, func(i instance) bool { return i.ID == g.ID })
+		if n < 0 || len(disk.Boots) != 2 {
+			c.Fatalf("%s has the disk %+v, and the report is %s", g.Name, disk, out)
+		}
+		i, gap := report.Instances[n], disk.Boots[1].First.Sub(disk.Boots[0].Last.Time).Seconds()
+		line := fmt.Sprintf("%s: %s, no writes for %.0f s, reported %.0f to %.0f s", g.Name, i.Verification.State, gap, i.Outage.Min, i.Outage.Max)
+		// The guest writes once a second, and its clock has whole seconds.
+		if lines = append(lines, line); i.Verification.State != verify.Working || gap < i.Outage.Min-1 || gap > i.Outage.Max+2 {
+			c.Error(line)
+		}
+	}
+	c.Log("\n" + strings.Join(lines, "\n"))
+}
+
+// arrives waits until Nova has a guest as ACTIVE on another host than from, and returns that host.
+func (c *cluster) arrives(g guest, from string) (host string) {
+	c.Helper()
+	api := c.nova()
+	c.must(lab.Wait(c.Context(), 10*time.Minute, g.Name+" to arrive", func(context.Context) error {
+		s := api.server(c, g.ID)
+		if host = s.Host; s.Status != "ACTIVE" || s.Task != nil || host == from {
+			return fmt.Errorf("%+v", s)
+		}
+		return nil
+	}))
+	return host
+}
+
+// awaitFindings waits until status has exactly the wanted causes, by instance, and at least so many working instances.
+func (c *cluster) awaitFindings(host string, want map[string]verify.Cause, working int) (found []status.Finding) {
+	c.Helper()
+	c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint("the findings ", want), func(context.Context) error {
+		h, err := c.hostStatus(host)
+		found = h.Arrivals.Findings
+		wrong := slices.ContainsFunc(found, func(f status.Finding) bool { return want[f.ID] != f.Cause })
+		if err == nil && (wrong || len(found) != len(want) || h.Arrivals.Working < working) {
+			err = fmt.Errorf("%+v", h.Arrivals)
+		}
+		return err
+	}))
+	return found
+}
+
+// findingEvents returns the events needs_look in a controller's journal.
+func (c *cluster) findingEvents(node string) (events []event.Event) {
+	c.Helper()
+	out, err := c.Exec(c.Context(), node, "sh", "-c", "cat /run/nova-evac/journal*")
+	c.must(err)
+	for line := range strings.Lines(out) {
+		var e event.Event
+		if json.Unmarshal([]byte(line), &e) == nil && e.Name == event.NeedsLook {
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+// logFindingDelays logs how long after its launch each guest was named.
+func (c *cluster) logFindingDelays(guests []guest) {
+	c.Helper()
+	for _, e := range c.findingEvents("ctl1") {
+		if slices.ContainsFunc(guests, func(g guest) bool { return g.ID == e.Instance }) {
+			s, err := c.client().Server(c.Context(), e.Instance)
+			c.must(err)
+			c.Logf("%s: %s, %.0f s after its launch", e.InstanceName, e.Finding, e.Time.Sub(s.Launched).Seconds())
+		}
+	}
+}
+
+// breakLock removes the lock on a guest's disk, as an operator would.
+func (c *cluster) breakLock(g guest) {
+	c.Helper()
+	image := "vms/" + g.ID + "_disk"
+	if g.Volume != "" {
+		image = "vms/volume-" + g.Volume
+	}
+	var locks []struct{ ID, Locker string }
+	c.must(json.Unmarshal([]byte(c.ceph("rbd", "lock", "ls", "--format", "json", image)), &locks))
+	for _, lock := range locks {
+		c.ceph("rbd", "lock", "rm", image, lock.ID, lock.Locker)
+	}
+}
+
+// operate runs an operator's command beside the cloud.
+func (c *cluster) operate(args ...string) {
+	c.Helper()
+	_, err := c.Operator(c.Context(), args...)
+	c.must(err)
+}
