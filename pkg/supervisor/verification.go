@@ -67,9 +67,11 @@ func (s *Supervisor) verifyArrivals(ctx context.Context) {
 		}}
 	var failures failureLog
 	for range every(ctx, watchInterval, afterInterval) {
-		if err := v.round(ctx); ctx.Err() == nil {
-			failures.observe(err, s.Log, "verify the evacuated instances")
+		err := v.round(ctx)
+		if ctx.Err() != nil { // after a long round, the next one is due too
+			return
 		}
+		failures.observe(err, s.Log, "verify the evacuated instances")
 	}
 }
 

@@ -74,6 +74,9 @@ func showServers(ctx context.Context, cloud Cloud, instances []string) map[strin
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(Concurrency)
 	for _, id := range instances {
+		if evidence[id] != nil { // it was evacuated from two hosts
+			continue
+		}
 		e := &Evidence{}
 		evidence[id] = e
 		group.Go(func() error {

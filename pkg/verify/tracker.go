@@ -140,7 +140,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 	return failed
 }
 
-// arrivals returns the instances that have left a host within Retention, by the ID of their newest evacuation.
+// arrivals returns the instances that have left a host within Retention, by the ID of one evacuation each.
 func (t *Tracker) arrivals(ctx context.Context, v Verification) (map[int]string, error) {
 	since := t.novaTime(t.Now()).Add(-Retention)
 	if since.Before(v.Since) {
@@ -149,13 +149,30 @@ func (t *Tracker) arrivals(ctx context.Context, v Verification) (map[int]string,
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	evacuations, err := t.Nova.Evacuations(ctx, v.Source, since)
-	arrivals, seen := map[int]string{}, map[string]bool{}
+	chosen := map[string]nova.Migration{}
 	for _, m := range evacuations { // newest first
-		if m.Source == v.Source && (m.Status == nova.StatusDone || m.Status == nova.StatusCompleted) && !seen[m.Instance] {
-			arrivals[m.ID], seen[m.Instance] = m.Instance, true
+		if m.Source == v.Source && v.preference(m) > v.preference(chosen[m.Instance]) {
+			chosen[m.Instance] = m
 		}
 	}
+	arrivals := map[int]string{}
+	for instance, m := range chosen {
+		arrivals[m.ID] = instance
+	}
 	return arrivals, err
+}
+
+// preference ranks an instance's evacuations, and is 0 for one that has not succeeded. When a host returns, its
+// nova-compute also completes the abandoned evacuations. Such a one must not replace the one that has a result.
+func (v Verification) preference(m nova.Migration) int {
+	_, known := v.Find(m.ID)
+	switch {
+	case m.Status == nova.StatusDone, m.Status == nova.StatusCompleted && known:
+		return 2
+	case m.Status == nova.StatusCompleted:
+		return 1
+	}
+	return 0
 }
 
 // novaTime converts a local time to Nova's clock.
