@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Memory is an in-process store for simulations and tests. Like a real CIB after two partitions merge, it can lose
@@ -22,8 +23,10 @@ type Memory struct {
 	// disarmed holds the windows by host. Restore does not roll them back: if a simulation dropped an operator's
 	// window, it could not check that the supervisors honour it.
 	disarmed map[string]record.Disarmed
-	// verifications holds their raw values by host. Restore does not roll them back either.
+	// verifications holds their raw values by host; see RestoreVerifications. verified is its cache, like parsed.
 	verifications map[string]string
+	verified      []verify.Verification
+	changes       int
 }
 
 // Query returns all records.
@@ -111,6 +114,7 @@ func (m *Memory) Subscribe(ctx context.Context, notify func(changed bool)) {
 
 // changed wakes the subscribers. The caller holds mu.
 func (m *Memory) changed() {
+	m.changes++
 	for changes := range m.subscribers {
 		select {
 		case changes <- struct{}{}:
@@ -126,6 +130,13 @@ func (m *Memory) Writes() int {
 	return m.writes
 }
 
+// Changes returns the number of changes so far, of records or of anything else in the store.
+func (m *Memory) Changes() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.changes
+}
+
 // Copy returns the raw values of all records by host, to be passed to Restore.
 func (m *Memory) Copy() map[string]string {
 	m.mu.Lock()
@@ -138,4 +149,25 @@ func (m *Memory) Restore(values map[string]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.set(maps.Clone(values))
+}
+
+// CopyVerifications is like Copy, for RestoreVerifications.
+func (m *Memory) CopyVerifications() map[string]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.verifications)
+}
+
+// RestoreVerifications is like Restore, for the verifications.
+func (m *Memory) RestoreVerifications(values map[string]string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.verifications = maps.Clone(values)
+	m.verificationsChanged()
+}
+
+// verificationsChanged renews the cache, and wakes the subscribers. The caller holds mu.
+func (m *Memory) verificationsChanged() {
+	m.verified = parseVerifications(m.verifications)
+	m.changed()
 }

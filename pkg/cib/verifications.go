@@ -113,7 +113,7 @@ func (f File) DeleteVerification(ctx context.Context, host string) error {
 func (m *Memory) Verifications(context.Context) ([]verify.Verification, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return parseVerifications(m.verifications), nil
+	return slices.Clone(m.verified), nil
 }
 
 // PutVerifications implements Verifications.
@@ -126,7 +126,7 @@ func (m *Memory) PutVerifications(_ context.Context, all []verify.Verification) 
 	for _, v := range all {
 		m.verifications[v.Host] = v.Encode()
 	}
-	m.changed()
+	m.verificationsChanged()
 	return nil
 }
 
@@ -135,6 +135,6 @@ func (m *Memory) DeleteVerification(_ context.Context, host string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.verifications, host)
-	m.changed()
+	m.verificationsChanged()
 	return nil
 }

@@ -43,12 +43,14 @@ type surroundings struct {
 	losesFirst bool
 	messages   messages
 	odd        odd
+	arrivals   arrivals
 }
 
 // surround puts a world into its surroundings. Each of them is there by chance.
 func (w *world) surround(cfg *novasim.Config) {
 	w.around = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
-		sends: map[string][]time.Time{}, lists: map[string][]time.Time{}, blind: map[string]bool{}}
+		sends: map[string][]time.Time{}, lists: map[string][]time.Time{}, blind: map[string]bool{},
+		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{}}}
 	if w.clocksApart() {
 		w.count("clocks apart")
 	}
@@ -158,6 +160,7 @@ func (s *surroundings) begin(strike func(about string, after time.Duration, do f
 		strike(about, time.Duration(w.chance("when "+about)*float64(20*time.Second)), func() { w.dieSending(about) })
 	}
 	w.beginOrdinary(some)
+	w.arrivalsFail(some)
 	w.beginDisarming(strike)
 	if w.guards.noIDs {
 		strike("dies later", 0, func() { w.diesLater("dies later") })

@@ -79,6 +79,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.movesSome(&cfg)
 		w.putInTiers(&cfg)
 		w.wrapComputes(&cfg)
+		w.bootGuests(&cfg)
 		w.cloud = novasim.New(cfg)
 		w.declareShared()
 		w.noteTiers()
@@ -114,16 +115,14 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.boots.Go(w.watchHeadline)
 		for time.Since(w.began) < chaosTime {
 			time.Sleep(time.Second + 17*time.Nanosecond)
-			w.mu.Lock()
-			w.history = append(w.history, w.records.Copy())
-			w.mu.Unlock()
+			w.remember()
 		}
 		troubles.Wait()
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
 		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
-			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noOverdue || g.noEarlyForceUp
+			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStored || g.noARP
 		calm, missing := time.Now(), ""
 		for missing = w.around.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.around.settled() {
 			w.around.operate()
@@ -132,6 +131,9 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		o.recovery = time.Since(calm)
 		if missing == "" && patient {
 			missing = w.around.allReturn()
+		}
+		if missing == "" && patient {
+			missing = w.endVerifications()
 		}
 		w.stall.deserted.Wait()
 		breaches := w.cloud.Report().Breaches
@@ -332,6 +334,10 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 18},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 271},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
+		{"the stored verifications", guards{noStored: true}, "works, and is still stored as needs_look", 2},
+		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
+		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},
+		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 2},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -31,6 +31,7 @@ func (w *world) watchHeadline() {
 	seen, unnamed := map[string]stateSince{}, map[string]time.Time{}
 	for !w.over.Load() {
 		time.Sleep(30*time.Second + 53*time.Nanosecond)
+		w.checkVerdicts()
 		hosts, headline := w.status()
 		instances := w.cloud.State().Instances
 		for _, host := range w.hosts {
@@ -65,6 +66,7 @@ func (w *world) overdueLimit() time.Duration {
 }
 
 // status returns the hosts and the first line that 'nova-evac status' shows on the first controller with a supervisor.
+// It omits the verifications, so that a finding cannot stand in for an instance that is down.
 func (w *world) status() (hosts []status.Host, headline string) {
 	var known []status.Host
 	view := status.Viewer{Now: time.Now(), NoSupervisor: true}
@@ -72,8 +74,9 @@ func (w *world) status() (hosts []status.Host, headline string) {
 		known, view = all[0].Status(), status.Viewer{Now: all[0].Now()}
 	}
 	stored, _ := w.records.Query(context.Background())
-	hosts = status.Newest(stored, known)
+	hosts = slices.DeleteFunc(status.Newest(stored, known), func(h status.Host) bool { return h.Phase == status.Verifying })
 	for n := range hosts {
+		hosts[n].Arrivals = status.Arrivals{}
 		if w.guards.noOverdue {
 			hosts[n].Updated = view.Now
 		}

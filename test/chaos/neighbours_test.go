@@ -71,9 +71,7 @@ func (w *world) live(strike func(about string, after time.Duration, do func())) 
 	strike("second history", 0, func() {
 		for time.Since(w.began) < chaosTime {
 			time.Sleep(time.Second + 31*time.Nanosecond)
-			w.mu.Lock()
-			w.history = append(w.history, w.records.Copy())
-			w.mu.Unlock()
+			w.remember()
 		}
 	})
 }

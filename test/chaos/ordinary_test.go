@@ -28,8 +28,9 @@ var ordinary = []*struct {
 	{"racks", true, (*world).racksDie},
 	{"queue", true, (*world).destinationReboots},
 	{"cib", true, (*world).olderCIB},
-	{"wrapper", true, func(*world, some) {}}, // it is part of the cloud: see wrapComputes
-	{"nova", true, func(*world, some) {}},    // it has worlds of its own: see restoresNova
+	{"arrivals", true, func(*world, some) {}}, // see bootGuests and arrivalsFail
+	{"wrapper", true, func(*world, some) {}},  // it is part of the cloud: see wrapComputes
+	{"nova", true, func(*world, some) {}},     // it has worlds of its own: see restoresNova
 }
 
 // some has a fault strike between least and most times in a share of the worlds.
@@ -79,6 +80,8 @@ func (g guards) against() string {
 		return "queue"
 	case g.noEarlyForceUp:
 		return "wrapper"
+	case g.noStored, g.noQuorum, g.noBootTime, g.noARP:
+		return "arrivals"
 	case g.noPlacement:
 		return "nova"
 	}

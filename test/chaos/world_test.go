@@ -100,6 +100,10 @@ type guards struct {
 	noStaysOff     bool // a supervisor believes that the cluster leaves every fenced host off
 	noOverdue      bool // status does not ask how old a record is
 	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
+	noStored       bool // a supervisor does not read the stored verifications
+	noQuorum       bool // a supervisor believes that it has quorum
+	noBootTime     bool // a supervisor does not wait for a guest to boot
+	noARP          bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
 	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
@@ -122,6 +126,7 @@ type world struct {
 	nodes     map[string]*node
 	faults    []fault
 	history   []map[string]string // the CIB, second by second
+	verified  []map[string]string // its verifications
 	rewound   time.Time           // when the CIB went back last
 	rewoundTo map[string]string   // the records that it had then
 	counter   map[string]int
@@ -976,8 +981,8 @@ func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
 			return
 		}
 		w.mu.Lock()
-		changed := seen != w.records.Writes()
-		seen = w.records.Writes()
+		changed := seen != w.records.Changes()
+		seen = w.records.Changes()
 		w.mu.Unlock()
 		told(changed)
 	}
@@ -1096,7 +1101,7 @@ func (p *process) see(what string) (cluster.View, error) {
 	if what == "view" && p.lost != nil { // an operator's shell has none
 		p.sawLost(v)
 	}
-	v.Quorum = with > controllers/2
+	v.Quorum = with > controllers/2 || w.guards.noQuorum
 	return v, nil
 }
 
@@ -1480,6 +1485,7 @@ func (w *world) start(n *node) {
 		o.Disarmings = disarmings{p}
 	}
 	w.dampens(&o)
+	p.verifyWith(&o)
 	o.Commands = p.commands()
 	if w.devices.dead != nil {
 		o.Fencings, o.Coverage = p.Fencings, p.Coverage
@@ -1554,6 +1560,16 @@ func (w *world) powerOff(n *node) {
 	w.kill(n)
 }
 
+// isolate cuts a controller off from the others.
+func (w *world) isolate(n *node) {
+	w.log("%s is isolated", n.name)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n.isolated, n.private, n.unclean = time.Now(), &cib.Memory{}, true
+	n.private.Restore(w.records.Copy())
+	n.private.RestoreVerifications(w.records.CopyVerifications())
+}
+
 // quorate reports whether enough controllers are together to fence another one.
 func (w *world) quorate() bool {
 	w.mu.Lock()
@@ -1600,7 +1616,7 @@ func (w *world) strike(about string) {
 	names := w.nodeNames()
 	n := w.nodes[names[int(w.chance("node "+about)*float64(len(names)))]]
 	w.mu.Lock()
-	healthy := n.power && n.isolated.IsZero() && n.process != nil && n.process.frozen == nil
+	healthy := n.healthy()
 	p := n.process
 	w.mu.Unlock()
 	dest := w.hosts[1+int(w.chance("dest "+about)*float64(len(w.hosts)-1))]
@@ -1619,11 +1635,7 @@ func (w *world) strike(about string) {
 		w.powerOff(n)
 		w.fence(about, n)
 	case 3: // cable: the node is on, reaches Nova, and is fenced
-		w.log("%s is isolated", n.name)
-		w.mu.Lock()
-		n.isolated, n.private, n.unclean = time.Now(), &cib.Memory{}, true
-		n.private.Restore(w.records.Copy())
-		w.mu.Unlock()
+		w.isolate(n)
 		w.fence(about, n)
 	case 4: // SIGSTOP: the process goes on, or its monitor fails and Pacemaker kills it
 		w.log("%s is frozen", p.id)
@@ -1640,6 +1652,7 @@ func (w *world) strike(about string) {
 				close(frozen)
 			}
 			w.mu.Unlock()
+			w.around.arrivals.trouble()
 			return
 		}
 		w.kill(n)
@@ -1857,9 +1870,10 @@ func (w *world) goBack(about string, back int, restored bool) {
 	if len(w.history) == 0 {
 		return
 	}
-	was := w.history[max(len(w.history)-1-back, 0)]
+	then := max(len(w.history)-1-back, 0)
+	was, verified := w.history[then], w.verified[then]
 	if w.chance("all "+about) < 0.3 {
-		was = nil
+		was, verified = nil, nil
 	}
 	known := map[string]record.NovaMarker{}
 	for _, h := range w.cloud.State().Hosts {
@@ -1886,6 +1900,7 @@ func (w *world) goBack(about string, back int, restored bool) {
 		}
 	}
 	w.records.Restore(was)
+	w.records.RestoreVerifications(verified)
 	w.rewound, w.rewoundTo = time.Now(), was
 	e := event{time.Since(w.began), fmt.Sprintf("the CIB goes back %d s, or loses all: %v", back, was)}
 	if w.trace = append(w.trace, e); w.verbose {
