@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -70,7 +72,7 @@ func TestScripts(t *testing.T) {
 			"cloud": startCloud, "power": power, "unharmed": unharmed, "exits": exits, "wait_for": waitFor,
 			"log_has": logHas, "hangup": hangup, "until": until, "password": password,
 			"cluster": startCluster, "edit": edit, "instances": moreInstances, "room": room, "force_down": forceDown, "disable": disable, "quoted": quoted,
-			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout,
+			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout, "later": later,
 		},
 	})
 }
@@ -92,9 +94,14 @@ func startCloud(ts *testscript.TestScript, _ bool, args []string) {
 			cfg.Instances = append(cfg.Instances, novasim.Batch{Count: count, Host: host})
 		}
 	}
+	ahead := new(atomic.Int64)
+	cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	cloud := novasim.New(cfg)
 	nova := api.New(cloud, api.Config{})
-	server := httptest.NewServer(nova)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Date", cfg.Now().UTC().Format(http.TimeFormat)) // clients read Nova's clock from it
+		nova.ServeHTTP(w, r)
+	}))
 	ts.Defer(server.Close)
 	// Commands get files that have a placeholder for the cloud's address.
 	ts.Setenv("AUTH", server.URL+"/v3")
@@ -103,7 +110,7 @@ func startCloud(ts *testscript.TestScript, _ bool, args []string) {
 			ts.Check(os.WriteFile(ts.MkAbs(name), []byte(strings.ReplaceAll(string(data), "AUTH", server.URL+"/v3")), 0o600))
 		}
 	}
-	clouds.Store(ts.Getenv("WORK"), started{cloud, nova})
+	clouds.Store(ts.Getenv("WORK"), started{cloud, nova, ahead})
 	for name, value := range map[string]string{"OS_AUTH_URL": server.URL + "/v3", "OS_USERNAME": "admin",
 		"OS_PASSWORD": "secret", "OS_PROJECT_NAME": "admin"} {
 		ts.Setenv(name, value)
@@ -117,6 +124,15 @@ var clouds sync.Map
 type started struct {
 	*novasim.Cloud
 	api *api.Server
+	// ahead is how far the cloud's clock is ahead of this machine's.
+	ahead *atomic.Int64
+}
+
+// later sets the cloud's clock forward, which makes its rebuilds older: later 5m
+func later(ts *testscript.TestScript, _ bool, args []string) {
+	d, err := time.ParseDuration(args[0])
+	ts.Check(err)
+	cloudOf(ts).ahead.Add(int64(d))
 }
 
 func cloudOf(ts *testscript.TestScript) started {
