@@ -1,16 +1,19 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 	"github.com/nova-evac/nova-evac/test/older"
 )
@@ -77,6 +80,85 @@ func TestPackagesAreUpgradedWhileAHostIsEvacuated(t *testing.T) {
 			c.must(c.WaitOnline(c.Context(), "compute-1"))
 		})
 	}
+}
+
+// TestOlderSupervisorKeepsADestinationOff has a destination die with requests in its queue. Today's owner repeats them
+// after the short wait. That is safe only if the supervisor that powers hosts on, the first by name, keeps the
+// destination off until the instances have arrived. Here that supervisor is of an older version.
+func TestOlderSupervisorKeepsADestinationOff(t *testing.T) {
+	const version, first, source, dest, instances = "71f15b9", "ctl1", "compute-1", "compute-2", 9
+	lab.Need(t)
+	old := older.Source(t, version)
+	dir, err := os.MkdirTemp("/var/cache", "nova-evac-"+version+"-") // a node sees neither this machine's /tmp nor its /var/tmp
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	binary := filepath.Join(dir, "nova-evac")
+	command(t, old, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/nova-evac")
+	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, old, lab.Novasim, 3)})
+	c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "2s", "--instances", fmt.Sprintf("%s=%d", source, instances)))
+
+	// The older supervisor starts only when one of today's has claimed the source.
+	const onFirst = " --resource nova-evacuate-clone --node " + first
+	c.shell(first, "crm_resource --ban"+onFirst+" && crm_resource --wait")
+	c.shell(first, ownFiles+"\ncp "+binary+" /usr/sbin/nova-evac")
+	c.must(c.sim.ChangeHost(c.Context(), dest, novasim.HostChange{Compute: "kill"})) // the scheduler keeps choosing it for a minute
+	c.must(c.Kill(c.Context(), source, "power"))
+	owner := c.owner(source, 1)
+	c.shell(first, "crm_resource --clear"+onFirst+" && crm_resource --wait")
+	c.must(c.WaitOneSupervisor(c.Context(), first))
+
+	// await waits for a state of the cloud. It fails if the destination is on while an instance has not arrived.
+	await := func(limit time.Duration, what string, is func(r novasim.Report, destOn bool) bool) {
+		t.Helper()
+		c.must(lab.Wait(c.Context(), limit, what, func(ctx context.Context) error {
+			state, err := c.sim.State(ctx)
+			if err != nil {
+				return err
+			}
+			destOn := slices.ContainsFunc(state.Hosts, func(h novasim.HostState) bool { return h.Name == dest && h.Power == "on" })
+			r, err := c.sim.Check(ctx)
+			switch {
+			case err != nil:
+				return err
+			case destOn && r.Evacuated < instances:
+				return fmt.Errorf("%w: %s is on too early: %+v", lab.ErrNever, dest, r)
+			case !is(r, destOn):
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		}))
+	}
+	hang := func(on bool) {
+		for _, host := range []string{"compute-3", "compute-4"} {
+			c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{Hang: &on}))
+		}
+	}
+	hang(true)
+	c.must(c.Kill(c.Context(), dest, "power"))
+	c.until(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
+	recorded := time.Now()
+	// A destination that may be powered on is given 210 s.
+	await(time.Minute, "a request to be repeated", func(r novasim.Report, _ bool) bool { return r.MostAccepted == 2 })
+	c.Logf("%s repeated a request %v after the record of %s", owner, time.Since(recorded).Round(100*time.Millisecond), dest)
+	if now := c.owner(source, 0); now != owner {
+		c.Errorf("%s has taken over from %s", now, owner)
+	}
+
+	// Nothing marks a decision not to power on, so the rebuilds hang for several of the supervisors' rounds.
+	c.evacuated(dest)
+	c.says(dest, "stays off")
+	since := time.Now()
+	await(time.Minute, dest+" to stay off", func(novasim.Report, bool) bool { return time.Since(since) > 20*time.Second })
+	hang(false)
+	await(2*time.Minute, dest+" to be powered on", func(_ novasim.Report, destOn bool) bool { return destOn })
+	c.shell(first, "grep 'powering the host on' /var/log/nova-evac.log | grep -w "+dest)
+
+	c.letIn(source)
+	c.letIn(dest)
+	c.must(c.WaitOnline(c.Context()))
+	c.check(instances, source, dest)
 }
 
 // packages makes the packages of a source.
