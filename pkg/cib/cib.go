@@ -50,12 +50,12 @@ type Stored struct {
 // Sentinel errors of a store. Test for them with errors.Is.
 var (
 	// ErrExists means that the host already has a record.
-	ErrExists = errors.New("the host has a record already")
+	ErrExists = errors.New("the host already has a record")
 	// ErrConflict means that the stored value is not the expected one. The caller must query again.
-	ErrConflict = errors.New("the record was changed by somebody else")
+	ErrConflict = errors.New("the record was changed concurrently")
 	// ErrUnavailable means that the store is unreachable or timed out. A write that failed with this error may still
 	// have been applied.
-	ErrUnavailable = errors.New("cannot reach the records")
+	ErrUnavailable = errors.New("cannot access the records")
 )
 
 // Find returns the record stored under exactly the name host, and whether there is one.

@@ -267,7 +267,7 @@ func TestARecordsFileIsReadAsItWasSavedWithinItsBound(t *testing.T) {
 	}
 	r := record.NewlyFenced("compute-2", "", record.Stamp{At: time.Now()})
 	r.Status = record.LegacyStatus(strings.Repeat("鍵", 600))
-	if _, err := f.Create(t.Context(), r); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "could not be read again") {
+	if _, err := f.Create(t.Context(), r); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "could not be read back") {
 		t.Errorf("more than can be read was written: %v", err)
 	}
 	if left, err := os.ReadFile(path); err != nil || string(left) != full {

@@ -42,7 +42,7 @@ func (f File) find() (path string, info fs.FileInfo, err error) {
 	case err != nil:
 		return "", nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case info != nil && !info.Mode().IsRegular():
-		return "", nil, fmt.Errorf("%w: %s is no regular file; name a file, or a path where there is none",
+		return "", nil, fmt.Errorf("%w: %s is not a regular file; specify a file, or a path that does not exist yet",
 			ErrUnavailable, f.Path)
 	}
 	return path, info, nil
@@ -157,7 +157,7 @@ func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error
 		b.WriteString(s.Host + " " + s.raw + "\n")
 	}
 	if b.Len() > safefile.Most {
-		return fmt.Errorf("%w: %s would be longer than %d MiB, and could not be read again", ErrUnavailable,
+		return fmt.Errorf("%w: %s would exceed %d MiB, and could not be read back", ErrUnavailable,
 			path, safefile.Most>>20)
 	}
 	if err := replaceFile(path, info, b.String()); err != nil {
@@ -264,6 +264,6 @@ func lock(ctx context.Context, path string, records fs.FileInfo) (unlock func(),
 			<-locked
 			file.Close()
 		}()
-		return nil, fmt.Errorf("%w: %s stays locked by another process", ErrUnavailable, file.Name())
+		return nil, fmt.Errorf("%w: %s is still locked by another process", ErrUnavailable, file.Name())
 	}
 }

@@ -192,7 +192,7 @@ func (p Pacemaker) Try(ctx context.Context) error {
 	if err == nil || code == pacemaker.ExitNoSuch {
 		return nil
 	}
-	return fmt.Errorf("change nothing in the CIB: %w", err)
+	return fmt.Errorf("test write access to the CIB: %w", err)
 }
 
 // pollInterval is the notification interval when the CIB's directory cannot be watched, as on a remote node, which

@@ -151,7 +151,7 @@ func (d Daemon) forwardNotices(ctx context.Context, s *supervisor.Supervisor, on
 		}
 	})
 	if err != nil {
-		s.Log.Warnf("alerts and the hook cannot reach this supervisor, so it asks the cluster more often: %v", err)
+		s.Log.Warnf("alerts and the hook cannot reach this supervisor, so it polls the cluster more often: %v", err)
 	}
 }
 
@@ -187,14 +187,14 @@ func reloadCredentials(ctx context.Context, client *nova.Client, log *logrus.Ent
 		log.Warnf("SIGHUP: %v", err)
 		return
 	}
-	log.Info("SIGHUP: the credentials and certificates were read again")
+	log.Info("SIGHUP: the credentials and certificates were reloaded")
 }
 
 // warmUp gets a token in advance, so that a takeover does not wait for Keystone. If the cloud
 // cannot be reached, it logs that at once.
 func warmUp(ctx context.Context, client *nova.Client, log *logrus.Entry) {
 	if _, err := client.Services(ctx); err != nil && ctx.Err() == nil {
-		log.Warnf("the cloud cannot be reached now: %v; fenced hosts are recorded and evacuated as soon as it can", err)
+		log.Warnf("the cloud is unreachable: %v; fenced hosts are recorded, and evacuated as soon as it is reachable", err)
 	}
 }
 

@@ -72,7 +72,7 @@ func journalWriter(stateDir string, log *logrus.Entry) func(event.Event) {
 			now = err.Error()
 		}
 		if now != trouble && now != "" {
-			log.Warnf("reports will lack something: %s", now)
+			log.Warnf("reports will be incomplete: %s", now)
 		}
 		trouble = now
 	}
@@ -89,7 +89,7 @@ func logInstance(e event.Event, log *logrus.Entry) {
 		}
 		log.Info("the instance has moved")
 	case event.Failed:
-		log.Warnf("the instance is still on the host; nova-evac tries again: %s", e.Why)
+		log.Warnf("the instance is still on the host; nova-evac retries: %s", e.Why)
 	case event.Working:
 		if e.Instance != "" { // another supervisor has probed it otherwise
 			log.Info("the instance works")

@@ -23,7 +23,7 @@ func NewLogger(out io.Writer, verbose bool) (log *logrus.Logger, flush func()) {
 	log.SetFormatter(&logrus.TextFormatter{DisableColors: true, FullTimestamp: true})
 	log.SetLevel(level(verbose))
 	lines := newOutputQueue(func(lost int64) {
-		fmt.Fprintf(out, "time=%q level=warning msg=\"%d lines of the log were lost: it took no more\"\n",
+		fmt.Fprintf(out, "time=%q level=warning msg=\"%d log lines were dropped: the log was blocked\"\n",
 			time.Now().Format(time.RFC3339), lost)
 	})
 	log.SetOutput(writerFunc(func(line []byte) (int, error) {
@@ -62,7 +62,7 @@ func setVerbose(log *logrus.Logger, verbose bool) {
 		return
 	}
 	log.SetLevel(level(verbose))
-	log.Infof("the log's level is %s from now on", level(verbose))
+	log.Infof("the log level is %s from now on", level(verbose))
 }
 
 type writerFunc func([]byte) (int, error)
@@ -79,7 +79,7 @@ func newSyslogHook() *syslogHook {
 	t := &syslogHook{}
 	t.lines = newOutputQueue(func(lost int64) {
 		if t.hook != nil {
-			_ = t.hook.Writer.Warning(fmt.Sprintf("%d lines were lost: syslog took no more", lost))
+			_ = t.hook.Writer.Warning(fmt.Sprintf("%d lines were dropped: syslog was blocked", lost))
 		}
 	})
 	t.lines.add(func() {
@@ -122,7 +122,7 @@ func newLogFile() logFile {
 // Write writes to the file that is at the path now.
 func (l logFile) Write(line []byte) (int, error) {
 	if err := l.follow(); err != nil {
-		fmt.Fprintf(os.Stderr, "the log stays in its old file: %v\n", err)
+		fmt.Fprintf(os.Stderr, "logging continues in the old file: %v\n", err)
 	}
 	return os.Stderr.Write(line)
 }

@@ -45,7 +45,7 @@ func TestALogThatTakesNothingStopsNobody(t *testing.T) {
 	if n := strings.Count(text, "another one"); n != queueSize {
 		t.Errorf("%d lines are there, expected %d", n, queueSize)
 	}
-	if !strings.Contains(text, `msg="7 lines of the log were lost`) && !strings.Contains(text, `msg="8 lines of the log were lost`) {
+	if !strings.Contains(text, `msg="7 log lines were dropped`) && !strings.Contains(text, `msg="8 log lines were dropped`) {
 		t.Errorf("it does not say how many lines were lost: %q", text[max(0, len(text)-300):])
 	}
 }

@@ -76,10 +76,10 @@ func (e *Engine) stopArrivals(ctx context.Context) error {
 		log := e.Log.WithField("instance", id)
 		err := e.Nova.Stop(ctx, id)
 		if err != nil && !errors.Is(err, nova.ErrRefused) && !errors.Is(err, nova.ErrNotFound) {
-			log.Warnf("the instance was stopped when its host died, and runs now: %v", err)
+			log.Warnf("the instance was stopped when its host failed, and is running now: %v", err)
 			continue
 		}
-		log.Info("stopped again, as it was when its host died")
+		log.Info("stopped again, as it was when its host failed")
 		delete(e.arrived, id)
 	}
 	return nil

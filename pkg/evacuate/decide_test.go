@@ -165,7 +165,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].ForcedDown = false
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
-			want: "a:waiting", wait: "Nova is being told that src is down.",
+			want: "a:waiting", wait: "src is being forced down in Nova.",
 		},
 		{
 			name: "a nova-compute that runs too early is named as the danger that it is, and what was not sent is held",
@@ -173,7 +173,7 @@ func TestDecide(t *testing.T) {
 				s.ForcedDownConfirmed, s.Source = true, SourceRuns
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
-			want: "a:waiting", wait: "DANGER: src is on again, with nova-compute, and 1 of its instances may run there.",
+			want: "a:waiting", wait: "DANGER: src is on again, with nova-compute, and 1 of its instances may be running there.",
 		},
 		{
 			name: "a host that runs again before any instance was sent keeps them",
@@ -192,7 +192,7 @@ func TestDecide(t *testing.T) {
 				before.Created = t0.Add(-time.Minute)
 				s.Snapshot.Evacuations = []nova.Migration{before}
 			}),
-			want: "a:waiting b:waiting", wait: "2 of its instances may run there.",
+			want: "a:waiting b:waiting", wait: "2 of its instances may be running there.",
 		},
 		{
 			name: "nor where the host may never have been off",
@@ -200,7 +200,7 @@ func TestDecide(t *testing.T) {
 				s.ForcedDownConfirmed, s.Source, s.Heartbeat, s.NeverOff = true, SourceRuns, history.Alive, true
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
-			want: "a:waiting", wait: "1 of its instances may run there.",
+			want: "a:waiting", wait: "1 of its instances may be running there.",
 		},
 		{
 			name: "while its nova-compute does not run, it is said that they stay",
@@ -217,7 +217,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
-			want: "a:rebuilding b:waiting", wait: "DANGER: src is on again, and 1 of its instances may run there.",
+			want: "a:rebuilding b:waiting", wait: "DANGER: src is on again, and 1 of its instances may be running there.",
 		},
 		{
 			name: "a host that is on behind a gate is evacuated",
@@ -250,7 +250,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up, s.Snapshot.Services[0].Updated = false, true, t0.Add(20*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a"), inError("b")}
 			}),
-			want: "a:waiting b:waiting", wait: "Nova has 2 instances there, and does not know which of them run. See that they run: vm-a, vm-b. Then: nova-evac admit src",
+			want: "a:waiting b:waiting", wait: "Nova has 2 instances there, and does not know which of them are running. Check these, and start those that are off: vm-a, vm-b. Then: nova-evac admit src",
 		},
 		{
 			name: "nor is it forced down when it has fallen silent again: its guests may run",
@@ -266,7 +266,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up, s.Snapshot.Services[0].Updated = false, true, t0.Add(2*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
-			want: "a:waiting", wait: "Nova is being told that src is down.",
+			want: "a:waiting", wait: "src is being forced down in Nova.",
 		},
 		{
 			name: "a host that was evacuated in this generation and is up was let in: it is not forced down again",
@@ -275,7 +275,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "completed", "d1")}
 			}),
-			want: "a:waiting", wait: "See that they run: vm-a.",
+			want: "a:waiting", wait: "Check these, and start those that are off: vm-a.",
 		},
 		{
 			name: "a host whose forced_down was cleared meanwhile is not evacuated any more",
@@ -293,7 +293,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "an empty host that is not forced down is not settled",
 			s:    at(func(s *scene) { s.Snapshot.Services[0].ForcedDown = false }),
-			wait: "Nova is being told that src is down.",
+			wait: "src is being forced down in Nova.",
 		},
 		{
 			name: "as many are sent as there are slots, in the order of their ids",
@@ -347,7 +347,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}}
 			}),
-			want: "a:doubtful b:waiting c:waiting", send: "b", wait: "Nova's answer about vm-a was lost.",
+			want: "a:doubtful b:waiting c:waiting", send: "b", wait: "Nova's response to the request for vm-a was lost.",
 		},
 		{
 			name: "a lost answer whose record shows up is a request that Nova took",
@@ -501,7 +501,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 			}),
 			want: "a:rebuilding",
-			wait: "on the other hosts still logs progress for them. | Only for those that are dead: nova-evac retry src",
+			wait: "on the other hosts still logs progress for them. | To retry only those that are dead: nova-evac retry src",
 		},
 		{
 			name: "room on a dead host alone says nothing as long as that may come back and take it",
@@ -552,7 +552,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{tookLate, silent, dead}
 			}),
 			want: "a:failed b:failed c:waiting", send: "c",
-			wait: "vm-a could not be started on d1 (the evacuation ended as pre-migrating). It may run on d1, which cannot be used now",
+			wait: "vm-a could not be started on d1 (the evacuation ended as pre-migrating). It may be running on d1, which is unavailable",
 		},
 		{
 			name: "a record that its source's start has completed is over only where its events say so",
@@ -752,7 +752,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "an instance of a cell that is down is waited for",
 			s:    at(func(s *scene) { s.Snapshot.Servers = []nova.Server{{ID: "a", Partial: true}} }),
-			want: "a:failed", wait: "its cell does not answer",
+			want: "a:failed", wait: "its cell is unreachable",
 		},
 		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
@@ -763,7 +763,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a"), rebuilding("b"), server("c"), paused}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "pre-migrating", "d1"), evacuation(2, "c", "failed", "d1")}
 			}),
-			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "One of them: vm-a may be starting elsewhere already: the controller that was evacuating it died. That is known at 03:01:01Z.",
+			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "One of them: vm-a may already be starting elsewhere: the controller that was evacuating it failed. That will be known at 03:01:01Z.",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -1341,7 +1341,7 @@ func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	if len(plan.Send) != 2 || plan.Send[0].ID != "b" || plan.Instances[0].Reason != RuleInputMissing {
 		t.Errorf("%+v", plan)
 	}
-	if words := record.Join(Messages(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not answer about the image of vm-a, by which a rule decides (no answer within 1m15s).") {
+	if words := record.Join(Messages(plan, s.situation())...).String(); !strings.Contains(words, "Glance does not return the image of vm-a, which a rule depends on (no answer within 1m15s).") {
 		t.Error(words)
 	}
 }

@@ -213,7 +213,7 @@ const (
 
 // ErrUnanswered is wrapped in Run's error if requests still have no response. The next owner must expect them to take
 // effect.
-var ErrUnanswered = errors.New("requests are still without an answer")
+var ErrUnanswered = errors.New("some requests are still unanswered")
 
 // SupersededError is returned by Run if the Nova marker names a later fencing or another owner's claim, which the
 // record has lost.
@@ -224,7 +224,7 @@ type SupersededError struct {
 
 // Error names the generation and the claim that Nova has.
 func (e *SupersededError) Error() string {
-	return fmt.Sprintf("evacuate host %s: Nova says that generation %d was claimed as %s: the record has lost that",
+	return fmt.Sprintf("evacuate host %s: according to Nova, generation %d was claimed as %s, but the record has lost that claim",
 		e.Host, e.Found.Gen, e.Found.Claim)
 }
 
@@ -385,7 +385,7 @@ func (e *Engine) reportError(err error) {
 		if err != nil {
 			e.Log.Warn(text)
 		} else {
-			e.Log.Info("Nova answers again")
+			e.Log.Info("Nova is responding again")
 		}
 	}
 }

@@ -276,7 +276,7 @@ func TestKeystoneIsAwayAndNoTokenIsValid(t *testing.T) {
 			w.api.RevokeTokens()
 		})
 		w.unharmed(20, 1)
-		if n := w.said("nova-evac keeps trying"); n == 0 || n > 3 {
+		if n := w.said("nova-evac keeps retrying"); n == 0 || n > 3 {
 			w.Errorf("complained %d times about one trouble", n)
 		}
 	})
@@ -341,7 +341,7 @@ func TestARebuildThatFailsOnOneDestinationWorksOnAnother(t *testing.T) {
 func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		w.change("d1", novasim.HostChange{CutOff: new(true)})
-		seen := w.listen("Make room on d1")
+		seen := w.listen("Free capacity on d1")
 		w.run(func() {
 			for began := time.Now(); w.cloud.State().Instances[0].VMState != "error"; time.Sleep(100 * time.Millisecond) {
 				if time.Since(began) > 10*time.Minute {
@@ -371,7 +371,7 @@ func TestWhatAFrozenSchedulerNeverAnsweredIsSentAgain(t *testing.T) {
 			w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "thaw"}))
 		})
 		w.unharmed(6, 3)
-		if !strings.Contains(*seen, "Nova gave up the evacuation of vm-") {
+		if !strings.Contains(*seen, "Nova aborted the evacuation of vm-") {
 			w.Errorf("nobody was told why: %q", *seen)
 		}
 	})
@@ -394,7 +394,7 @@ func TestWhatHangsBehindABackupsLockIsNotSentTwice(t *testing.T) {
 	for name, sent := range map[string]bool{"the evacuations hang": true, "Nova cannot be told that the host is down": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 6, func(w *world) {
-				seen := w.listen("Look for a backup that locks it")
+				seen := w.listen("Check for a backup that locks it")
 				w.run(func() {
 					for sent && !slices.ContainsFunc(w.cloud.Services(), func(s novasim.Service) bool { return s.ForcedDown }) {
 						time.Sleep(10 * time.Millisecond)
@@ -526,7 +526,7 @@ func TestAnInstanceThatItsUserDeletesIsNotMissed(t *testing.T) {
 		}
 		if says := said(w.last); !strings.Contains(says,
 			"2 instances were deleted while they were being started. One of them: vm-") ||
-			!strings.Contains(says, "Its guest may stay on ") {
+			!strings.Contains(says, "Its guest may remain on ") {
 			w.Errorf("the guests that may be left are not named: %q", says)
 		}
 	})

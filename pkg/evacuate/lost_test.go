@@ -75,7 +75,7 @@ func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testi
 		w.run(nil)
 		restore()
 		w.evac = w.nextOwner()
-		seen := w.listen("remove the guest that it has already")
+		seen := w.listen("remove the leftover guest")
 		w.run(func() {
 			time.Sleep(10 * time.Minute)
 			for w.cloud.Report().Running < 6 {

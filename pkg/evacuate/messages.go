@@ -37,14 +37,14 @@ func Messages(plan Plan, s Situation) []record.Message {
 func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
-		return record.NoActionNeeded(record.ReasonNotForcedDown, fmt.Sprintf("Nova is being told that %s is down.", host), "Evacuation starts after that.")
+		return record.NoActionNeeded(record.ReasonNotForcedDown, fmt.Sprintf("%s is being forced down in Nova.", host), "Evacuation starts after that.")
 	case !plan.Service.ForcedDown:
 		// Somebody has cleared forced_down, and so believes that the host is alive. Its instances may be running there,
 		// so nothing is submitted until forced_down is set again.
 		return record.Message{
 			Reason:  record.ReasonNotForcedDown,
 			Problem: fmt.Sprintf("forced_down of %s was cleared in Nova while instances are still on it.", host),
-			Next:    "nova-evac has stopped.",
+			Next:    "nova-evac has paused the evacuation.",
 			Action:  "If the host is off: " + forceDown(host),
 		}
 	}
@@ -52,7 +52,7 @@ func forceDownMessage(plan Plan, host string) record.Message {
 }
 
 // fenceAdvice, followed by its name, is the advice for a host that is on and still has instances.
-const fenceAdvice = "To power it off and move them, if its power device works: nova-evac host --fence "
+const fenceAdvice = "To power it off and evacuate them, if its fence device works: nova-evac host --fence "
 
 // forceDown returns the command that sets forced_down for a host.
 func forceDown(host string) string {
@@ -75,7 +75,7 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 	case s.Source == SourceUnknown:
 		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s may be on again.", host),
-			fmt.Sprintf("%s on hold until that is clear, within a minute.",
+			fmt.Sprintf("%s on hold until that is known, within a minute.",
 				plural(plan.Held, "instance is", "instances are")),
 		)
 	case s.Source == SourceRuns:
@@ -83,22 +83,22 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 	case plan.Held > 0 && keepsAll(s):
 		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
-			"It returns to service with its instances when its nova-compute runs.",
+			"It returns to service with its instances when its nova-compute is running.",
 		).Unless(BootTimeout, "nova-evac host --fence "+host)
 	}
 	if plan.Held == 0 {
 		return record.Message{
 			Reason: record.ReasonHostPoweredOn,
-			Problem: fmt.Sprintf("DANGER: %s %s, and destroys the disks of instances that are on their way.",
+			Problem: fmt.Sprintf("DANGER: %s %s, and destroys the disks of instances that are being evacuated.",
 				host, signs),
 			Next:   "nova-evac cannot stop it.",
-			Action: "Stop it there now: systemctl stop nova-compute",
+			Action: "Stop nova-compute on the host immediately.",
 		}
 	}
 	return record.Message{
 		Reason:  record.ReasonHostPoweredOn,
-		Problem: fmt.Sprintf("DANGER: %s %s, and %d of its instances may run there.", host, signs, plan.Held),
-		Next:    "nova-evac moves none of them, so that none runs twice.",
+		Problem: fmt.Sprintf("DANGER: %s %s, and %d of its instances may be running there.", host, signs, plan.Held),
+		Next:    "nova-evac evacuates none of them, to avoid split brain.",
 		Action: record.Steps(
 			"To keep them there: nova-evac admit "+host,
 			fenceAdvice+host),
@@ -112,9 +112,9 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 	}
 	return record.Message{
 		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("Nova's database has taken no writes since %s.", formatClock(w.NoneSince)),
-		Next:    "Evacuations continue when it does.",
-		Action:  "Look for a backup that locks it, a full disk, or no running nova-compute.",
+		Problem: fmt.Sprintf("Nova's database has accepted no writes since %s.", formatClock(w.NoneSince)),
+		Next:    "Evacuations continue when it recovers.",
+		Action:  "Check for a backup that locks it or a full disk, and that at least one nova-compute is running.",
 	}
 }
 
@@ -134,15 +134,15 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	m := record.Message{
 		Reason:  record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.", plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), abridged(names)),
-		Next:    "Nova cannot tell slow from stuck, so nova-evac waits.",
+		Next:    "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
 		Action: record.Steps(
 			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
 				cmp.Or(abridged(dests), "the other hosts")),
-			fmt.Sprintf("Only for those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
+			fmt.Sprintf("To retry only those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
 	}
 	for _, dest := range dests {
 		if service, known := s.History.ServiceOf(dest); known && !service.Up && !service.ForcedDown {
-			m.Next, m.Action = "nova-compute does not run on "+dest+".", fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
+			m.Next, m.Action = "nova-compute is not running on "+dest+".", fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
 			break
 		}
 	}
@@ -155,8 +155,8 @@ func lostHostsMessage(plan Plan, s Situation) record.Message {
 		return record.Message{}
 	}
 	return record.NoActionNeeded(record.ReasonDestinationLost,
-		fmt.Sprintf("The cluster has lost %s, where Nova would still start instances.", abridged(s.LostHosts)),
-		"The evacuation continues when Nova has caught up.")
+		fmt.Sprintf("The cluster has lost %s, where Nova would still schedule instances.", abridged(s.LostHosts)),
+		"The evacuation continues when Nova has detected that.")
 }
 
 // progressMessage reports how many instances are in progress, and how many are queued.
@@ -207,7 +207,7 @@ func tierMessage(plan Plan) record.Message {
 		}
 	}
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s for tier %d to be back: %s.",
+		fmt.Sprintf("%s for tier %d to be running: %s.",
 			plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
 		"",
 	)
@@ -243,8 +243,8 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 		return m
 	}
 	all := map[State]string{
-		Failed:      "could not be started elsewhere yet",
-		Unconfirmed: "may be starting elsewhere already",
+		Failed:      "could not be evacuated yet",
+		Unconfirmed: "may already be starting elsewhere",
 		Skipped:     "stay on " + s.History.Host,
 	}[state]
 	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
@@ -267,62 +267,62 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	name, host := displayName(i), s.History.Host
 	// A skipped instance runs again when its host does.
 	skipped := func(problem string, args ...any) record.Message {
-		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It starts on %s again when that is back.", host))
+		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It is started on %s when that host returns.", host))
 		if !s.CanReturn {
-			return m.Requiring(fmt.Sprintf("To start it, power %s on when all others have left.", host))
+			return m.Requiring(fmt.Sprintf("To start it, power %s on when all other instances have moved.", host))
 		}
 		return m
 	}
 	switch i.Reason {
 	case ArrivedAfterFencing:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
-			fmt.Sprintf("%s came to %s after that was fenced.", name, host),
-			"The host is on again, and runs it.",
+			fmt.Sprintf("%s arrived on %s after that host was fenced.", name, host),
+			"The host is on again, and is running it.",
 		)
 	case SkippedInError:
-		return record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf("%s was in error when %s died.", name, host), "It stays there (leave_error).")
+		return record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf("%s was in error when %s failed.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
 				name, host, inst.Server.VMState),
-			"When the host is back, nova-evac names the command that starts it there.",
+			"When the host has returned, status shows the command that starts it there.",
 		)
 	case BeingDeleted:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s is being deleted by its user.", name),
-			"An evacuation would bring it back, so it stays.",
+			"An evacuation would restore it, so it stays.",
 		)
 	case LocalDisk:
-		return skipped("%s has its disk on %s, and would lose it elsewhere (local_disks).", name, host)
+		return skipped("%s has a local disk on %s, which an evacuation would lose (local_disks).", name, host)
 	case FailsEverywhere:
 		return skipped("%s cannot be rebuilt on other hosts (%s).", name,
-			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova does not say why")))
+			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova gives no reason")))
 	case NoCapacity:
 		if i.SharedDisk {
 			return skipped("%s", noPeer(name, s))
 		}
-		return skipped("No other host takes %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
+		return skipped("No other host accepts %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
 	case AlwaysRefused:
 		return skipped("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case UnsupportedHypervisor:
-		return skipped("%s stays: Nova evacuates nothing from a hypervisor of the kind %s.", name, s.UnsupportedHypervisor)
+		return skipped("%s stays: Nova cannot evacuate from a hypervisor of type %s.", name, s.UnsupportedHypervisor)
 	case HostAdmitted:
 		return skipped("%s stays: %s returns to service with it.", name, host)
 	case SkippedByRule:
-		return skipped("%s stays, as instance_rules says (%s).", name, i.Decision.Rule)
+		return skipped("%s stays: instance_rules excludes it (%s).", name, i.Decision.Rule)
 	case CannotStop:
-		return skipped("%s stays: instance_rules wants it stopped (%s), which takes Nova 2023.1 or later.",
+		return skipped("%s stays: instance_rules requires it to arrive stopped (%s), which needs Nova 2023.1 or later.",
 			name, i.Decision.Rule)
 	case AnswerLost:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
-			fmt.Sprintf("Nova's answer about %s was lost.", name),
-			fmt.Sprintf("nova-evac starts it again %s, unless Nova shows that it is starting.",
+			fmt.Sprintf("Nova's response to the request for %s was lost.", name),
+			fmt.Sprintf("nova-evac repeats the request %s, unless Nova shows that it is starting.",
 				windowEnd(s.Attempts[i.ID].Lost, s.Now)),
 		)
 	case MayBeInFlight:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
-			fmt.Sprintf("%s may be starting elsewhere already: the controller that was evacuating it died.", name),
-			fmt.Sprintf("That is known %s.", windowEnd(s.InFlight, s.Now)),
+			fmt.Sprintf("%s may already be starting elsewhere: the controller that was evacuating it failed.", name),
+			fmt.Sprintf("That will be known %s.", windowEnd(s.InFlight, s.Now)),
 		)
 	}
 	return failureMessage(i, inst, s)
@@ -331,7 +331,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 // windowEnd returns a phrase for when an in-flight window closes.
 func windowEnd(window history.InFlightWindow, now time.Time) string {
 	if !window.Until.After(now) {
-		return "some time after Nova's database takes a write"
+		return "some time after Nova's database accepts a write"
 	}
 	return "at " + formatClock(window.Until)
 }
@@ -342,11 +342,11 @@ func evacuateExplanation(i Verdict, inst history.Instance, s Situation) string {
 	case i.Reason != NoReason:
 		return instanceMessage(i, inst, s).Description()
 	case i.Decision.Stopped:
-		return fmt.Sprintf("%s, and instance_rules has %q: evacuated, and stopped", state, i.Decision.Rule)
+		return fmt.Sprintf("%s, and matches %q in instance_rules: evacuated, and stopped", state, i.Decision.Rule)
 	case state == "stopped" && inst.Server.Starting():
-		return "stopped, and its user has asked for a start: evacuated, and runs"
+		return "stopped, and its user has requested a start: evacuated, and runs"
 	case i.Reset != "":
-		return fmt.Sprintf("%s, and reset_states has it: reset to error, and booted", state)
+		return fmt.Sprintf("%s, which is listed in reset_states: reset to error, and booted", state)
 	case state == "error":
 		return "in error: evacuated, and runs afterwards"
 	case state == "stopped":
@@ -361,7 +361,7 @@ func evacuateExplanation(i Verdict, inst history.Instance, s Situation) string {
 // skipExplanation explains why an instance would not be submitted.
 func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 	if i.State == Rebuilding {
-		return "Nova is rebuilding it already: what comes of that is waited for"
+		return "Nova is already rebuilding it: nova-evac waits for the result"
 	}
 	return instanceMessage(i, inst, s).Description()
 }
@@ -369,13 +369,13 @@ func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 // failureMessage explains why the last attempt to evacuate an instance failed.
 func failureMessage(i Verdict, inst history.Instance, s Situation) record.Message {
 	name := displayName(i)
-	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s came to nothing.", name), "nova-evac tries again by itself.")
+	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s failed.", name), "nova-evac retries automatically.")
 	if max(s.Attempts[i.ID].Failures, inst.Failures()) >= maxAttempts {
-		m = m.Requiring("Find out what is wrong: nova-evac check")
+		m = m.Requiring("To find the cause: nova-evac check")
 	}
 	switch i.Reason {
 	case RequestFailed:
-		m.Problem = fmt.Sprintf("Nova did not take the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
+		m.Problem = fmt.Sprintf("Nova did not accept the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
 		at := ""
 		if inst.Last.Dest != "" {
@@ -384,15 +384,15 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
 			name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
 		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() {
-			m.Action = "Make room: enable or add a host, or shelve instances. To see what is short: nova-evac check"
+			m.Action = "Add capacity: enable or add a host, or shelve instances. To see which resource is short: nova-evac check"
 			if inst.Guest.Host != "" {
-				m.Action = fmt.Sprintf("Make room on %s: it may have a guest of %s, so no other host can start that.",
+				m.Action = fmt.Sprintf("Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
 					inst.Guest.Host, name)
 			}
 		}
 		if inst.Guest.Exists && inst.Last.Dest != "" {
 			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-			m = m.Requiring(fmt.Sprintf("On %s, remove the guest that it has already: virsh destroy %s; virsh undefine --nvram %[2]s",
+			m = m.Requiring(fmt.Sprintf("On %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[2]s",
 				inst.Last.Dest, i.ID))
 		}
 	case NoPeer:
@@ -401,40 +401,40 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			m = m.Requiring(providePeer(s))
 		}
 	case QueryFailed:
-		return queryFailedMessage(fmt.Sprintf("Nova does not say what became of %s", name), s.QueryErrors[i.ID])
+		return queryFailedMessage(fmt.Sprintf("Nova does not report the state of the evacuation of %s", name), s.QueryErrors[i.ID])
 	case NotListed:
 		return record.Message{
 			Reason: record.ReasonInstancesFailed,
-			Problem: fmt.Sprintf("Nova has instance %s on %s, and does not show it (%s).",
-				name, s.History.Host, cmp.Or(record.Foreign(inst.Server.Fault), "its cell does not answer")),
+			Problem: fmt.Sprintf("Nova has instance %s on %s, but does not show it (%s).",
+				name, s.History.Host, cmp.Or(record.Foreign(inst.Server.Fault), "its cell is unreachable")),
 			Next:   "The host stays off until Nova does.",
 			Action: "Check nova-api and the cell's database: openstack server show " + i.ID,
 		}
 	case RuleInputMissing:
 		if i.Decision.Missing == rules.RootDisk {
-			return queryFailedMessage(fmt.Sprintf("Nova does not say whether the root disk of %s is a volume", name),
+			return queryFailedMessage(fmt.Sprintf("Nova does not report whether the root disk of %s is a volume", name),
 				s.QueryErrors[rootDiskKey(i.ID)])
 		}
 		if i.Decision.Missing == rules.Image {
 			return queryFailedMessage(
-				fmt.Sprintf("Glance does not answer about the image of %s, by which a rule decides", name),
+				fmt.Sprintf("Glance does not return the image of %s, which a rule depends on", name),
 				s.QueryErrors[imageKey(inst.Server.Image)],
 			)
 		}
 		return queryFailedMessage(
-			fmt.Sprintf("Nova does not answer about aggregates, which decide whether and where %s is evacuated", name),
+			fmt.Sprintf("Nova does not return the aggregates that decide whether and where %s is evacuated", name),
 			s.QueryErrors[""],
 		)
 	case Abandoned:
-		m.Problem = fmt.Sprintf("Nova gave up the evacuation of %s (%s).", name, record.Foreign(inst.Last.Events.Err))
+		m.Problem = fmt.Sprintf("Nova aborted the evacuation of %s (%s).", name, record.Foreign(inst.Last.Events.Err))
 	case MessageLost:
 		m.Problem = fmt.Sprintf("%s lost the request to start %s.", inst.Last.Target, name)
 	case NoResult:
-		m.Problem = fmt.Sprintf("Nova shows no result of the start of %s on %s.", name, inst.Guest.Host)
+		m.Problem = fmt.Sprintf("Nova shows no result for the rebuild of %s on %s.", name, inst.Guest.Host)
 	}
 	if i.GuestAt != "" {
 		m.Next = fmt.Sprintf(
-			"It may run on %s, which cannot be used now: nova-evac waits until that can be, or is fenced.",
+			"It may be running on %s, which is unavailable: nova-evac waits until that host is available or fenced.",
 			i.GuestAt,
 		)
 		m = m.Requiring(fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt))
@@ -448,7 +448,7 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 // noPeer explains why an instance with a shared disk has no destination.
 func noPeer(name string, s Situation) string {
 	if peers := s.peers(); len(peers) > 0 {
-		return fmt.Sprintf("No host that shares the disk of %s takes it (%s).", name, abridged(peers))
+		return fmt.Sprintf("No host that shares the disk of %s accepts it (%s).", name, abridged(peers))
 	}
 	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
 }
@@ -458,10 +458,10 @@ func noPeer(name string, s Situation) string {
 func providePeer(s Situation) string {
 	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
 		if service, _ := s.History.ServiceOf(host); host != s.History.Host && (service.DisabledByUs() || service.ForcedDown) && len(s.peers()) == 0 {
-			return "Bring one of them back: nova-evac admit " + host
+			return "Return one of them to service: nova-evac admit " + host
 		}
 	}
-	return "Make room on one of them, or enable one: openstack compute service list"
+	return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
 }
 
 // queryFailedMessage reports that a failed query blocks an instance.
@@ -472,8 +472,8 @@ func queryFailedMessage(problem string, err error) record.Message {
 	return record.Message{
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: problem + ".",
-		Next:    "nova-evac asks again by itself.",
-		Action:  "If that goes on: nova-evac check",
+		Next:    "nova-evac retries automatically.",
+		Action:  "If this persists: nova-evac check",
 	}
 }
 
@@ -483,9 +483,9 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	if !service.Up {
 		return record.Message{
 			Reason: record.ReasonNotForcedDown,
-			Problem: fmt.Sprintf("Nova heard from %s at %s, after it was fenced.",
+			Problem: fmt.Sprintf("Nova received a heartbeat from %s at %s, after it was fenced.",
 				service.Host, formatClock(service.Updated)),
-			Next:   "Its instances may run there, so nova-evac does nothing.",
+			Next:   "Its instances may be running there, so nova-evac does not evacuate them.",
 			Action: record.Steps("If the host is off: "+forceDown(service.Host), fenceAdvice+service.Host),
 		}
 	}
@@ -498,13 +498,13 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	if len(names) > 0 {
 		return record.Message{
 			Reason:  record.ReasonAwaitingAdmit,
-			Problem: fmt.Sprintf("%s is back, and Nova was never told that it had died.", service.Host),
-			Next: fmt.Sprintf("Nova has %s there, and does not know which of them run.",
+			Problem: fmt.Sprintf("%s is up again, and was never forced down in Nova.", service.Host),
+			Next: fmt.Sprintf("Nova has %s there, and does not know which of them are running.",
 				plural(len(s.History.Instances), "instance", "instances")),
-			Action: fmt.Sprintf("See that they run: %s. Then: nova-evac admit %s", abridged(names), service.Host),
+			Action: fmt.Sprintf("Check these, and start those that are off: %s. Then: nova-evac admit %s", abridged(names), service.Host),
 		}
 	}
-	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is back.", service.Host), "nova-evac watches for a moment whether it stays.")
+	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is up again.", service.Host), "nova-evac waits briefly to see whether it stays up.")
 }
 
 // ErrorMessage returns the status message for an error of Nova, Keystone or the cluster that blocks an evacuation.
@@ -514,43 +514,43 @@ func ErrorMessage(err error) record.Message {
 	case !errors.As(err, &e):
 		return record.Message{
 			Reason:  record.ReasonClusterUnavailable,
-			Problem: fmt.Sprintf("The cluster does not let this controller act (%s).", record.Foreign(err.Error())),
-			Next:    "nova-evac keeps trying.",
-			Action:  "If that goes on: crm_mon -1",
+			Problem: fmt.Sprintf("This controller cannot act in the cluster (%s).", record.Foreign(err.Error())),
+			Next:    "nova-evac keeps retrying.",
+			Action:  "If this persists, check the cluster: crm_mon -1",
 		}
 	case e.Proxy != "":
 		return record.Message{
 			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova does not answer through the proxy %s (%s).", e.Proxy, record.Foreign(e.Message)),
-			Next:    "nova-evac keeps trying.",
+			Problem: fmt.Sprintf("Nova is unreachable through the proxy %s (%s).", e.Proxy, record.Foreign(e.Message)),
+			Next:    "nova-evac keeps retrying.",
 			Action:  "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
 		}
 	case e.Code == http.StatusUnauthorized:
 		return record.Message{
 			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Keystone refuses the login (%s).", record.Foreign(e.Message)),
-			Next:    "nova-evac keeps trying.",
+			Problem: fmt.Sprintf("Keystone rejects the credentials (%s).", record.Foreign(e.Message)),
+			Next:    "nova-evac keeps retrying.",
 			Action:  "Check username, password and project. Then: nova-evac check",
 		}
 	case errors.Is(err, nova.ErrRefused), errors.Is(err, nova.ErrNotFound):
 		return record.Message{
 			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova refuses what nova-evac needs (%s).", record.Foreign(e.Error())),
-			Next:    "nova-evac keeps trying.",
-			Action:  "Find out what is missing: nova-evac check",
+			Problem: fmt.Sprintf("Nova refuses a request that nova-evac depends on (%s).", record.Foreign(e.Error())),
+			Next:    "nova-evac keeps retrying.",
+			Action:  "To see what is missing: nova-evac check",
 		}
 	case e.Code != 0:
 		return record.Message{
 			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova fails (%s).", record.Foreign(e.Error())),
-			Next:    "nova-evac keeps trying, every 10 seconds at most.",
+			Problem: fmt.Sprintf("Nova returns an error (%s).", record.Foreign(e.Error())),
+			Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
 			Action:  "Check nova-api and its database.",
 		}
 	}
 	return record.Message{
 		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("Nova does not answer (%s).", record.Foreign(e.Message)),
-		Next:    "nova-evac keeps trying, every 10 seconds at most.",
+		Problem: fmt.Sprintf("Nova is unreachable (%s).", record.Foreign(e.Message)),
+		Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
 		Action:  "Check nova-api and Keystone.",
 	}
 }
@@ -559,14 +559,14 @@ func ErrorMessage(err error) record.Message {
 func deleted(i Verdict) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s was deleted while it was being started.", displayName(i)),
-		fmt.Sprintf("Its guest may stay on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),
+		fmt.Sprintf("Its guest may remain on %s until Nova removes it.", cmp.Or(i.Dest, "its new host")),
 	)
 }
 
 // finalizingMessage reports that Nova has not marked some evacuations done yet.
 func finalizingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s arrived; Nova is still writing that down.", plural(count, "instance has", "instances have")),
+		fmt.Sprintf("%s arrived; Nova is still updating its records.", plural(count, "instance has", "instances have")),
 		"",
 	)
 }
@@ -574,7 +574,7 @@ func finalizingMessage(count int) record.Message {
 // stoppingMessage reports that instances that were stopped when the host died are being stopped again.
 func stoppingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s being stopped again, as before the host died.", plural(count, "instance is", "instances are")),
+		fmt.Sprintf("%s being stopped again, as before the host failed.", plural(count, "instance is", "instances are")),
 		"",
 	)
 }

@@ -79,7 +79,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func()
 	}
 	for _, i := range s.History.Instances {
 		if r.Status.Refused(i.Server.ID) {
-			s.Attempts[i.Server.ID] = Attempt{Finished: true, Refused: true, Err: "the owner's log has the answer"}
+			s.Attempts[i.Server.ID] = Attempt{Finished: true, Refused: true, Err: "see the owner's log"}
 		}
 	}
 	return s, nil

@@ -100,7 +100,7 @@ func TestPostCopyMigrationIsSentToItsGuest(t *testing.T) {
 		w.must(w.cloud.LiveMigrate(ids[0], "d3", "req-operator"))
 		time.Sleep(2 * time.Second)
 		w.change(dead, novasim.HostChange{Power: "off"})
-		seen := w.listen("On d3, remove the guest that it has already")
+		seen := w.listen("On d3, remove the leftover guest")
 		w.run(func() {
 			time.Sleep(time.Minute)
 			w.cloud.DestroyGuest("vm-1", "d3")

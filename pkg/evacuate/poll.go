@@ -149,7 +149,7 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 		if err := e.MarkUnconfirmed(ctx); err != nil {
 			return err
 		}
-		e.Log.Warnf("the record has lost an earlier controller's work (%s), which Nova still knows: that one may have started instances", found.Claim)
+		e.Log.Warnf("the record has lost an earlier owner's claim (%s), which Nova still shows: that owner may have requested evacuations", found.Claim)
 		e.Unconfirmed, e.inFlight = true, history.InFlightWindow{Since: e.Now()}
 	}
 	e.compared = true
@@ -192,7 +192,7 @@ func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 	service, listed := history.ServiceOf(s.Services, e.Host)
 	if !listed {
 		return s, &nova.Error{Op: "find the nova-compute of host " + e.Host, Kind: nova.ErrNotFound,
-			Message: "Nova lists it no more"}
+			Message: "Nova no longer lists it"}
 	}
 	e.noteFencing(service)
 	s.Fenced = e.fencing
@@ -303,7 +303,7 @@ func (e *Engine) recordResult(q query, err error) {
 	}
 	before, noted := e.queryFailures[q]
 	if !noted || before.err.Error() != err.Error() {
-		e.Log.WithField("instance", q.instance).Warnf("the instance waits: %v", err)
+		e.Log.WithField("instance", q.instance).Warnf("the instance is waiting: %v", err)
 	}
 	since := e.Now()
 	if noted && since.Sub(before.at) <= 2*queryRetryInterval {

@@ -38,7 +38,7 @@ func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time
 	for i := range snapshot.Services {
 		if s := &snapshot.Services[i]; s.Host == host {
 			if s.Partial {
-				return nil, fmt.Errorf("foresee the evacuation of host %s: its cell does not answer, and Nova tells nothing of its instances", host)
+				return nil, fmt.Errorf("plan the evacuation of host %s: its cell is unreachable, so Nova does not list its instances", host)
 			}
 			s.Up, s.ForcedDown = false, true
 		}

@@ -129,7 +129,7 @@ func TestWhatIsNotKnownOfAFailedInstanceIsSaidAndAskedAgain(t *testing.T) {
 			}
 			return nil
 		}}
-		said := w.listen("Nova does not say what became of vm-")
+		said := w.listen("Nova does not report the state of the evacuation of vm-")
 		w.run(func() {
 			time.Sleep(20 * time.Minute)
 			if r := w.cloud.Report(); r.Running != 5 {
@@ -178,7 +178,7 @@ func TestAnArrivalThatCannotBeStoppedIsTriedAgain(t *testing.T) {
 			}
 			return nil
 		}}
-		said := w.listen("being stopped again, as before the host died")
+		said := w.listen("being stopped again, as before the host failed")
 		w.run(nil)
 		for _, i := range w.cloud.State().Instances {
 			if slices.Contains(stopped, i.ID) && i.VMState != "stopped" {

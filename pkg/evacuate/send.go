@@ -16,7 +16,7 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
-		e.Log.Infof("telling Nova that %s is down", plan.Service.Host)
+		e.Log.Infof("forcing %s down in Nova", plan.Service.Host)
 		err := e.Nova.ForceDown(ctx, plan.Service, plan.Disable)
 		if errors.Is(err, nova.ErrUnknownOutcome) {
 			e.lateUntil = e.Now().Add(e.Policy.APITimeout)
@@ -81,12 +81,12 @@ func (e *Engine) previousDestination(ctx context.Context, send Send) string {
 	log := e.Log.WithField("instance", send.ID)
 	hosts, err := e.Nova.AllocatedHosts(ctx, send.ID)
 	if err != nil {
-		log.Warnf("%v; it is sent without that", err)
+		log.Warnf("%v; its evacuation is requested without that", err)
 		return ""
 	}
 	for _, host := range hosts {
 		if slices.Contains(send.PreviousHosts, host) {
-			log.Warnf("the instance may run on %s already, where placement has it: it is sent there", host)
+			log.Warnf("the instance may already be running on %s, where placement has allocated it: it is evacuated to that host", host)
 			return host
 		}
 	}

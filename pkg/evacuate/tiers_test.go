@@ -29,7 +29,7 @@ func tiered(text string) []nova.Server {
 }
 
 func TestTiersTakeTurns(t *testing.T) {
-	const waits = "2 instances of later tiers wait for tier 1 to be back: vm-b."
+	const waits = "2 instances of later tiers wait for tier 1 to be running: vm-b."
 	failed := func(n int) []nova.Migration {
 		var all []nova.Migration
 		for id := range n {
@@ -83,7 +83,7 @@ func TestTiersTakeTurns(t *testing.T) {
 			func(s *scene) { s.QueryErrors = map[string]error{"b": fmt.Errorf("500")} }, 0, "", waits},
 		{"not for long", func(s *scene) {
 			s.QueryErrors, s.QueryTimedOut = map[string]error{"b": fmt.Errorf("500")}, map[string]bool{"b": true}
-		}, 0, "a c", "what became of vm-b"},
+		}, 0, "a c", "the state of the evacuation of vm-b"},
 		{"before the first tier there is no delay", nil, time.Minute, "b", waits},
 		{"the delay begins when the last instance has arrived", arrived(20 * time.Second), time.Minute, "",
 			"Tier 2 starts at 03:01:40Z (tier_delay); 2 instances wait for it."},

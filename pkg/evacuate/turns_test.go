@@ -32,7 +32,7 @@ func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 			time.Sleep(10 * time.Minute)
 			w.must(w.cloud.SetVolume(ids[0], "in-use"))
 		})
-		if !strings.Contains(*waits, "for tier 1 to be back: db-") {
+		if !strings.Contains(*waits, "for tier 1 to be running: db-") {
 			t.Errorf("nothing says what they wait for: %s", *waits)
 		}
 		if others > time.Minute {

@@ -194,7 +194,7 @@ func TestOffByHandIsRefusedUnlessNovaHasTheHostDown(t *testing.T) {
 		{"Nova does not answer", &cloud{err: errors.New("503")}, "--verbose", false, "503"},
 		{"Nova does not answer, and it is forced", &cloud{err: errors.New("503")}, "--force", true, "503"},
 		{"its cell does not answer", partial, "--verbose", false, "its cell"},
-		{"Nova does not know it", &cloud{}, "--verbose", false, "knows no nova-compute"},
+		{"Nova does not know it", &cloud{}, "--verbose", false, "has no nova-compute"},
 	} {
 		for _, action := range []string{"off", "disable"} {
 			t.Run(c.name+", "+action, func(t *testing.T) {
@@ -479,13 +479,13 @@ func TestAServiceOfThePastIsNotForcedDown(t *testing.T) {
 	}{
 		"it was renamed, and the old service was left": {
 			[]nova.Service{{Host: "compute-1", Enabled: true, Updated: silent}, {Host: "compute-1.example.org", Up: true, Enabled: true, Updated: t0}},
-			"the name fits compute-1, which is silent since 2026-02-27T03:00:00Z, and compute-1.example.org"},
+			"the name matches compute-1, which has sent no heartbeat since 2026-02-27T03:00:00Z, and compute-1.example.org"},
 		"it has quite another name": {
 			[]nova.Service{{Host: "compute-1", Enabled: true, Updated: silent}, {Host: "hv-1", Up: true, Enabled: true, Updated: t0}},
 			"compute-1 has sent no heartbeat since 2026-02-27T03:00:00Z, and may be a stale name"},
 		"its name fits two": {
 			[]nova.Service{{Host: "compute-1.a.org", Up: true, Updated: t0}, {Host: "compute-1.b.org", Up: true, Updated: t0}},
-			"the name fits compute-1.a.org, compute-1.b.org"},
+			"the name matches compute-1.a.org, compute-1.b.org"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, n := t.TempDir(), &cloud{services: c.services}

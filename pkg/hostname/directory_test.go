@@ -87,9 +87,9 @@ func TestTheErrorNamesWhatNovaKnows(t *testing.T) {
 	for _, c := range []struct{ name, known, host, want string }{
 		{"an unknown one", "a b", "x", "only a, b: check the fence device's pcmk_host_map"},
 		{"of many the first are named", "h1 h2 h3 h4 h5 h6 h7 h8 h9", "x", "h8 and 1 more"},
-		{"there is none at all", "", "x", "no nova-compute at all"},
-		{"several fit", "c1.a.org c1.b.org", "c1", "the name fits c1.a.org, c1.b.org: give the full one"},
-		{"one is of the past", "c1~24h c1.b.org", "c1", "c1, which is silent since 2026-02-28T03:00:00Z, and c1.b.org"},
+		{"there is none at all", "", "x", "no nova-compute service at all"},
+		{"several fit", "c1.a.org c1.b.org", "c1", "the name matches c1.a.org, c1.b.org: use the full name"},
+		{"one is of the past", "c1~24h c1.b.org", "c1", "c1, which has sent no heartbeat since 2026-02-28T03:00:00Z, and c1.b.org"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if err := NewDirectory(services(t, c.known), "", history.Clock{}).Fenced(c.host, t0).Err(); !strings.Contains(fmt.Sprint(err), c.want) {

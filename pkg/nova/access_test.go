@@ -340,7 +340,7 @@ func TestALoginDoesNotWaitForAStorageThatHangs(t *testing.T) {
 				t.Errorf("an answer took %v", took)
 			}
 		}
-		const trouble = "read the credentials again: the files were not read within 10s"
+		const trouble = "reload the credentials: the files were not read within 10s"
 		if n := strings.Count(c.log.String(), trouble); n != 1 {
 			t.Errorf("the log says it %d times: %s", n, c.log.String())
 		}
@@ -396,7 +396,7 @@ func TestRenewReadsAtOnceAndKeepsWhatItHasWhereItCannot(t *testing.T) {
 		want   string
 	}{
 		{"nothing has changed", func() {}, ""},
-		{"a file is missing", func() { trouble = os.ErrNotExist }, "read the credentials again: file does not exist"},
+		{"a file is missing", func() { trouble = os.ErrNotExist }, "reload the credentials: file does not exist"},
 		{"another cloud", func() { trouble, again.AuthURL = nil, "http://other/v3" },
 			"auth_url or region_name has changed"},
 		{"a certificate is missing", func() { again.AuthURL, again.CACert = client.options.AuthURL, "/nonexistent" },
@@ -709,7 +709,7 @@ func TestAServiceThatAsksForQuietIsLeftAlone(t *testing.T) {
 					err := client.Evacuate(t.Context(), "a", "")
 					if answered == 1 {
 						checkKind(t, err, ErrNotSent)
-						if !strings.Contains(err.Error(), "it asks to be left alone for a while (Retry-After)") ||
+						if !strings.Contains(err.Error(), "it asks clients to back off (Retry-After)") ||
 							err.Error() != first.Error() {
 							t.Fatalf("%v, after %v", err, first)
 						}
@@ -747,9 +747,9 @@ func TestAStrangersAnswerIsCalledWhatItIs(t *testing.T) {
 		want string
 	}{
 		{"a redirect", 301, "https://keystone:5000/v3/auth/tokens", page("<title>301</title>"),
-			"Moved Permanently: it redirects to https://keystone:5000/v3/auth/tokens, is the address right?"},
+			"Moved Permanently: it redirects to https://keystone:5000/v3/auth/tokens, is the address correct?"},
 		{"a redirect without what it asks for", 302, "https://u:pw@horizon/login/?next=/secret#x", nil,
-			"Found: it redirects to https://u:xxxxx@horizon/login/, is the address right?"},
+			"Found: it redirects to https://u:xxxxx@horizon/login/, is the address correct?"},
 		{"a page with a title", 503, "", page("<title>Back\n &amp; soon</title>"),
 			"Service Unavailable, an HTML page (Back & soon)"},
 		{"a page with a heading", 503, "", []byte("<html><body><h1 class=x><b>503</b> Unavailable</h1>"),
@@ -776,7 +776,7 @@ func TestAStrangersAnswerIsCalledWhatItIs(t *testing.T) {
 	t.Run("a page in the place of a list", func(t *testing.T) {
 		_, err := newCloud(t, says("<html><title>maintenance</title>")).client().Services(t.Context())
 		checkKind(t, err, ErrAnswered)
-		if !strings.HasSuffix(err.Error(), "the answer is not what Nova sends: an HTML page (maintenance)") {
+		if !strings.HasSuffix(err.Error(), "unexpected response from Nova: an HTML page (maintenance)") {
 			t.Error(err)
 		}
 	})

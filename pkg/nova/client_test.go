@@ -38,7 +38,7 @@ func TestConnectNamesTheOptionThatIsWrong(t *testing.T) {
 		{"an address without a scheme", func(o *Options) { o.AuthURL = "keystone:5000" }, "auth_url"},
 		{"an address that is none", func(o *Options) { o.AuthURL = "http://[::1" }, "auth_url is not a URL"},
 		{"an endpoint type of another kind", func(o *Options) { o.EndpointType = "private" },
-			`endpoint_type "private" is none of internalURL, publicURL, adminURL`},
+			`endpoint_type "private" is not one of internalURL, publicURL, adminURL`},
 		{"a certificate file that is not there", func(o *Options) { o.CACert = empty + "x" }, "cacert: open"},
 		{"a certificate file without one", func(o *Options) { o.CACert = empty },
 			"cacert: there is no PEM certificate in"},
@@ -184,7 +184,7 @@ func TestTheHighestVersionThatBothSidesKnowIsUsed(t *testing.T) {
 		{"never more than 2.94, whatever the option says", "2.96", "2.95", "2.94", ""},
 		{"2.9 is older than 2.53", "2.9", "", "", "its highest microversion is 2.9, nova-evac needs at least 2.53"},
 		{"the oldest that will do", "2.53", "", "2.53", ""},
-		{"a Nova without microversions is refused", "", "", "", "it speaks no microversions"},
+		{"a Nova without microversions is refused", "", "", "", "it does not support microversions"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -376,7 +376,7 @@ func TestAnEndpointIsPickedOnlyWhereThereIsNoDoubt(t *testing.T) {
 		{"one region needs no name", []string{"one"}, "", "internal", ""},
 		{"a region that is named is taken", []string{"one", "two"}, "two", "internal", ""},
 		{"of two regions none is guessed", []string{"two", "one"}, "", "internal",
-			"regions one, two: name one with region_name"},
+			"regions one, two: select one with region_name"},
 		{"a region that is not there is refused", []string{"one"}, "three", "internal",
 			"no compute endpoint internal in three, only: public in one, internal in one"},
 		{"a type that is not there is refused", []string{"one"}, "", "admin",

@@ -19,7 +19,7 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrSourceInUse means that Nova refused an evacuation because it considers the source's nova-compute alive
 	// (400, ComputeServiceInUse). The request had no effect.
-	ErrSourceInUse = errors.New("nova still takes the source host for alive")
+	ErrSourceInUse = errors.New("nova still considers the source host up")
 	// ErrRefused means that Nova rejected the request (any other 4xx). The request had no effect.
 	ErrRefused = errors.New("nova refused")
 	// ErrNotSent means that the request did not reach Nova (no endpoint, connection or token), or that Nova did not
@@ -27,10 +27,10 @@ var (
 	ErrNotSent = errors.New("nova was not reached")
 	// ErrAnswered means that Nova responded with a server error (500, 503) or an unusable body. The request is no
 	// longer in flight, but the caller must check whether it took effect.
-	ErrAnswered = errors.New("nova failed to carry it out")
+	ErrAnswered = errors.New("nova failed to process the request")
 	// ErrUnknownOutcome means that the response was lost (timeout, broken connection, 502, 504). Nova may still be
 	// processing the request.
-	ErrUnknownOutcome = errors.New("the answer was lost, the request may still be under way")
+	ErrUnknownOutcome = errors.New("the response was lost, the request may still be in progress")
 )
 
 // Error is the error type of all Client methods. It contains no secrets.
@@ -106,13 +106,13 @@ func notSent(op string, err error) *Error {
 
 // badResponse returns the error for a response that lacks the requested data.
 func badResponse(op, why string) *Error {
-	return &Error{Op: op, Kind: ErrAnswered, Code: http.StatusOK, Message: "the answer is not what Nova sends: " + why}
+	return &Error{Op: op, Kind: ErrAnswered, Code: http.StatusOK, Message: "unexpected response from Nova: " + why}
 }
 
 // hidden returns the error for a response from which a policy has removed required data.
 func hidden(op, what, policy string) error {
 	return &Error{Op: op, Kind: ErrRefused, Policy: policy,
-		Message: "Nova does not tell this user " + what + ": its role lacks the policy " + policy}
+		Message: "Nova does not show this user " + what + ": its role lacks the policy " + policy}
 }
 
 // Refusal returns the *Error for an unsuccessful HTTP status and its response body.
@@ -140,7 +140,7 @@ func classify(code int, header http.Header, body []byte) (message string, kind e
 		return message, ErrNotFound
 	case code == http.StatusNotFound:
 		// Another server is responding at Nova's address. Its 404 implies nothing about the instance.
-		return "the answer is not OpenStack's own, is the address right? " + message, ErrRefused
+		return "the response is not from OpenStack, is the address correct? " + message, ErrRefused
 	case code == http.StatusBadRequest && strings.Contains(strings.ToLower(message), "still in use"):
 		// ComputeServiceInUse: "Compute service of H is still in use."
 		return message, ErrSourceInUse
@@ -193,7 +193,7 @@ func describeForeign(code int, header http.Header, body []byte) string {
 			u.RawQuery, u.Fragment = "", ""
 			where = u.Redacted()
 		}
-		return fmt.Sprintf("%s: it redirects to %s, is the address right?", status, where)
+		return fmt.Sprintf("%s: it redirects to %s, is the address correct?", status, where)
 	}
 	page := pageOf(body)
 	switch {

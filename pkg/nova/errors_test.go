@@ -39,10 +39,10 @@ func TestWhatAnEvacuationsAnswerMeans(t *testing.T) {
 			ErrNotFound, 404, "Instance abc could not be found."},
 		{"a proxy's 404 says nothing about the instance",
 			func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>not here</html>", 404) },
-			ErrRefused, 404, "the answer is not OpenStack's own"},
+			ErrRefused, 404, "the response is not from OpenStack"},
 		{"a gateway's JSON 404 says nothing about the instance",
 			func(w http.ResponseWriter, _ *http.Request) { http.Error(w, `{"message":"no Route matched"}`, 404) },
-			ErrRefused, 404, "not OpenStack's own"},
+			ErrRefused, 404, "not from OpenStack"},
 		{"400 still in use is a source that Nova takes for alive",
 			in(400, "badRequest", "Compute service of compute-1 is still in use."), ErrSourceInUse, 400,
 			"Compute service of compute-1 is still in use."},
@@ -72,7 +72,7 @@ func TestWhatAnEvacuationsAnswerMeans(t *testing.T) {
 			func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(520) },
 			ErrUnknownOutcome, 520, "no explanation"},
 		{"a connection cut before the answer may still be under way", cut, ErrUnknownOutcome, 0,
-			"the connection was cut before the answer"},
+			"the connection was closed before the response"},
 		{"a redirect is a refusal and not followed",
 			func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/elsewhere", http.StatusFound) },
 			ErrRefused, 302, "Found"},
@@ -489,11 +489,11 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 		kind   error
 		says   string
 	}{
-		{"a list", long(`{"services": [`, " "), services, ErrAnswered, "more than 1 MB"},
+		{"a list", long(`{"services": [`, " "), services, ErrAnswered, "larger than 1 MB"},
 		{"a list of nothing", says(`{"services": [` + strings.Repeat("{},", maxResponse/4) + `{}]}`),
-			services, ErrAnswered, "what was asked for is not in it"},
+			services, ErrAnswered, "the requested data is missing"},
 		{"one instance", long(`{"server": {`, " "),
-			func(c *Client) error { _, err := c.Server(t.Context(), "a"); return err }, ErrAnswered, "more than 1 MB"},
+			func(c *Client) error { _, err := c.Server(t.Context(), "a"); return err }, ErrAnswered, "larger than 1 MB"},
 		{"an error", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(500); long("", "x")(w, r) },
 			services, ErrAnswered, "Internal Server Error"},
 		{"what nobody reads", long("", "x"),
@@ -505,7 +505,7 @@ func TestAnAnswerWithoutAnEndTakesNeitherMemoryNorTime(t *testing.T) {
 				_, _ = pack.Write(make([]byte, 1<<16))
 			}
 			pack.Close()
-		}, services, ErrAnswered, "more than 1 MB"},
+		}, services, ErrAnswered, "larger than 1 MB"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := c.call(newCloud(t, c.answer).client())

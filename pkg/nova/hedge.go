@@ -27,7 +27,7 @@ const (
 )
 
 // errOvertaken is the cause with which the remaining requests of a hedged read are cancelled.
-var errOvertaken = errors.New("another copy of the request has ended first")
+var errOvertaken = errors.New("a duplicate of the request finished first")
 
 // hedgeBudget is a token bucket for copies. Its zero value is full.
 type hedgeBudget struct {

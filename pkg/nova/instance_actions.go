@@ -52,7 +52,7 @@ const (
 )
 
 // conductorGaveUp is the message of a conductor's error for which Nova gives no details.
-const conductorGaveUp = "Nova's conductor gave it up"
+const conductorGaveUp = "Nova's conductor aborted it"
 
 // RebuildEvents is the progress of an evacuation according to the events of its action. Only these events can show
 // that no service is working on the evacuation any more.
@@ -133,7 +133,7 @@ func (a ActionLog) Evacuations(since time.Time) ([]EvacuateAction, error) {
 			fallback := conductorGaveUp
 			switch {
 			case e.Name == rebuildEvent:
-				evacuation.Dest, fallback = e.Host, "the destination failed, and Nova does not say why"
+				evacuation.Dest, fallback = e.Host, "the destination failed, and Nova gives no reason"
 			case e.Name != conductorEvent || !e.failed():
 				continue
 			}

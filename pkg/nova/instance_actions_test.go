@@ -66,7 +66,7 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1", RebuildEvents{}},
 		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42", RebuildEvents{Err: "MessagingTimeout"}},
 		{"given up, below 2.84", at(30, 0), strings.ReplaceAll(givenUpAnswer, `"details": "MessagingTimeout"`,
-			`"x": ""`), "req-75cf0d42", RebuildEvents{Err: "Nova's conductor gave it up"}},
+			`"x": ""`), "req-75cf0d42", RebuildEvents{Err: "Nova's conductor aborted it"}},
 		{"from before all actions", at(20, 0), "", "", RebuildEvents{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

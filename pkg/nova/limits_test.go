@@ -20,7 +20,7 @@ func TestLimitsOfKeystonesResponse(t *testing.T) {
 		name, want string
 		login      http.HandlerFunc
 	}{
-		{"endless token", "more than 4 MB", func(w http.ResponseWriter, _ *http.Request) { endless(w, 201) }},
+		{"endless token", "larger than 4 MB", func(w http.ResponseWriter, _ *http.Request) { endless(w, 201) }},
 		{"endless error", "500", func(w http.ResponseWriter, _ *http.Request) { endless(w, 500) }},
 		{"long header", "headers exceeded", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X-Subject-Token", strings.Repeat("x", 2*maxResponseHeader))

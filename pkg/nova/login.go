@@ -118,7 +118,7 @@ func (c *Client) recordLogin(creds *access, err error) {
 	}
 	c.refusal.Store(next)
 	if isRefused(err) {
-		c.log.Warnf("%v; %d refused in a row; the next login with these credentials is not before %s",
+		c.log.Warnf("%v; %d refused in a row; these credentials are not retried before %s",
 			err, next.count, next.until.Format(time.TimeOnly))
 	} else if before == nil || before.last.Error() != err.Error() {
 		c.log.Warn(err)
@@ -163,7 +163,7 @@ func (c *Client) renew(force bool) (*access, error) {
 	c.renewal.last = time.Now()
 	next, err := c.reload()
 	if err != nil {
-		err = fmt.Errorf("read the credentials again: %w", err)
+		err = fmt.Errorf("reload the credentials: %w", err)
 		if err.Error() != c.renewal.lastErr {
 			logResult = func() { c.log.Warn(err) }
 		}
@@ -175,7 +175,7 @@ func (c *Client) renew(force bool) (*access, error) {
 		return current, nil
 	}
 	c.access.Store(next)
-	logResult = func() { c.log.Info("the credentials or certificates have changed, and are used from now on") }
+	logResult = func() { c.log.Info("the credentials or certificates have changed, and were reloaded") }
 	return next, nil
 }
 
@@ -204,7 +204,7 @@ func (c *Client) read() (*access, error) {
 	}
 	// Refuse to switch clouds: another cloud may have hosts of the same names, with different instances.
 	if identity, err := identityURL(o.AuthURL); err != nil || identity != c.identity || o.Region != c.options.Region {
-		return nil, errors.New("auth_url or region_name has changed: that takes effect when the program starts again")
+		return nil, errors.New("auth_url or region_name has changed: the change takes effect after a restart")
 	}
 	next.secrets = append(next.secrets, c.access.Load().secrets...)
 	return next, nil

@@ -107,7 +107,7 @@ func Endpoint(endpointType string) (string, error) {
 	case "internal", "public", "admin":
 		return word, nil
 	}
-	return "", fmt.Errorf("endpoint_type %q is none of internalURL, publicURL, adminURL, internal, public, admin",
+	return "", fmt.Errorf("endpoint_type %q is not one of internalURL, publicURL, adminURL, internal, public, admin",
 		endpointType)
 }
 

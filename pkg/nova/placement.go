@@ -114,7 +114,7 @@ func (c *Client) AllocationsOn(ctx context.Context, host string) ([]string, erro
 	if err != nil || h.ID == "" {
 		return nil, err
 	}
-	all, err := c.allocations(ctx, "read for whom placement has set room aside on "+host, h.ID)
+	all, err := c.allocations(ctx, "read placement's allocations on "+host, h.ID)
 	return slices.Sorted(maps.Keys(all)), err
 }
 

@@ -245,11 +245,11 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 	case err == nil, r.method != "": // for a PUT or a POST, only the status matters
 		return respBody, nil
 	case isTooLong(err):
-		failed := badResponse(op, fmt.Sprintf("it has more than %d MB", maxResponse>>20))
+		failed := badResponse(op, fmt.Sprintf("it is larger than %d MB", maxResponse>>20))
 		failed.cause = err
 		return nil, failed
 	}
-	message := "the answer broke off: " + c.transportMessage(ctx, err)
+	message := "the response was truncated: " + c.transportMessage(ctx, err)
 	return nil, &Error{Op: op, Kind: ErrUnknownOutcome, Message: message}
 }
 
@@ -287,13 +287,13 @@ func (c *Client) transportMessage(ctx context.Context, err error) string {
 	var netErr net.Error
 	switch {
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return "no answer in the time that it had"
+		return "no answer before the deadline"
 	case ctx.Err() != nil:
 		return "interrupted: " + context.Cause(ctx).Error()
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &netErr) && netErr.Timeout():
 		return fmt.Sprintf("no answer within %s", c.options.Timeout)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the connection was cut before the answer"
+		return "the connection was closed before the response"
 	}
 	return c.clean(err.Error())
 }

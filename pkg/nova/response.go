@@ -44,8 +44,8 @@ type row interface {
 }
 
 var (
-	errLacking = errors.New("what was asked for is not in it")
-	errNoList  = errors.New("there is something else in the place of a list")
+	errLacking = errors.New("the requested data is missing")
+	errNoList  = errors.New("a list was expected")
 )
 
 // get fetches the object under the key name of the response. A response without it is an error.
@@ -110,7 +110,7 @@ func listUntil[T row](
 			r.query.Set("marker", next)
 		}
 		if len(all) == before {
-			return nil, &Error{Op: r.op, Kind: ErrAnswered, Message: "Nova sends the same page again and again"}
+			return nil, &Error{Op: r.op, Kind: ErrAnswered, Message: "Nova keeps returning the same page"}
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (c *Client) recordRetryAfter(service string, code int, header http.Header, 
 	if delay <= 0 {
 		return message
 	}
-	message += "; it asks to be left alone for a while (Retry-After)"
+	message += "; it asks clients to back off (Retry-After)"
 	c.throttle.mu.Lock()
 	if c.throttle.until == nil {
 		c.throttle.until = map[string]delayRequest{}

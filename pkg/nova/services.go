@@ -200,7 +200,7 @@ const noService = "00000000-0000-0000-0000-000000000000"
 // changes nothing: it updates a nonexistent service, and Nova checks the policy before it looks the service up
 // (nova/api/openstack/compute/services.py, update).
 func (c *Client) MayChangeServices(ctx context.Context) error {
-	err := c.update(ctx, "ask whether services may be changed", Service{ID: noService}, Up())
+	err := c.update(ctx, "check whether services may be changed", Service{ID: noService}, Up())
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}

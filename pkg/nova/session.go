@@ -66,7 +66,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		message = c.recordRetryAfter(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
 		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
 	case isTooLong(token.Err):
-		message := fmt.Sprintf("Keystone's answer has more than %d MB", maxLoginResponse>>20)
+		message := fmt.Sprintf("Keystone's response is larger than %d MB", maxLoginResponse>>20)
 		return nil, &Error{Op: op, Kind: ErrNotSent, Message: message}
 	case token.Err != nil:
 		message := c.transportMessage(context.Background(), token.Err)
@@ -76,15 +76,15 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		return nil, &Error{Op: op, Kind: ErrNotSent, Message: c.clean(message)}
 	}
 	if err := provider.SetTokenAndAuthResult(token); err != nil {
-		return fail("Keystone's answer holds no token: " + err.Error())
+		return fail("Keystone's response contains no token: " + err.Error())
 	}
 	if c.refusal.Swap(nil) != nil {
-		c.log.Info("Keystone lets the login pass again")
+		c.log.Info("Keystone accepts the credentials again")
 	}
 	provider.HTTPClient = *a.http
 	catalog, err := token.ExtractServiceCatalog()
 	if err != nil {
-		return fail("Keystone's answer holds no catalogue: " + err.Error())
+		return fail("Keystone's response contains no catalogue: " + err.Error())
 	}
 	s := &session{provider: provider, access: a, endpoints: map[string]string{}}
 	if c.options.ComputeEndpoint != "" {
@@ -162,7 +162,7 @@ func endpoint(catalog *tokens.ServiceCatalog, service, kind, region string) (str
 	case len(regions) == 1:
 		return address, nil
 	case len(regions) > 1:
-		return "", fmt.Errorf("the catalogue has a %s endpoint in the regions %s: name one with region_name",
+		return "", fmt.Errorf("the catalogue has a %s endpoint in the regions %s: select one with region_name",
 			service, strings.Join(regions, ", "))
 	case len(others) == 0:
 		return "", fmt.Errorf("the catalogue has no %s endpoint at all for this project", service)

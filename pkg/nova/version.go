@@ -97,7 +97,7 @@ func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 		return nil, &Error{Op: r.op, Kind: ErrRefused, Code: 200, Message: why}
 	}
 	if doc.Highest == "" {
-		return refused("it speaks no microversions; the catalogue's compute endpoint must be that of v2.1")
+		return refused("it does not support microversions; the catalogue's compute endpoint must be that of v2.1")
 	}
 	highest, err := parseMicroversion(doc.Highest)
 	if err != nil {

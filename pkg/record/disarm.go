@@ -86,10 +86,10 @@ func (d Disarmed) Message() Message {
 	if host == AllHosts {
 		host, command = "a compute host", "nova-evac arm"
 	}
-	until := "an operator ends that"
+	until := "an operator ends the maintenance"
 	if !d.Until.IsZero() {
 		until = FormatTime(d.Until)
 	}
 	return AsConfigured(ReasonMaintenance, fmt.Sprintf("Maintenance (%s).", Foreign(d.Reason)),
-		fmt.Sprintf("If %s dies, its instances stay down until %s.", host, until)).WithCommand("end it early", command)
+		fmt.Sprintf("If %s fails, its instances stay down until %s.", host, until)).WithCommand("end it early", command)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	booting  = NoActionNeeded(ReasonBooting, "The host boots.", "It returns by itself.").Unless(15*time.Minute, "look at its console.")
+	booting  = NoActionNeeded(ReasonBooting, "The host boots.", "It returns by itself.").Unless(15*time.Minute, "check its console.")
 	moving   = NoActionNeeded(ReasonInProgress, "Instances move.", "")
 	delayed  = AsConfigured(ReasonDelay, "Tier 2 waits.", "").WithCommand("see all", "status")
 	onAgain  = Message{Reason: ReasonHostPoweredOn, Problem: "It is on again.", Action: Steps("To keep it: admit", "To move it: fence")}
@@ -23,7 +23,7 @@ func TestJoin(t *testing.T) {
 		"nothing":     {[]Message{{}}, Status{}},
 		"in progress": {[]Message{moving}, Status{Reason: ReasonInProgress, Urgency: NoAction, text: "Instances move. Nothing to do."}},
 		"a timeout is kept, wherever it stands": {[]Message{delayed, booting}, Status{Reason: ReasonDelay, Urgency: Deferred, Timeout: 15 * time.Minute,
-			text: "Tier 2 waits. The host boots. It returns by itself. Nothing to do, unless that takes more than 15 minutes: look at its console."}},
+			text: "Tier 2 waits. The host boots. It returns by itself. Nothing to do, unless that takes more than 15 minutes: check its console."}},
 		"an optional command": {[]Message{moving, delayed}, Status{Reason: ReasonDelay, Urgency: Deferred,
 			text: "Instances move. Tier 2 waits. Nothing to do; to see all: status"}},
 		"what requires action comes first": {[]Message{booting, onAgain}, Status{Reason: ReasonHostPoweredOn,
@@ -45,9 +45,9 @@ func TestJoinKeepsTheFirstCommand(t *testing.T) {
 
 func TestOverdueText(t *testing.T) {
 	for want, s := range map[string]Status{
-		"The host boots. It returns by itself. This has taken more than 15 minutes: look at its console.": Join(booting),
-		"Instances move. This has taken more than 15 minutes.":                                            Join(moving),
-		"2 sent This has taken more than 15 minutes.":                                                     LegacyStatus("2 sent"),
+		"The host boots. It returns by itself. This has taken more than 15 minutes: check its console.": Join(booting),
+		"Instances move. This has taken more than 15 minutes.":                                          Join(moving),
+		"2 sent This has taken more than 15 minutes.":                                                   LegacyStatus("2 sent"),
 	} {
 		if got := OverdueText(s.String(), s.Timeout, 15*time.Minute); got != want {
 			t.Error(got)

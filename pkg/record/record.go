@@ -330,9 +330,9 @@ func (r Record) check() error {
 	case !slices.Contains([]Phase{Fenced, Evacuating, Evacuated, Returning}, r.Phase):
 		return fmt.Errorf("unknown phase %q", r.Phase)
 	case !slices.Contains([]Hold{"", HeldByGuard, HeldByOperator, HeldBySource, HeldByName, Resumed}, r.Hold):
-		return fmt.Errorf("hold=%s: it can be guard, operator, source, name or resumed", r.Hold)
+		return fmt.Errorf("hold=%s: must be guard, operator, source, name or resumed", r.Hold)
 	case !slices.Contains([]PowerSeen{PowerOff, PowerOn, ComputeRunning}, r.Power):
-		return fmt.Errorf("back=%s: it can be yes or running", r.Power)
+		return fmt.Errorf("back=%s: must be yes or running", r.Power)
 	case r.Gen < 1:
 		return errors.New("gen must be 1 or more")
 	case r.Since.IsZero():

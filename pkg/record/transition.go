@@ -301,13 +301,13 @@ func OwnerNode(owner string) (node string, shell bool) {
 // CheckHost returns an error if a name cannot be a compute host's. Names end up in the CIB and in requests to Nova.
 func CheckHost(host string) error {
 	if host == "" || len(host) > 253 {
-		return fmt.Errorf("host name %q: it must have 1 to 253 characters", host)
+		return fmt.Errorf("host name %q: must have 1 to 253 characters", host)
 	}
 	if host[0] == '-' { // Pacemaker's tools would take the name for an option
-		return fmt.Errorf("host name %q: it cannot begin with '-'", host)
+		return fmt.Errorf("host name %q: must not begin with '-'", host)
 	}
 	if !hostName.MatchString(host) {
-		return fmt.Errorf("host name %q: only letters, digits, '-', '_' and '.' can be in it", host)
+		return fmt.Errorf("host name %q: may contain only letters, digits, '-', '_' and '.'", host)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ var (
 	errLost           = errors.New("the record has another owner now")
 	errRefenced       = errors.New("the host was fenced again")
 	errHeld           = errors.New("the host is held")
-	errRequestChanged = errors.New("an operator wants something else of the host")
+	errRequestChanged = errors.New("an operator has requested another action for the host")
 	// errForgotten means that an operator has run forget, and the in-flight window of any dead owner has closed.
 	errForgotten = errors.New("the host is forgotten")
 )
@@ -155,10 +155,10 @@ func (c *claim) restore(old cib.Stored, found bool) {
 		s, err = c.s.Records.Create(ctx, r)
 	}
 	if err != nil {
-		c.log.Warnf("write the lost record again: %v", err)
+		c.log.Warnf("restore the lost record: %v", err)
 		return
 	}
-	c.log.Warn("the record had lost our last change; it was written again")
+	c.log.Warn("the record had lost this supervisor's last change; it was written again")
 	c.setRecord(s)
 }
 
@@ -189,7 +189,7 @@ func (c *claim) release(which generation, change func(*record.Record)) bool {
 		r.Owner, r.Updated = "", c.s.Now()
 	})
 	if err != nil && !errors.Is(err, errLost) {
-		c.log.Warnf("let another controller continue: %v", err)
+		c.log.Warnf("release the host to another controller: %v", err)
 	}
 	return err == nil
 }

@@ -71,10 +71,10 @@ func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) 
 			if len(lines) > 0 {
 				log = log.WithField("output", lines[len(lines)-1])
 			}
-			log.Infof("%s has succeeded, after %v", parameter, e.s.Now().Sub(began).Round(time.Millisecond))
+			log.Infof("%s succeeded after %v", parameter, e.s.Now().Sub(began).Round(time.Millisecond))
 			return lines, true
 		}
-		e.log.Warnf("%s: %v; trying again", parameter, err)
+		e.log.Warnf("%s: %v; retrying", parameter, err)
 		e.setCommandStatus(commandFails(parameter, err))
 		if !sleep(e.ctx, backoff) {
 			break

@@ -66,7 +66,7 @@ func TestNothingIsSentBeforeTheOperatorsCommandHasSucceeded(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.until("told why", func(r record.Record) bool {
-			return strings.HasPrefix(r.Status.String(), "The command of before_evacuation fails (exit status 1: no monitor answers).")
+			return strings.HasPrefix(r.Status.String(), "The before_evacuation command failed (exit status 1: no monitor answers).")
 		})
 		time.Sleep(time.Hour)
 		if n := w.accepted(); n > 0 {
@@ -91,7 +91,7 @@ func TestAHostIsEvacuatedWhenTheOperatorsLastCommandHasSucceeded(t *testing.T) {
 		w.until("begun", func(record.Record) bool { return w.accepted() > 0 })
 		commands.do = func() error { return errors.New("exit status 1") }
 		w.until("told why", func(r record.Record) bool {
-			return strings.HasPrefix(r.Status.String(), "The command of after_evacuation fails") && r.Done == 5
+			return strings.HasPrefix(r.Status.String(), "The after_evacuation command failed") && r.Done == 5
 		})
 		time.Sleep(time.Hour)
 		if r := w.record(); r.Phase != record.Evacuating {

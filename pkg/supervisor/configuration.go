@@ -70,7 +70,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 		if view, err := w.s.viewNow(ctx); err != nil || !view.Quorum {
 			return err
 		}
-		w.s.Log.Infof("maintenance is over: %s (%s)", d.Host, d.Reason)
+		w.s.Log.Infof("maintenance has ended: %s (%s)", d.Host, d.Reason)
 		w.configuration.reads = -1
 		if err := w.s.Disarmings.Arm(ctx, d); err != nil {
 			return err

@@ -58,7 +58,7 @@ func (w *watch) unban(ctx context.Context, nodes []string) error {
 	var errs []error
 	for _, node := range nodes {
 		if !w.mayBeRefenced(records, node) {
-			w.s.Log.WithField("host", node).Info("pacemaker_remote of the host answers: the cluster may connect to it")
+			w.s.Log.WithField("host", node).Info("pacemaker_remote on the host is reachable: the cluster may connect to it")
 			w.configuration.reads = -1
 			errs = append(errs, w.s.Power.UnbanRemote(ctx, node))
 		}
@@ -91,7 +91,7 @@ func (w *watch) connection(ctx context.Context, r cib.Stored, outcome cluster.Pr
 	switch {
 	case outcome.On() && w.s.tooEarlyToBoot(r.Record):
 	case outcome.On() && r.Owner == "":
-		w.s.Log.WithField("host", r.Host).Info("the machine answers: the host is on again")
+		w.s.Log.WithField("host", r.Host).Info("the machine responds: the host is on again")
 		next, _ := r.WithPowerSeen(record.PowerOn, w.s.Now())
 		return w.s.change(ctx, r, next)
 	case !outcome.On() && !banned:

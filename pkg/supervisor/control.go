@@ -36,7 +36,7 @@ func (s *Supervisor) Handle(ctx context.Context, request control.Request) contro
 // Healthy returns an error if the supervisor's loop is stuck.
 func (s *Supervisor) Healthy() error {
 	if age := s.Now().Sub(time.Unix(0, s.lastBeat.Load())); age > stuckAfter {
-		return fmt.Errorf("the supervisor is stuck: its loop came round %v ago", age.Round(time.Second))
+		return fmt.Errorf("the supervisor is stuck: its main loop last ran %v ago", age.Round(time.Second))
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func TestStatusInstancesAreTheSameOnEveryController(t *testing.T) {
 		why    string
 	}{
 		"a rebuild fails":          {novasim.Batch{RebuildFault: "Image could not be found."}, false, "Image could not be found"},
-		"Nova refuses the request": {novasim.Batch{}, true, "did not take the request"},
+		"Nova refuses the request": {novasim.Batch{}, true, "did not accept the request"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2, func(w *world) {

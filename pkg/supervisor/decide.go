@@ -51,7 +51,7 @@ func (h *hostState) decide() step {
 	case h.claimed, h.owner.state == busy:
 		return step{}
 	case h.owner.state == orphaned:
-		gone := "the evacuation is held, and the controller that had it is gone: "
+		gone := "the evacuation is held, and its owner is gone: "
 		return step{next: h.Disowned(h.now), log: gone + h.owner.why}
 	case h.Request == record.RequestForget && (!h.Unfinished() || h.Hold == record.HeldByName):
 		return h.planForget()
@@ -78,7 +78,7 @@ func (h *hostState) decide() step {
 		return h.reopenForOthers()
 	case h.powerOnFailed():
 		return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn,
-			log: "the host is on by its record, and does not answer: powering it on again"}
+			log: "the host is recorded as on, but is unreachable: powering it on again"}
 	}
 	return h.planReturn()
 }
@@ -88,7 +88,7 @@ func (h *hostState) decide() step {
 func (h *hostState) planEvacuation() step {
 	s := step{do: resume, log: fmt.Sprintf("%s evacuates the host (fencing no. %d)", h.options.Owner, h.Gen)}
 	if h.Owner != "" {
-		s.log += fmt.Sprintf(", and continues for %s: %s", h.Owner, h.owner.why)
+		s.log += fmt.Sprintf(", and takes over from %s: %s", h.Owner, h.owner.why)
 	}
 	if (h.Phase == record.Fenced || h.Total == 0) && h.Hold != record.Resumed && h.Request == "" {
 		s.do = begin
@@ -124,7 +124,7 @@ func (h *hostState) planPowerOn() step {
 		return h.reopenForOthers()
 	case h.resultOf(queryLateArrivals).ok:
 		return step{next: h.Reopened(h.now), warn: true,
-			log: "instances have come to the host since it was evacuated: they are evacuated, too"}
+			log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}
 	}
 	switch {
 	case !h.inboundMigration().IsZero():
@@ -139,7 +139,7 @@ func (h *hostState) planPowerOn() step {
 // requested them, or Nova's database was restored. Starting the host's nova-compute would destroy those instances.
 func (h *hostState) reopenForOthers() step {
 	return step{next: h.Reopened(h.now), follows: h.resultOf(queryForeignEvacuations).newestID, warn: true,
-		log: "somebody else evacuates instances that were left on the host: they are followed before it is powered on"}
+		log: "another client is evacuating instances that remained on the host: nova-evac follows them before it powers the host on"}
 }
 
 // inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
@@ -246,7 +246,7 @@ func (h *hostState) planForceUp() step {
 		return step{query: queryCluster}
 	}
 	return step{next: h.WithOwner(h.options.Owner, h.now), do: clearForcedDown,
-		log: "the host is on, and its nova-compute is silent: clearing forced_down, for which it may wait; the host stays disabled"}
+		log: "the host is on, but its nova-compute sends no heartbeats: clearing forced_down, which it may be waiting for; the host stays disabled"}
 }
 
 // planRestart handles a host that is in service with instances that were down. It repeats the return to service if that
@@ -309,9 +309,9 @@ func (h *hostState) holdOrRelease(by record.Hold, cause blocker) step {
 	if !cause.IsZero() {
 		return step{next: held(h.Record, by, cause, h.now), turn: cause}
 	}
-	s := step{turn: by, log: "the evacuation is not held any more"}
+	s := step{turn: by, log: "the evacuation is no longer held"}
 	if by == record.HeldByName {
-		s.log = "it is clear now which host this is: the evacuation is not held any more"
+		s.log = "the host's name is resolved: the evacuation is no longer held"
 	}
 	if by = ""; h.Power != record.PowerOff { // its instances may run there
 		by = record.HeldBySource

@@ -196,7 +196,7 @@ func (e *evacuator) end(err, cause error, windowClosed bool) {
 		}
 	case unanswered:
 		// Keep the claim, so that the next owner waits for the in-flight window to close.
-		e.log.Warnf("stopped, and no other controller may continue yet: %v", err)
+		e.log.Warnf("stopped, and no other controller may take over yet: %v", err)
 	default:
 		e.releaseClaim(sameGeneration, windowClosed)
 	}
@@ -291,7 +291,7 @@ func (e *evacuator) finish() {
 			e.log.Warnf("the host is evacuated, but its record could not be written: %v", err)
 			return
 		}
-		writeErrors.observe(err, e.log, "the host is evacuated, but the record cannot say so yet")
+		writeErrors.observe(err, e.log, "the host is evacuated, but its record cannot be updated yet")
 		if !sleep(e.s.running, time.Second) {
 			return
 		}
@@ -305,6 +305,6 @@ func (e *evacuator) releaseClaim(which generation, windowClosed bool) {
 		r.Counts = now.Counts
 		*r = r.Released(windowClosed && r.Gen == now.Gen, e.s.Now())
 	}) {
-		e.log.Info("another controller may continue")
+		e.log.Info("another controller may take over")
 	}
 }

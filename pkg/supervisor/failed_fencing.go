@@ -184,44 +184,44 @@ func (u unfenced) message(node, host string, instances int) blocker {
 	case instances == 1:
 		count, all = "1 instance is on it", "its instance"
 	}
-	failed, confirmed := "The cluster could not cut the power of "+node, "An operator has confirmed that "+node+" is off"
-	off := "Cut its power yourself, and check that it is off: an instance that still runs there would run twice. " +
+	failed, confirmed := "The cluster could not power off "+node, "An operator has confirmed that "+node+" is off"
+	off := "Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. " +
 		"Then run: stonith_admin --confirm=" + node
 	manualAction := "If its power is off, run: nova-evac host --i-have-powered-it-off " + host
-	remain := fmt.Sprintf("nova-evac leaves %s there, since they may run.", all)
+	remain := fmt.Sprintf("nova-evac leaves %s there, because a guest may still be running.", all)
 	switch u {
 	case unconfirmed:
 		return blocker{
 			Reason:  record.ReasonFencingFailed,
 			Problem: failed + ". " + count + ".",
-			Next:    "nova-evac evacuates it once it is off for sure.",
+			Next:    "nova-evac evacuates it once it is confirmed off.",
 			Action:  off,
 		}
 	case unconfirmedReachable:
 		return blocker{Reason: record.ReasonFencingFailed,
-			Problem: failed + ", and its machine answers.", Next: remain, Action: off}
+			Problem: failed + ", and the machine still responds.", Next: remain, Action: off}
 	case confirmedReachable:
 		return blocker{Reason: record.ReasonFencingFailed,
-			Problem: confirmed + ", but it answers.", Next: remain, Action: off}
+			Problem: confirmed + ", but it still responds.", Next: remain, Action: off}
 	case confirmedHeartbeat:
 		return blocker{
 			Reason:  record.ReasonFencingFailed,
-			Problem: confirmed + ", but Nova has heard from it since its fencing failed.",
+			Problem: confirmed + ", but Nova has received a heartbeat from it since its fencing failed.",
 			Next:    remain,
 			Action:  manualAction,
 		}
 	case confirmedUnprobeable:
 		return blocker{Reason: record.ReasonFencingFailed,
-			Problem: confirmed + ", but nobody knows how to ask its machine.", Next: remain, Action: manualAction}
+			Problem: confirmed + ", but nova-evac has no way to probe the machine.", Next: remain, Action: manualAction}
 	case confirmedNovaUnavailable:
 		return blocker{
 			Reason:  record.ReasonFencingFailed,
-			Problem: confirmed + ", but Nova does not say when it has heard from it.",
-			Next:    "nova-evac waits for that.",
+			Problem: confirmed + ", but Nova does not report its last heartbeat.",
+			Next:    "nova-evac waits for Nova.",
 			Action:  manualAction,
 		}
 	case confirmedEarly, confirmedOff:
-		return record.NoActionNeeded(record.ReasonFencingFailed, confirmed+".", fmt.Sprintf("nova-evac evacuates %s when it has been silent for a minute.", all))
+		return record.NoActionNeeded(record.ReasonFencingFailed, confirmed+".", fmt.Sprintf("nova-evac evacuates %s when it has been unreachable for a minute.", all))
 	}
 	return u.unrecordedMessage(node, host, count)
 }

@@ -111,11 +111,11 @@ func TestAnUnfencedHostIsNamedWithWhatIsDownAndTheCommandLast(t *testing.T) {
 		instances int
 		want      string
 	}{
-		{unconfirmed, 12, "The cluster could not cut the power of node-1. 12 instances are on it. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{unconfirmed, 1, "The cluster could not cut the power of node-1. 1 instance is on it. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{unconfirmed, -1, "The cluster could not cut the power of node-1. It may have instances. nova-evac evacuates it once it is off for sure. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{confirmedReachable, 12, "An operator has confirmed that node-1 is off, but it answers. nova-evac leaves its 12 instances there, since they may run. Cut its power yourself, and check that it is off: an instance that still runs there would run twice. Then run: stonith_admin --confirm=node-1"},
-		{confirmedHeartbeat, 12, "An operator has confirmed that node-1 is off, but Nova has heard from it since its fencing failed. nova-evac leaves its 12 instances there, since they may run. If its power is off, run: nova-evac host --i-have-powered-it-off compute-1"},
+		{unconfirmed, 12, "The cluster could not power off node-1. 12 instances are on it. nova-evac evacuates it once it is confirmed off. Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. Then run: stonith_admin --confirm=node-1"},
+		{unconfirmed, 1, "The cluster could not power off node-1. 1 instance is on it. nova-evac evacuates it once it is confirmed off. Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. Then run: stonith_admin --confirm=node-1"},
+		{unconfirmed, -1, "The cluster could not power off node-1. It may have instances. nova-evac evacuates it once it is confirmed off. Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. Then run: stonith_admin --confirm=node-1"},
+		{confirmedReachable, 12, "An operator has confirmed that node-1 is off, but it still responds. nova-evac leaves its 12 instances there, because a guest may still be running. Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. Then run: stonith_admin --confirm=node-1"},
+		{confirmedHeartbeat, 12, "An operator has confirmed that node-1 is off, but Nova has received a heartbeat from it since its fencing failed. nova-evac leaves its 12 instances there, because a guest may still be running. If its power is off, run: nova-evac host --i-have-powered-it-off compute-1"},
 	} {
 		if got := c.stand.message("node-1", "compute-1", c.instances); got.String() != c.want {
 			t.Errorf("%s\nexpected: %s", got, c.want)
@@ -152,7 +152,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"Nova has it up", func(l *unfencedHost) { l.nova.Service.Up = true }, resetUnproven},
 		{"Nova stores no host's heartbeats", func(l *unfencedHost) { l.othersAlive = false }, resetUnproven},
 		{"Nova has it up, shortly after", func(l *unfencedHost) { l.nova.Service.Up, l.now = true, after(50) }, awaited},
-		{"Nova has heard from it since", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, resetAlive},
+		{"Nova has received a heartbeat from it since", func(l *unfencedHost) { l.nova.Service.Updated = after(60) }, resetAlive},
 		{"an operator has had its record forgotten", func(l *unfencedHost) { l.nova.Service.ForcedDown = true }, notUnfenced},
 	} {
 		l := unfencedHost{name: "node-1", plug: "compute-1", fencings: tried(t, "S30"), node: cluster.Node{Remote: true},

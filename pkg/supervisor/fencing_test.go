@@ -23,7 +23,7 @@ func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		r := w.held()
-		if !strings.Contains(r.Status.String(), "has switched off another machine, or none") {
+		if !strings.Contains(r.Status.String(), "switched off the wrong machine, or none") {
 			w.Errorf("it says: %s", r.Status)
 		}
 		time.Sleep(10 * time.Minute)

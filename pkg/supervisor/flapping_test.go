@@ -56,7 +56,7 @@ func TestAHostIsLetInWhenItHasBeenWellForLong(t *testing.T) {
 		w.power()
 		online(true)
 		waits := func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "when it has been well for 5m (healthy_delay)")
+			return strings.Contains(r.Status.String(), "when it has been healthy for 5m (healthy_delay)")
 		}
 		w.until("observed", waits)
 		time.Sleep(4 * time.Minute)

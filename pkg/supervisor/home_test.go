@@ -37,7 +37,7 @@ func TestWhatNoOtherHostTakesGoesHome(t *testing.T) {
 		died := time.Now()
 		w.must(h.cut("compute-1"))
 		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		if r.Done != 5 || r.Skipped != 1 || !strings.Contains(r.Status.String(), "No other host takes ") {
+		if r.Done != 5 || r.Skipped != 1 || !strings.Contains(r.Status.String(), "No other host accepts ") {
 			w.Errorf("%s", r.Encode())
 		}
 		w.letIn()

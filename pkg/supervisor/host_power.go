@@ -129,7 +129,7 @@ func (e *evacuator) recordPowerOff() {
 		}
 	})
 	if err != nil {
-		e.log.Debugf("note that the host is off: %v", err) // the next probe retries
+		e.log.Debugf("record that the host is off: %v", err) // the next probe retries
 		return
 	}
 	e.mu.Lock()
@@ -273,12 +273,12 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 func (e *evacuator) recordPowerOn(power record.PowerSeen) {
 	if e.warned != power {
 		e.warned = power
-		e.log.Warnf("the host is on again before its instances have left (%s)",
-			map[record.PowerSeen]string{record.PowerOn: "its machine answers", record.ComputeRunning: "its nova-compute runs"}[power])
+		e.log.Warnf("the host is on again before its instances have moved (%s)",
+			map[record.PowerSeen]string{record.PowerOn: "its machine responds", record.ComputeRunning: "its nova-compute runs"}[power])
 	}
 	err := e.update(sameGeneration, func(r *record.Record) { *r, _ = r.WithPowerSeen(power, e.s.Now()) })
 	if err != nil {
-		e.log.Debugf("note that the host is on again: %v", err) // the next probe retries
+		e.log.Debugf("record that the host is on again: %v", err) // the next probe retries
 	}
 }
 
@@ -358,7 +358,7 @@ func (e *evacuator) refence(ctx context.Context) {
 	// The decision is recorded, so the fencing continues even if the evacuation ends.
 	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Power, e.s.viewNow, e.node())
 	if !disconnected {
-		e.log.Warn("the cluster still has its connection to the host, and may power it on again")
+		e.log.Warn("the cluster is still connected to the host, and may power it on again")
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

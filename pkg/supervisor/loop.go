@@ -61,7 +61,7 @@ type failureLog bool
 // operation in the log.
 func (t *failureLog) observe(err error, log *logrus.Entry, what string) {
 	if err != nil && !bool(*t) {
-		log.Warnf("%s: %v; trying again", what, err)
+		log.Warnf("%s: %v; retrying", what, err)
 	}
 	*t = err != nil
 }

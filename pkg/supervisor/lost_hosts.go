@@ -82,7 +82,7 @@ func (s *Supervisor) watchUnfenced(ctx context.Context) {
 	for lastAlert := (time.Time{}); ; {
 		polledAt := s.Now()
 		err := w.poll(ctx)
-		failures.observe(err, s.Log, "look after hosts that the cluster has lost")
+		failures.observe(err, s.Log, "check the hosts that the cluster has lost")
 		if w.awaitWakeup(ctx, w.nextPollDelay(err, lastAlert)) {
 			lastAlert = s.Now()
 		}
@@ -448,9 +448,9 @@ func (w *lossWatch) record(ctx context.Context, node string, state unfenced) err
 	}
 	proof := "an operator has confirmed that the host is off"
 	if state == resetOff {
-		proof = "the watchdog's time is over"
+		proof = "the watchdog timeout has expired"
 	}
-	w.s.Log.WithField("host", l.plug).Warn(proof + ", and it is silent: recorded as fenced")
+	w.s.Log.WithField("host", l.plug).Warn(proof + ", and it is unreachable: recorded as fenced")
 	w.s.reread()
 	return w.s.Power.BanRemote(ctx, node)
 }

@@ -145,7 +145,7 @@ func TestAHostThatAnswersIsLeftAloneWhateverAHumanHasConfirmed(t *testing.T) {
 		w.ends(cluster.Fencing{Failed: true})
 		w.ends(cluster.Fencing{Confirmed: true})
 		time.Sleep(10 * time.Minute)
-		if h := w.shown(); h.Phase != status.Unfenced || !strings.Contains(h.WaitingFor, "but it answers") {
+		if h := w.shown(); h.Phase != status.Unfenced || !strings.Contains(h.WaitingFor, "but it still responds") {
 			w.Errorf("%+v", h)
 		}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Online: true} })

@@ -82,7 +82,7 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		// The host is up again, or an operator has changed its service.
 		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
 		default:
-			s.Log.WithField("host", service.Host).Warnf("the host was fenced at %s and has been silent since, but has no record. If it is off, run: nova-evac host %s",
+			s.Log.WithField("host", service.Host).Warnf("the host was fenced at %s and has sent no heartbeat since, but has no record. If it is off, run: nova-evac host %s",
 				f.Completed.UTC().Format(time.RFC3339), service.Host)
 		}
 	}
@@ -128,7 +128,7 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 		if lost.lastSeen == nil && !ownMarker(lost.marker, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
 			if foreign[lost.host] != lost.marker {
 				foreign[lost.host] = lost.marker
-				log.Warnf("nova-evac of another cluster has forced this host down (%s), and evacuates it. If there is no such cluster, run: nova-evac host %s",
+				log.Warnf("nova-evac of another cluster has forced this host down (%s), and is evacuating it. If there is no such cluster, run: nova-evac host %s",
 					lost.marker.DisabledReason(), lost.host)
 			}
 			continue
@@ -140,7 +140,7 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 		case err != nil:
 			return err
 		}
-		log.Warnf("the record of fencing no. %d was lost; it was written again", lost.marker.Gen)
+		log.Warnf("the record of fencing no. %d was lost; it was restored", lost.marker.Gen)
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.
 }
 
 // errReturned means that the marker that was read is no longer in Nova.
-var errReturned = errors.New("the host was let in meanwhile")
+var errReturned = errors.New("the host has returned to service in the meantime")
 
 // stillFenced queries Nova again, and returns errReturned if the host has returned to service. That may have happened
 // between the first query of Nova and the read of the records, in which case the record was rightly deleted.

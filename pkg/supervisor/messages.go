@@ -45,18 +45,18 @@ func tooManyDown(o outage, limit string) blocker {
 	return blocker{
 		Reason:  record.ReasonStorm,
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
-		Next:    "Check the network. Evacuation starts by itself when fewer are down.",
+		Next:    "Check the network. Evacuation starts automatically when fewer are down.",
 	}
 }
 
 func stormCooldown(cooldown time.Duration) blocker {
 	return record.NoActionNeeded(record.ReasonStorm, "Too many compute hosts were down a moment ago.",
-		fmt.Sprintf("Evacuation starts when that is %s past (storm_delay).", formatDuration(cooldown)))
+		fmt.Sprintf("Evacuation starts %s after the storm has ended (storm_delay).", formatDuration(cooldown)))
 }
 
 // duringMaintenance reports that the host died within an operator's maintenance window.
 func duringMaintenance(d record.Disarmed) blocker {
-	died := fmt.Sprintf("The host died during maintenance (%s).", record.Foreign(d.Reason))
+	died := fmt.Sprintf("The host failed during maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Until.IsZero() {
 		return record.AsConfigured(record.ReasonMaintenance,
 			died,
@@ -64,14 +64,14 @@ func duringMaintenance(d record.Disarmed) blocker {
 		)
 	}
 	return blocker{Reason: record.ReasonMaintenance,
-		Problem: died, Next: "Evacuation starts when an operator ends that."}
+		Problem: died, Next: "Evacuation starts when an operator ends the maintenance."}
 }
 
 // serviceMissing reports that Nova services are down without which no evacuation succeeds.
 func serviceMissing(names []string) blocker {
 	return blocker{Reason: record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("No %s runs, so Nova can evacuate nothing.", strings.Join(names, " and no ")),
-		Next:    "Evacuation starts by itself when one does.", Action: "On a controller, start " + names[0] + "."}
+		Problem: fmt.Sprintf("No %s is running, so Nova cannot evacuate.", strings.Join(names, " and no ")),
+		Next:    "Evacuation starts automatically when one is.", Action: "On a controller, start " + names[0] + "."}
 }
 
 // Blockers that arise from resolving a record's name to a host in Nova.
@@ -89,7 +89,7 @@ func hostUnknown(host string, candidates []string) blocker {
 	return blocker{Reason: record.ReasonHostUnknown,
 		Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
 		Action: record.Steps(action,
-			"Correct pcmk_host_map of the fence device. Then drop this record: nova-evac forget "+host)}
+			"Correct pcmk_host_map of the fence device. Then delete this record: nova-evac forget "+host)}
 }
 
 // ambiguous reports that the name matches several hosts in Nova.
@@ -97,9 +97,9 @@ func ambiguous(m hostname.Match) blocker {
 	names := m.Names()
 	return blocker{
 		Reason:  record.ReasonHostUnknown,
-		Problem: fmt.Sprintf("%s was fenced, and that name fits %s in Nova.", m.Name, strings.Join(names, " and ")),
+		Problem: fmt.Sprintf("%s was fenced, and that name matches %s in Nova.", m.Name, strings.Join(names, " and ")),
 		Next:    "Nothing is evacuated yet.",
-		Action: "Correct pcmk_host_map of the fence device. Then run this with the right name: " +
+		Action: "Correct pcmk_host_map of the fence device. Then run this with the correct name: " +
 			"nova-evac host " + names[0],
 	}
 }
@@ -109,7 +109,7 @@ func stale(m hostname.Match) blocker {
 	host, other := m.Service.Host, m.Names()[1]
 	return blocker{
 		Reason: record.ReasonHostUnknown,
-		Problem: fmt.Sprintf("%s can be two hosts in Nova: %s, silent since %s, and %s.",
+		Problem: fmt.Sprintf("%s matches two hosts in Nova: %s, without a heartbeat since %s, and %s.",
 			m.Name, host, lastHeartbeat(m), other),
 		Next: "Nothing is evacuated yet.",
 		Action: record.Steps(
@@ -125,12 +125,12 @@ func lastHeartbeat(m hostname.Match) string { return m.Service.Updated.UTC().For
 func hostEmpty(m hostname.Match) blocker {
 	return blocker{
 		Reason: record.ReasonHostUnknown,
-		Problem: fmt.Sprintf("%s was silent long before it was fenced, since %s, and has no instances in Nova.",
+		Problem: fmt.Sprintf("%s sent its last heartbeat long before it was fenced, at %s, and has no instances in Nova.",
 			m.Service.Host, lastHeartbeat(m)),
-		Next: "It may have another name there now.",
+		Next: "It may have been renamed.",
 		Action: record.Steps(
 			"If so, evacuate it by that name: nova-evac host NAME",
-			"Then drop this record: nova-evac forget "+m.Name,
+			"Then delete this record: nova-evac forget "+m.Name,
 			"If not: nova-evac resume "+m.Name),
 	}
 }
@@ -147,40 +147,40 @@ func manualPowerOn(node string) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: node + " is evacuated, and off.",
-		Next:    "nova-evac powers no host on (power_on=never).",
-		Action:  "When the host may return, power it on.",
+		Next:    "nova-evac does not power hosts on (power_on=never).",
+		Action:  "Power it on when it is ready to return to service.",
 	}
 }
 
 func powerInMaintenance() blocker {
 	return record.AsConfigured(record.ReasonMaintenance,
 		"The host is evacuated, and off.",
-		"It is powered on when the cluster leaves its maintenance mode.",
+		"It is powered on when the cluster leaves maintenance mode.",
 	)
 }
 
 // rebuildQueuedOnHost reports that a request to rebuild another host's instance may be in this host's RPC queue.
 func rebuildQueuedOnHost(instance, source, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
-		fmt.Sprintf("%s stays off until instance %s has left %s.", host, instance, source),
-		"Do not power it on by hand: it would rebuild that instance a second time.",
-	).WithCommand("have it powered on sooner", "nova-evac admit "+host)
+		fmt.Sprintf("%s stays off until instance %s has moved from %s.", host, instance, source),
+		"Do not power it on manually: it would rebuild that instance a second time.",
+	).WithCommand("power it on sooner", "nova-evac admit "+host)
 }
 
 // migrationToHost reports that an instance was being migrated to the host when the host died.
 func migrationToHost(instance, from, host string) blocker {
-	return record.NoActionNeeded(record.ReasonInboundInstance, fmt.Sprintf("Instance %s was moving from %s to %s when that died.", instance, from, host),
-		"The host stays out of service until Nova has ended that move.")
+	return record.NoActionNeeded(record.ReasonInboundInstance, fmt.Sprintf("Instance %s was migrating from %s to %s when the destination failed.", instance, from, host),
+		"The host stays out of service until Nova has ended that migration.")
 }
 
 // queuedUserRequest reports that a user's request for an instance is in the host's RPC queue.
 func queuedUserRequest(recorded, host, instance, action string) blocker {
 	return blocker{
 		Reason:  record.ReasonQueuedRPC,
-		Problem: fmt.Sprintf("A user's '%s' of instance %s waits in the queue of %s.", action, instance, host),
-		Next:    "The host stays off: it would carry that out, although the instance runs elsewhere now.",
+		Problem: fmt.Sprintf("An RPC message for a user's '%s' of instance %s is queued for %s.", action, instance, host),
+		Next:    "The host stays off: it would execute the message, although the instance now runs elsewhere.",
 		Action: record.Steps(
-			"Purge it, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
+			"Purge the queue, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
 			"When 'rabbitmqctl list_queues' shows it empty or gone: nova-evac admit "+recorded,
 		)}
 }
@@ -191,16 +191,16 @@ func queuedUserRequest(recorded, host, instance, action string) blocker {
 func notListed(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonHostUnknown,
-		Problem: fmt.Sprintf("Nova does not list %s any more.", host),
+		Problem: fmt.Sprintf("Nova no longer lists %s.", host),
 		Next:    "The host returns to service when it does.",
-		Action:  "If the host is gone for good: nova-evac forget " + host,
+		Action:  "If the host was removed permanently: nova-evac forget " + host,
 	}
 }
 
 func cellDown(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("The database of the cell of %s does not answer Nova.", host),
+		Problem: fmt.Sprintf("The cell database of %s does not respond to Nova.", host),
 		Next:    "The host returns to service when it does.",
 		Action:  "Check the cell's database.",
 	}
@@ -209,17 +209,17 @@ func cellDown(host string) blocker {
 // notMember reports that the host's node is not a live member of the cluster.
 func notMember(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s is evacuated, and not online in the cluster.", node),
-		"It returns to service by itself when it is.",
-	).Unless(evacuate.BootTimeout, "check its power, and pacemaker_remote there.")
+		fmt.Sprintf("%s is evacuated, but not online in the cluster.", node),
+		"It returns to service automatically when it is.",
+	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
 }
 
 // notStarted reports that the host's nova-compute does not run.
 func notStarted(host string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s is evacuated, and its nova-compute does not run.", host),
-		"The host returns to service by itself when it does.",
-	).Unless(evacuate.BootTimeout, "run there: systemctl start nova-compute")
+		fmt.Sprintf("%s is evacuated, but its nova-compute is not running.", host),
+		"The host returns to service automatically when it is.",
+	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
 }
 
 // maxNamed is the maximum number of hosts or instances that a message lists by name.
@@ -235,12 +235,12 @@ func evacuationsOpen(host string, power record.PowerSeen, instances []string) bl
 			host,
 		),
 		Next:   "The host returns to service after that.",
-		Action: "Run there: systemctl restart nova-compute",
+		Action: "Restart nova-compute on the host.",
 	}
 	if power == record.ComputeRunning { // nova-compute may have started guests there before they were evacuated
-		m.Problem = fmt.Sprintf("DANGER: instances may run twice, on %s and elsewhere: %s.",
+		m.Problem = fmt.Sprintf("DANGER: split brain: instances may be running both on %s and elsewhere: %s.",
 			host, hostname.Abridged(instances, maxNamed))
-		m.Next = "A start of nova-compute ends those on this host."
+		m.Next = "nova-compute destroys the stale guests on this host when it starts."
 	}
 	return m
 }
@@ -249,7 +249,7 @@ func evacuationsOpen(host string, power record.PowerSeen, instances []string) bl
 func evacuationTargetsHost(instance, source string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
-		"The host returns to service when that instance was sent elsewhere.",
+		"The host returns to service when that instance has been evacuated elsewhere.",
 	)
 }
 
@@ -259,23 +259,23 @@ func stalledEvacuationTargetsHost(instance, source, host string) blocker {
 	return blocker{
 		Reason:  record.ReasonInboundInstance,
 		Problem: fmt.Sprintf("An older evacuation of instance %s, from %s, still points to this host.", instance, source),
-		Next:    fmt.Sprintf("Nobody evacuates %s now, so this host stays out of service.", source),
-		Action:  "To let it return now: nova-evac admit " + host,
+		Next:    fmt.Sprintf("%s is not being evacuated, so this host stays out of service.", source),
+		Action:  "To return it to service now: nova-evac admit " + host,
 	}
 }
 
 // queryFailed reports that a required query of Nova or placement failed.
 func queryFailed(op, message string) blocker {
 	return blocker{Reason: record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("Nova did not answer a question about this host (%s: %s).", op, record.Foreign(message)),
-		Next:    "nova-evac asks again every few seconds.", Action: "If that goes on, check nova-api and placement."}
+		Problem: fmt.Sprintf("A query to Nova about this host failed (%s: %s).", op, record.Foreign(message)),
+		Next:    "nova-evac retries every few seconds.", Action: "If this persists, check nova-api and placement."}
 }
 
 // outboundEvacuations reports evacuations in progress from a host that an operator admits. Starting its nova-compute
 // would destroy the instances' disks there.
 func outboundEvacuations(count int, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%d of its instances are on their way from %s to other hosts.", count, host),
+		fmt.Sprintf("%d of its instances are being evacuated from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
 	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
 }
@@ -284,9 +284,9 @@ func manualAdmit(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonAwaitingAdmit,
 		Problem: host + " is ready.",
-		Next:    "It returns to service when an operator says so (manual_return).",
+		Next:    "It returns to service when an operator admits it (manual_return).",
 	}.WithCommand(
-		"let it return",
+		"return it to service",
 		"nova-evac admit "+host,
 	)
 }
@@ -296,7 +296,7 @@ func flaps(host string, times int, within time.Duration) blocker {
 	return blocker{
 		Reason:  record.ReasonAwaitingAdmit,
 		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, formatDuration(within)),
-		Next:    "It runs, and gets no new instances.",
+		Next:    "It is running, but receives no new instances.",
 		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
 	}
 }
@@ -305,7 +305,7 @@ func flaps(host string, times int, within time.Duration) blocker {
 func healthyDelayPending(host string, delay time.Duration) blocker {
 	return record.AsConfigured(record.ReasonDelay,
 		host+" is ready.",
-		fmt.Sprintf("It returns to service when it has been well for %s (healthy_delay).", formatDuration(delay)),
+		fmt.Sprintf("It returns to service when it has been healthy for %s (healthy_delay).", formatDuration(delay)),
 	)
 }
 
@@ -336,13 +336,13 @@ func otherHostsUnreachable(others undetectedFailures, until time.Time) blocker {
 		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
 	case others.storm:
 		return record.NoActionNeeded(record.ReasonStorm,
-			fmt.Sprintf("%d more hosts do not respond; with them, too many are down to start (storm_share, storm_hosts).",
+			fmt.Sprintf("%d more hosts are unreachable; if they have failed, too many are down to start (storm_share, storm_hosts).",
 				others.unreachable),
 			fmt.Sprintf("nova-evac decides by %s.", by),
 		)
 	}
 	return record.NoActionNeeded(record.ReasonStorm,
-		fmt.Sprintf("Other hosts do not respond (%d), and Nova would still start instances there.", others.unreachable),
+		fmt.Sprintf("Other hosts are unreachable (%d), and Nova would still schedule instances there.", others.unreachable),
 		fmt.Sprintf("Evacuation starts when they respond or are fenced, by %s at the latest.", by),
 	)
 }
@@ -350,17 +350,17 @@ func otherHostsUnreachable(others undetectedFailures, until time.Time) blocker {
 // commandRuns and commandFails report that an operator's command has to succeed first.
 func commandRuns(parameter string) blocker {
 	return record.NoActionNeeded(record.ReasonCommand,
-		fmt.Sprintf("The command of %s is running.", parameter),
-		"nova-evac goes on when it has succeeded.",
+		fmt.Sprintf("The %s command is running.", parameter),
+		"nova-evac continues when it has succeeded.",
 	)
 }
 
 func commandFails(parameter string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonCommand,
-		Problem: fmt.Sprintf("The command of %s fails (%s).", parameter, record.Foreign(err.Error())),
-		Next:    "nova-evac repeats it until it succeeds.",
-		Action:  "Correct what it complains about.",
+		Problem: fmt.Sprintf("The %s command failed (%s).", parameter, record.Foreign(err.Error())),
+		Next:    "nova-evac retries it until it succeeds.",
+		Action:  "Fix the error that it reports.",
 	}
 }
 
@@ -373,18 +373,18 @@ func ownerUnsure(host, owner string, state cluster.OwnerState) blocker {
 	b := blocker{
 		Reason:  record.ReasonOwnerUnreachable,
 		Problem: fmt.Sprintf("%s was evacuating %s.", node, host),
-		Next:    "Another controller continues as soon as the cluster says that it is off.",
+		Next:    "Another controller takes over as soon as the cluster confirms that it is off.",
 	}
 	switch state {
 	case cluster.OwnerNodeUnknown:
-		b.Next = "The cluster knows no such node any more, so nobody can say whether it is off."
-		b.Action = fmt.Sprintf("Make sure that it is. Then: nova-evac resume %s", host)
+		b.Next = "That node is no longer in the cluster, which therefore cannot confirm that it is off."
+		b.Action = fmt.Sprintf("Verify that it is off. Then: nova-evac resume %s", host)
 	case cluster.OwnerNodeUnfenced:
 		b.Problem += " It is offline, and not fenced yet."
 		b.Urgency = record.NoAction
 		b = b.Unless(
 			fencingTime,
-			fmt.Sprintf("power %s off, make sure that it is, then run: stonith_admin --confirm=%[1]s", node),
+			fmt.Sprintf("power %s off, verify that it is off, then run: stonith_admin --confirm=%[1]s", node),
 		)
 	default:
 		b.Problem += " It is joining the cluster, or about to be fenced."
@@ -398,8 +398,8 @@ func notRefenced(node string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonHostPoweredOn,
 		Problem: fmt.Sprintf("%s could not be fenced again (%s).", node, record.Foreign(err.Error())),
-		Next:    "nova-evac goes on trying to power it off.",
-		Action:  "Check its power device.",
+		Next:    "nova-evac keeps trying to power it off.",
+		Action:  "Check its fence device.",
 	}
 }
 
@@ -408,10 +408,10 @@ func neverOff(node string) blocker {
 	return blocker{
 		Reason: record.ReasonHostPoweredOn,
 		Problem: fmt.Sprintf(
-			"%s answers since it was fenced: its power device has switched off another machine, or none.",
+			"%s has been reachable ever since it was fenced: its fence device switched off the wrong machine, or none.",
 			node,
 		),
-		Next:   "nova-evac moves nothing from it.",
+		Next:   "nova-evac does not evacuate it.",
 		Action: "Check the fence device, and which machines are off.",
 	}
 }
@@ -422,15 +422,15 @@ func wasPoweredOn(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
-	).Unless(evacuate.BootTimeout, "look at its console.")
+	).Unless(evacuate.BootTimeout, "check its console.")
 }
 
 func powerOnError(node string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%s).", node, record.Foreign(err.Error())),
-		Next:    fmt.Sprintf("nova-evac tries again every %s.", formatDuration(powerOnRetryInterval)),
-		Action:  "Check its power device, or power it on by hand.",
+		Next:    fmt.Sprintf("nova-evac retries every %s.", formatDuration(powerOnRetryInterval)),
+		Action:  "Check its fence device, or power it on manually.",
 	}
 }
 
@@ -439,7 +439,7 @@ func notAdmitted(host string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaMessage(err)),
-		Next:    "nova-evac tries again by itself.",
-		Action:  "If that goes on, check nova-compute there, and nova-api.",
+		Next:    "nova-evac retries automatically.",
+		Action:  "If this persists, check the host's nova-compute, and nova-api.",
 	}
 }

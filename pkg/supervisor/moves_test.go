@@ -34,7 +34,7 @@ func TestAnInstanceThatWasLiveMigratedWhenItsHostDiedRunsOnce(t *testing.T) {
 					if i.ID == id && (len(i.GuestsOn) != 1 || i.GuestsOn[0] != "compute-2") {
 						w.Errorf("%+v; the record: %s", i, w.record().Encode())
 					}
-					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Status.String(), "remove the guest that it has already") {
+					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Status.String(), "remove the leftover guest") {
 						w.Errorf("it runs where Nova does not have it, and the record says: %s", w.record().Status)
 					}
 				}
@@ -56,7 +56,7 @@ func TestAnInstanceThatAnEarlierDeathHasLeftElsewhereRunsOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.start("ctl1")
 		go func() { _ = w.operator().Admit(w.Context(), "compute-1") }()
-		w.waits("may run on compute-2, which Nova does not know of")
+		w.waits("may be running on compute-2 without Nova's knowledge")
 		time.Sleep(15 * time.Minute)
 		w.must(h.cut("compute-1"))
 		time.Sleep(10 * time.Minute)
@@ -127,8 +127,8 @@ func TestAHostStaysOffWhileAUsersMessageWaitsForIt(t *testing.T) {
 				w.must(ask(w.cloud, id))
 				time.Sleep(5 * time.Second)
 				w.must(h.cut("compute-1"))
-				r := w.waits("waits in the queue of compute-1")
-				for _, text := range []string{"A user's '" + name + "' of instance " + id,
+				r := w.waits("is queued for compute-1")
+				for _, text := range []string{"for a user's '" + name + "' of instance " + id,
 					"rabbitmqctl purge_queue compute.compute-1", "nova-evac admit compute-1"} {
 					if !strings.Contains(r.Status.String(), text) {
 						w.Errorf("%q is not in: %s", text, r.Status)
@@ -158,7 +158,7 @@ func TestAUsersMessageIsFoundAlsoIfItsInstanceLeavesAfterTheFirstLook(t *testing
 		_, _, err := cib.Modify(w.Context(), w.records, "compute-1",
 			func(r cib.Stored, _ bool) (record.Record, bool) { return r.Reopened(time.Now()), true })
 		w.must(err)
-		w.waits("waits in the queue of compute-1")
+		w.waits("is queued for compute-1")
 	})
 }
 
@@ -190,7 +190,7 @@ func TestAnAdmittedHostStaysOffWhileSomebodyEvacuatesAnInstanceFromIt(t *testing
 		})
 		w.must(err)
 		w.start("ctl1")
-		w.waits("1 of its instances are on their way from compute-1")
+		w.waits("1 of its instances are being evacuated from compute-1")
 		if host := w.cloud.State().Hosts[0]; host.Power != "off" {
 			w.Errorf("%+v", host)
 		}

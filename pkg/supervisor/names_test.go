@@ -399,7 +399,7 @@ func TestAServiceOfBeforeARenamingIsNotTakenForTheHost(t *testing.T) {
 		w.off("compute-1.x.org")
 		w.hook("compute-1", "")
 		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
-		for _, part := range []string{"can be two hosts in Nova: compute-1, silent since 2000-01-01T00:00",
+		for _, part := range []string{"matches two hosts in Nova: compute-1, without a heartbeat since 2000-01-01T00:00",
 			"and compute-1.x.org", ": nova-evac host compute-1.x.org |", "openstack compute service delete"} {
 			if !strings.Contains(r.Status.String(), part) {
 				w.Errorf("it does not say %q: %s", part, r.Status)
@@ -442,7 +442,7 @@ func TestNothingOfNothingIsNoSuccessWhereTheServiceWasSilentForLong(t *testing.T
 				w.off("hv-1")
 				w.hook("compute-1", "")
 				r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
-				if !strings.Contains(r.Status.String(), "compute-1 was silent long before it was fenced") {
+				if !strings.Contains(r.Status.String(), "compute-1 sent its last heartbeat long before it was fenced") {
 					w.Error(r.Status)
 				}
 				c.do(w)
@@ -458,7 +458,7 @@ func TestANameThatFitsTwoHostsWaitsForTheRightOne(t *testing.T) {
 		w.off("compute-1.a.org")
 		w.hook("compute-1", "")
 		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
-		if !strings.Contains(r.Status.String(), "fits compute-1.a.org and compute-1.b.org in Nova") {
+		if !strings.Contains(r.Status.String(), "matches compute-1.a.org and compute-1.b.org in Nova") {
 			w.Error(r.Status)
 		}
 		time.Sleep(time.Minute)

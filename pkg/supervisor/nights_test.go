@@ -95,7 +95,7 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		w.fence()
 		owner := w.claimed()
 		time.Sleep(25 * time.Minute)
-		w.shows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "Only for those that are dead: nova-evac retry compute-1")
+		w.shows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "To retry only those that are dead: nova-evac retry compute-1")
 	})
 	simple("a full cloud", func(w *world) {
 		full := "No valid host was found. There are not enough hosts available."
@@ -106,7 +106,7 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		w.fence()
 		w.claimed()
 		time.Sleep(5 * time.Minute)
-		w.shows("ctl1", "YOU HAVE TO ACT for compute-1. Down: 6 instances", "To see what is short: nova-evac check")
+		w.shows("ctl1", "YOU HAVE TO ACT for compute-1. Down: 6 instances", "To see which resource is short: nova-evac check")
 	})
 	simple("Nova's database away", func(w *world) {
 		w.start("ctl1")

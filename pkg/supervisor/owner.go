@@ -48,9 +48,9 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) ownership {
 	here, _ := record.OwnerNode(s.Owner)
 	switch {
 	case r.Owner == "":
-		return ownership{state: claimable, why: "no controller evacuates it"}
+		return ownership{state: claimable, why: "no controller is evacuating it"}
 	case r.Owner == s.Owner:
-		return ownership{state: claimable, unconfirmed: true, why: "the supervisor on this controller was started again"}
+		return ownership{state: claimable, unconfirmed: true, why: "the supervisor on this controller was restarted"}
 	case shell && node == here && s.ShellGone != nil && s.ShellGone():
 		return ownership{state: claimable, unconfirmed: true, why: "the nova-evac command on this controller has ended"}
 	}

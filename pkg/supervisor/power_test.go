@@ -293,7 +293,7 @@ func (w *world) waits(what string) record.Record {
 func (w *world) held() record.Record {
 	w.Helper()
 	r := w.until("held", func(r record.Record) bool {
-		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "may run there")
+		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "may be running there")
 	})
 	if !strings.HasPrefix(r.Status.String(), "DANGER: ") || !strings.Contains(r.Status.String(), "nova-evac admit compute-1") {
 		w.Errorf("it does not say what is the matter: %s", r.Status)
@@ -326,7 +326,7 @@ func TestAHostThatIsKeptOffIsPoweredOnAndLetIn(t *testing.T) {
 			w.Errorf("apart: %v; its pacemaker_remote takes no connections yet", apart)
 		}
 		h.set(func() { h.booting = false })
-		w.waits("its nova-compute does not run")
+		w.waits("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 		w.letIn()
 		if s := w.service(); !s.Up || !s.Enabled {
@@ -346,7 +346,7 @@ func TestAHostStaysOffWhereAnOperatorIsToPowerItOn(t *testing.T) {
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
 		w.evacuated(5)
-		w.waits("nova-evac powers no host on (power_on=never)")
+		w.waits("nova-evac does not power hosts on (power_on=never)")
 		time.Sleep(time.Hour)
 		if r := w.record(); r.Phase != record.Evacuated || len(h.times()) > 0 {
 			w.Errorf("%s", r.Encode())
@@ -364,7 +364,7 @@ func TestNothingIsPoweredOnInMaintenanceMode(t *testing.T) {
 		w.owned()
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.evacuated(12)
-		w.waits("It is powered on when the cluster leaves its maintenance mode")
+		w.waits("It is powered on when the cluster leaves maintenance mode")
 		time.Sleep(time.Hour)
 		if n := len(h.times()); n > 0 {
 			w.Errorf("powered on %d times", n)
@@ -444,7 +444,7 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		ons, _, _ := h.seen()
 		if r := other(); len(ons) != 0 || r.Phase != record.Evacuated ||
-			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") || !strings.Contains(r.Status.String(), "vm-1 has left compute-1") {
+			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") || !strings.Contains(r.Status.String(), "vm-1 has moved from compute-1") {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
@@ -507,9 +507,9 @@ func TestAHostThatIsAdmittedBeforeItsNovaComputeHasStartedComesByItself(t *testi
 		w.must(h.cut("compute-1"))
 		w.evacuated(5)
 		w.waits("power_on=never")
-		w.refused("its nova-compute does not run")
+		w.refused("its nova-compute is not running")
 		w.poweredOn(1)
-		w.waits("its nova-compute does not run")
+		w.waits("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 		w.letIn()
 	})
@@ -989,10 +989,10 @@ func TestTheReturnOfAHostThatRanMeanwhileNamesWhatMayRunTwice(t *testing.T) {
 		}
 		h.press("compute-1")
 		w.until("seen to run", func(r record.Record) bool { return r.Power == record.ComputeRunning && r.Unfinished() })
-		r := w.waits("DANGER: instances may run twice")
+		r := w.waits("DANGER: split brain")
 		if r.Phase != record.Returning ||
 			!strings.Contains(r.Status.String(),
-				" and 1 more. A start of nova-compute ends those on this host. Run there: systemctl restart nova-compute") {
+				" and 1 more. nova-compute destroys the stale guests on this host when it starts. Restart nova-compute on the host.") {
 			w.Errorf("%s", r.Encode())
 		}
 		named := 0

@@ -49,7 +49,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 			e.setRecord(s)
 		}
 		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
-			writeErrors.observe(err, e.log, "the progress is not written")
+			writeErrors.observe(err, e.log, "the progress could not be written")
 		}
 	}
 }

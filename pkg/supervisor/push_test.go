@@ -90,7 +90,7 @@ func TestNoInstanceIsSentToAHostThatDiedAtTheSameTime(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 		w.must(h.cut("compute-1"))
 		w.until("waiting for the other host", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "Nova would still start instances there")
+			return strings.Contains(r.Status.String(), "Nova would still schedule instances there")
 		})
 		time.Sleep(15 * time.Second)
 		w.must(w.cloud.SetService("compute-2", nova.ServiceChange{ForcedDown: new(true)})) // the hook does
@@ -111,7 +111,7 @@ func TestTheGuardHoldsAHostThatWasFencedBeforeTheOthersWereNoticed(t *testing.T)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		w.must(h.cut("compute-1"))
 		w.until("waiting for the cluster's word", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "more hosts do not respond")
+			return strings.Contains(r.Status.String(), "more hosts are unreachable")
 		})
 		time.Sleep(10 * time.Second)
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })

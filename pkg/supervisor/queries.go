@@ -85,7 +85,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 	case queryComputeOverdue:
 		res.ok = memory.pendingFor(q, w.s.Now()) >= computeStartTime
 	default:
-		err = fmt.Errorf("nobody answers the question %q", q)
+		err = fmt.Errorf("no handler for the query %q", q)
 	}
 	return res, err
 }

@@ -21,7 +21,7 @@ const (
 
 // Reasons why this node has no lease, other than a failed query.
 var (
-	errNotSeenYet  = errors.New("it has not asked the cluster yet")
+	errNotSeenYet  = errors.New("it has not queried the cluster yet")
 	errNoQuorum    = errors.New("its partition has no quorum")
 	errQuorumGoing = errors.New("quorum was lost while it claimed a host")
 )
@@ -42,7 +42,7 @@ func (s *Supervisor) CheckQuorum() error {
 		return fmt.Errorf("this node must not act: %w", s.lease.refusal)
 	}
 	if age := s.Now().Sub(s.lease.granted); age > leaseDuration {
-		return fmt.Errorf("this node must not act: the cluster has not answered for %v", age.Round(time.Second))
+		return fmt.Errorf("this node must not act: the cluster has not responded for %v", age.Round(time.Second))
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (c *reboot) status(node string) status.Host {
 func guestsAreOff(host string, instances int) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s has rebooted without a record. Instances that are off, and that no user has stopped: %d.", host, instances),
+		Problem: fmt.Sprintf("%s has rebooted without a record. Instances that are off although no user stopped them: %d.", host, instances),
 		Next:    "nova-evac does not start them.",
 		Action: record.Steps("List them: nova-evac status --instances "+host,
 			"Start each one: openstack server reboot --hard ID"),

@@ -221,7 +221,7 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 			s.reread()
 			continue
 		}
-		s.Log.WithField("host", r.Host).Warn("the record is there again although the host is back in service: deleted")
+		s.Log.WithField("host", r.Host).Warn("the record reappeared although the host is back in service: deleted")
 		if err := s.Records.Delete(ctx, r); err != nil {
 			return err
 		}

@@ -109,7 +109,7 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 	movedTo := in.moving[i.ID]
 	switch {
 	case i.Partial:
-		return 0, blocker{}, errors.New(cmp.Or(i.Fault, "its cell does not answer"))
+		return 0, blocker{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
 		return 0, blocker{}, nil
 	case movedTo != "" && in.first: // Nova may have started a second guest here

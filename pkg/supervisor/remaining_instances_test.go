@@ -226,7 +226,7 @@ func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 					return
 				}
 				w.until("evacuated", func(r record.Record) bool {
-					return r.Phase == record.Evacuated && r.Done == 1 && strings.Contains(r.Status.String(), "was in error when compute-1 died")
+					return r.Phase == record.Evacuated && r.Done == 1 && strings.Contains(r.Status.String(), "was in error when compute-1 failed")
 				})
 				w.power()
 				w.until("naming it", func(r record.Record) bool {

@@ -28,7 +28,7 @@ func instancesOff(host string, down []downInstance) blocker {
 		names = append(names, nameOf(i.Server))
 	}
 	m := down[0].why
-	m.Next = fmt.Sprintf("%s is in service, but instances there do not run: %d (%s).",
+	m.Next = fmt.Sprintf("%s is in service, but instances there are not running: %d (%s).",
 		host, len(down), hostname.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > maxActionLength {
@@ -86,7 +86,7 @@ func beingStarted(i nova.Server) blocker {
 }
 
 func inTask(i nova.Server) blocker {
-	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, in the task '%s'.", nameOf(i), i.TaskState), "nova-evac waits for its end.").
+	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, with the task state '%s'.", nameOf(i), i.TaskState), "nova-evac waits for the task to end.").
 		Unless(startTime, serverCommand(i, hardReboot))
 }
 
@@ -104,14 +104,14 @@ func interrupted(i nova.Server, state string) blocker {
 		action = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s was %s when its host died, and is off.", nameOf(i), state),
+		Problem: fmt.Sprintf("%s was %s when its host failed, and is off.", nameOf(i), state),
 		Next:    notStartedByUs, Action: action}
 }
 
 func inError(i nova.Server, wasStopped bool) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(record.Foreign(i.FaultCause()), "Nova does not say why")),
+		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
 		Next:    notStartedByUs,
 		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
@@ -119,14 +119,14 @@ func inError(i nova.Server, wasStopped bool) blocker {
 
 func neverArrived(i nova.Server, wasStopped bool) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: nameOf(i) + " was sent elsewhere, and has not arrived.", Next: notStartedByUs,
+		Problem: nameOf(i) + " was being evacuated, but has not arrived.", Next: notStartedByUs,
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
 func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("A guest of %s may run on %s, which Nova does not know of.", nameOf(i), host),
+		Problem: fmt.Sprintf("A guest of %s may be running on %s without Nova's knowledge.", nameOf(i), host),
 		Next:    notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
 			"Then "+restoreCommand(i, wasStopped)),
@@ -136,7 +136,7 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 func offAgain(i nova.Server) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
 		Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
-		Action: record.Steps("See why: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
+		Action: record.Steps("To find the cause: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
 func startRefused(i nova.Server, err error) blocker {
@@ -147,8 +147,8 @@ func startRefused(i nova.Server, err error) blocker {
 
 func notInspected(i nova.Server, err error) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("Nova does not say whether %s runs (%s).", nameOf(i), novaMessage(err)),
-		Next:    "nova-evac asks again.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
+		Problem: fmt.Sprintf("Nova does not report whether %s is running (%s).", nameOf(i), novaMessage(err)),
+		Next:    "nova-evac retries.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
 func bindingsUnknown(i nova.Server, err error) blocker {
@@ -157,7 +157,7 @@ func bindingsUnknown(i nova.Server, err error) blocker {
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			nameOf(i), novaMessage(err)),
 		Next: notStartedByUs,
-		Action: record.Steps(fmt.Sprintf("See that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
+		Action: record.Steps(fmt.Sprintf("Verify that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
 			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
 	}
 }
@@ -171,7 +171,7 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 	}
 	next := "nova-evac starts it when they are bound to its host."
 	if wasStopped {
-		next = "It was stopped, and stays so."
+		next = "It was stopped, and stays stopped."
 	}
 	if len(m.Volumes) > 0 {
 		if next = notStartedByUs; i.VMState != "stopped" {

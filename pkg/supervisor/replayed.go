@@ -73,7 +73,7 @@ func (c *claim) clear(i nova.Server) error {
 		err = c.s.Nova.Stop(ctx, i.ID)
 	}
 	if err == nil {
-		c.log.WithField("instance", i.ID).Infof("an old request had put it in error: it is well on %s", i.Host)
+		c.log.WithField("instance", i.ID).Infof("a stale request had put it in error: it is healthy on %s", i.Host)
 	}
 	return err
 }

@@ -39,12 +39,12 @@ func (e *evacuator) enableReserve(ctx context.Context, host string) {
 		}
 		calledAt = e.s.Now()
 		name, err := e.s.enableNext(ctx, host, lacking, guests)
-		enableErrors.observe(err, e.log, "no host of the reserve could be enabled")
+		enableErrors.observe(err, e.log, "no reserved host could be enabled")
 		switch {
 		case slices.Contains(guests, name):
-			e.log.Warnf("an instance may run on %s, which stood by: it is enabled", name)
+			e.log.Warnf("an instance may be running on the reserved host %s: it is enabled", name)
 		case name != "":
-			e.log.Warnf("no host has room for %d instances: %s, which stood by, is enabled", lacking, name)
+			e.log.Warnf("no host has capacity for %d instances: the reserved host %s is enabled", lacking, name)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (s *Supervisor) keepReserve(ctx context.Context) {
 	var disableErrors failureLog
 	for sleep(ctx, markerInterval) {
 		if err := s.disableIdleReserve(ctx); ctx.Err() == nil {
-			disableErrors.observe(err, s.Log, "hosts of the reserve are not given back")
+			disableErrors.observe(err, s.Log, "empty reserved hosts could not be disabled again")
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
 		if err := s.Nova.HoldInReserve(ctx, host); err != nil {
 			return err
 		}
-		s.Log.WithField("host", host.Host).Info("the host has no instances any more, and stands by again")
+		s.Log.WithField("host", host.Host).Info("the host has no instances left, and is reserved again")
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func TestAHostThatStandsByIsEnabledForAGuestThatMayRunThere(t *testing.T) {
 		w.fence()
 		w.becomes("enabled")
 		w.until("the guest was found", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "remove the guest that it has already")
+			return strings.Contains(r.Status.String(), "remove the leftover guest")
 		})
 		time.Sleep(5 * time.Minute)
 		if got := w.compute3(); got != "enabled" {

@@ -66,13 +66,13 @@ func (c *claim) apply(i downInstance) error {
 			return err
 		}
 	}
-	request, became := c.s.Nova.Reboot, "is started there again"
+	request, became := c.s.Nova.Reboot, "is being started there"
 	if i.remedy == byStop {
-		request, became = c.s.Nova.Stop, "is off there, as it was when the host died"
+		request, became = c.s.Nova.Stop, "is stopped there, as it was when the host failed"
 	}
 	err := request(ctx, i.ID)
 	if err == nil {
-		c.log.WithField("instance", i.ID).Info("it was left on the host, and " + became)
+		c.log.WithField("instance", i.ID).Info("it remained on the host, and " + became)
 	}
 	return err
 }

@@ -47,7 +47,7 @@ func (c *claim) returnToService() error {
 	}
 	marker, _ := record.ParseMarker(service.DisabledReason)
 	if service.ForcedDown {
-		c.log.Info("the host is on again, and Nova has closed its evacuations: telling Nova that it is up")
+		c.log.Info("the host is on again, and Nova has closed its evacuations: clearing forced_down")
 		if err := c.forceUp(service); err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (c *claim) returnToService() error {
 		for _, i := range down {
 			c.log.WithField("instance", i.ID).Warn(i.why)
 		}
-		c.log.Warnf("the host is back, and its record stays; instances that are off: %d", len(down))
+		c.log.Warnf("the host is back, and its record is kept; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
 			r.Failed, r.Request, r.Status = len(down), "", record.Join(instancesOff(r.Host, down))
@@ -83,7 +83,7 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	if disabled && !service.DisabledByUs() {
-		c.log.Infof("the host is back; it stays disabled, as an operator wants it (%q)", service.DisabledReason)
+		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.DisabledReason)
 	} else {
 		c.log.Info("the host is back in service")
 	}
@@ -152,7 +152,7 @@ func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (ser
 		}
 		if c.s.Now().After(end) {
 			if err == nil {
-				err = fmt.Errorf("its nova-compute %s %v after Nova was told so", problem, serviceUpdateTimeout)
+				err = fmt.Errorf("its nova-compute %s %v after the change in Nova", problem, serviceUpdateTimeout)
 			}
 			return service, err
 		}
@@ -190,10 +190,10 @@ func (c *claim) powerOn() {
 func (c *claim) forget() {
 	err := c.deleteForgotten()
 	if err == nil {
-		c.log.Info("an operator wants the host forgotten: its record is deleted")
+		c.log.Info("an operator has asked to forget the host: its record is deleted")
 		return
 	}
-	c.log.Warnf("forget the host: %v; trying again", err)
+	c.log.Warnf("forget the host: %v; retrying", err)
 	c.release(anyGeneration, func(r *record.Record) { *r = r.Released(false, c.s.Now()) })
 }
 

@@ -56,7 +56,7 @@ func TestAHostThatIsBackIsLetIn(t *testing.T) {
 		w.fence()
 		w.evacuated(5)
 		r := w.until("waiting for nova-compute", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "its nova-compute does not run")
+			return strings.Contains(r.Status.String(), "its nova-compute is not running")
 		})
 		time.Sleep(time.Hour)
 		if now := w.record(); now.Updated != r.Updated || !w.service().ForcedDown {
@@ -116,7 +116,7 @@ func TestAHostThatWasOnTooEarlyHasToBeRestarted(t *testing.T) {
 		w.power() // Nova marks open evacuations as completed, and later as done
 		w.evacuated(12)
 		w.until("saying what to do", func(r record.Record) bool {
-			return r.Phase == record.Returning && strings.Contains(r.Status.String(), "Run there: systemctl restart nova-compute")
+			return r.Phase == record.Returning && strings.Contains(r.Status.String(), "Restart nova-compute on the host.")
 		})
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
@@ -271,7 +271,7 @@ func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
 		w.until("told why", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "when that is 5m past (storm_delay)")
+			return strings.Contains(r.Status.String(), "5m after the storm has ended (storm_delay)")
 		})
 		time.Sleep(4 * time.Minute)
 		w.dies("ctl1")
@@ -415,7 +415,7 @@ func TestAnAdmittedHostKeepsWhatWasNotSent(t *testing.T) {
 		for w.accepted() == 0 { // none is done yet
 			time.Sleep(100 * time.Millisecond)
 		}
-		w.refused("its nova-compute does not run")
+		w.refused("its nova-compute is not running")
 		r := w.record()
 		if s := w.service(); !s.ForcedDown || r.Phase != record.Evacuated || r.Hold != "" || r.Request != "" || r.Done != 4 || r.Skipped != 16 {
 			w.Errorf("%s, %+v", r.Encode(), s)
@@ -455,7 +455,7 @@ func TestAHostIsAdmittedInTheMiddleOnlyWhenItIsOn(t *testing.T) {
 		w.fence()
 		w.until("in part done", func(r record.Record) bool { return r.Done > 2 })
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
-		w.refused("its nova-compute does not run")
+		w.refused("its nova-compute is not running")
 		if r := w.record(); r.Phase != record.Evacuated || r.Hold != "" { // a gate has to let nova-compute start
 			w.Errorf("%s", r.Encode())
 		}
@@ -482,7 +482,7 @@ func TestAHostWhoseNovaComputeDoesNotStartYetIsLetInLater(t *testing.T) {
 		w.fence()
 		w.until("in part done", func(r record.Record) bool { return r.Done > 2 })
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
-		w.refused("its nova-compute does not run")
+		w.refused("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 		w.letIn()
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown || w.cloud.Report().Evacuated == 20 {
@@ -558,7 +558,7 @@ func TestAnOperatorsWordFreesAHostWhoseOwnerIsNoNodeAnyMore(t *testing.T) {
 		w.members.set(func(v *cluster.View) { delete(v.Nodes, "ctl1") })
 		w.start("ctl2")
 		r := w.until("named", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "The cluster knows no such node any more")
+			return strings.Contains(r.Status.String(), "That node is no longer in the cluster")
 		})
 		if !strings.Contains(r.Status.String(), "nova-evac resume compute-1") {
 			w.Errorf("it does not say what to do: %s", r.Status)

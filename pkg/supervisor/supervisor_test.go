@@ -546,7 +546,7 @@ func TestANightWithoutQuorumIsAFewLinesOfLog(t *testing.T) {
 		time.Sleep(10 * time.Hour)
 		unwritten := 0
 		for _, line := range w.log.AllEntries() {
-			if strings.Contains(line.Message, "the record cannot say so yet") {
+			if strings.Contains(line.Message, "its record cannot be updated yet") {
 				unwritten++
 			}
 		}

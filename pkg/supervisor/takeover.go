@@ -53,7 +53,7 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 	delay, free := idlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
 		o, err := t.judge(ctx, r)
-		t.viewErrors.observe(err, t.s.Log, "ask the cluster who owns the hosts")
+		t.viewErrors.observe(err, t.s.Log, "ask the cluster about the hosts' owners")
 		if err != nil {
 			return retryTick
 		}
@@ -166,7 +166,7 @@ func (t *takeover) compareClocks(r cib.Stored) {
 		ahead, which = -ahead, "behind"
 	}
 	t.s.Log.WithField("host", r.Host).Warnf("the host was fenced at %s by the clock of %s, "+
-		"which is %v %s that of this machine: have both use one time server",
+		"which is %v %s that of this machine: synchronize both clocks with NTP",
 		r.Since.UTC().Format(time.RFC3339), r.StampedBy, ahead.Round(time.Second), which)
 }
 

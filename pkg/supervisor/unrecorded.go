@@ -101,31 +101,31 @@ func (u unfenced) cause() status.Cause {
 // unrecordedMessage implements message for the states of this file. count is a sentence that gives the number of
 // instances on the host.
 func (u unfenced) unrecordedMessage(node, host, count string) blocker {
-	manualAction := "Check that its power is off: an instance that still runs there would run twice. " +
+	manualAction := "Verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. " +
 		"Then run: nova-evac host --i-have-powered-it-off " + host
-	const nothing = "nova-evac does not evacuate it by itself."
+	const nothing = "nova-evac does not evacuate it automatically."
 	assumed := "The cluster assumes that the watchdog has reset " + node
 	switch u {
 	case lostWithoutFencing:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster has lost " + node + " while fencing was switched off. " + count + ".",
+			Problem: "The cluster has lost " + node + " while fencing was disabled. " + count + ".",
 			Next:    nothing, Action: manualAction}
 	case lostWithoutQuorum:
 		return blocker{Reason: record.ReasonNotRecorded,
 			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + count + ".",
-			Next:    "It is fenced and evacuated when there is quorum.", Action: "Start the controllers that are down; to see which: crm_mon -1"}
+			Next:    "It is fenced and evacuated when quorum is restored.", Action: "Start the controllers that are down. To list them: crm_mon -1"}
 	case notRecorded:
 		return blocker{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster takes " + node + " for fenced, but no hook has recorded it. " + count + ".",
+			Problem: "The cluster considers " + node + " fenced, but no hook has recorded it. " + count + ".",
 			Next:    nothing, Action: manualAction}
 	case resetAlive:
 		return blocker{Reason: record.ReasonNotRecorded,
 			Problem: assumed + ", but the host has shown signs of life since. " + count + ".",
-			Next:    "It has booted already, or was never reset. " + nothing, Action: manualAction}
+			Next:    "It has already booted, or was never reset. " + nothing, Action: manualAction}
 	case resetUnproven, resetOff:
 		return blocker{Reason: record.ReasonNotRecorded,
 			Problem: assumed + ". " + count + ".",
-			Next:    "nova-evac evacuates it when its machine is silent, and Nova hears other hosts but not this one.", Action: manualAction}
+			Next:    "nova-evac evacuates it when it is unreachable, and Nova receives heartbeats from other hosts but not from this one.", Action: manualAction}
 	}
 	return blocker{}
 }
@@ -134,8 +134,8 @@ func (u unfenced) unrecordedMessage(node, host, count string) blocker {
 func fencingIsOff(option string) blocker {
 	return blocker{
 		Reason:  record.ReasonUnprotected,
-		Problem: "Fencing is switched off (" + option + "=false).",
-		Next:    "No host that dies is evacuated.",
+		Problem: "Fencing is disabled (" + option + "=false).",
+		Next:    "A host that fails is not evacuated.",
 		Action:  "To review what is missing and enable fencing, run: nova-evac setup --apply",
 	}
 }
@@ -147,5 +147,5 @@ func levelHasNoHook(node string, cover cluster.Cover) blocker {
 		problem = node + " has no fencing level with the hook."
 	}
 	return blocker{Reason: record.ReasonUnprotected,
-		Problem: problem, Next: "If it dies, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
+		Problem: problem, Next: "If it fails, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
 }

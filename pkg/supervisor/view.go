@@ -139,8 +139,8 @@ func (s *Supervisor) queryView(ctx context.Context) (cluster.View, error) {
 	queriedAt := s.Now()
 	view, err := s.Members.View(ctx)
 	if err == nil && s.cluster.update(view, queriedAt, s.Now()) {
-		s.Log.Warn("a controller came or went, and no alert reported it; nova-evac asks the cluster every second " +
-			"from now on. To configure the alert: nova-evac setup")
+		s.Log.Warn("a controller joined or left, and no alert reported it; nova-evac now polls the cluster every second. " +
+			"To configure the alert: nova-evac setup")
 	}
 	return view, err
 }

@@ -47,7 +47,7 @@ func (s *Supervisor) watchHosts(ctx context.Context) {
 	var failures failureLog
 	for range every(ctx, watchInterval, afterInterval) {
 		if err := w.poll(ctx); ctx.Err() == nil {
-			failures.observe(err, s.Log, "look after the hosts on which nobody works")
+			failures.observe(err, s.Log, "check the hosts without an owner")
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (w *watch) poll(ctx context.Context) error {
 	if err := w.readConfiguration(ctx); err != nil {
 		return err
 	}
-	w.maintenanceErrors.observe(w.endMaintenance(ctx), w.s.Log, "end maintenance that is over")
+	w.maintenanceErrors.observe(w.endMaintenance(ctx), w.s.Log, "end expired maintenance windows")
 	recorded := w.s.cache.all()
 	if w.s.Only == nil {
 		if err := w.s.deleteReappeared(ctx); err != nil {
@@ -66,7 +66,7 @@ func (w *watch) poll(ctx context.Context) error {
 	}
 	if w.s.Power != nil && w.s.Only == nil && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
 		// A failure for one host must not keep the others from returning to service.
-		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "look after the connections to hosts that were fenced")
+		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "check the connections to fenced hosts")
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
 	if len(records) == 0 {

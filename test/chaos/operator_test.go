@@ -168,10 +168,10 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		w.byHand(host)
 	case purge.MatchString(err.Error()):
 		w.purges(host)
-	case strings.Contains(err.Error(), "its nova-compute does not run") && !w.powered(host):
+	case strings.Contains(err.Error(), "its nova-compute is not running") && !w.powered(host):
 		w.purges(host)
 		w.switchOn(w.nth("refused "+about), host, false)
-	case strings.Contains(err.Error(), "systemctl restart nova-compute") && w.computeRuns(host):
+	case strings.Contains(err.Error(), "Restart nova-compute on the host") && w.computeRuns(host):
 		w.log("an operator restarts nova-compute of %s", host)
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
@@ -302,7 +302,7 @@ func (w *world) computeRuns(host string) bool {
 }
 
 // looksThere finds what an operator is to look after if a host takes too long to return.
-var looksThere = regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|run there: systemctl start nova-compute|look at its console)`)
+var looksThere = regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`)
 
 // powerSilent has an operator look after a host that does not return, and power it on if it is off.
 func (w *world) powerSilent(r cib.Stored, host string) {

@@ -124,7 +124,7 @@ func (w *world) instancesOf(recorded string) (text string) {
 }
 
 // peerWanted finds the host that an instance with a shared disk waits for.
-var peerWanted = regexp.MustCompile(`Bring one of them back: nova-evac admit (\S+)`)
+var peerWanted = regexp.MustCompile(`Return one of them to service: nova-evac admit (\S+)`)
 
 // admitPeer has an operator admit that host, if a record has asked for it for ten minutes.
 func (w *world) admitPeer(r cib.Stored) {

@@ -45,7 +45,7 @@ func (w *world) standsBy(host string) bool {
 // instance that may have a guest on one host cannot go to another one.
 func (w *world) makeRoom(r cib.Stored) {
 	switch since := w.operated["room "+r.Host]; {
-	case !strings.Contains(r.Status.String(), "Make room"):
+	case !strings.Contains(r.Status.String(), "Add capacity") && !strings.Contains(r.Status.String(), "Free capacity"):
 	case since.IsZero():
 		w.operated["room "+r.Host] = time.Now()
 	case time.Since(since) > 10*time.Minute:

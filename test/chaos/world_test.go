@@ -1789,7 +1789,7 @@ func (w *world) operate() {
 			w.log("the guest of %s on %s is destroyed, as the record of %s asks", guest[1], guest[2], r.Host)
 			w.cloud.DestroyGuest(guest[1], guest[2])
 		}
-		if strings.Contains(r.Status.String(), "To power it off and move them, ") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "To power it off and evacuate them, ") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.log("%s is fenced again, as its record asks", r.Host)
 			w.operated[r.Host] = time.Now()
 			w.mends(host)
@@ -1822,7 +1822,7 @@ func (w *world) operate() {
 			w.cloud.RebootGuests(host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, o.Admit(context.Background(), host))
 		}
-		if strings.Contains(r.Status.String(), "To let it return now: nova-evac admit") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "To return it to service now: nova-evac admit") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.operated[r.Host] = time.Now()
 			about := w.nth("nobody sends on " + host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
@@ -1834,7 +1834,7 @@ func (w *world) operate() {
 			about := w.nth("queue " + host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
 		}
-		if strings.Contains(r.Status.String(), "Run there: systemctl restart nova-compute") && time.Since(w.operated[r.Host]) > time.Minute {
+		if strings.Contains(r.Status.String(), "Restart nova-compute on the host.") && time.Since(w.operated[r.Host]) > time.Minute {
 			w.log("nova-compute of %s is restarted, as its record asks", r.Host)
 			w.operated[r.Host] = time.Now()
 			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})

@@ -91,7 +91,7 @@ func resultIsCutOff(c *cluster) {
 	cut("yes")
 	c.Cleanup(func() { cut("") })
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.says(host, "remove the guest that it has already")
+	c.says(host, "remove the leftover guest")
 	cut("")
 	on := c.guests()[ids[0]]
 	if len(on) != 1 {
@@ -194,7 +194,7 @@ func deviceLies(c *cluster) {
 	heal := c.bmc("lie", host)
 	_, err := c.alive("stonith_admin", "--fence", host)
 	c.must(err)
-	c.says(host, "its power device has switched off another machine, or none")
+	c.says(host, "its fence device switched off the wrong machine, or none")
 	c.admits(host)
 	heal()
 	c.stillThere(ids, host)
@@ -268,7 +268,7 @@ func (c *cluster) admits(host string) {
 // removesGuest has an operator remove a guest that Nova does not know of, when the status of a dead host asks for that.
 func (c *cluster) removesGuest(dead, on, id string) {
 	c.Helper()
-	c.says(dead, "On "+on+", remove the guest that it has already: virsh destroy "+id)
+	c.says(dead, "On "+on+", remove the leftover guest: virsh destroy "+id)
 	c.must(c.Knob(on, "undefine", id))
 }
 

@@ -35,7 +35,7 @@ func localDisks(c *cluster) {
 
 	c.must(c.Kill(c.Context(), host, "power"))
 	h := c.evacuated(host)
-	if h.Skipped < len(ids) || h.Failed != 0 || !strings.Contains(h.WaitingFor, " has its disk on ") {
+	if h.Skipped < len(ids) || h.Failed != 0 || !strings.Contains(h.WaitingFor, " has a local disk on ") {
 		c.Errorf("%+v", h)
 	}
 	c.back(host)

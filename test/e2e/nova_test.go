@@ -461,7 +461,7 @@ func oldRequests(c *cluster) {
 	c.must(well())
 	cleared := 0
 	for _, node := range lab.Controllers {
-		out, _ := c.Exec(c.Context(), node, "grep", "-c", "an old request had put it in error", "/var/log/nova-evac.log") // no line is an error, too
+		out, _ := c.Exec(c.Context(), node, "grep", "-c", "a stale request had put it in error", "/var/log/nova-evac.log") // no line is an error, too
 		n, _ := strconv.Atoi(strings.TrimSpace(out))
 		cleared += n
 	}
@@ -595,15 +595,21 @@ func (c *cluster) back(host string) {
 // heed restarts nova-compute of a host if the host's record asks an operator for that.
 func (c *cluster) heed(host, status string) {
 	c.Helper()
-	const ask = "Run there: systemctl restart nova-compute"
+	const ask = "Restart nova-compute on the host"
 	asks := func(line string) bool { return strings.Contains(line, host+" ") && strings.Contains(line, ask) }
 	if !slices.ContainsFunc(strings.Split(status, "\n"), asks) {
 		return
 	}
-	c.Logf("%s is restarted, as its record asks", host)
+	c.restartCompute(host)
+	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error { return c.statusWithout(ask) }))
+}
+
+// restartCompute does what a record with the reason ReasonEvacuationsOpen asks of an operator.
+func (c *cluster) restartCompute(host string) {
+	c.Helper()
+	c.Logf("nova-compute of %s is restarted, as its record asks", host)
 	c.must(c.ComputeKill(host))
 	c.must(c.ComputeStart(host))
-	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error { return c.statusWithout(ask) }))
 }
 
 // guests asks all hypervisors which guests they run.

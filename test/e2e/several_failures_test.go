@@ -119,7 +119,7 @@ func databaseIsAway(c *cluster) {
 	// The guests run, although Nova does not know. Even a retry must not start them on a second host.
 	_, err := c.alive("nova-evac", "retry", "--yes", host)
 	c.must(err)
-	c.says(host, "remove the guest that it has already")
+	c.says(host, "remove the leftover guest")
 	byHost := map[string][]string{}
 	for id, on := range stuck {
 		byHost[on[0]] = append(byHost[on[0]], id)

@@ -62,7 +62,7 @@ func TestStorm(t *testing.T) {
 			return err
 		}
 		h, err := c.record(dead[1])
-		if err == nil && !strings.Contains(h.WaitingFor, "when that is 40s past (storm_delay)") {
+		if err == nil && !strings.Contains(h.WaitingFor, "40s after the storm has ended (storm_delay)") {
 			err = fmt.Errorf("%+v", h)
 		}
 		if err == nil && r.Evacuated+r.InProgress != with[dead[0]] { // r is older than what the record says

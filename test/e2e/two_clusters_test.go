@@ -57,8 +57,7 @@ func TestTwoClustersShareOneNova(t *testing.T) {
 			// An instance that was evacuated twice leaves a record that only a second start of nova-compute closes.
 			if len(hosts) == 1 && hosts[0].Reason == record.ReasonEvacuationsOpen && !restarted[s.name] {
 				restarted[s.name] = true
-				c.must(c.ComputeKill(hosts[0].Host))
-				c.must(c.ComputeStart(hosts[0].Host))
+				c.restartCompute(hosts[0].Host)
 			}
 			return len(hosts) == 0
 		})

@@ -73,7 +73,7 @@ sos report --batch --only-plugins nova_evac --tmp-dir "$tmp" >"$tmp/sos" 2>&1 ||
 mkdir "$tmp/report"
 tar -xf "$tmp"/sosreport-*.tar.xz -C "$tmp/report"
 bash /src/cmd/nova-evac/packaging/supportconfig >"$tmp/report/supportconfig"
-for part in '^nova-evac .*commit' 'supervisor of ctl1 has stopped' 'query the CIB: cannot reach the records'; do
+for part in '^nova-evac .*commit' 'supervisor of ctl1 has stopped' 'query the CIB: cannot access the records'; do
     [ "$(grep -rlE -e "$part" "$tmp/report" | wc -l)" -ge 2 ] || fail "not in both: $part: $(find "$tmp/report" -type f)"
 done
 ! grep -r -w secret "$tmp/report" || fail "a password is collected"
