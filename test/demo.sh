@@ -24,7 +24,7 @@ wait_for() {  # wait_for WHAT COMMAND...: the timeout is generous, for busy mach
 say "A simulated cloud: 4 compute hosts, with $n instances on compute-1."
 bin/novasim --listen 127.0.0.1:0 --hosts compute-1,compute-2,compute-3,compute-4 \
     --instances compute-1=1:disk_locked --instances compute-1=1:port_unbound --instances "compute-1=$((n-2))" \
-    --rebuild-time 4s --ready-file "$dir/url" >"$dir/novasim.log" 2>&1 & pids+=($!)
+    --rebuild-time 3s --ready-file "$dir/url" >"$dir/novasim.log" 2>&1 & pids+=($!)
 wait_for "the simulated cloud" test -s "$dir/url"
 url=$(cat "$dir/url")
 export OS_AUTH_URL=$url/v3 OS_USERNAME=admin OS_PASSWORD=secret OS_PROJECT_NAME=admin \
