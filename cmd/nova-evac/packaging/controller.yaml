@@ -40,6 +40,7 @@ contents:
   - {src: ../../../crm-examples/purge-queue.sh, dst: /usr/share/doc/nova-evac/examples/purge-queue.sh, file_info: {mode: 0o755}}
   - {src: ../../../crm-examples/moving-over.crm, dst: /usr/share/doc/nova-evac/examples/moving-over.crm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
+  - {src: "../../../crm-examples/kolla/*", dst: /usr/share/doc/nova-evac/examples/kolla/, file_info: {mode: 0o644}}
 scripts: {postinstall: reload-units.sh, postremove: forget-controller.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)", pacemaker, pacemaker-cli-utils], recommends: [logrotate]}

@@ -1,0 +1,268 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// TestKolla follows the kolla-ansible section of docs/deployments.md on a cluster that is configured as the hacluster
+// role leaves it. The lab's nodes stand in for the containers.
+func TestKolla(t *testing.T) {
+	k := newKolla(upWith(t, lab.Options{Cloud: lab.Novasim, IPMI: true}))
+	k.runRole()
+	k.must(k.WaitOnline(k.Context()))
+
+	k.createFenceDevices()
+	k.in("ctl1", "crm_resource --wait --timeout 240s")
+	if out := k.follow("crm_mon"); strings.Count(out, "Started") != len(k.addresses)+len(kollaComputes) {
+		t.Fatalf("not every fence device and remote node is started:\n%s", out)
+	}
+	k.follow("--auth-url")
+	k.follow("log_file")
+	k.fresh(map[string]int{"compute-1": 5})
+	k.run(strings.TrimSpace(k.take("nova-evac check")) + " || [ $? = 6 ]") // a warning: Nova's compute-4 is not a node
+	for _, f := range k.findings() {
+		if f.Severity == "broken" || f.Severity == "warning" && f.About != "compute-4" {
+			t.Errorf("check reports %+v", f)
+		}
+	}
+
+	k.must(k.Kill(k.Context(), "compute-1", "power"))
+	k.evacuated("compute-1")
+	k.letIn("compute-1")
+	k.check(5, "compute-1")
+	k.once(5)
+	k.do("grep", "-q", "compute-1", kollaLog)
+	k.must(k.WaitOnline(k.Context()))
+
+	// A reconfigure that the operator has not prepared for. The advice of check and status has to work here.
+	k.runRole()
+	k.run(k.adviceOfCheck("stonith-enabled"))
+	k.expectFencing("true")
+	k.runRole()
+	k.run(k.adviceOfStatus())
+	k.expectRestored()
+
+	// A reconfigure as the page describes it, which restarts containers.
+	k.follow("stonith-enabled")
+	k.expectFencing("false")
+	k.in("compute-2", "pkill -KILL -x pacemaker-remot; while pgrep -x pacemaker-remot; do sleep 0.1; done; node-svc start")
+	for _, action := range []string{"stop", "start"} {
+		for _, node := range lab.Controllers {
+			k.in(node, "node-svc "+action+" pacemaker")
+		}
+	}
+	k.must(k.WaitOnline(k.Context(), lab.Controllers...))
+	k.runRole()
+	k.must(lab.Wait(k.Context(), 3*time.Minute, "the cluster to reconnect to compute-2", func(ctx context.Context) error {
+		_, err := k.Exec(ctx, "compute-2", "timeout", "10", "crm_node", "--name")
+		return err
+	}))
+	k.must(k.WaitOnline(k.Context()))
+	k.follow("setup --apply")
+	k.expectRestored()
+	for node := range k.addresses {
+		if cuts, err := k.PowerCuts(node); node != "compute-1" && cuts > 0 || err != nil {
+			t.Errorf("%s is healthy, and was powered off %d times: %v", node, cuts, err)
+		}
+	}
+	if len(k.commands) > 0 {
+		t.Errorf("the page has commands that this test does not run: %q", k.commands)
+	}
+}
+
+const kollaLog = "/var/log/kolla/hacluster/nova-evac.log"
+
+var kollaComputes = []string{"compute-1", "compute-2", "compute-3"}
+
+// kolla is a lab that resembles a deployment of kolla-ansible.
+type kolla struct {
+	*cluster
+	network   string         // the first three numbers of the lab's addresses
+	addresses map[string]int // the last number, by node
+	commands  []string       // the page's commands that have not been run yet
+	undoFiles int
+}
+
+// newKolla hides the tools that Kolla's containers lack, and creates the files that they have.
+func newKolla(c *cluster) *kolla {
+	cloud, err := url.Parse(c.CloudURL())
+	c.must(err)
+	k := &kolla{cluster: c, network: strings.TrimSuffix(cloud.Hostname(), ".250"), addresses: map[string]int{}}
+	for n := range 3 {
+		k.addresses[lab.Controllers[n]], k.addresses[kollaComputes[n]] = 11+n, 101+n
+	}
+
+	page, err := os.ReadFile("../../docs/deployments.md")
+	c.must(err)
+	_, section, _ := strings.Cut(string(page), "\n## kolla-ansible\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	k.commands = slices.DeleteFunc(regexp.MustCompile(`(?m)(?:^ {7}.*\n)+`).FindAllString(section, -1),
+		func(command string) bool { return !strings.Contains(command, "docker exec") })
+
+	for node := range k.addresses {
+		// Each node has its own mount namespace.
+		k.in(node, `for tool in crm pcs systemctl journalctl; do
+			path=$(command -v $tool) || continue
+			mount --bind /dev/null "$path"
+			if $tool --version; then exit 1; fi
+		done`)
+	}
+	anyCA := httptest.NewTLSServer(nil) // the lab's cloud has no TLS, but the file has to be valid
+	anyCA.Close()
+	for _, node := range lab.Controllers {
+		k.in(node, `mkdir -m 700 /root/nova-evac
+			cp /usr/sbin/ipmi-password /root/nova-evac/
+			install -d -o hacluster -g haclient -m 2775 /var/log/kolla /var/log/kolla/hacluster
+			install -o hacluster -g haclient -m 664 /dev/null `+kollaLog) // as after a restart of the container
+		k.put(node, "/root/nova-evac/password", lab.Password+"\n")
+		k.put(node, "/root/nova-evac/ca.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: anyCA.Certificate().Raw})))
+	}
+	return k
+}
+
+// in runs a script in a node, and returns its output.
+func (k *kolla) in(node, script string) string {
+	k.Helper()
+	out, err := k.Exec(k.Context(), node, "sh", "-ec", script)
+	k.must(err)
+	return out
+}
+
+// runRole changes the CIB as the hacluster role does on every deploy, reconfigure and upgrade. It merges its remote
+// nodes into the resources, so the ids matter: they are those of the role.
+func (k *kolla) runRole() {
+	k.Helper()
+	k.do("crm_attribute", "--name", "stonith-enabled", "--update", "false")
+	for _, node := range kollaComputes {
+		k.do("cibadmin", "--modify", "--scope", "resources", "--xml-text", fmt.Sprintf(
+			`<resources><primitive id="%[1]s" class="ocf" provider="pacemaker" type="remote">`+
+				`<instance_attributes id="%[1]s-instance_attributes">`+
+				`<nvpair id="%[1]s-instance_attributes-server" name="server" value="%[2]s.%[3]d"/></instance_attributes>`+
+				`<operations><op id="%[1]s-monitor" name="monitor" interval="60" timeout="30"/></operations>`+
+				`</primitive></resources>`, node, k.network, k.addresses[node]))
+	}
+}
+
+// take returns the first command of the page that contains a text, and marks it as run.
+func (k *kolla) take(text string) string {
+	k.Helper()
+	at := slices.IndexFunc(k.commands, func(command string) bool { return strings.Contains(command, text) })
+	if at < 0 {
+		k.Fatalf("the page has no command with %q; it has %q", text, k.commands)
+	}
+	command := k.commands[at]
+	k.commands = slices.Delete(k.commands, at, at+1)
+	return command
+}
+
+// follow runs the first command of the page that contains a text, and returns its output.
+func (k *kolla) follow(text string) string {
+	k.Helper()
+	return k.run(k.take(text))
+}
+
+var dockerExec = regexp.MustCompile(`docker exec (-it? )?hacluster_pacemaker `)
+
+// run runs an operator's command on a controller, with the lab's credentials. It keeps files out of /etc and /var/lib,
+// which the nodes share with this machine.
+func (k *kolla) run(command string) string {
+	k.Helper()
+	k.undoFiles++
+	command = strings.NewReplacer(
+		"https://keystone.example.org:5000", k.CloudURL(),
+		"--username nova-evac", "--username "+lab.User,
+		"--project-name service", "--project-name "+lab.Project,
+		"/etc/nova-evac/", "/root/nova-evac/",
+		"setup --apply", fmt.Sprintf("setup --apply --yes --save /root/undo-%d.xml", k.undoFiles),
+	).Replace(dockerExec.ReplaceAllString(command, ""))
+	out := k.in("ctl1", "cd /root; exec 2>&1\n"+command)
+	k.Logf("%s\n%s", strings.TrimSpace(command), out)
+	return out
+}
+
+// createFenceDevices runs the page's command for each node, with the shipped template.
+func (k *kolla) createFenceDevices() {
+	k.Helper()
+	template, err := os.ReadFile("../../crm-examples/kolla/fence-device.xml")
+	k.must(err)
+	command := k.take("fence-device.xml")
+	for node, address := range k.addresses {
+		k.put("ctl1", "/root/fence-device.xml", strings.NewReplacer(
+			`"623"`, fmt.Sprintf(`"%d"`, 7000+address), "/etc/nova-evac/", "/root/nova-evac/").Replace(string(template)))
+		k.run(strings.NewReplacer("ipmi-compute-1.example.org", k.network+".254", "compute-1", node).Replace(command))
+	}
+}
+
+type finding struct{ Severity, About, Do string }
+
+// findings runs nova-evac check.
+func (k *kolla) findings() []finding {
+	k.Helper()
+	var report struct{ Findings []finding }
+	k.must(json.Unmarshal([]byte(k.in("ctl1", "nova-evac check --output json || true")), &report))
+	return report.Findings
+}
+
+// adviceOfCheck returns what nova-evac check tells an operator to do about something that is broken.
+func (k *kolla) adviceOfCheck(about string) string {
+	k.Helper()
+	findings := k.findings()
+	at := slices.IndexFunc(findings, func(f finding) bool { return f.About == about && f.Severity == "broken" })
+	if at < 0 {
+		k.Fatalf("check does not report %s: %+v", about, findings)
+	}
+	return findings[at].Do
+}
+
+// adviceOfStatus waits until nova-evac status reports that fencing is disabled, and returns the command in its advice.
+func (k *kolla) adviceOfStatus() (command string) {
+	k.Helper()
+	k.must(lab.Wait(k.Context(), time.Minute, "status to report disabled fencing", func(ctx context.Context) error {
+		out, err := k.Exec(ctx, "ctl1", "nova-evac", "status", "--output", "json")
+		if err != nil {
+			return err
+		}
+		var hosts []status.Host
+		k.must(json.Unmarshal([]byte(out), &hosts))
+		for _, h := range hosts {
+			if h.Cause == status.FencingOff {
+				k.Log(h.WaitingFor)
+				command = regexp.MustCompile(`nova-evac setup( --\w+)*`).FindString(h.WaitingFor)
+				return nil
+			}
+		}
+		return fmt.Errorf("%+v", hosts)
+	}))
+	return command
+}
+
+func (k *kolla) expectFencing(enabled string) {
+	k.Helper()
+	if now := k.in("ctl1", "crm_attribute --name stonith-enabled --query --quiet"); now != enabled+"\n" {
+		k.Fatalf("stonith-enabled is %q, want %s", now, enabled)
+	}
+}
+
+// expectRestored verifies that nothing remains of the role's changes, and that status has nothing to report.
+func (k *kolla) expectRestored() {
+	k.Helper()
+	k.expectFencing("true")
+	k.in("ctl1", "nova-evac setup --diff")
+	k.in("ctl1", "crm_resource --wait --timeout 240s")
+	k.unnamed(string(status.Unprotected))
+	k.unnamed(string(status.Unfenced))
+}
