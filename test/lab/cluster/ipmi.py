@@ -75,5 +75,7 @@ class NodeBMC(bmc.Bmc):
 
 
 bmcs = [NodeBMC(node) for node in os.listdir(f"{lab}/nodes")]
+# pyghmi's I/O thread began to wait when only the first socket existed. It watches the others once that one gets a packet.
+bmcs[0].serversocket.sendto(b"\0", bmcs[0].serversocket.getsockname())
 print("ready", flush=True)
 bmc.Bmc.listen()
