@@ -24,7 +24,7 @@ type Source interface {
 // phases are all phases of a host. Each has a metric, also if no host is in it.
 var phases = []record.Phase{
 	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
-	status.Unprotected, status.Verifying,
+	status.Unprotected,
 }
 
 var (
@@ -77,11 +77,10 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 	count := map[record.Phase]int{}
 	for _, h := range w.Status() {
 		count[h.Phase]++
-		if a := h.Arrivals; !a.IsZero() {
-			for state, n := range map[string]int{"working": a.Working, "starting": a.Starting, "broken": a.Certain,
-				"suspect": a.NeedsLook - a.Certain, "not_verified": a.NotVerified} {
-				gauge(arrivalsDesc, float64(n), h.Host, state)
-			}
+		collectArrivals(gauge, h)
+		if h.Phase == status.Verifying { // it has no record
+			gauge(needsDesc, is[h.Arrivals.Certain > 0], h.Host)
+			continue
 		}
 		if h.Phase == status.Unprotected {
 			gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
@@ -98,10 +97,9 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
 		}
 		gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
-		urgency := h.UrgencyAt(time.Now())
-		gauge(needsDesc, is[urgency == record.ActionRequired], h.Host)
-		if h.Reason != "" {
-			gauge(reasonDesc, 1, h.Host, string(h.Reason), urgency.String())
+		gauge(needsDesc, is[h.NeedsOperator(time.Now())], h.Host)
+		if h.Arrivals = (status.Arrivals{}); h.Reason != "" { // the arrivals have a reason of their own
+			gauge(reasonDesc, 1, h.Host, string(h.Reason), h.UrgencyAt(time.Now()).String())
 		}
 		if h.Owner != "" {
 			gauge(ownedDesc, 1, h.Host, h.Owner)
@@ -109,5 +107,23 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, phase := range phases {
 		gauge(hostsDesc, float64(count[phase]), string(phase))
+	}
+}
+
+// collectArrivals emits the gauges of the instances that were evacuated from a host.
+func collectArrivals(gauge func(*prometheus.Desc, float64, ...string), h status.Host) {
+	a := h.Arrivals
+	if a.IsZero() {
+		return
+	}
+	for state, n := range map[string]int{"working": a.Working, "starting": a.Starting, "broken": a.Certain,
+		"suspect": a.NeedsLook - a.Certain, "not_verified": a.NotVerified} {
+		gauge(arrivalsDesc, float64(n), h.Host, state)
+	}
+	switch {
+	case a.Certain > 0:
+		gauge(reasonDesc, 1, h.Host, string(a.Reason()), record.ActionRequired.String())
+	case a.NeedsLook+a.Starting > 0:
+		gauge(reasonDesc, 1, h.Host, string(a.Reason()), record.NoAction.String())
 	}
 }

@@ -3,6 +3,7 @@ package nova
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/url"
 	"path"
 	"slices"
@@ -124,7 +125,8 @@ type volume struct {
 
 func (v volume) id() string { return v.ID }
 
-// VolumeAttachments lists the attachments of volumes, with one request for every 50 volumes.
+// VolumeAttachments lists the attachments of volumes, with one request for every 50 volumes. A volume that Cinder
+// does not have, or hides, gets one attachment without an instance or a host.
 //
 // For an administrator, Cinder evaluates a filter's value as a Python literal, and a list matches any of its items
 // (cinder/volume/api.py, check_volume_filters; seen on Cinder 21). That is not documented, so only one page is read, and
@@ -143,7 +145,9 @@ func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]Vol
 			var v volume
 			if n := slices.IndexFunc(listed, func(v volume) bool { return v.ID == id }); n >= 0 {
 				v = listed[n]
-			} else if v, err = c.volume(ctx, id); err != nil {
+			} else if v, err = c.volume(ctx, id); errors.Is(err, ErrNotFound) {
+				v.Attachments = []VolumeAttachment{{}}
+			} else if err != nil {
 				return nil, err
 			}
 			for _, a := range v.Attachments {

@@ -72,7 +72,7 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 	}
 	for id, e := range verify.Probe(ctx, v.Cloud, unfollowed, time.Now) {
 		r, a := f.Verifications[id], verify.Assess(*e, f.Service.Host)
-		if r.State == verify.NeedsLook && a.Incomplete {
+		if r.State == verify.NeedsLook && a.State != verify.Exempt && !e.Covers(r.Cause) {
 			continue // missing evidence does not resolve a finding
 		}
 		r.State, r.Cause, r.Subject, r.Host = a.State, a.Cause, a.Subject, e.Server.Host

@@ -81,13 +81,13 @@ func withArrivals(hosts []Host, name string, a Arrivals) []Host {
 	if n := slices.IndexFunc(hosts, func(h Host) bool { return h.Host == name }); n >= 0 {
 		hosts[n].Arrivals = a
 	} else if a.Starting+a.NeedsLook > 0 {
-		hosts = append(hosts, Host{Host: name, Phase: Verifying, Reason: a.reason(), Urgency: record.NoAction, Arrivals: a})
+		hosts = append(hosts, Host{Host: name, Phase: Verifying, Reason: a.Reason(), Urgency: record.NoAction, Arrivals: a})
 	}
 	return hosts
 }
 
-// reason returns the most urgent reason among the open instances.
-func (a Arrivals) reason() record.Reason {
+// Reason returns the most urgent reason among the open instances, of which there must be one.
+func (a Arrivals) Reason() record.Reason {
 	switch {
 	case a.Certain > 0:
 		return record.ReasonInstanceBroken

@@ -59,8 +59,7 @@ func (e Evidence) missing() Assessment {
 	if e.GuestErr != nil || e.Guest.Running && e.Guest.Disks == 0 {
 		lacks(NoDiagnostics, e.GuestErr)
 	}
-	// Neutron silently omits the ports that a policy hides.
-	if offline := e.Guest.Running && len(e.Guest.NICs) == 0; !offline && (e.PortsErr != nil || len(e.Ports) < len(e.Guest.NICs)) {
+	if offline := e.Guest.Running && len(e.Guest.NICs) == 0; !offline && e.portsUnknown() {
 		lacks(NoNeutron, e.PortsErr)
 	}
 	if e.volumesUnknown() {
@@ -68,6 +67,24 @@ func (e Evidence) missing() Assessment {
 	}
 	return a
 }
+
+// Covers reports whether the evidence includes the source of a cause, and so shows whether that finding still holds.
+func (e Evidence) Covers(c Cause) bool {
+	switch {
+	case e.ServerErr != nil, e.Server.TaskState != "":
+		return false
+	case c == InError:
+		return true
+	case c == PortUnbound, c == PortDown:
+		return !e.portsUnknown()
+	case c == VolumeDetached, c == VolumeElsewhere:
+		return !e.volumesUnknown()
+	}
+	return e.GuestErr == nil
+}
+
+// portsUnknown also detects a policy that hides ports, which Neutron omits silently.
+func (e Evidence) portsUnknown() bool { return e.PortsErr != nil || len(e.Ports) < len(e.Guest.NICs) }
 
 func (e Evidence) volumesUnknown() bool {
 	return e.AttachmentsErr != nil || slices.ContainsFunc(e.Attachments, func(a nova.VolumeAttachment) bool { return a.Host == "" })

@@ -66,7 +66,7 @@ func (r Result) Explain() Explanation {
 			"Likely cause: the old attachment was not deleted. If a guest runs there too, the volume can be corrupted.",
 			[]string{attachments}}
 	case NotRunning:
-		return Explanation{"The guest does not run on " + host + ", although Nova has it as active.",
+		return Explanation{"The guest does not run on " + host + ", although no user has stopped it.",
 			"Likely causes: it has crashed, has shut itself down, or is paused after a disk error.", []string{console}}
 	case DiskErrors:
 		return Explanation{"The guest's disk has I/O errors.",

@@ -49,11 +49,17 @@ type Evidence struct {
 }
 
 // Probe collects the evidence for instances, by their IDs. It takes two requests to Nova for each, and one to Neutron and
-// to Cinder for every 50.
+// to Cinder for every 50. The guests of a host are read in the given order, until one does not respond.
 func Probe(ctx context.Context, cloud Cloud, instances []string, now func() time.Time) map[string]*Evidence {
-	evidence := showServers(ctx, cloud, instances)
+	evidence := map[string]*Evidence{}
+	instances = slices.DeleteFunc(slices.Clone(instances), func(id string) bool {
+		_, repeated := evidence[id] // it was evacuated from two hosts
+		evidence[id] = &Evidence{}
+		return repeated
+	})
+	showServers(ctx, cloud, instances, evidence)
 	var active []*Evidence
-	for _, id := range slices.Sorted(maps.Keys(evidence)) {
+	for _, id := range instances {
 		if e := evidence[id]; e.ServerErr == nil && e.Server.VMState == "active" && e.Server.TaskState == "" {
 			active = append(active, e)
 		}
@@ -69,16 +75,11 @@ func Probe(ctx context.Context, cloud Cloud, instances []string, now func() time
 }
 
 // showServers fetches the instances. It gives up on the rest when Nova is unreachable.
-func showServers(ctx context.Context, cloud Cloud, instances []string) map[string]*Evidence {
-	evidence := map[string]*Evidence{}
+func showServers(ctx context.Context, cloud Cloud, instances []string, evidence map[string]*Evidence) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(Concurrency)
 	for _, id := range instances {
-		if evidence[id] != nil { // it was evacuated from two hosts
-			continue
-		}
-		e := &Evidence{}
-		evidence[id] = e
+		e := evidence[id]
 		group.Go(func() error {
 			if e.ServerErr = context.Cause(ctx); e.ServerErr != nil {
 				return nil
@@ -94,7 +95,6 @@ func showServers(ctx context.Context, cloud Cloud, instances []string) map[strin
 		})
 	}
 	_ = group.Wait() // the evidence has the errors
-	return evidence
 }
 
 // readCounters reads the guests' diagnostics. It gives up on a host that does not respond.
@@ -149,13 +149,18 @@ func listAttachments(ctx context.Context, cloud Cloud, active []*Evidence) {
 	}
 	slices.Sort(ids)
 	attachments, err := timed(ctx, cloud.VolumeAttachments, slices.Compact(ids)) // instances may share a volume
-	byInstance := map[string][]nova.VolumeAttachment{}
+	byVolume := map[string][]nova.VolumeAttachment{}
 	for _, a := range attachments {
-		byInstance[a.Instance] = append(byInstance[a.Instance], a)
+		byVolume[a.Volume] = append(byVolume[a.Volume], a)
 	}
 	for _, e := range active {
-		if len(e.Server.Volumes) > 0 {
-			e.Attachments, e.AttachmentsErr = byInstance[e.Server.ID], err
+		for _, id := range e.Server.Volumes {
+			e.AttachmentsErr = err
+			for _, a := range byVolume[id] {
+				if a.Instance == e.Server.ID || a == (nova.VolumeAttachment{Volume: id}) {
+					e.Attachments = append(e.Attachments, a)
+				}
+			}
 		}
 	}
 }

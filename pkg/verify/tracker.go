@@ -55,9 +55,11 @@ type trackedHost struct {
 type timers struct {
 	// seen is when the result was first seen, and probed when the instance was last probed.
 	seen, probed time.Time
-	// fault is the certain fault that the probes have found since faultSince.
+	// fault is the cause that the probes have found since faultSince.
 	fault      Cause
 	faultSince time.Time
+	// hung is true if the last request for the guest's diagnostics got no response.
+	hung bool
 }
 
 // Track begins to follow a host, or merges a stored verification into what is known of it.
@@ -107,7 +109,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 	_ = group.Wait() // errs has the errors
 	failed := map[string]error{}
 	due := make([][]Result, len(hosts))
-	var instances []string
+	var instances, hung []string
 	for n, host := range hosts {
 		h := t.hosts[host]
 		if errs[n] != nil {
@@ -117,12 +119,16 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 		}
 		due[n] = h.due(t.Now(), delay)
 		for _, r := range due[n] {
-			if errs[n] == nil {
+			switch {
+			case errs[n] != nil:
+			case h.timers[r.Evacuation].hung: // last, or it would hide the other guests of its host each time
+				hung = append(hung, r.Instance)
+			default:
 				instances = append(instances, r.Instance)
 			}
 		}
 	}
-	evidence := Probe(ctx, t.Nova, instances, t.Now)
+	evidence := Probe(ctx, t.Nova, append(instances, hung...), t.Now)
 	if ctx.Err() != nil {
 		return failed
 	}
@@ -224,6 +230,14 @@ func (h *trackedHost) due(now time.Time, delay time.Duration) []Result {
 // update returns a result after a probe.
 func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 	a, times, now := Assess(e, h.Source), h.timers[r.Evacuation], t.Now()
+	if !e.Asked.IsZero() {
+		times.hung = nova.IsUnreachable(e.GuestErr)
+	}
+	if e.Server.VMState == "stopped" && a.Cause == Inactive && (times.fault == NotRunning || r.Cause == NotRunning) {
+		// No user has stopped it: Nova has noticed that the guest is off, which it does within seconds.
+		r.State, r.Cause, r.Subject = NeedsLook, NotRunning, ""
+		return r
+	}
 	if a.Cause != times.fault && (a.Cause.Certain() || !a.Incomplete) {
 		times.fault, times.faultSince = a.Cause, now
 	}
@@ -237,7 +251,7 @@ func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 			r.SilentAt = t.novaTime(e.Asked).Truncate(time.Second)
 		}
 	}
-	if !believe(a, r, now.Sub(times.seen), now.Sub(times.faultSince), t.Timeout) {
+	if !believe(a, r, e.Covers(r.Cause), now.Sub(times.seen), now.Sub(times.faultSince), t.Timeout) {
 		return r
 	}
 	r.State, r.Cause, r.Subject = a.State, a.Cause, a.Subject
@@ -247,9 +261,10 @@ func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 	return r
 }
 
-// believe reports whether an assessment replaces an open result. waited is the time since the instance was first seen,
-// and lasted for how long the probes have found the assessment's cause.
-func believe(a Assessment, r Result, waited, lasted, timeout time.Duration) bool {
+// believe reports whether an assessment replaces an open result. covered is true if the evidence includes the source of
+// the result's cause. waited is the time since the instance was first seen, and lasted for how long the probes have found
+// the assessment's cause.
+func believe(a Assessment, r Result, covered bool, waited, lasted, timeout time.Duration) bool {
 	// A supervisor that is cut off from the cloud gives up last, so that another one can conclude first.
 	deadline := 2 * timeout
 	switch {
@@ -258,7 +273,7 @@ func believe(a Assessment, r Result, waited, lasted, timeout time.Duration) bool
 	case a.Cause.Certain():
 		return lasted >= min(confirmTime, timeout) || r.State == Starting && waited >= deadline
 	case r.State == NeedsLook: // missing evidence does not resolve a finding
-		return !a.Incomplete
+		return covered
 	case a.State == NeedsLook:
 		return waited >= timeout
 	}

@@ -93,6 +93,19 @@ func TestTracker(t *testing.T) {
 				c.Evidence.Ports, c.PortsErr, c.Guest.NICs[0].SentPackets = nil, failing, 0
 			}
 		}, []string{"0s starting ", "1m0s needs_look port_down", "15m10s working "}},
+		"one refusal does not resolve a page": {func(c *oneInstance, s int) {
+			if c.Attachments[0].Host = "old"; s > 100 && s < 200 {
+				c.Attachments, c.AttachmentsErr = nil, forbidden
+			}
+		}, []string{"0s starting ", "1m0s needs_look volume_detached", "24h0m10s exempt gone"}},
+		"a repair resolves a page although another source fails": {func(c *oneInstance, s int) {
+			c.Evidence.Ports[0].Down, c.AttachmentsErr = s < 100, failing
+		}, []string{"0s starting ", "1m0s needs_look port_down", "1m50s not_verified no_cinder"}},
+		"a guest that dies at boot is named although Nova stops it": {func(c *oneInstance, s int) {
+			if c.Guest = (nova.Diagnostics{}); s > 15 {
+				c.Evidence.Server.VMState = "stopped"
+			}
+		}, []string{"0s starting ", "20s needs_look not_running", "24h0m10s exempt gone"}},
 		"a port that flaps is named in the end": {func(c *oneInstance, s int) {
 			c.Evidence.Ports[0].Down, c.Evidence.Ports[0].Unbound = s < 400, s < 400 && s%40 < 20
 		}, []string{"0s starting ", "6m0s needs_look port_unbound", "6m50s working "}},
@@ -136,5 +149,36 @@ func TestTrackerLeavesTheFirstTurnToAnother(t *testing.T) {
 	got, _ := follow(t, 30*time.Second, func(*oneInstance, int) {})
 	if diff := cmp.Diff([]string{"0s starting ", "30s working "}, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// hungGuest is a cloud with three instances on one host. The diagnostics of the first never respond.
+type hungGuest struct{ oneInstance }
+
+func (hungGuest) Evacuations(context.Context, string, time.Time) (all []nova.Migration, err error) {
+	for n, id := range []string{"a", "b", "c"} {
+		all = append(all, nova.Migration{ID: n + 1, Instance: id, Source: "old", Status: nova.StatusDone})
+	}
+	return all, nil
+}
+
+func (hungGuest) Server(_ context.Context, id string) (nova.Server, error) {
+	return nova.Server{ID: id, Host: "new", VMState: "active"}, nil
+}
+
+func (hungGuest) Diagnostics(_ context.Context, id string) (nova.Diagnostics, error) {
+	if id == "a" {
+		return nova.Diagnostics{}, &nova.Error{Kind: nova.ErrUnknownOutcome}
+	}
+	return nova.Diagnostics{Running: true, Disks: 1, Writes: 1}, nil
+}
+
+func TestTrackerProbesAHungGuestLast(t *testing.T) {
+	tracker := Tracker{Nova: &hungGuest{}, Timeout: DefaultTimeout, Now: func() time.Time { return t0 }}
+	tracker.Track(Verification{Host: "c1", Source: "old", Since: t0})
+	for _, want := range []int{0, 2} {
+		if tracker.Poll(t.Context(), []string{"c1"}, 0); tracker.Get("c1").Count(Working) != want {
+			t.Errorf("want %d working: %s", want, tracker.Get("c1").Encode())
+		}
 	}
 }
