@@ -171,7 +171,9 @@ func (w *world) sendsDisk(by, id string) {
 // that a late message has started.
 func (w *world) reboots(by, id string) {
 	for _, i := range w.cloud.State().Instances {
-		if i.ID == id && len(i.GuestsOn) > 0 && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.around.foundLate(i) {
+		// The cloud lists the guest of an instance that has arrived stopped, although Nova has powered it off.
+		off := i.CrashStopped && i.VMState == "stopped" && slices.Equal(i.GuestsOn, []string{i.Host})
+		if i.ID == id && len(i.GuestsOn) > 0 && !off && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.around.foundLate(i) {
 			w.refuse("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
 		}
 		if i.ID == id && i.Unplugged {

@@ -153,14 +153,15 @@ func (w *world) instance(id string) novasim.InstanceState {
 
 // stoppedForGood reports whether it is a known limit (docs/limits.md) that an instance stays as Nova's power sync has
 // stopped it. A rule wants it stopped, its user has asked for a rebuild, or a neighbour has evacuated it so. Or no
-// single record has all fencings of a host on which it ran.
+// single record has all fencings of a host on which it ran, or its request has outlived the boot of that host.
 func (w *world) stoppedForGood(i novasim.InstanceState) bool {
 	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
 	rebuilt := slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" })
 	w.mu.Lock()
 	untracked := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] || w.splitRecord[host] })
+	raced := w.raced[i.ID]
 	w.mu.Unlock()
-	return rebuilt || untracked || w.cold(i) || w.around.sentByNeighbour(i.ID)
+	return rebuilt || untracked || raced || w.cold(i) || w.around.sentByNeighbour(i.ID)
 }
 
 // noteSplitRecord notes a host that has got a second record before it returned to service: under another name, or because
