@@ -30,7 +30,7 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "rehearsal"}
+var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "peers", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -41,7 +41,7 @@ func main() {
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine,
 		"supervisors": supervisors, "disaster": disaster,
-		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": foretold}
+		"cluster": cluster, "rack": rack, "nova": realNova, "peers": peers, "rehearsal": foretold}
 	chosen := flag.Args()
 	if len(chosen) == 0 {
 		chosen = order

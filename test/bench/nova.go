@@ -26,7 +26,7 @@ const (
 	novaHost    = "compute-1"
 	// novaSpawn is the time of a rebuild on the lab's hypervisors, in seconds.
 	novaSpawn = "2"
-	// novaPairs is how often the plain loop and nova-evac have their turn, and novaRounds how often the other ways do.
+	// novaPairs is how often nova-evac is compared with the plain loop, and novaRounds how often the other ways are.
 	novaPairs, novaRounds = 5, 3
 	// novaWait bounds every wait.
 	novaWait = 5 * time.Minute
@@ -48,10 +48,36 @@ type taken struct {
 	requests, diagnostics, lookups int
 }
 
-// realNova measures how long a host takes to be empty on the lab's real Nova: by a plain loop of
-// requests, as `nova host-evacuate` sends them, by Debian's fence_evacuate, and by this engine. They take
-// turns, so that other work of the machine slows down all of them.
+// realNova compares nova-evac with a plain loop of requests, as `nova host-evacuate` sends them.
 func realNova(ctx context.Context) error {
+	return compareOnNova(ctx, "nova", novaPairs, func(_ *lab.Lab, client *nova.Client) ([]*way, error) {
+		return []*way{engineWay("nova-evac", client, evacuate.DefaultPolicy.MaxInFlight)}, nil
+	})
+}
+
+// peers compares a higher concurrency limit, and Debian's fence_evacuate, with the plain loop.
+func peers(ctx context.Context) error {
+	return compareOnNova(ctx, "peers", novaRounds, func(l *lab.Lab, client *nova.Client) ([]*way, error) {
+		ways := []*way{engineWay("nova-evac, max_in_flight=64", client, 64)}
+		if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() != nil {
+			fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
+			return ways, nil
+		}
+		agent := func(ctx context.Context, _ record.NovaMarker) error { return fenceEvacuate(ctx, l) }
+		return append(ways, &way{name: "fence_evacuate of Debian", send: agent}), l.Before(ctx, true)
+	})
+}
+
+func engineWay(name string, client *nova.Client, inFlight int) *way {
+	return &way{name: name, verifies: true,
+		send: func(ctx context.Context, claim record.NovaMarker) error {
+			return evacuateWith(ctx, client, claim, inFlight)
+		}}
+}
+
+// compareOnNova measures how long a host takes to be empty on the lab's real Nova, by the plain loop and by other ways.
+// They take turns, so that other work of the machine slows down all of them.
+func compareOnNova(ctx context.Context, part string, rounds int, others func(*lab.Lab, *nova.Client) ([]*way, error)) error {
 	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova})
 	if err != nil {
 		return err
@@ -68,29 +94,14 @@ func realNova(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ways := []*way{
-		{name: "a plain loop of requests",
-			send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }},
-		{name: "nova-evac", verifies: true,
-			send: func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim, 16) }},
-		{name: "nova-evac, max_in_flight=64", verifies: true,
-			send: func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim, 64) }},
+	ways, err := others(l, client)
+	if err != nil {
+		return err
 	}
-	if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() == nil {
-		if err := l.Before(ctx, true); err != nil {
-			return err
-		}
-		ways = append(ways, &way{name: "fence_evacuate of Debian",
-			send: func(ctx context.Context, _ record.NovaMarker) error { return fenceEvacuate(ctx, l) }})
-	} else {
-		fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
-	}
-	for round := range novaPairs {
-		turns := ways
-		if round >= novaRounds {
-			turns = ways[:2]
-		}
-		for _, w := range turns {
+	ways = slices.Insert(ways, 0, &way{name: "a plain loop of requests",
+		send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }})
+	for range rounds {
+		for _, w := range ways {
 			took, err := w.once(ctx, l, client)
 			if err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
@@ -98,9 +109,9 @@ func realNova(ctx context.Context) error {
 			w.took = append(w.took, took)
 		}
 	}
-	fmt.Printf("real Nova, %d instances of %s s, %d pairs\n", novaServers, novaSpawn, novaPairs)
+	fmt.Printf("real Nova, %d instances of %s s, %d rounds\n", novaServers, novaSpawn, rounds)
 	for _, w := range ways {
-		tell("nova", w.name, w.compared(ways[0]), "")
+		tell(part, w.name, w.compared(ways[0]), "")
 	}
 	return nil
 }
