@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,9 +47,20 @@ func clientOnCinder(c *cluster) {
 		c.must(err)
 		misplaced, err := client.StaleBindings(c.Context(), s)
 		c.must(err)
+		volumes, err := client.VolumeSummaries(c.Context())
+		c.must(err)
+		if v := volumes[g.Volume]; g.Volume != "" && (v.Status != "in-use" || !v.IsRootOf(s)) {
+			c.Errorf("%s: its volume is listed as %+v", g.Name, v)
+		}
 		if s.FromImage != (g.Name != "volume") || onVolume != (g.Volume != "") || !misplaced.IsZero() {
 			c.Errorf("%s: has an image: %v, root on a volume: %v, misplaced: %+v", g.Name, s.FromImage, onVolume, misplaced)
 		}
+	}
+	const device = "11111111-2222-3333-4444-555555555555"
+	c.operate("openstack", "port", "create", "--network", "lab", "--vnic-type", "direct", "--device", device, "--no-fixed-ip", "direct")
+	defer c.operate("openstack", "port", "delete", "direct")
+	if types, err := client.SpecialVNICs(c.Context()); err != nil || len(types) != 1 || !slices.Equal(types[device], []string{"direct"}) {
+		c.Errorf("the special ports are %v, %v", types, err)
 	}
 }
 

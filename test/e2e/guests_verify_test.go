@@ -18,8 +18,7 @@ import (
 // port points to the dead host, one's port is not wired up, and the host compute-3 has no uplink.
 func brokenGuests(c *cluster) {
 	const host, isolated = "compute-1", "compute-3"
-	guests := c.bootGuests(host, "locked", "unbound", "unwired", "a", "b", "c", "volume-d", "volume-e")
-	locked, unbound, unwired, others := guests[0], guests[1], guests[2], guests[3:]
+	guests := c.bootGuests(host, "a", "b", "c", "d", "e", "f", "volume-g", "volume-h")
 	c.cephCaps("old") // nova-compute cannot break a lock
 	uplink := func(ctx context.Context, args ...string) {
 		_, err := c.OnHypervisor(ctx, isolated, append(append([]string{"ovs-vsctl"}, args...), "br-lab", "eth0")...)
@@ -29,27 +28,30 @@ func brokenGuests(c *cluster) {
 	c.Cleanup(func() { uplink(context.Background(), "--may-exist", "add-port") })
 
 	c.must(c.Kill(c.Context(), host, "power"))
-	for _, g := range others {
-		c.breakLock(g)
+	// The locks keep all guests from being verified while the other faults are set up.
+	on := map[string][]guest{}
+	for _, g := range guests {
+		dest := c.arrives(g, host)
+		on[dest] = append(on[dest], g)
 	}
-	// Their locks keep these two from being verified before their ports are broken.
-	c.arrives(unbound, host)
+	fuller := slices.MaxFunc([]string{"compute-2", isolated}, func(a, b string) int { return len(on[a]) - len(on[b]) })
+	if len(on[fuller]) == len(guests) {
+		c.Fatal("the scheduler was to use both hosts")
+	}
+	locked, unbound, unwired := on[fuller][0], on[fuller][1], on[fuller][2]
 	c.operate("openstack", "port", "set", "--host", host, unbound.Port)
-	c.breakLock(unbound)
-	tap := "tap" + unwired.Port[:11]
-	_, err := c.OnHypervisor(c.Context(), c.arrives(unwired, host), "ovs-vsctl", "remove", "interface", tap, "external_ids", "iface-id")
+	_, err := c.OnHypervisor(c.Context(), fuller, "ovs-vsctl", "remove", "interface", "tap"+unwired.Port[:11], "external_ids", "iface-id")
 	c.must(err)
-	c.breakLock(unwired)
-
-	want := map[string]verify.Cause{locked.ID: verify.NoWrites, unbound.ID: verify.PortUnbound, unwired.ID: verify.PortDown}
-	for _, g := range others {
-		if c.arrives(g, host) == isolated {
-			want[g.ID] = verify.NoPackets
+	for _, g := range guests {
+		if g.ID != locked.ID {
+			c.breakLock(g)
 		}
 	}
-	if len(want) == 3 || len(want) == len(guests) {
-		c.Fatalf("the scheduler was to use both hosts: %v", want)
+	want := map[string]verify.Cause{}
+	for _, g := range on[isolated] {
+		want[g.ID] = verify.NoPackets
 	}
+	want[locked.ID], want[unbound.ID], want[unwired.ID] = verify.NoWrites, verify.PortUnbound, verify.PortDown
 	c.awaitFindings(host, want, len(guests)-len(want))
 	c.logFindingDelays(guests)
 

@@ -23,6 +23,7 @@ cat >"$REAL/nova.d/libvirt.conf" <<C
 [DEFAULT]
 compute_driver = libvirt.LibvirtDriver
 cpu_allocation_ratio = 16
+disk_allocation_ratio = 16
 # the guest ignores the power button
 shutdown_timeout = 0
 [libvirt]
