@@ -24,7 +24,7 @@ func TestTextOnATerminal(t *testing.T) {
 	f.Cloud.boot("compute-1", "db-1", 1, 512)
 	f.Cloud.service("compute-4").Zone = "two"
 	f.Cloud.inventory("compute-4", "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
-	c := NewForecast(*f, "compute-1", []evacuate.Prediction{foreseen("web-1", "active", "active: evacuated, and runs", 1),
+	c := NewForecast(*f, "compute-1", []evacuate.Prediction{foreseen("web-1", "active", "active: will be evacuated and started", 1),
 		foreseen("web-2", "stopped", "stopped: evacuated, and stays stopped", 2),
 		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},
 		[]time.Duration{20 * time.Second, 10 * time.Second})
@@ -40,7 +40,7 @@ evacuations of this cloud (median 20s, worst 20s).
 It was fenced, and is being evacuated.
 
 TURN  INSTANCE  FITS ON  RULE
-1     web-1     2 hosts  active: evacuated, and runs
+1     web-1     2 hosts  active: will be evacuated and started
 2     web-2     no host  down until a host accepts it. Missing: 1024 MEMORY_MB
 -     db-1      -        Nova does not evacuate an instance that is paused
 `

@@ -344,17 +344,17 @@ func evacuateExplanation(i Verdict, inst history.Instance, s Situation) string {
 	case i.Decision.Stopped:
 		return fmt.Sprintf("%s, and matches %q in instance_rules: evacuated, and stopped", state, i.Decision.Rule)
 	case state == "stopped" && inst.Server.Starting():
-		return "stopped, and its user has requested a start: evacuated, and runs"
+		return "stopped, and its user has requested a start: will be evacuated and started"
 	case i.Reset != "":
 		return fmt.Sprintf("%s, which is listed in reset_states: reset to error, and booted", state)
 	case state == "error":
-		return "in error: evacuated, and runs afterwards"
+		return "in error: will be evacuated and started"
 	case state == "stopped":
 		return "stopped: evacuated, and stays stopped"
 	case i.SharedDisk:
 		return state + ": evacuated to a host that shares its disk, and runs"
 	default:
-		return state + ": evacuated, and runs"
+		return state + ": will be evacuated and started"
 	}
 }
 
