@@ -94,7 +94,9 @@ func (w *world) arrivalsFail(some some) {
 			w.log("%s has the defect %s", s.ID[:8], d)
 			a.update(func() { a.defects[s.ID] = d })
 			_ = w.cloud.SetDefect(s.ID, d)
-			faulty = append(faulty, s.ID)
+			if d != novasim.PortDisabled { // such an instance counts as working, and is not probed again
+				faulty = append(faulty, s.ID)
+			}
 		}
 	}
 	if connected := false; w.guards.noARP || w.chance("no uplink") < 0.2 {
@@ -371,7 +373,7 @@ func (w *world) causes(i novasim.InstanceState) (ever []verify.Cause, now verify
 	}
 	if i.Host == a.noUplink {
 		ever, since = append(slices.Clone(ever), verify.NoPackets), latest(since, a.mended[i.Host])
-		if now == "" && a.mended[i.Host].IsZero() && (d != novasim.PortDisabled || mended) {
+		if now == "" && a.mended[i.Host].IsZero() && d != novasim.PortDisabled {
 			now = verify.NoPackets
 		}
 	}

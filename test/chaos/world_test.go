@@ -1568,6 +1568,10 @@ func (w *world) isolate(n *node) {
 	n.isolated, n.private, n.unclean = time.Now(), &cib.Memory{}, true
 	n.private.Restore(w.records.Copy())
 	n.private.RestoreVerifications(w.records.CopyVerifications())
+	windows, _ := w.records.Disarmed(context.Background())
+	for _, d := range windows {
+		_ = n.private.Disarm(context.Background(), d)
+	}
 }
 
 // quorate reports whether enough controllers are together to fence another one.
