@@ -45,7 +45,7 @@ type verifiedHost struct {
 	record record.Record
 	// stage is how far the evacuation is now, and listed how far it was when Nova's evacuations were last listed.
 	stage, listed evacuationStage
-	// active is true while an owner is evacuating the host.
+	// active is true while the host is being evacuated. Rebuilds also continue during a hold.
 	active bool
 	// seen is when the host was first seen, or last had a record. polled is the time of its last poll.
 	seen, polled time.Time
@@ -143,7 +143,7 @@ func (v *verifier) noteRecords() {
 		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
 			h := v.host(r.Host)
 			h.record, h.seen = r.Record, v.s.Now()
-			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && r.Owner != ""
+			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && (r.Owner != "" || r.Total > 0)
 		}
 	}
 }
