@@ -454,12 +454,21 @@ func noPeer(name string, s Situation) string {
 }
 
 // providePeer returns the advice for an instance that has no peer and cannot run on its own host either. A fenced peer
-// may be kept off because of this very instance, if the request to rebuild it is in that peer's queue.
+// may be kept off because of this very instance, if the request to rebuild it is in that peer's queue. It may also be
+// waiting for a peer itself, so the advice names several.
 func providePeer(s Situation) string {
+	var steps []string
 	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
 		if service, _ := s.History.ServiceOf(host); host != s.History.Host && (service.DisabledByUs() || service.ForcedDown) && len(s.peers()) == 0 {
-			return "Return one of them to service: nova-evac admit " + host
+			purpose := "Return one of them to service"
+			if len(steps) > 0 {
+				purpose = "If that one cannot return"
+			}
+			steps = append(steps, purpose+": nova-evac admit "+host)
 		}
+	}
+	if len(steps) > 0 {
+		return record.Steps(steps[:min(len(steps), 3)]...)
 	}
 	return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
 }

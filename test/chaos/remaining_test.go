@@ -44,13 +44,32 @@ func (w *world) mendBroken() {
 	}
 }
 
-// lostUnseen reports whether an instance that no host can rebuild may have lost its disk without a trace. Somebody, or a
-// cluster without a gate, has switched its host on during an evacuation, and a late failure has overwritten that
-// record's 'completed'.
+// lostUnseen reports whether an instance may have lost its disk without a trace. Somebody, or a cluster without a gate,
+// has switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'. The
+// instance was not evacuated again, because no host can rebuild it or an operator has admitted its host.
 func (w *world) lostUnseen(id string) bool {
 	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
-	return (w.around.occurred(switchedOnAndDies) || !w.keptOff && !w.gated) && strings.HasPrefix(w.instance(id).Name, broken) &&
-		!slices.ContainsFunc(w.cloud.Migrations(""), completed)
+	failed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "failed" }
+	if all := w.cloud.Migrations(""); !w.around.occurred(switchedOnAndDies) && (w.keptOff || w.gated) || slices.ContainsFunc(all, completed) {
+		return false
+	} else if i := w.instance(id); !strings.HasPrefix(i.Name, broken) {
+		return slices.ContainsFunc(all, failed) && w.everAdmitted(i.Host)
+	}
+	return true
+}
+
+// everAdmitted reports whether a record of a host has ever had an operator's request to admit it.
+func (w *world) everAdmitted(host string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, records := range w.history {
+		for name, value := range records {
+			if w.host(name) == host && strings.Contains(value, "wish=admit") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // advised finds the commands in the text of a record.
@@ -123,21 +142,26 @@ func (w *world) instancesOf(recorded string) (text string) {
 	return text
 }
 
-// peerWanted finds the host that an instance with a shared disk waits for.
-var peerWanted = regexp.MustCompile(`Return one of them to service: nova-evac admit (\S+)`)
+// peerWanted finds the hosts that an instance with a shared disk waits for.
+var peerWanted = regexp.MustCompile(`(?:Return one of them to service|If that one cannot return): nova-evac admit (\S+)`)
 
-// admitPeer has an operator admit that host, if a record has asked for it for ten minutes.
+// admitPeer has an operator admit the first of those hosts that can return, if a record has asked for ten minutes.
 func (w *world) admitPeer(r cib.Stored) {
-	peer, about := peerWanted.FindStringSubmatch(r.Status.String()), "peer "+r.Host
+	peers, about := peerWanted.FindAllStringSubmatch(r.Status.String(), -1), "peer "+r.Host
 	switch since := w.operated[about]; {
-	case peer == nil:
+	case peers == nil:
 		delete(w.operated, about)
 	case since.IsZero():
 		w.operated[about] = time.Now()
 	case time.Since(since) > 10*time.Minute:
 		delete(w.operated, about)
-		about = w.nth(about)
-		w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, w.admit(about, peer[1], w.shell(about)))
+		for _, peer := range peers {
+			about := w.nth(about)
+			err := w.admit(about, peer[1], w.shell(about))
+			if w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, err); err == nil && w.up(w.host(peer[1])) {
+				return
+			}
+		}
 	}
 }
 
