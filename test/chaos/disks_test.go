@@ -176,7 +176,7 @@ func (w *world) reboots(by, id string) {
 		if i.ID == id && len(i.GuestsOn) > 0 && !off && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.around.foundLate(i) {
 			w.refuse("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
 		}
-		if i.ID == id && i.Unplugged {
+		if i.ID == id && i.Unplugged && i.Host != "" { // Nova refuses to reboot one that its user has just shelved
 			w.refuse("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
 		}
 	}
