@@ -85,7 +85,7 @@ func TestWhichOfNovasHostsAFencedNameMeans(t *testing.T) {
 
 func TestTheErrorNamesWhatNovaKnows(t *testing.T) {
 	for _, c := range []struct{ name, known, host, want string }{
-		{"an unknown one", "a b", "x", "only a, b: check the fence device's pcmk_host_map"},
+		{"an unknown one", "a b", "x", "only a, b: check the hook's pcmk_host_map"},
 		{"of many the first are named", "h1 h2 h3 h4 h5 h6 h7 h8 h9", "x", "h8 and 1 more"},
 		{"there is none at all", "", "x", "no nova-compute service at all"},
 		{"several fit", "c1.a.org c1.b.org", "c1", "the name matches c1.a.org, c1.b.org: use the full name"},

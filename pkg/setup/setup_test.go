@@ -262,7 +262,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			problem: "--host-map n9=n1: the cluster has no node n9", blocks: true},
 		{name: "an operator's word on a host that is not there", cib: cibWith("", bmc+remote("n1")+remote("n2"), "", ""),
 			in:      Input{Services: hosts("n2", "n1"), HostMap: map[string]string{"n1": "n9"}},
-			problem: "--host-map n1=n9: find the nova-compute of host n9: Nova knows no such nova-compute, only n1, n2",
+			problem: "--host-map n1=n9: find the nova-compute of host n9: Nova has no such nova-compute, only n1, n2",
 			blocks:  true,
 			note:    "n1: not in the cluster"},
 		{name: "no compute host at all", cib: cibWith("", bmc, "", ""),
