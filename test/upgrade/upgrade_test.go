@@ -198,6 +198,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"flapping":            {"--flapping=9"},
 		"flapping_time":       {"--flapping=9", "--flapping-time=1h"},
 		"healthy_delay":       {"--healthy-delay=1"},
+		"verify_timeout":      {"--verify-timeout=60"},
 		"power_on":            {"--power-on=never"},
 		"refence":             {"--refence=no"},
 		"reserve":             {"--reserve=spare"},
