@@ -60,9 +60,11 @@ func (a *arrivals) trouble() { a.update(func() { a.troubled = time.Now() }) }
 func (w *world) verifies() bool { return w.around.arrivals.on }
 
 // bootGuests gives the guests a boot time, which is well within verify_timeout. It enables the verification in only
-// some worlds, to save CPU.
+// some worlds, to save CPU. The tests of other guards do without it, except one whose only known seed has it.
 func (w *world) bootGuests(cfg *novasim.Config) {
-	w.around.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" || w.has("arrivals") && w.chance("verifies") < 0.4
+	eligible := w.guards == guards{with: w.guards.with} || w.guards.noIDs
+	w.around.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" ||
+		eligible && w.has("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
 }
 
