@@ -211,7 +211,7 @@ func (p Proposal) WaitUntilStarted(ctx context.Context) error {
 		return err
 	}
 	if stopped := p.NotRunning(view, resources); len(stopped) > 0 {
-		return fmt.Errorf("Pacemaker did not start %s. Run 'crm_mon -1rf' to see why, fix the cause, "+
+		return fmt.Errorf("the cluster did not start %s. Run 'crm_mon -1rf' to see why, fix the cause, "+
 			"then run 'crm_resource --cleanup'", strings.Join(stopped, ", "))
 	}
 	return nil
