@@ -30,9 +30,6 @@ const (
 	causeNotRecorded verify.Cause = "not_recorded"
 )
 
-// portSettleTime is how long after a guest's launch a busy Neutron agent may still report its port as down.
-const portSettleTime = time.Minute
-
 // Verifier has the sources of verification other than the journal.
 type Verifier struct {
 	// Stored are the verifications of all hosts.
@@ -88,7 +85,7 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 func (v Verifier) gracePeriod(a verify.Assessment) time.Duration {
 	switch {
 	case a.Cause == verify.PortDown:
-		return min(portSettleTime, v.Timeout)
+		return min(verify.ConfirmTime, v.Timeout)
 	case a.Cause == verify.Busy, a.State == verify.NeedsLook && !a.Cause.Certain():
 		return v.Timeout
 	}

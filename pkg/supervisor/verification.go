@@ -62,7 +62,7 @@ type evacuationStage struct {
 func (s *Supervisor) verifyArrivals(ctx context.Context) {
 	v := &verifier{s: s, turns: turns{due: map[string]pendingTask{}}, hosts: map[string]*verifiedHost{}, reads: -1}
 	v.tracker = verify.Tracker{Nova: s.VerificationCloud, Timeout: s.VerifyTimeout, Now: s.Now,
-		OnUnverified: func(host string, _ verify.Cause, err error) {
+		OnUnverified: func(host string, err error) {
 			s.Log.WithField("host", host).Debugf("an instance is not verified: %v", err)
 		}}
 	var failures failureLog

@@ -28,9 +28,9 @@ const (
 	RecheckInterval = time.Minute
 	// Retention is how long after its evacuation an instance is probed at most.
 	Retention = 24 * time.Hour
-	// confirmTime is how long a certain fault has to last before it pages. A busy Neutron agent wires a port up only after
+	// ConfirmTime is how long a certain fault has to last before it pages. A busy Neutron agent wires a port up only after
 	// the guest has started, and a user may be attaching a volume.
-	confirmTime = time.Minute
+	ConfirmTime = time.Minute
 )
 
 // Tracker follows the instances that arrive from evacuated hosts. Its memory only holds timers and results that are not
@@ -41,7 +41,7 @@ type Tracker struct {
 	Timeout time.Duration
 	Now     func() time.Time
 	// OnUnverified, if not nil, receives the error for which an instance of a host has become Unverified.
-	OnUnverified func(host string, cause Cause, err error)
+	OnUnverified func(host string, err error)
 
 	hosts map[string]*trackedHost
 }
@@ -256,7 +256,7 @@ func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 	}
 	r.State, r.Cause, r.Subject = a.State, a.Cause, a.Subject
 	if a.Err != nil && t.OnUnverified != nil {
-		t.OnUnverified(h.Host, a.Cause, a.Err)
+		t.OnUnverified(h.Host, a.Err)
 	}
 	return r
 }
@@ -271,7 +271,7 @@ func believe(a Assessment, r Result, covered bool, waited, lasted, timeout time.
 	case a.State == Working, a.State == Exempt:
 		return true
 	case a.Cause.Certain():
-		return lasted >= min(confirmTime, timeout) || r.State == Starting && waited >= deadline
+		return lasted >= min(ConfirmTime, timeout) || r.State == Starting && waited >= deadline
 	case r.State == NeedsLook: // missing evidence does not resolve a finding
 		return covered
 	case a.State == NeedsLook:
