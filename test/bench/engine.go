@@ -27,18 +27,18 @@ func engine(ctx context.Context) error {
 		return err
 	}
 	ideal := 1000 / 16.0 * rebuild.Seconds()
-	tell("engine", "1,000 instances, 16 at once, 50 ms a request, 5 s a rebuild",
-		fmt.Sprintf("%.0f s, %.2f of places that are always full, %.2f requests an instance",
-			one.took.Seconds(), one.took.Seconds()/ideal, one.requests/1000), "1.10; 2")
+	tell("engine", "one host with 1,000 instances",
+		fmt.Sprintf("%.0f s, %.2f × the minimum; %.2f requests per instance",
+			one.took.Seconds(), one.took.Seconds()/ideal, one.requests/1000), "1.10 × the minimum")
 	for _, hosts := range []int{10, 200} {
 		r, err := evacuateHosts(ctx, hosts, 50, rebuild)
 		if err != nil {
 			return err
 		}
 		n := float64(hosts * 50)
-		tell("engine", fmt.Sprintf("%d hosts of 50 instances at once, 1 supervisor", hosts),
-			fmt.Sprintf("%.0f s, %.2f requests and %.1f ms of CPU an instance, peak memory %.0f MB",
-				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "no growth; 100 MB")
+		tell("engine", fmt.Sprintf("%d hosts with 50 instances each, one supervisor", hosts),
+			fmt.Sprintf("%.0f s; %.2f requests and %.1f ms of CPU per instance; peak memory %.0f MB",
+				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "constant cost per instance; 100 MB")
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "peers", "rehearsal"}
+var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -41,7 +41,7 @@ func main() {
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine,
 		"supervisors": supervisors, "disaster": disaster,
-		"cluster": cluster, "rack": rack, "nova": realNova, "peers": peers, "rehearsal": foretold}
+		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": rehearsal}
 	chosen := flag.Args()
 	if len(chosen) == 0 {
 		chosen = order
@@ -106,8 +106,8 @@ func report(part, what, goal string, samples []sample) {
 	if rss > 0 {
 		memory = fmt.Sprintf(", peak memory %.1f MB", float64(rss)/1024)
 	}
-	tell(part, what, fmt.Sprintf("median %.1f ms, worst of %d %.1f ms%s", ms(walls[len(walls)/2]), len(walls),
-		ms(walls[len(walls)-1]), memory), goal)
+	tell(part, what, fmt.Sprintf("median %.1f ms, maximum %.1f ms in %d runs%s", ms(walls[len(walls)/2]),
+		ms(walls[len(walls)-1]), len(walls), memory), goal)
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -140,7 +140,7 @@ func agents(context.Context) error {
 	if err != nil {
 		return err
 	}
-	report("agents", "monitor", "10 ms, 20 MB", samples)
+	report("agents", "the OCF agent's monitor", "10 ms, 20 MB", samples)
 
 	off := func(n int, url, records string) ([]sample, error) {
 		return measure(n, nil, fmt.Sprintf("action=off\nplug=compute-1\nrecords=%s\nauth_url=%s/v3\nusername=admin\npassword=secret\ntenant_name=admin\n",
@@ -149,7 +149,7 @@ func agents(context.Context) error {
 	if samples, err = off(50, cloud.URL, dir+"/off"); err != nil {
 		return err
 	}
-	report("agents", "hook off, Nova up", "150 ms", samples)
+	report("agents", "the fence hook's `off`", "150 ms", samples)
 
 	hanging, err := net.Listen("tcp", "127.0.0.1:0") // connections wait in the backlog for ever
 	if err != nil {
@@ -159,7 +159,7 @@ func agents(context.Context) error {
 	if samples, err = off(3, "http://"+hanging.Addr().String(), dir+"/hanging"); err != nil {
 		return err
 	}
-	report("agents", "hook off, Nova hanging", "its bound, 5000 ms, plus 100 ms", samples)
+	report("agents", "the fence hook's `off` while Nova hangs", "its timeout of 5000 ms, plus 100 ms", samples)
 	return nil
 }
 
@@ -237,11 +237,11 @@ func cluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	report("cluster", "hook off, real CIB, Nova up", "150 ms", samples)
+	report("cluster", "the fence hook's `off`", "150 ms", samples)
 	if samples, err = hook("http://192.0.2.1:5000", 2); err != nil {
 		return err
 	}
-	report("cluster", "hook off, real CIB, no route to Nova", "5100 ms", samples)
+	report("cluster", "the fence hook's `off` without a route to Nova", "5100 ms", samples)
 	if err := onCluster(ctx, l); err != nil {
 		return err
 	}
@@ -297,10 +297,10 @@ func writes(ctx context.Context, l *lab.Lab) error {
 		return err
 	}
 	lasted := took - fenced
-	tell("cluster", fmt.Sprintf("CIB writes, %d instances evacuated", instances),
+	tell("cluster", fmt.Sprintf("CIB writes during the evacuation of %d instances", instances),
 		fmt.Sprintf("%d in %v", after-before, lasted.Round(time.Second)),
 		fmt.Sprintf("%d: 4, plus one for every 5 s", 4+int(lasted/(5*time.Second))))
-	tell("cluster", "from the power cut on",
+	tell("cluster", "the same evacuation, from the power cut",
 		fmt.Sprintf("fenced and recorded after %v, evacuated after %v", fenced.Round(time.Second), took.Round(time.Second)),
 		"")
 	return nil

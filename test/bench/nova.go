@@ -26,16 +26,17 @@ const (
 	novaHost    = "compute-1"
 	// novaSpawn is the time of a rebuild on the lab's hypervisors, in seconds.
 	novaSpawn = "2"
-	// novaPairs is how often nova-evac is compared with the plain loop, and novaRounds how often the other ways are.
-	novaPairs, novaRounds = 5, 3
+	// novaRounds is the number of runs of each way.
+	novaRounds = 5
+	novaGoal   = "1.05 × the loop"
 	// novaWait bounds every wait.
 	novaWait = 5 * time.Minute
 )
 
-// way is a way of emptying a host.
+// way is a way of evacuating a host.
 type way struct {
-	name string
-	send func(ctx context.Context, claim record.NovaMarker) error
+	name, goal string
+	send       func(ctx context.Context, claim record.NovaMarker) error
 	// verifies is true if the instances are verified meanwhile, as a supervisor does.
 	verifies bool
 	took     []taken
@@ -48,36 +49,9 @@ type taken struct {
 	requests, diagnostics, lookups int
 }
 
-// realNova compares nova-evac with a plain loop of requests, as `nova host-evacuate` sends them.
+// realNova measures how long the evacuation of one host takes on the lab's real Nova. It compares nova-evac and
+// Debian's fence_evacuate with a plain loop of requests, as `nova host-evacuate` sends them.
 func realNova(ctx context.Context) error {
-	return compareOnNova(ctx, "nova", novaPairs, func(_ *lab.Lab, client *nova.Client) ([]*way, error) {
-		return []*way{engineWay("nova-evac", client, evacuate.DefaultPolicy.MaxInFlight)}, nil
-	})
-}
-
-// peers compares a higher concurrency limit, and Debian's fence_evacuate, with the plain loop.
-func peers(ctx context.Context) error {
-	return compareOnNova(ctx, "peers", novaRounds, func(l *lab.Lab, client *nova.Client) ([]*way, error) {
-		ways := []*way{engineWay("nova-evac, max_in_flight=64", client, 64)}
-		if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() != nil {
-			fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
-			return ways, nil
-		}
-		agent := func(ctx context.Context, _ record.NovaMarker) error { return fenceEvacuate(ctx, l) }
-		return append(ways, &way{name: "fence_evacuate of Debian", send: agent}), l.Before(ctx, true)
-	})
-}
-
-func engineWay(name string, client *nova.Client, inFlight int) *way {
-	return &way{name: name, verifies: true,
-		send: func(ctx context.Context, claim record.NovaMarker) error {
-			return evacuateWith(ctx, client, claim, inFlight)
-		}}
-}
-
-// compareOnNova measures how long a host takes to be empty on the lab's real Nova, by the plain loop and by other ways.
-// They take turns, so that other work of the machine slows down all of them.
-func compareOnNova(ctx context.Context, part string, rounds int, others func(*lab.Lab, *nova.Client) ([]*way, error)) error {
 	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova})
 	if err != nil {
 		return err
@@ -94,29 +68,39 @@ func compareOnNova(ctx context.Context, part string, rounds int, others func(*la
 	if err != nil {
 		return err
 	}
-	ways, err := others(l, client)
-	if err != nil {
-		return err
+	engine := func(ctx context.Context, claim record.NovaMarker) error { return evacuateWith(ctx, client, claim) }
+	ways := []*way{
+		{name: "a plain loop of requests", send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }},
+		{name: "nova-evac, `verify_timeout=0`", send: engine, goal: novaGoal},
+		{name: "nova-evac", send: engine, goal: novaGoal, verifies: true},
 	}
-	ways = slices.Insert(ways, 0, &way{name: "a plain loop of requests",
-		send: func(ctx context.Context, _ record.NovaMarker) error { return plainLoop(ctx, client) }})
-	for range rounds {
-		for _, w := range ways {
+	if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() != nil {
+		fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
+	} else {
+		if err := l.Before(ctx, true); err != nil {
+			return err
+		}
+		ways = append(ways, &way{name: "Debian's fence_evacuate",
+			send: func(ctx context.Context, _ record.NovaMarker) error { return fenceEvacuate(ctx, l) }})
+	}
+	for round := range novaRounds {
+		for n := range ways {
+			w := ways[(round+n)%len(ways)] // none is always first: Nova's database grows with each run
 			took, err := w.once(ctx, l, client)
 			if err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
 			}
 			w.took = append(w.took, took)
+			fmt.Printf("    round %d, %s: all back after %.1f s, half after %.1f s\n", round+1, w.name, took.all.Seconds(), took.half.Seconds())
 		}
 	}
-	fmt.Printf("real Nova, %d instances of %s s, %d rounds\n", novaServers, novaSpawn, rounds)
 	for _, w := range ways {
-		tell(part, w.name, w.compared(ways[0]), "")
+		tell("nova", w.name, w.compared(ways[0]), w.goal)
 	}
 	return nil
 }
 
-// compared describes the runs beside those of another way.
+// compared describes the runs: their mean time, and the median and the range of their ratios to another way's runs.
 func (w *way) compared(to *way) string {
 	spread := func(of func(taken) time.Duration) string {
 		var ratios []float64
@@ -126,8 +110,11 @@ func (w *way) compared(to *way) string {
 			ratios = append(ratios, float64(of(t))/float64(of(to.took[n])))
 		}
 		slices.Sort(ratios)
-		return fmt.Sprintf("%.1f s, %.2f (%.2f to %.2f) of the loop", (sum / time.Duration(len(w.took))).Seconds(),
-			ratios[len(ratios)/2], ratios[0], ratios[len(ratios)-1])
+		mean := fmt.Sprintf("%.1f s", (sum / time.Duration(len(w.took))).Seconds())
+		if w == to {
+			return mean
+		}
+		return fmt.Sprintf("%s, %.2f × the loop (%.2f to %.2f)", mean, ratios[len(ratios)/2], ratios[0], ratios[len(ratios)-1])
 	}
 	var requests, diagnostics, lookups float64
 	instances := float64(len(w.took) * novaServers)
@@ -137,7 +124,7 @@ func (w *way) compared(to *way) string {
 	text := fmt.Sprintf("all back after %s; half after %s; %.1f requests per instance",
 		spread(func(t taken) time.Duration { return t.all }), spread(func(t taken) time.Duration { return t.half }), requests/instances)
 	if w.verifies {
-		text += fmt.Sprintf(", and %.1f diagnostics and %.1f other requests to verify it", diagnostics/instances, lookups/instances)
+		text += fmt.Sprintf(", plus %.1f diagnostics requests and %.1f others to verify it", diagnostics/instances, lookups/instances)
 	}
 	return text
 }
@@ -229,13 +216,11 @@ func novaService(ctx context.Context, client *nova.Client) (nova.Service, error)
 }
 
 // evacuateWith makes the engine evacuate the host.
-func evacuateWith(ctx context.Context, client *nova.Client, claim record.NovaMarker, inFlight int) error {
+func evacuateWith(ctx context.Context, client *nova.Client, claim record.NovaMarker) error {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	policy := evacuate.DefaultPolicy
-	policy.MaxInFlight = inFlight
 	failed := 0
-	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: client, Policy: policy,
+	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: client, Policy: evacuate.DefaultPolicy,
 		PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
 		CheckQuorum: func() error { return nil }, OnProgress: func(p evacuate.Progress) { failed = p.Failed }, Log: logrus.NewEntry(log)}
 	ctx, cancel := context.WithTimeout(ctx, novaWait)

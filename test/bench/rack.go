@@ -55,10 +55,10 @@ func rack(ctx context.Context) error {
 		return err
 	}
 	tell("rack", fmt.Sprintf("%d of %d hosts, from the power cut", rackHosts, siteHosts), all.String(), "")
-	tell("rack", "the rack's time over one host's", fmt.Sprintf("%.2f", all.back.Seconds()/one.back.Seconds()), "1.5")
+	tell("rack", "the ratio of those two times", fmt.Sprintf("%.2f", all.back.Seconds()/one.back.Seconds()), "1.5")
 	slowest := all.span(func(h hostTimes) time.Duration { return h.recorded - h.off }).last
-	tell("rack", "from a fence device's success to the record", fmt.Sprintf("%.1f s at most", slowest.Seconds()), "5 s")
-	tell("rack", "instances sent to a dead host", fmt.Sprintf("%d of %d", all.resent, rackHosts*rackInstances), "0")
+	tell("rack", "from the power-off to the record", fmt.Sprintf("%.1f s at most", slowest.Seconds()), "5 s")
+	tell("rack", "instances scheduled to a dead host", fmt.Sprintf("%d of %d", all.resent, rackHosts*rackInstances), "0")
 	if err := s.waitReturned(ctx, hosts...); err != nil {
 		return err
 	}
@@ -68,9 +68,9 @@ func rack(ctx context.Context) error {
 		return err
 	}
 	quiet := one.hosts[0]
-	tell("rack", "a further host, from noticed to fencing",
-		fmt.Sprintf("%.1f s during the rack's evacuation, %.1f s on a quiet cluster",
-			(further.fencing-further.noticed).Seconds(), (quiet.fencing-quiet.noticed).Seconds()), "2 s more")
+	tell("rack", "from the detection of another failed host to its fencing",
+		fmt.Sprintf("%.1f s during the rack's evacuation, %.1f s on an idle cluster",
+			(further.fencing-further.noticed).Seconds(), (quiet.fencing-quiet.noticed).Seconds()), "a delay of at most 2 s")
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (o outage) span(of func(hostTimes) time.Duration) span {
 }
 
 func (o outage) String() string {
-	return fmt.Sprintf("noticed %v, fence device's success %v, record %v, first request %v, all back %.1f s",
+	return fmt.Sprintf("detected after %v, powered off after %v, recorded after %v, first request after %v, all back after %.1f s",
 		o.span(func(h hostTimes) time.Duration { return h.noticed }),
 		o.span(func(h hostTimes) time.Duration { return h.off }),
 		o.span(func(h hostTimes) time.Duration { return h.recorded }),

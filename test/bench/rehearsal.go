@@ -9,10 +9,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// foretold compares what `nova-evac rehearse` says with what then happens, on the lab's real cluster and its
+// rehearsal compares what `nova-evac rehearse` predicts with what then happens, on the lab's real cluster and its
 // real Nova. A rehearsal rests on the cloud's earlier evacuations, which the first dead host provides. Nova
 // forgets the evacuations of deleted servers, so all servers stay.
-func foretold(ctx context.Context) error {
+func rehearsal(ctx context.Context) error {
 	const instances = 20
 	l, err := configured(ctx, lab.Nova, 3)
 	if err != nil {
@@ -29,9 +29,9 @@ func foretold(ctx context.Context) error {
 		if _, err := l.Boot(ctx, instances, host); err != nil {
 			return err
 		}
-		var said, was downtimes
+		var predicted, measured downtimes
 		if n > 0 {
-			if said, err = reported(ctx, l, "rehearse", host); err != nil {
+			if predicted, err = reported(ctx, l, "rehearse", host); err != nil {
 				return err
 			}
 		}
@@ -44,19 +44,19 @@ func foretold(ctx context.Context) error {
 		if err := letIn(ctx, l, host); err != nil {
 			return err
 		}
-		if was, err = reported(ctx, l, "report", host); err != nil {
+		if measured, err = reported(ctx, l, "report", host); err != nil {
 			return err
 		}
-		if was.Counts.Back < instances {
-			return fmt.Errorf("%s: %+v", host, was.Counts)
+		if measured.Counts.Back < instances {
+			return fmt.Errorf("%s: %+v", host, measured.Counts)
 		}
 		if n > 0 {
-			off := func(said, was float64) string {
-				return fmt.Sprintf("%.1f s said, %.1f s real, %+.0f %%", said, was, 100*(said/was-1))
+			off := func(predicted, measured float64) string {
+				return fmt.Sprintf("%.1f s predicted, %.1f s measured (%+.0f%%)", predicted, measured, 100*(predicted/measured-1))
 			}
-			tell("rehearsal", "a rehearsal and the real downtimes, "+host,
-				fmt.Sprintf("median %s; worst %s", off(said.Downtime.Median, was.Downtime.Median),
-					off(said.Downtime.Worst, was.Downtime.Worst)), "20 %")
+			tell("rehearsal", "downtime of the instances of "+host,
+				fmt.Sprintf("median %s; maximum %s", off(predicted.Downtime.Median, measured.Downtime.Median),
+					off(predicted.Downtime.Worst, measured.Downtime.Worst)), "within 20%")
 		}
 	}
 	return nil

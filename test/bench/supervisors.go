@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -66,7 +68,7 @@ func monitor(ctx context.Context, stateDir string) (time.Duration, error) {
 const idleTime = time.Minute
 
 // idle measures a supervisor that has nothing to do.
-func idle(ctx context.Context, part, what string, used func() (usage, error)) error {
+func idle(ctx context.Context, part string, used func() (usage, error)) error {
 	before, err := used()
 	if err != nil {
 		return err
@@ -80,13 +82,12 @@ func idle(ctx context.Context, part, what string, used func() (usage, error)) er
 	if err != nil {
 		return err
 	}
-	processes := "no process started"
+	processes := "starts no process"
 	if after.faults != before.faults {
-		processes = "PROCESSES WERE STARTED"
+		processes = "**starts processes**"
 	}
-	tell(part, what, fmt.Sprintf("%s in a minute, %.2f %% of a CPU, %.1f MB of its own, %.1f MB with the program's file",
-		processes,
-		100*(after.cpu-before.cpu).Seconds()/idleTime.Seconds(), after.own, after.memory), "none, 0.10 %, 15 MB")
+	tell(part, "an idle supervisor, for one minute", fmt.Sprintf("%s; %.2f%% of a CPU; %.1f MB of private memory, %.1f MB resident",
+		processes, 100*(after.cpu-before.cpu).Seconds()/idleTime.Seconds(), after.own, after.memory), "no process; 0.10%; 15 MB private")
 	return nil
 }
 
@@ -117,7 +118,7 @@ func supervisors(ctx context.Context) error {
 		return err
 	}
 	defer stop()
-	if err := idle(ctx, "supervisors", "an idle supervisor", usageOf(pids[filepath.Join(dir, "ctl1")])); err != nil {
+	if err := idle(ctx, "supervisors", usageOf(pids[filepath.Join(dir, "ctl1")])); err != nil {
 		return err
 	}
 	var samples []sample
@@ -160,7 +161,7 @@ func onCluster(ctx context.Context, l *lab.Lab) error {
 		return ctx.Err()
 	case <-time.After(calm):
 	}
-	return idle(ctx, "cluster", "an idle supervisor, real cluster", func() (usage, error) {
+	return idle(ctx, "cluster", func() (usage, error) {
 		pid, err := l.Supervisor(ctx, "ctl1")
 		if err != nil {
 			return usage{}, err
@@ -223,7 +224,7 @@ func firstRequests(ctx context.Context, l *lab.Lab) error {
 		}
 		fmt.Printf("    %s: %.0f ms; %s\n", host, ms(samples[n].wall), steps)
 	}
-	report("cluster", "from the record to the first request, real CIB", "300 ms", samples)
+	report("cluster", "from the record to the first request", "300 ms", samples)
 	return nil
 }
 
@@ -356,10 +357,10 @@ func disaster(ctx context.Context) error {
 		}
 		peak = max(peak, used.peak)
 	}
-	tell("disaster", fmt.Sprintf("%d hosts of %d instances, 3 supervisors", hosts, instances),
-		fmt.Sprintf("claimed %.1f s after the last record (%v), evacuated after %.0f s, peak memory %.0f MB each",
-			claimed.Seconds(), shares, took.Seconds(), peak), "5 s; 100 MB")
-	report("disaster", "monitor meanwhile", "10 ms", monitors)
+	tell("disaster", fmt.Sprintf("%d hosts with %d instances each, three supervisors", hosts, instances),
+		fmt.Sprintf("all claimed %.1f s after the last record, at most %d per supervisor; evacuated after %.0f s; peak memory %.0f MB each",
+			claimed.Seconds(), slices.Max(slices.Collect(maps.Values(shares))), took.Seconds(), peak), "claimed in 5 s; 100 MB")
+	report("disaster", "a supervisor's response to the monitor during that evacuation", "10 ms", monitors)
 	return nil
 }
 
