@@ -469,6 +469,31 @@ func TestADirectoryThatComesLaterOrIsReplacedIsWatched(t *testing.T) {
 	told(t, changes, write)
 }
 
+// The periodic recheck would notice the file too, but only seconds later.
+func TestARelativePathIsWatched(t *testing.T) {
+	for _, path := range []string{"records", "./records", "sub//records"} {
+		t.Run(path, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if err := os.Mkdir("sub", 0o700); err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), recheckInterval-time.Second)
+			defer cancel()
+			calls := 0
+			watchFile(ctx, path, func(bool) {
+				if calls++; calls > 1 {
+					cancel()
+				} else if err := os.WriteFile(path, nil, 0o600); err != nil {
+					t.Error(err)
+				}
+			})
+			if calls < 2 {
+				t.Error("the write was not reported")
+			}
+		})
+	}
+}
+
 func TestAClusterThatDoesNotAnswerIsUnavailable(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))

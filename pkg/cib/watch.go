@@ -29,6 +29,7 @@ func subscribe(ctx context.Context, path string, interval time.Duration, notify 
 // watchFile notifies of changes to the file at path, and returns when it can no longer detect them. It watches the
 // directory, because each write replaces the file.
 func watchFile(ctx context.Context, path string, notify func(changed bool)) {
+	path = filepath.Clean(path)
 	dir := filepath.Dir(path)
 	watcher, err := fsnotify.NewWatcher()
 	if err != nil {
@@ -51,10 +52,10 @@ func watchFile(ctx context.Context, path string, notify func(changed bool)) {
 		case <-ctx.Done():
 			return
 		case e := <-watcher.Events:
-			switch {
-			case e.Name == dir: // the directory was moved or deleted
+			switch name := filepath.Clean(e.Name); { // fsnotify reports "./records" for "records"
+			case name == dir: // the directory was moved or deleted
 				return
-			case e.Name == path && e.Has(fsnotify.Create|fsnotify.Write):
+			case name == path && e.Has(fsnotify.Create|fsnotify.Write):
 				known, _ = os.Stat(path)
 				notify(true)
 			}
