@@ -287,7 +287,7 @@ func (s clusterSetup) undo(file string) error {
 	if err := confirm(s.Context); err != nil {
 		return err
 	}
-	if err := s.applier.Write(s.ctx, patch); err != nil {
+	if err := s.applier.Revert(s.ctx, patch); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.App.Writer, "undone")

@@ -62,7 +62,7 @@ func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (strin
 		undoFile = filepath.Join(UndoDir, "undo-setup-"+time.Now().UTC().Format("20060102T150405Z")+".xml")
 	}
 	if err := safefile.WriteNew(undoFile, []byte(p.patch.UndoText())); err != nil {
-		return "", fmt.Errorf("nothing was written: save the undo file: %w", err)
+		return "", fmt.Errorf("nothing was written: save the undo file: %w; choose another file with --save", err)
 	}
 	if len(p.patch.batches(a.BatchSize)) > 1 { // this process may be killed before it can report an error
 		a.progress("writing in batches; if interrupted, run the same command again, "+

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
@@ -55,4 +57,37 @@ func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 		return Patch{}, fmt.Errorf("nothing was written: %w", err)
 	}
 	return patch, nil
+}
+
+// Revert writes a patch from PrepareUndo. If that removes the supervisors, it also deletes their stored verifications,
+// which nothing else would.
+func (a *Applier) Revert(ctx context.Context, patch Patch) error {
+	if err := a.Write(ctx, patch); err != nil {
+		return err
+	}
+	if err := deleteOrphanedVerifications(ctx); err != nil {
+		return fmt.Errorf("the setup is undone, but verification results may remain in the CIB: %w", err)
+	}
+	return nil
+}
+
+func deleteOrphanedVerifications(ctx context.Context) error {
+	text, err := cluster.ReadCIB(ctx)
+	if err != nil {
+		return err
+	}
+	config, err := cibconfig.Parse(text)
+	if err != nil || len(config.OfType(agents.Supervisor.Name))+len(config.OfType(agents.NovaEvacuate.Name)) > 0 {
+		return err
+	}
+	if IsLive() {
+		// A supervisor that is still stopping could store its results again. Something else may keep the cluster busy.
+		_ = waitUntilIdle(ctx, startTimeout)
+	}
+	store := cib.Pacemaker{}
+	all, err := store.Verifications(ctx)
+	for _, v := range all {
+		err = errors.Join(err, store.DeleteVerification(ctx, v.Host))
+	}
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -24,9 +25,9 @@ import (
 
 // withoutUs writes the example's cluster without nova-evac into a file, as a lab can load it. It has a power device and
 // a level for each machine, and remote nodes as in Pacemaker's own documentation.
-func withoutUs(t *testing.T) string {
+func withoutUs(t *testing.T, remotes int) string {
 	t.Helper()
-	text, err := os.ReadFile(exampleForLab(t, lab.Novasim, 3))
+	text, err := os.ReadFile(exampleForLab(t, lab.Novasim, remotes))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +185,7 @@ func read(c *cluster, file string) string {
 // TestSetup configures a real cluster that has never heard of nova-evac, has it evacuate a
 // host, and takes it all back.
 func TestSetup(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: withoutUs(t)})
+	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: withoutUs(t, 3)})
 	for _, node := range lab.Controllers {
 		c.put(node, passwordFile, lab.Password+"\n")
 	}
@@ -243,6 +244,13 @@ func TestSetup(t *testing.T) {
 	c.letIn("compute-1")
 	c.check(5)
 	c.must(c.WaitOnline(t.Context()))
+	// That write would interrupt the undo, as any concurrent change does.
+	c.must(lab.Wait(t.Context(), 2*time.Minute, "the verification to be deleted", func(context.Context) error {
+		if strings.Contains(c.cib(), `name="verify-`) {
+			return errors.New("it is still in the CIB")
+		}
+		return nil
+	}))
 
 	said, code := c.setup("", "--undo", "/root/undo.xml", "--yes", "--batch-size", "5")
 	if code != 0 || !strings.Contains(said, "batch 1 of ") || !strings.HasSuffix(said, "\nundone\n") {
@@ -258,5 +266,28 @@ func TestSetup(t *testing.T) {
 	}))
 	if diff := cmp.Diff(before, says(t, c.cib())); diff != "" {
 		t.Errorf("-before +undone:\n%s", diff)
+	}
+}
+
+var setupHosts = flag.Int("setup-hosts", 20, "the number of compute hosts in TestSetupOfALargeCluster")
+
+// TestSetupOfALargeCluster changes more resources than fit into one batch. The cluster must lose no node meanwhile.
+func TestSetupOfALargeCluster(t *testing.T) {
+	c := upWith(t, lab.Options{Cloud: lab.Novasim, Remotes: *setupHosts, Config: withoutUs(t, *setupHosts)})
+	for _, node := range lab.Controllers {
+		c.put(node, passwordFile, lab.Password+"\n")
+	}
+	began := time.Now()
+	said, code := c.setup("", "--apply", "--yes", "--save", "/root/undo.xml")
+	if code != 0 || !strings.Contains(said, "batch 1 of ") || !strings.Contains(said, "\ndone; ") {
+		t.Fatalf("exit code %d: %s", code, said)
+	}
+	t.Logf("%d hosts: applied in %d batches, %v", *setupHosts, strings.Count(said, "\nbatch ")+1, time.Since(began).Round(time.Second))
+	if said, code := c.setup("", "--diff"); code != 0 || said != "nothing to do\n" {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+	history, err := c.Exec(t.Context(), "ctl1", "stonith_admin", "--history", "*", "--output-as=xml")
+	if err != nil || strings.Contains(history, "<fence_event") {
+		t.Errorf("the fencing history: %s, %v", history, err)
 	}
 }
