@@ -59,7 +59,8 @@ const (
 	warmUp = 2 * time.Minute
 	// controllerFencingTime is how long the cluster takes to detect and fence a dead controller.
 	controllerFencingTime = 10 * time.Second
-	// stallTimeout ends a rehearsal in which no instance has moved for this long. The rest would need an operator.
+	// stallTimeout ends a rehearsal in which no instance has moved for this long, beyond a rebuild and the configured
+	// delays. The rest would need an operator.
 	stallTimeout = 15 * time.Minute
 	// maxDuration limits the simulated time.
 	maxDuration = 24 * time.Hour
@@ -177,8 +178,9 @@ func (s *simulation) run() error {
 	}
 	all := s.cloud.instanceCount(s.FailingHosts[0])
 	ownerDies := s.OwnerDies
+	expectedPause := s.Rebuild + max(s.EvacuateDelay, s.Policy.TierDelay)
 	died, changed, last := time.Now(), time.Now(), -1
-	for time.Since(died) < maxDuration && time.Since(changed) < stallTimeout {
+	for time.Since(died) < maxDuration && time.Since(changed) < stallTimeout+expectedPause {
 		time.Sleep(time.Second)
 		if remaining := s.cloud.instanceCount(s.FailingHosts...); remaining != last {
 			changed, last = time.Now(), remaining

@@ -61,6 +61,19 @@ func TestAHostDies(t *testing.T) {
 	}
 }
 
+func TestLongDelaysAreNoStall(t *testing.T) {
+	for name, change := range map[string]func(*Facts){
+		"evacuate_delay": func(f *Facts) { f.EvacuateDelay = stallTimeout + time.Minute },
+		"slow rebuilds":  func(f *Facts) { f.Rebuild = stallTimeout + time.Minute },
+	} {
+		f := cloudOf(2)
+		change(&f)
+		if c := rehearse(t, f)[0].Counts; c.Back != 2 {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
+
 func TestItsOwnerDies(t *testing.T) {
 	f := cloudOf(12)
 	f.OwnerDies = true
