@@ -42,7 +42,7 @@ func TestConfigurationsOfTheField(t *testing.T) {
 				c.supervised()
 			}
 			// Its exit code says that there are warnings: such a configuration can be better.
-			if out, err := c.Exec(c.Context(), "ctl1", "nova-evac", "check"); strings.Contains(out, "there is no") || strings.Contains(out, "unknown parameter") || !strings.Contains(out, "nova-evacuate") {
+			if out, err := c.Exec(c.Context(), "ctl1", "nova-evac", "check"); strings.Contains(out, "There is no ") || strings.Contains(out, "unknown parameter") || !strings.Contains(out, "nova-evacuate") {
 				c.Errorf("check does not know the resources for nova-evac's: %v\n%s", err, out)
 			}
 			c.must(c.Kill(c.Context(), "compute-1", "power"))

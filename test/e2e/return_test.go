@@ -232,10 +232,11 @@ func (c *cluster) letInAfterRestarts(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 4*time.Minute, host+" to be let in", func(context.Context) error {
 		err := c.statusWithout(host + " ")
-		if err != nil && strings.Contains(err.Error(), "nova-compute to be restarted on "+host) {
+		const advice = "Restart nova-compute on the host"
+		if err != nil && strings.Contains(err.Error(), advice) {
 			c.restart(host)
 			c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error {
-				return c.statusWithout("to be restarted on " + host)
+				return c.statusWithout(advice)
 			}))
 		}
 		return err
