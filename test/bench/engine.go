@@ -28,7 +28,7 @@ func engine(ctx context.Context) error {
 	}
 	ideal := 1000 / 16.0 * rebuild.Seconds()
 	tell("engine", "one host with 1,000 instances",
-		fmt.Sprintf("%.0f s, %.2f × the minimum; %.2f requests per instance",
+		fmt.Sprintf("%.0f s, %.2f × the minimum; %.2f requests per instance, including its verification",
 			one.took.Seconds(), one.took.Seconds()/ideal, one.requests/1000), "1.10 × the minimum")
 	for _, hosts := range []int{10, 200} {
 		r, err := evacuateHosts(ctx, hosts, 50, rebuild)

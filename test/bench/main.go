@@ -180,12 +180,19 @@ func configured(ctx context.Context, cloud string, remotes int) (*lab.Lab, error
 	return lab.Up(ctx, lab.Options{Cloud: cloud, Config: config.Name(), Remotes: remotes})
 }
 
-// letIn waits until a host that died is back, and its record is gone.
+// letIn waits until a host that died is back, and its record and its verification are gone.
 func letIn(ctx context.Context, l *lab.Lab, host string) error {
 	return lab.Wait(ctx, 5*time.Minute, host+" to be let in", func(ctx context.Context) error {
 		text, err := l.Exec(ctx, "ctl1", "nova-evac", "status")
 		if err == nil && strings.Contains(text, host) {
 			err = errors.New(text)
+		}
+		if err != nil {
+			return err
+		}
+		cib, err := os.ReadFile(l.CIB("ctl1"))
+		if bytes.Contains(cib, []byte(`name="verify-`+host+`"`)) {
+			return errors.New("its verification is still stored")
 		}
 		return err
 	})

@@ -152,7 +152,7 @@ func supervisors(ctx context.Context) error {
 }
 
 // calm is how long after the last change a supervisor is idle again.
-const calm = 20 * time.Second
+const calm = 45 * time.Second
 
 // onCluster measures the supervisor of ctl1 on the lab's idle cluster.
 func onCluster(ctx context.Context, l *lab.Lab) error {
