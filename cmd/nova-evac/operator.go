@@ -71,7 +71,7 @@ func forgetCommand() *cli.Command {
 		Name:      "forget",
 		Usage:     "delete the records of hosts; they stay disabled in Nova",
 		ArgsUsage: "NAME…",
-		Description: "Each host stays forced down and disabled in Nova, as if an operator had disabled it.\n" +
+		Description: "A host that is forced down and disabled in Nova stays so, as if an operator had disabled it.\n" +
 			"nova-evac no longer evacuates it, or returns it to service.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
 		Action: func(c *cli.Context) error {
@@ -80,7 +80,7 @@ func forgetCommand() *cli.Command {
 			}
 			return eachWish(c, "forgotten",
 				"it will not be evacuated or returned to service; "+
-					"in Nova it stays forced down and disabled", operator.Commands.Forget)
+					"if Nova has it forced down or disabled, it stays so", operator.Commands.Forget)
 		},
 	}
 }

@@ -80,7 +80,7 @@ func (l Loss) otherZone() string {
 
 // Remedy says what an operator can do for the instances without room.
 func (l Loss) Remedy() string {
-	const room = "free capacity or add a host; the instances are recovered as soon as they fit"
+	const room = "free capacity or add a host; an instance that does not fit stays down"
 	const group = "delete the server group, so that its instances can go to any host"
 	switch {
 	case !slices.ContainsFunc(l.Short, func(s Shortage) bool { return s.Resource == besideAnother }):

@@ -218,7 +218,7 @@ func TestLosses(t *testing.T) {
 
 func TestWhatCanBeDoneForThoseWithoutRoom(t *testing.T) {
 	memory, group := Shortage{"MEMORY_MB", 512}, Shortage{besideAnother, 0}
-	const room, alone = "free capacity or add a host; the instances are recovered as soon as they fit",
+	const room, alone = "free capacity or add a host; an instance that does not fit stays down",
 		"delete the server group, so that its instances can go to any host"
 	for _, test := range []struct {
 		short []Shortage

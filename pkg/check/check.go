@@ -111,7 +111,7 @@ const (
 	// amphorae.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
-	// their disks; unreadable aggregates.
+	// their disks.
 	Disks Topic = "disks"
 	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
 	// groups and aggregates; what is missing; how many hosts can fail in succession, the fullest first.

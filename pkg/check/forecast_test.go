@@ -33,8 +33,7 @@ func TestTextOnATerminal(t *testing.T) {
 2 at a time, and 1 would not.
 Capacity: no host for 1 of them. Missing: 1024 MEMORY_MB. 1 would fit in another
 availability zone, which Nova uses unless the instance is pinned to its zone. To
-fix this: free capacity or add a host; the instances are recovered as soon as
-they fit.
+fix this: free capacity or add a host; an instance that does not fit stays down.
 Time: about 24s after the fencing, if they take as long as the last 2
 evacuations of this cloud (median 20s, worst 20s).
 It was fenced, and is being evacuated.

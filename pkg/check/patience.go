@@ -47,7 +47,7 @@ func (ck *checker) patience(c Cluster, h hosts) {
 	if len(devices) > 0 && c.May != nil {
 		for _, id := range fence.MayRunTwice(c.Config, c.May) {
 			ck.add(Broken, Patience, id,
-				"It is not a clone, and may run on compute hosts: when an unreachable host reconnects, it runs on two nodes (split brain)",
+				"It is not a plain clone, and may run on compute hosts: when an unreachable host reconnects, it runs on two nodes (split brain)",
 				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote")
 		}
 	}

@@ -274,7 +274,8 @@ func table(c *Config) []Parameter {
 			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Value: "number",
 			into:  &c.Supervisor.Policy.MaxInFlight,
 			Short: "maximum concurrent evacuations per failed host",
-			Long:  "The maximum number of instances that are evacuated concurrently from one host.",
+			Long: "The maximum number of instances that are evacuated concurrently from one host. Overdue rebuilds " +
+				"do not count, so up to twice as many may run.",
 		},
 		{
 			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256", Value: "number",
@@ -344,7 +345,8 @@ func table(c *Config) []Parameter {
 			into:  &c.Supervisor.Guard.Share,
 			Short: "hold new evacuations if more than this percentage of hosts is down",
 			Long: "If more than this percentage of the compute hosts is down, new evacuations are held until fewer " +
-				"are. In such a mass failure, the hosts themselves are probably not at fault. 100 disables the limit.",
+				"are. In such a mass failure, the hosts themselves are probably not at fault. Hosts that are reserved, " +
+				"disabled by an operator, or silent for a day are not counted. 100 disables the limit.",
 		},
 		{
 			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
@@ -378,7 +380,7 @@ func table(c *Config) []Parameter {
 			Name: "after_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.AfterEvacuation,
 			Short: "command that must succeed after a host is evacuated",
-			Long: "Like before_evacuation, but it runs when no evacuation remains to be requested, before the host " +
+			Long: "Like before_evacuation, but it runs after the instances have moved, before the host " +
 				"is powered on. If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as " +
 				"empty.",
 		},
@@ -400,7 +402,8 @@ func table(c *Config) []Parameter {
 			into:  &c.Supervisor.Flapping.Fencings,
 			Short: "number of fencings after which a host returns to service only manually",
 			Long: "A host that is fenced this many times within flapping_time is evacuated, and then stays out of " +
-				"service until an operator runs 'nova-evac admit'. Empty means no limit.",
+				"service until an operator runs 'nova-evac admit'. Only fencings that led to an evacuation count. " +
+				"Empty means no limit.",
 		},
 		{
 			Name: "flapping_time", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "24h", Value: "seconds",
@@ -428,13 +431,14 @@ func table(c *Config) []Parameter {
 			Values: []string{"evacuated", powerOnNever},
 			Short:  "when to power a fenced host on",
 			Long: "When the cluster powers a fenced host on again. With evacuated, it does so after the host's " +
-				"instances have moved. With never, an operator has to power it on.",
+				"instances have moved. With never, an operator has to power it on, and instances that fail to " +
+				"evacuate are retried indefinitely.",
 		},
 		{
 			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", into: &c.Supervisor.Refence,
 			Short: "fence a host again if it powers on too early",
-			Long: "Fence a host again, once, if it powers on before its instances have moved and no gate holds back " +
-				"its nova-compute. After that, or with refence=no, the remaining evacuations are held until an " +
+			Long: "Fence a host again, once, if it is found booting before its instances have moved and no gate holds back " +
+				"its nova-compute. In all other cases, the remaining evacuations are held until an " +
 				"operator decides. If no evacuation was requested yet, the host keeps its instances.",
 		},
 		{
@@ -487,8 +491,8 @@ func table(c *Config) []Parameter {
 		{
 			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Value: "seconds",
 			Short: "how long the on action waits for the evacuation",
-			Long: "How many seconds the on action waits for the evacuation to finish. The whole cluster's next " +
-				"transition is blocked while it waits.",
+			Long: "How many seconds the on action waits for the evacuation to finish before it fails. The whole " +
+				"cluster's next transition is blocked while it waits. Under the name fence_compute, the default is 30.",
 		},
 		{
 			Name: "record_only", Group: Hook, Letter: "r", Value: "mode",

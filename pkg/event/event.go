@@ -26,7 +26,8 @@ const (
 	Held Name = "held"
 	// Resumed: the evacuation is no longer held.
 	Resumed Name = "resumed"
-	// TakenOver: the controller that was evacuating the host has failed, and another one has taken over.
+	// TakenOver: the supervisor that was evacuating the host has failed, and another one, or its replacement, has taken
+	// over.
 	TakenOver Name = "taken_over"
 	// Failed: an instance could not be evacuated; nova-evac retries.
 	Failed Name = "failed"
@@ -34,7 +35,8 @@ const (
 	Evacuated Name = "evacuated"
 	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
-	// Unprotected: under the cluster's configuration the host, or with * every host, would not be evacuated.
+	// Unprotected: the host would not be evacuated, because a fencing level lacks the hook. The host * means that fencing
+	// is disabled.
 	Unprotected Name = "unprotected"
 	// ReturnedToService: the host is back in service, or an operator has run `nova-evac forget`.
 	ReturnedToService Name = "let_in"

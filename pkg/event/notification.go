@@ -94,6 +94,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 			return n, false
 		}
 		n.Name, n.Owner, n.Reason, discriminator = TakenOver, e.Owner, e.PreviousOwner+" is gone", e.Claim
+		if e.PreviousOwner == e.Owner {
+			n.Reason = "its supervisor has restarted"
+		}
 	case Sent, Moved: // a fast evacuation can end before its request is observed
 		n.Name, n.localOnly = Begun, true
 	case Failed:

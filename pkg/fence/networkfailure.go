@@ -65,7 +65,7 @@ func (h remotes) refusal(name string) error {
 	case host.off != "":
 		return errors.New(host.off)
 	case len(host.single) > 0:
-		return fmt.Errorf("%s runs there and is not a clone, so it would run on two nodes", strings.Join(host.single, ", "))
+		return fmt.Errorf("%s runs there and is not a plain clone, so it would run on two nodes", strings.Join(host.single, ", "))
 	}
 	return nil
 }

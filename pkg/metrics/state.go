@@ -29,7 +29,7 @@ var phases = []record.Phase{
 
 var (
 	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
-		"Recorded hosts, by phase. All controllers report the same values.", []string{"phase"}, nil)
+		"Hosts that are recorded, unfenced or unprotected, by phase. All controllers report the same values.", []string{"phase"}, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
 		"Instances of a recorded host: total, done, failed (being retried) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
@@ -49,9 +49,9 @@ var (
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
 		"Instances of a host that the cluster has lost or fenced, and that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
-		"1 for a host that would not be evacuated under the cluster's configuration; * is every host. Absent otherwise.", []string{"host", "cause"}, nil)
+		"1 for a host with a fencing level that lacks the hook, or for * if fencing is disabled. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
-		"1 for the controller that owns the evacuation of a host.", []string{"host", "owner"}, nil)
+		"1 for each host that has an owner. The label owner names that controller.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",
 		"1 while the supervisor is running but cannot evacuate because Keystone refuses its login, otherwise 0.", nil, nil)
 	healthyDesc = prometheus.NewDesc("nova_evac_healthy",

@@ -53,13 +53,13 @@ const (
 	ReasonOwnerUnreachable Reason = "owner_unreachable"
 	// ReasonHostUnknown: the record matches no host in Nova, or several.
 	ReasonHostUnknown Reason = "host_unknown"
-	// ReasonDuplicateRecord: another record of the same host goes first.
+	// ReasonDuplicateRecord: the host is also recorded under another name, and that record is processed first.
 	ReasonDuplicateRecord Reason = "duplicate_record"
 	// ReasonOperatorHold: an operator has run `nova-evac hold`.
 	ReasonOperatorHold Reason = "operator_hold"
 	// ReasonMaintenance: the host is disarmed, or the cluster is in maintenance mode.
 	ReasonMaintenance Reason = "maintenance"
-	// ReasonStorm: too many hosts are down or unreachable, or were a moment ago.
+	// ReasonStorm: too many hosts are down, or nova-evac is waiting to see whether more have failed.
 	ReasonStorm Reason = "storm"
 	// ReasonDelay: `evacuate_delay`, `tier_delay` or `healthy_delay` is not over.
 	ReasonDelay Reason = "delay"
@@ -105,8 +105,9 @@ const (
 	ReasonInstanceSuspect Reason = "instance_suspect"
 	// ReasonInstanceBroken: an evacuated instance is in error, or lacks a port or a volume on its new host.
 	ReasonInstanceBroken Reason = "instance_broken"
-	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works.
+	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works. Only events have this
+	// reason.
 	ReasonNotVerified Reason = "not_verified"
-	// ReasonUnknown: an earlier version has written the text, and no reason.
+	// ReasonUnknown: the record was written by an older version, which has no reason codes.
 	ReasonUnknown Reason = "unknown"
 )

@@ -97,7 +97,7 @@ func (p *Proposal) tryTwice(c cibconfig.Config, simulate Simulate) error {
 		return err
 	}
 	for _, id := range fence.MayRunTwice(c, placed.May) {
-		p.block("%s may run on compute hosts, and is not a clone. If an unreachable host recovers during the grace "+
+		p.block("%s may run on compute hosts, and is not a plain clone. If an unreachable host recovers during the grace "+
 			"period, the resource would run on two nodes (split brain). "+
 			"Ban it from remote nodes with this command, then run setup again: %s", id, banFromRemotes(id))
 	}

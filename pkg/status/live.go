@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -90,7 +91,11 @@ func (l *Live) progress(h Host, now time.Time) []string {
 		}
 		parts = append(parts, speed, "about "+roughly(left)+" left")
 	}
-	if h.Failed > 0 {
+	switch {
+	case h.Failed == 0:
+	case h.Phase == record.Returning:
+		parts = append(parts, fmt.Sprintf("%d not running", h.Failed))
+	default:
 		parts = append(parts, fmt.Sprintf("%d failed and being retried", h.Failed))
 	}
 	if h.Skipped > 0 {
