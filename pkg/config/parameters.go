@@ -438,7 +438,7 @@ func table(c *Config) []Parameter {
 			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", into: &c.Supervisor.Refence,
 			Short: "fence a host again if it powers on too early",
 			Long: "Fence a host again, once, if it is found booting before its instances have moved and no gate holds back " +
-				"its nova-compute. In all other cases, the remaining evacuations are held until an " +
+				"its nova-compute. If such a host is not fenced again, the remaining evacuations are held until an " +
 				"operator decides. If no evacuation was requested yet, the host keeps its instances.",
 		},
 		{
