@@ -58,7 +58,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} instances of {{ $labels.host }} could not be evacuated, and are being retried"
+          summary: "{{ $value }} instances of {{ $labels.host }} could not be evacuated or restarted"
           description: "`nova-evac status {{ $labels.host }} --instances` gives Nova's reason for each."
       - alert: NovaEvacRecordUnreadable
         expr: max(nova_evac_hosts{phase="malformed"}) > 0

@@ -57,7 +57,7 @@ func whose(p Parameter) string {
 	case fence && !ocf:
 		return "fence agent. "
 	case !ocf:
-		return "Set only through `" + p.Env[0] + "` or clouds.yaml. "
+		return "Set through `" + p.Env[0] + "` or clouds.yaml. "
 	}
 	return ""
 }

@@ -31,7 +31,7 @@ var (
 	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
 		"Hosts that are recorded, unfenced or unprotected, by phase. All controllers report the same values.", []string{"phase"}, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
-		"Instances of a recorded host: total, done, failed (being retried) and skipped (remaining on the host).",
+		"Instances of a recorded host: total, done, failed (being retried, or not running after the host has returned) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
 	arrivalsDesc = prometheus.NewDesc("nova_evac_host_arrivals",
 		"Instances that were evacuated from a host, by the state of their verification: working, starting, broken, suspect and not_verified.",
