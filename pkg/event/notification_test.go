@@ -177,3 +177,12 @@ func TestAHostThatCouldNotBeFencedIsToldOnceForEachReasonAndLoss(t *testing.T) {
 		t.Errorf("what was so before is told as new: %+v", events)
 	}
 }
+
+func TestATakeoverNamesItsCause(t *testing.T) {
+	for previous, want := range map[string]string{"ctl1": "its supervisor has restarted", "ctl2": "ctl2 is gone"} {
+		n, _ := notificationOf(Event{Name: Claimed, Host: "compute-1", Owner: "ctl1", PreviousOwner: previous})
+		if n.Name != TakenOver || n.Reason != want {
+			t.Errorf("from %s: %+v", previous, n)
+		}
+	}
+}
