@@ -82,13 +82,15 @@ func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []c
 	}
 	k.read = queriedAt
 	for _, r := range k.records {
-		if _, found := cib.Find(records, r.Host); found || r.Err != nil {
+		// Between two reads, a host may return to service and get the record of its next outage.
+		next, found := cib.Find(records, r.Host)
+		if r.Err != nil || found && (next.Err != nil || next.ID == r.ID) {
 			continue
 		}
 		if !r.Unfinished() {
 			k.returned[outageOf(r.Record)] = r.NovaMarker()
 		}
-		if r.Request != record.RequestForget {
+		if !found && r.Request != record.RequestForget {
 			k.vanished[r.Host] = r
 			k.onVanish.signal()
 		}

@@ -23,3 +23,19 @@ func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 		t.Error("the new fencing does not count")
 	}
 }
+
+// The host returns and fails again between two reads, so the cache never sees it without a record.
+func TestARecordThatTheNextOutageHasReplacedDoesNotCountAgain(t *testing.T) {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	k := newRecordCache()
+	counts := func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
+	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
+	counts(first)
+	counts(first.Finished(now))
+	if !counts(record.NewlyFenced("compute-1", "", record.Stamp{At: now.Add(time.Hour)})) {
+		t.Error("the new record does not count")
+	}
+	if counts(first) {
+		t.Error("the old record counts")
+	}
+}
