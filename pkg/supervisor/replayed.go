@@ -22,7 +22,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	}
 	var inbound []string
 	for _, m := range evacuations {
-		if m.Dest == host && !slices.Contains(inbound, m.Instance) && !history.Stamp(m.Updated).Before(fencing.Earliest()) {
+		if m.Dest == host && !slices.Contains(inbound, m.Instance) && fencing.FirstPossiblyBefore(history.Stamp(m.Updated)) {
 			inbound = append(inbound, m.Instance)
 		}
 	}

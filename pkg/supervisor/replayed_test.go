@@ -11,6 +11,18 @@ import (
 
 // Both instances were sent to compute-1 when it was dead and Nova did not know, and then to compute-2.
 func TestAnOldRequestLeavesNoInstanceInError(t *testing.T) {
+	t.Run("the host returns", func(t *testing.T) { replayOldRequests(t, func(*world) {}) })
+	t.Run("the host runs the request, and is fenced again before it returns", func(t *testing.T) {
+		replayOldRequests(t, func(w *world) {
+			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "on"}))
+			time.Sleep(5 * time.Minute)
+			w.fence()
+		})
+	})
+}
+
+// replayOldRequests runs that scenario. meanwhile follows the first fencing, before a supervisor runs.
+func replayOldRequests(t *testing.T, meanwhile func(*world)) {
 	simulate(t, 1, func(w *world) {
 		want := map[string]string{}
 		for _, state := range []string{"active", "stopped"} {
@@ -31,8 +43,9 @@ func TestAnOldRequestLeavesNoInstanceInError(t *testing.T) {
 		send("compute-2")
 		time.Sleep(time.Minute)
 
-		w.start("ctl1")
 		w.fence()
+		meanwhile(w)
+		w.start("ctl1")
 		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		w.power()
 		w.letIn()
