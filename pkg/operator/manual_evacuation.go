@@ -83,6 +83,9 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, 
 			next = record.FromMarker(name, marker, now.At)
 		case !readable:
 			next = record.NewlyFenced(name, node, now)
+			if lookup.unresolved != nil {
+				next = next.Succeeding(lookup.unresolved.Record)
+			}
 		}
 		return b.begin(next, lookup.unresolved), true
 	})

@@ -92,6 +92,16 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
 }
 
+// Succeeding returns a new record that takes the place of old, the same host's record under another name. If the host
+// may have booted since old's first fencing, the result is old's next generation. It then covers the instances that
+// Nova stopped after that boot.
+func (r Record) Succeeding(old Record) Record {
+	if old.ID != "" && (old.Gen > 1 || old.Power != PowerOff) {
+		r.ID, r.Gen = old.ID, old.Gen+1
+	}
+	return r
+}
+
 // WithPhase returns the record in the given phase, or in Returning instead of Evacuated if the host is powered on. All
 // phase changes go through it.
 func (r Record) WithPhase(phase Phase) Record {

@@ -420,6 +420,30 @@ func TestAServiceOfBeforeARenamingIsNotTakenForTheHost(t *testing.T) {
 	})
 }
 
+// While the record is held, the host boots, Nova's power sync stops its instances, and the host fails again.
+func TestTheRecordThatReplacesAHeldOneCoversItsFencings(t *testing.T) {
+	named(t, 3, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
+		w.start("ctl1")
+		w.off("compute-1.a.org")
+		w.hook("compute-1", "")
+		w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
+		w.must(w.cloud.ChangeHost("compute-1.a.org", novasim.HostChange{Power: "on"}))
+		time.Sleep(time.Hour)
+		w.off("compute-1.a.org")
+		w.hook("compute-1", "")
+		time.Sleep(2 * time.Minute)
+		_, err := w.byHand("compute-1.a.org")
+		w.must(err)
+		w.one("evacuated", isEvacuated)
+		time.Sleep(time.Minute)
+		for _, i := range w.cloud.State().Instances {
+			if i.VMState != "active" {
+				w.Errorf("%s is %s on %s", i.Name, i.VMState, i.Host)
+			}
+		}
+	})
+}
+
 func TestNothingOfNothingIsNoSuccessWhereTheServiceWasSilentForLong(t *testing.T) {
 	for _, c := range []struct {
 		name string
