@@ -284,6 +284,10 @@ func (w *world) endsUnfinished(old, next cib.Stored) {
 	if diedAgain { // nobody can know that before the fencing, which begins a new generation
 		return
 	}
+	all, _ := w.records.Query(context.Background())
+	if next.Phase == record.Returning && slices.ContainsFunc(all, func(r cib.Stored) bool { return w.host(r.Host) == w.host(next.Host) && r.Unfinished() }) {
+		return // that fencing has a record of its own, under another name
+	}
 	left := 0
 	for _, i := range w.cloud.State().Instances {
 		evacuable := i.VMState == "active" || i.VMState == "stopped" || i.VMState == "error"

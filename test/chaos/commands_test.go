@@ -117,6 +117,9 @@ func (p *process) endsTooEarly(old cib.Stored, next record.Record) {
 	if !p.w.commanding() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
 		return
 	}
+	if p.w.isRewound(old) { // the owner writes a finished record again that the CIB has lost
+		return
+	}
 	host := p.w.host(next.Host)
 	p.w.mu.Lock()
 	early := !p.errands.after[host]

@@ -1,6 +1,10 @@
 package chaos
 
-import "time"
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
 
 // ---- what is restored from a backup
 
@@ -22,13 +26,14 @@ func (w *world) restoresNova() bool {
 }
 
 // olderNova has Nova's database fail during an evacuation, and come back without its last changes: from a backup, or as
-// a replica that lagged. It has instances on the dead host that have left it.
+// a replica that lagged. It has instances on the dead host that have left it. That host must not have been powered
+// on, not even by a device that hangs: supervisors no longer decide when it boots.
 func (w *world) olderNova() {
 	w.pause("backup", 2*time.Second, 30*time.Second)
 	restore := w.cloud.Backup()
 	w.pause("lag", time.Second, 30*time.Second)
 	w.databaseAway("older Nova", time.Minute, 2*time.Minute)
-	if r, found := w.recordOf(w.hosts[0]); found && (r.Unfinished() || r.Owner == "") && !w.powered(w.hosts[0]) {
+	if r, found := w.recordOf(w.hosts[0]); found && (r.Unfinished() || r.Owner == "") && r.Power == record.PowerOff && !w.powered(w.hosts[0]) {
 		w.count("an older database of Nova's is restored")
 		w.log("Nova's database is restored")
 		restore()

@@ -109,9 +109,6 @@ func (p *process) sendsOutOfTurn(id string) {
 	moving, _ := novasim.Direct{Cloud: w.cloud}.LiveMigrations(context.Background(), host, time.Time{})
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.tiers.asked == nil {
-		w.tiers.asked = map[string][]time.Time{}
-	}
 	if tier := w.tiers.of[id]; tier > 1 && p.tiered {
 		for _, i := range state {
 			asked := w.tiers.asked[i.ID]
@@ -136,8 +133,16 @@ func (p *process) sendsOutOfTurn(id string) {
 			}
 		}
 	}
-	w.tiers.asked[id] = append(w.tiers.asked[id], time.Now())
+	w.tiers.ask(id)
 	p.sent = time.Now()
+}
+
+// ask notes an attempt to evacuate an instance. The caller has locked the world.
+func (t *tiers) ask(id string) {
+	if t.asked == nil {
+		t.asked = map[string][]time.Time{}
+	}
+	t.asked[id] = append(t.asked[id], time.Now())
 }
 
 // wished reports whether an operator wants a host back, or has wanted that within ten

@@ -445,6 +445,7 @@ func (p *process) ask(ctx context.Context, kind, about string, effect func() err
 		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrUnknownOutcome, Message: "the answer was lost"}
 	}
 	if w.hangs(kind, about, id, effect) {
+		defer w.around.arrivals.trouble() // the verification waits for the list of services, too
 		return unknown(apiTime)
 	}
 	if w.away.Load() {
@@ -711,7 +712,13 @@ func (p *process) Reset(ctx context.Context, id, vmState string) error {
 	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.up(i.Host) {
 		return nil
 	}
-	return p.ask(ctx, "reset", id, func() error { return p.direct().Reset(ctx, id, vmState) })
+	err := p.ask(ctx, "reset", id, func() error { return p.direct().Reset(ctx, id, vmState) })
+	if err != nil { // the evacuation that needed it has failed
+		p.w.mu.Lock()
+		p.w.tiers.ask(id)
+		p.w.mu.Unlock()
+	}
+	return err
 }
 
 func (p *process) Aggregates(ctx context.Context) (all []nova.Aggregate, err error) {
