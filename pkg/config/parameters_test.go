@@ -134,6 +134,19 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 	}
 }
 
+func TestZeroIsAValidDelayInAnyUnit(t *testing.T) {
+	for name, valid := range map[string]bool{"evacuate_delay": true, "verify_timeout": true, "command_timeout": false} {
+		for _, text := range []string{"0", "0s", "0m", "0.0"} {
+			if d, err := lookup(name).duration(text); (err == nil) != valid || d != 0 {
+				t.Errorf("%s=%s gives %v, %v", name, text, d, err)
+			}
+		}
+		if _, err := lookup(name).duration("-1s"); err == nil {
+			t.Errorf("%s may be negative", name)
+		}
+	}
+}
+
 func TestASwitchThatIsOnByDefaultCanBeSwitchedOff(t *testing.T) {
 	for text, want := range map[string]bool{"yes": true, "no": false, "0": false, "on": true} {
 		on := !want

@@ -131,7 +131,7 @@ func (p Parameter) duration(text string) (time.Duration, error) {
 		return 0, nil
 	}
 	d, err := parseDuration(text)
-	if err != nil || d <= 0 && text != p.Default && !(d == 0 && p.zeroDisables) {
+	if err != nil || d < 0 || d == 0 && p.Default != "0" && !p.zeroDisables {
 		return 0, fmt.Errorf("%s is %q: expected a positive duration in seconds, such as 60, or with a unit, "+
 			"such as 60s or 2m",
 			p.Name, text)
