@@ -489,6 +489,10 @@ func TestFindings(t *testing.T) {
 			edits{`<nvpair name="pcmk_host_list" value="compute-1`,
 				`<nvpair name="pcmk_off_action" value="reboot"/><nvpair name="pcmk_host_list" value="compute-1`}, nil,
 			[]string{"warning power bmc"}},
+		{"a controller whose device is stopped cannot be fenced", edits{`<primitive id="bmc-ctl" class="stonith" type="fence_lab">`,
+			`<primitive id="bmc-ctl" class="stonith" type="fence_lab"><meta_attributes id="m">` +
+				`<nvpair name="target-role" value="Stopped"/></meta_attributes>`}, nil,
+			[]string{"broken power bmc-ctl"}},
 		{"a controller that is fenced stays off", edits{`name="pcmk_off_action"`, `name="other"`}, nil,
 			[]string{"hint power ctl1", "hint power ctl2", "hint power ctl3"}},
 

@@ -128,7 +128,7 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 		for _, device := range devices {
 			if !looked[device.ID] {
 				looked[device.ID] = true
-				ck.ignoredFailure(c, Power, device)
+				ck.device(c, Power, device)
 			}
 		}
 		switch {
