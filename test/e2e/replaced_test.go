@@ -47,6 +47,13 @@ func TestConfigurationIsReplaced(t *testing.T) {
 				}
 			}
 			c.fresh(map[string]int{host: instances})
+			// Otherwise Pacemaker replaces the frozen supervisors before a slow pcs has ended, and they restore the record.
+			manage := func(managed bool) {
+				if tool.restart {
+					run(fmt.Sprint("crm_resource --resource nova-evacuate-clone --meta --set-parameter is-managed --parameter-value ", managed))
+				}
+			}
+			manage(false)
 			run(tool.save)
 			hold(true)
 			cuts := c.powerCuts(host)
@@ -65,6 +72,7 @@ func TestConfigurationIsReplaced(t *testing.T) {
 			} else {
 				signalAll("CONT")
 			}
+			manage(true)
 			c.until(host, 2*time.Minute, "to be written again", func(h status.Host) bool { return h.Owner != "" })
 			c.Logf("the record is back after %v", time.Since(replaced).Round(time.Second))
 			c.awaitConstraint(host, true)
