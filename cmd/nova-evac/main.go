@@ -39,16 +39,16 @@ const (
 	// exitFailed: the command failed or was refused, or the listed instances remain on the host. `status`: the CIB is
 	// unreachable, or it does not list a host that you named. `check`: something is broken. `setup`: you have to act.
 	exitFailed = 1
-	// exitMisuse: an invalid option or name, or a missing credential. Credentials are also missing if they are in
-	// the cluster's resource and Pacemaker is down.
+	// exitMisuse: an invalid option, a malformed name, no answer to a prompt, or a missing credential. Credentials are
+	// also missing if they are in the cluster's resource and Pacemaker is down.
 	exitMisuse = 2
-	// exitNotYet: interrupted. The supervisors continue; if none is running, repeat the command. `setup --diff`: changes
-	// are needed. `gate`: `--timeout` expired, and nova-compute must not start yet.
+	// exitNotYet: interrupted (`status --watch` exits with 0). The supervisors continue; if none is running, repeat the
+	// command. `setup --diff`: changes are needed. `gate`: `--timeout` expired, and nova-compute must not start yet.
 	exitNotYet = 3
-	// exitNoNova: Nova or Keystone is unreachable.
+	// exitNoNova: Nova or Keystone is unreachable or fails, or the login is refused.
 	exitNoNova = 4
-	// exitNoRecord: the CIB or the records file is unreachable (`status` exits with 1 instead), or was changed
-	// concurrently. `gate`: `--timeout` expired, and neither the cluster nor Nova has responded.
+	// exitNoRecord: the CIB or the records file is unreachable, or was changed concurrently. `status` exits with 1 if
+	// it cannot reach the CIB at its start. `gate`: `--timeout` expired, and neither the cluster nor Nova has responded.
 	exitNoRecord = 5
 	// exitWarnings: `check` has warnings.
 	exitWarnings = 6

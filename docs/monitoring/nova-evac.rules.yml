@@ -50,7 +50,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the evacuation of {{ $labels.host }} has been waiting for ten minutes"
+          summary: "the evacuation or return of {{ $labels.host }} is unfinished after ten minutes"
           description: "`nova-evac status {{ $labels.host }}` gives the reason."
       - alert: NovaEvacInstancesFail
         expr: max by (host) (nova_evac_host_instances{outcome="failed"}) > 0
@@ -84,12 +84,12 @@ groups:
           description: "`nova-evac status {{ $labels.host }} --instances` lists the remaining instances."
       - alert: NovaEvacUnhealthy
         expr: nova_evac_healthy == 0
-        for: 5m # Pacemaker restarts it sooner
+        for: 5m
         labels:
           severity: critical
         annotations:
           summary: "the supervisor of {{ $labels.instance }} is stuck"
-          description: "A restart by Pacemaker has not fixed it. For the cause, read its log on that controller: `/var/log/nova-evac.log` by default."
+          description: "Pacemaker normally restarts it sooner. For the cause, read its log on that controller: `/var/log/nova-evac.log` by default."
       - alert: NovaEvacLoginRefused
         expr: nova_evac_degraded == 1
         for: 5m

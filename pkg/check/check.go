@@ -50,7 +50,7 @@ const (
 	// Login: credentials of a resource or of the command that Keystone or Nova rejects; a catalogue without a Nova
 	// endpoint of this type and region.
 	Login Topic = "login"
-	// Password: a password in the CIB, where the group haclient can read it.
+	// Password: a password of the hook or of nova-evacuate in the CIB, where the group haclient can read it.
 	Password Topic = "password"
 	// Policy: a Nova or placement policy that denies a query or hides fields; a user without the role admin; a user
 	// who cannot fetch, and so cannot evacuate, an instance of another project.
@@ -90,8 +90,8 @@ const (
 	// Quorum: no quorum; no-quorum-policy=ignore.
 	Quorum Topic = "quorum"
 	// Clone: supervisors that are stopped, failing or unable to authenticate, with the controller and the reason; a
-	// nova-evacuate that is missing, not cloned, not monitored, banned by migration-threshold, or running on compute
-	// hosts; mixed versions; a NovaEvacuate that is also configured.
+	// nova-evacuate that is missing, not cloned, not monitored, at risk of a permanent ban by migration-threshold, or
+	// running on compute hosts; mixed versions; a NovaEvacuate that is also configured.
 	Clone Topic = "clone"
 	// CIB: a CIB that rejects changes. The check tries an update that changes nothing.
 	CIB Topic = "cib"

@@ -281,20 +281,21 @@ func table(c *Config) []Parameter {
 			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256", Value: "number",
 			into:  &c.Supervisor.Policy.Total,
 			Short: "maximum concurrent evacuations across all failed hosts",
-			Long:  "The maximum number of instances that are evacuated concurrently from all failed hosts together.",
+			Long: "The limit on instances that are evacuated concurrently from all failed hosts together. Each host " +
+				"gets at least one slot, and overdue rebuilds do not count.",
 		},
 		{
 			Name: "max_per_destination", Group: Planning, Kind: Number, Max: maxPerHost, Default: "10", Value: "number",
 			into:  &c.Supervisor.Policy.PerDestination,
 			Short: "maximum concurrent evacuations per destination host, on average",
-			Long: "The maximum number of concurrent evacuations per available destination host. This is an average, " +
+			Long: "The limit on concurrent evacuations per available destination host. This is an average, " +
 				"because Nova's scheduler chooses the destinations.",
 		},
 		{
 			Name: "leave_error", Group: Planning, Kind: YesNo, into: &c.Supervisor.Policy.LeaveError,
 			Short: "do not evacuate instances in the error state",
 			Long: "Do not evacuate instances that were in the error state when their host failed. By default they " +
-				"are evacuated, and run afterwards.",
+				"are evacuated, and run afterwards unless they had been stopped.",
 		},
 		{
 			Name: "reset_states", Group: Planning, Kind: SomeOf, Otherwise: "none", Value: "states",
@@ -345,8 +346,9 @@ func table(c *Config) []Parameter {
 			into:  &c.Supervisor.Guard.Share,
 			Short: "hold new evacuations if more than this percentage of hosts is down",
 			Long: "If more than this percentage of the compute hosts is down, new evacuations are held until fewer " +
-				"are. In such a mass failure, the hosts themselves are probably not at fault. Hosts that are reserved, " +
-				"disabled by an operator, or silent for a day are not counted. 100 disables the limit.",
+				"are. In such a mass failure, the hosts themselves are probably not at fault. Hosts that are reserved " +
+				"or disabled by an operator are not counted, nor are unfenced hosts that have been silent for a day. " +
+				"100 disables the limit.",
 		},
 		{
 			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
@@ -491,8 +493,9 @@ func table(c *Config) []Parameter {
 		{
 			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Value: "seconds",
 			Short: "how long the on action waits for the evacuation",
-			Long: "How many seconds the on action waits for the evacuation to finish before it fails. The whole " +
-				"cluster's next transition is blocked while it waits. Under the name fence_compute, the default is 30.",
+			Long: "How many seconds the on action waits for the evacuation to finish before it fails. With 0 it " +
+				"succeeds without waiting. The whole cluster's next transition is blocked while it waits. " +
+				"Under the name fence_compute, the default is 30.",
 		},
 		{
 			Name: "record_only", Group: Hook, Letter: "r", Value: "mode",

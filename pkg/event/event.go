@@ -35,7 +35,7 @@ const (
 	Evacuated Name = "evacuated"
 	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
-	// Unprotected: the host would not be evacuated, because a fencing level lacks the hook. The host * means that fencing
+	// Unprotected: the host might not be evacuated, because a fencing level lacks the hook. The host * means that fencing
 	// is disabled.
 	Unprotected Name = "unprotected"
 	// ReturnedToService: the host is back in service, or an operator has run `nova-evac forget`.

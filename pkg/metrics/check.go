@@ -38,7 +38,7 @@ func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []ch
 	}
 	if bears != nil {
 		vector("nova_evac_check_bearable_host_failures",
-			"How many successive host failures, fullest host first, the spare capacity tolerates.").
+			"How many successive host failures, fullest host first, the spare capacity and quorum tolerate.").
 			WithLabelValues().Set(float64(bears.Hosts))
 	}
 	families, err := registry.Gather()

@@ -29,7 +29,7 @@ var phases = []record.Phase{
 
 var (
 	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
-		"Hosts that are recorded, unfenced or unprotected, by phase. All controllers report the same values.", []string{"phase"}, nil)
+		"Hosts that are recorded, unfenced or unprotected, by phase.", []string{"phase"}, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
 		"Instances of a recorded host: total, done, failed (being retried, or not running after the host has returned) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
@@ -40,12 +40,12 @@ var (
 		"When a recorded host was fenced, as Unix time on the clock that recorded it.",
 		[]string{"host", "phase"}, nil)
 	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
-		"1 while an unfinished host is waiting, otherwise 0. nova-evac status shows the reason.", []string{"host"}, nil)
+		"1 while a recorded host has a status message and its phase is not evacuated, otherwise 0. nova-evac status shows the message.", []string{"host"}, nil)
 	reasonDesc = prometheus.NewDesc("nova_evac_host_reason",
 		"1 for the reason why a recorded host is waiting, with its urgency: action_required, deferred or none.",
 		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
-		"1 while a recorded host requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
+		"1 while a recorded host, or an instance evacuated from a host, requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
 		"Instances of a host that the cluster has lost or fenced, and that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
@@ -53,7 +53,7 @@ var (
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
 		"1 for each host that has an owner. The label owner names that controller.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",
-		"1 while the supervisor is running but cannot evacuate because Keystone refuses its login, otherwise 0.", nil, nil)
+		"1 while Keystone refuses the supervisor's login, or Keystone's certificate is not trusted, otherwise 0.", nil, nil)
 	healthyDesc = prometheus.NewDesc("nova_evac_healthy",
 		"1 while the supervisor's main loop is responsive, as its Pacemaker monitor checks it, otherwise 0.", nil, nil)
 )

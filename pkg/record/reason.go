@@ -37,7 +37,7 @@ type Reason string
 
 // The reasons, in the order of a host's outage. docs/reference/reasons.md is generated from their comments.
 const (
-	// ReasonUnprotected: under the cluster's configuration, the host would not be evacuated if it died.
+	// ReasonUnprotected: under the cluster's configuration, the host might not be evacuated if it died.
 	ReasonUnprotected Reason = "unprotected"
 	// ReasonGracePeriod: fence_nova_patience is probing the host before it is fenced.
 	ReasonGracePeriod Reason = "grace_period"
@@ -103,10 +103,10 @@ const (
 	ReasonVerifying Reason = "verifying"
 	// ReasonInstanceSuspect: an evacuated instance has shown no sign of life within `verify_timeout`.
 	ReasonInstanceSuspect Reason = "instance_suspect"
-	// ReasonInstanceBroken: an evacuated instance is in error, or lacks a port or a volume on its new host.
+	// ReasonInstanceBroken: an evacuated instance is in error, or has a faulty port or volume attachment.
 	ReasonInstanceBroken Reason = "instance_broken"
-	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works. Only events have this
-	// reason.
+	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works, or another
+	// operation on it did not end. Only events have this reason.
 	ReasonNotVerified Reason = "not_verified"
 	// ReasonUnknown: the record was written by an older version, which has no reason codes.
 	ReasonUnknown Reason = "unknown"

@@ -96,8 +96,8 @@ func (b *builder) keepOnControllers(clone, primitive string) {
 	}
 }
 
-// optIn lets a resource run on controllers if the cluster runs nothing without a constraint that allows it. Fence
-// devices need that, too: a level fails if one of its devices may run nowhere.
+// optIn lets a resource run on controllers if the cluster runs nothing without a constraint that allows it. The
+// hook needs that, too: a level fails if one of its devices may run nowhere.
 func (b *builder) optIn(id string, resources ...string) {
 	if cibconfig.Truth(b.c.Property("symmetric-cluster")) {
 		return
