@@ -8,10 +8,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
+// cacheAt returns an empty cache, and a function that has it read a single record and reports whether that counts.
+func cacheAt(now time.Time) (k *recordCache, counts func(record.Record) bool) {
+	k = newRecordCache()
+	return k, func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
+}
+
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	k := newRecordCache()
-	counts := func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
+	k, counts := cacheAt(now)
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)
 	counts(first.NextGeneration("", record.Stamp{At: now.Add(time.Minute)}).Finished(now))
@@ -27,8 +32,7 @@ func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 // The host returns and fails again between two reads, so the cache never sees it without a record.
 func TestARecordThatTheNextOutageHasReplacedDoesNotCountAgain(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	k := newRecordCache()
-	counts := func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
+	_, counts := cacheAt(now)
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)
 	counts(first.Finished(now))
