@@ -53,7 +53,7 @@ func (h *hostState) decide() step {
 	case h.owner.state == orphaned:
 		gone := "the evacuation is held, and its owner is gone: "
 		return step{next: h.Disowned(h.now), log: gone + h.owner.why}
-	case h.Request == record.RequestForget && (!h.Unfinished() || h.Hold == record.HeldByName):
+	case h.Request == record.RequestForget && (!h.Unfinished() || h.Hold == record.HeldByName && !h.mayHaveRequestsInFlight()):
 		return h.planForget()
 	case h.Unfinished() && h.Hold == record.HeldByName:
 		return h.holdOrRelease(record.HeldByName, h.resultOf(queryNameConflict).blocker)
@@ -284,6 +284,16 @@ func (h *hostState) planForget() step {
 	return step{next: h.WithOwner(h.options.Owner, h.now), do: forget}
 }
 
+// mayHaveRequestsInFlight reports whether a record that is held for its name has unconfirmed requests that an owner can
+// wait for, once no other record of the host precedes it. Deleting the record would lose the only trace of them.
+func (h *hostState) mayHaveRequestsInFlight() bool {
+	if !h.Unconfirmed {
+		return false
+	}
+	conflict := h.resultOf(queryNameConflict).blocker
+	return conflict.IsZero() || conflict.Reason == record.ReasonDuplicateRecord
+}
+
 // admitRequested reports whether an operator has requested the host's return to service.
 func (h *hostState) admitRequested() bool { return h.Request == record.RequestAdmit }
 
@@ -317,6 +327,9 @@ func (h *hostState) holdOrRelease(by record.Hold, cause blocker) step {
 		by = record.HeldBySource
 	}
 	s.next = h.Held(by, record.AwaitingOwner, h.now)
+	if h.Request == record.RequestForget { // the next owner carries it out
+		s.next.Request = h.Request
+	}
 	return s
 }
 

@@ -191,6 +191,14 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it may have been switched on a moment ago", "phase=returning" + wish, func(h *hostState) { h.view.Nodes, h.computeAlive = nil, false }, nil, "", write, notStarted("compute-1")},
 		{"an operator has it forgotten", on + " wish=forget/1", nil, nil, on + " owner=ctl1 wish=forget/1", forget, blocker{}},
 		{"nobody knows which host it is, and it is forgotten", "phase=fenced hold=name wish=forget/1", nil, nil, "phase=fenced hold=name owner=ctl1 wish=forget/1", forget, blocker{}},
+		{"forget leaves unconfirmed requests to an owner", "phase=evacuating hold=name doubt=1 wish=forget/1", nil, nil,
+			"phase=evacuating doubt=1 wish=forget/1 waiting_for=" + free, write, blocker{}},
+		{"and keeps a duplicate record until it can have one", "phase=evacuating hold=name doubt=1 wish=forget/1", nil,
+			map[query]result{queryNameConflict: {blocker: sameHost("compute-1", "c1")}},
+			"phase=evacuating hold=name doubt=1 wish=forget/1 waiting_for=" + stored(record.Join(sameHost("compute-1", "c1"))), write, sameHost("compute-1", "c1")},
+		{"but deletes a record that can have none", "phase=evacuating hold=name doubt=1 wish=forget/1", nil,
+			map[query]result{queryNameConflict: {blocker: hostUnknown("compute-1", nil)}},
+			"phase=evacuating hold=name owner=ctl1 doubt=1 wish=forget/1", forget, blocker{}},
 		{"another supervisor forgets it", off + " wish=forget/1", nil, map[query]result{queryTurn: {}}, "", write, blocker{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
