@@ -86,9 +86,20 @@ func TestMergeConverges(t *testing.T) {
 			t.Fatalf("%s\nand %s\nbecome %s\nand %s", a.Encode(), b.Encode(), a2.Encode(), b3.Encode())
 		}
 		for _, before := range append(a.Results, b.Results...) {
-			if after, _ := a2.Find(before.Evacuation); after.State == "" || after.State.progress() < before.State.progress() {
+			after, _ := a2.Find(before.Evacuation)
+			reopened := before.State == Unverified && after.State == NeedsLook
+			if after.State == "" || after.State.progress() < before.State.progress() && !reopened {
 				t.Fatalf("%+v has become %+v", before, after)
 			}
 		}
+	}
+}
+
+// A supervisor that lacks evidence may wait minutes for its turn to write, while another one finds a fault.
+func TestMissingEvidenceDoesNotReplaceAStoredFinding(t *testing.T) {
+	ours := Verification{Results: []Result{{Evacuation: 1, State: Unverified, Cause: NoDiagnostics}}}
+	stored := Verification{Results: []Result{{Evacuation: 1, State: NeedsLook, Cause: NoPackets}}}
+	if got := ours.Merge(stored); got.Count(NeedsLook) != 1 {
+		t.Errorf("the finding has become %s", got.Encode())
 	}
 }

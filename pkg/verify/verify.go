@@ -158,12 +158,13 @@ func (v Verification) Dismiss() Verification {
 
 // Merge returns v combined with a verification of the same host that was just read from the store. The result that has
 // progressed further wins, and on a tie the stored one. So supervisors converge whatever the order of their writes, and
-// need neither an owner nor compare-and-swap.
+// need neither an owner nor compare-and-swap. Missing evidence does not replace a stored finding, which may be newer: the
+// instance is probed again.
 func (v Verification) Merge(stored Verification) Verification {
 	var newer []Result
 	for _, theirs := range stored.Results {
 		ours, known := v.Find(theirs.Evacuation)
-		if known && ours.State.progress() > theirs.State.progress() {
+		if known && ours.State.progress() > theirs.State.progress() && (ours.State != Unverified || theirs.State != NeedsLook) {
 			continue
 		}
 		if theirs.Instance == "" {
