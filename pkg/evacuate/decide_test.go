@@ -250,7 +250,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up, s.Snapshot.Services[0].Updated = false, true, t0.Add(20*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a"), inError("b")}
 			}),
-			want: "a:waiting b:waiting", wait: "Nova has 2 instances there, and does not know which of them are running. Check these, and start those that are off: vm-a, vm-b. Then: nova-evac admit src",
+			want: "a:waiting b:waiting", wait: "Nova has 2 instances there, and these may be off: vm-a, vm-b. To start those that cannot be running elsewhere: nova-evac admit src",
 		},
 		{
 			name: "nor is it forced down when it has fallen silent again: its guests may run",
@@ -275,7 +275,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "completed", "d1")}
 			}),
-			want: "a:waiting", wait: "Check these, and start those that are off: vm-a.",
+			want: "a:waiting", wait: "these may be off: vm-a.",
 		},
 		{
 			name: "a host whose forced_down was cleared meanwhile is not evacuated any more",

@@ -453,7 +453,7 @@ func (e *Engine) drained() error {
 	e.abandon()
 	e.await(cancelTimeout)
 	if e.Ledger.Open() {
-		return fmt.Errorf("some %w", ErrUnanswered)
+		return ErrUnanswered
 	}
 	return nil
 }

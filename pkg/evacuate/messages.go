@@ -508,9 +508,10 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 		return record.Message{
 			Reason:  record.ReasonAwaitingAdmit,
 			Problem: fmt.Sprintf("%s is up again, and was never forced down in Nova.", service.Host),
-			Next: fmt.Sprintf("Nova has %s there, and does not know which of them are running.",
-				plural(len(s.History.Instances), "instance", "instances")),
-			Action: fmt.Sprintf("Check these, and start those that are off: %s. Then: nova-evac admit %s", abridged(names), service.Host),
+			Next: fmt.Sprintf("Nova has %s there, and these may be off: %s.",
+				plural(len(s.History.Instances), "instance", "instances"), abridged(names)),
+			// An instance that was being live-migrated may be running on its destination. admit checks that.
+			Action: "To start those that cannot be running elsewhere: nova-evac admit " + service.Host,
 		}
 	}
 	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is up again.", service.Host), "nova-evac waits briefly to see whether it stays up.")

@@ -1825,12 +1825,10 @@ func (w *world) operate() {
 			down := true
 			_ = w.cloud.SetService(host, nova.ServiceChange{ForcedDown: &down})
 		}
-		// The record first asks the operator to see that the instances run, which takes a host that is on.
-		if strings.Contains(r.Status.String(), "Then: nova-evac admit "+host) && time.Since(w.operated[r.Host]) > time.Minute && w.powered(host) {
+		if strings.Contains(r.Status.String(), "running elsewhere: nova-evac admit "+host) && time.Since(w.operated[r.Host]) > time.Minute && w.powered(host) {
 			w.operated[r.Host] = time.Now()
 			at := w.nodeNames()[0]
 			o := operator.Commands{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
-			w.cloud.RebootGuests(host)
 			w.log("%s is admitted, as its record asks: %v", r.Host, o.Admit(context.Background(), host))
 		}
 		if strings.Contains(r.Status.String(), "To return it to service now: nova-evac admit") && time.Since(w.operated[r.Host]) > time.Minute {
