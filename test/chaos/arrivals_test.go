@@ -437,7 +437,8 @@ func (w *world) checkVerdicts() (pending bool) {
 			continue
 		}
 		_, want, since := w.causes(i)
-		if time.Since(latest(since, troubled)) < verdictLimit {
+		listed := time.Now().Add(m.Succeeded.Sub(w.cloud.Now())) // late, if Nova could not close the record
+		if time.Since(latest(since, troubled, listed)) < verdictLimit {
 			pending = pending || want != ""
 			continue
 		}

@@ -266,6 +266,7 @@ func (p *process) send(ctx context.Context, id, dest, source string, stopped boo
 	w.strayed(id)
 	cloud := p.direct()
 	cloud.By = w.nth(p.id+" sends") + " "
+	w.cloud.AwaitWrites() // a neighbour may get ahead of a request that waits for the database
 	s.mu.Lock()
 	if sends := s.sends[id]; len(sends) > 0 && sends[len(sends)-1].After(s.seen(ctx, p.id+" "+source)) {
 		s.blind["req-"+cloud.By+id] = true

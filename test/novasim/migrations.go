@@ -1,6 +1,8 @@
 package novasim
 
 import (
+	"time"
+
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -21,6 +23,8 @@ type Migration struct {
 	nova.Migration
 	UUID string
 	Kind Kind
+	// Succeeded is when the record first became done or completed; zero until then.
+	Succeeded time.Time
 }
 
 // migration is a record and its instance.
@@ -38,7 +42,12 @@ func (c *Cloud) record(kind Kind, i *instance, dest string, status nova.Status) 
 	return m
 }
 
-func (c *Cloud) set(m *migration, status nova.Status) { m.Status, m.Updated = status, seconds(c.now) }
+func (c *Cloud) set(m *migration, status nova.Status) {
+	m.Status, m.Updated = status, seconds(c.now)
+	if m.Succeeded.IsZero() && (status == nova.StatusDone || status == nova.StatusCompleted) {
+		m.Succeeded = c.now
+	}
+}
 
 // Migrations gives the records of all moves from or to a host, or all if host is empty, oldest first. The records of a
 // deleted instance are gone with it.
