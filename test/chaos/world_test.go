@@ -377,6 +377,17 @@ func (w *world) nth(about string) string {
 	return about + " #" + strconv.Itoa(w.counter[about])
 }
 
+// nthMoment is nth for an event that several goroutines may have at one moment, in any order. They get one number.
+func (w *world) nthMoment(about string) string {
+	now := about + " at " + time.Since(w.began).String()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.counter[about]++; w.counter[now] == 0 {
+		w.counter[now] = w.counter[about]
+	}
+	return about + " #" + strconv.Itoa(w.counter[now])
+}
+
 // pause sleeps, by chance, for between least and most, and for no round time: two
 // events at the same moment could come in any order.
 func (w *world) pause(about string, least, most time.Duration) {
@@ -1192,7 +1203,7 @@ func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, er
 		return cluster.Unreachable, err
 	}
 	w := p.w
-	id := w.nth(p.id + " answer " + node)
+	id := w.nthMoment(p.id + " answer " + node)
 	w.pause(id, time.Millisecond, 20*time.Millisecond)
 	host := w.ofNode(node)
 	on := w.powered(host)
