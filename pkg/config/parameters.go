@@ -294,8 +294,9 @@ func table(c *Config) []Parameter {
 		{
 			Name: "leave_error", Group: Planning, Kind: YesNo, into: &c.Supervisor.Policy.LeaveError,
 			Short: "do not evacuate instances in the error state",
-			Long: "Do not evacuate instances that were in the error state when their host failed. By default they " +
-				"are evacuated, and run afterwards unless they had been stopped.",
+			Long: "Do not evacuate instances that were in the error state when their host failed. An instance " +
+				"is still evacuated if its evacuation from that host failed in the hour before the fencing. By default, " +
+				"instances in error are evacuated, and run afterwards unless they had been stopped.",
 		},
 		{
 			Name: "reset_states", Group: Planning, Kind: SomeOf, Otherwise: "none", Value: "states",
