@@ -81,7 +81,10 @@ func brokenGuests(c *cluster) {
 			}
 			c.breakLock(locked)
 		case unbound.ID:
+			// If OVN claims the port before Neutron has finished the request, Neutron 21 leaves its status DOWN.
+			c.ovnController(fuller, "debug/pause")
 			c.operate(strings.Fields(command)...)
+			c.ovnController(fuller, "debug/resume")
 		}
 	}
 	uplink(c.Context(), "add-port")
@@ -216,6 +219,13 @@ func (c *cluster) breakLock(g guest) {
 	for _, lock := range locks {
 		c.ceph("rbd", "lock", "rm", image, lock.ID, lock.Locker)
 	}
+}
+
+// ovnController sends a command to the ovn-controller of a host.
+func (c *cluster) ovnController(host, command string) {
+	c.Helper()
+	_, err := c.OnHypervisor(c.Context(), host, "ovn-appctl", "-t", "ovn-controller", command)
+	c.must(err)
 }
 
 // operate runs an operator's command beside the cloud.
