@@ -29,8 +29,15 @@ begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what i
     log[$name]=${log[$name]:-$(mktemp)} begun[$name]=$EPOCHSECONDS
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
-lab() {  # begin, as soon as fewer than three are at work: more than that take longer together
-    while [ "$(jobs -rp | wc -l)" -ge 3 ]; do sleep 5 & wait $!; done
+has_capacity() {  # for another lab: fewer than three run, or those that do are mostly waiting
+    local load newest
+    [ "$(jobs -rp | wc -l)" -ge 3 ] || return 0
+    read -r load _ </proc/loadavg
+    newest=$(printf '%s\n' "${begun[@]}" | sort -n | tail -n 1)
+    [ $((EPOCHSECONDS-newest)) -ge 120 ] && [ "${load%.*}" -lt "$(nproc)" ]  # the load average lags
+}
+lab() {  # begin, as soon as there is capacity: labs that compete for the CPUs take longer together
+    until has_capacity; do sleep 5 & wait $!; done
     begin "$@"
 }
 outcome() {  # it sets took and reason, for part
@@ -134,9 +141,9 @@ else
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
     # The longest ones come first.
+    begin_guests
     lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
     lab simulated "${e2e[@]}" -run "$simulated"
-    begin_guests
     lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
     lab conformance "${e2e[@]}" -run "$conformance"
     lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/($power_cut|^pcs_makes)"
