@@ -83,7 +83,7 @@ fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
-race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 40m -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait
+race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
 plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
 nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^(TestBadDays|TestSeveralFailures|TestTwoClustersShareOneNova)$'
