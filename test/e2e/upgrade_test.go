@@ -30,18 +30,24 @@ for d in /etc /usr/sbin /usr/lib/ocf/resource.d /usr/lib/systemd/system /usr/lib
 done
 for f in corosync pacemaker hosts hostname; do mount --bind /run/own/etc/$f /etc/$f; done`
 
+// dirForNodes returns a temporary directory that the nodes see. They have their own /tmp, /var/tmp and /root.
+func dirForNodes(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/var/cache", "nova-evac-upgrade-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
 // TestPackagesAreUpgradedWhileAHostIsEvacuated installs today's packages over those of older versions, as the
 // manual says, and restarts the supervisors.
 func TestPackagesAreUpgradedWhileAHostIsEvacuated(t *testing.T) {
 	lab.Need(t)
 	t.Parallel()
 	const instances = 20
-	// A node does not see this machine's /tmp.
-	dir, err := filepath.Abs("../../bin/upgrade")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := dirForNodes(t)
 	// Other tests use what is in bin: the packages are made in a copy.
 	today := t.TempDir()
 	command(t, "../..", "sh", "-c", `tar -c --exclude=./.git --exclude=./bin --exclude=./dist . | tar -x -C "$0"`, today)
@@ -89,12 +95,7 @@ func TestOlderSupervisorKeepsADestinationOff(t *testing.T) {
 	const version, first, source, dest, instances = "71f15b9", "ctl1", "compute-1", "compute-2", 9
 	lab.Need(t)
 	old := older.Source(t, version)
-	dir, err := os.MkdirTemp("/var/cache", "nova-evac-"+version+"-") // a node sees neither this machine's /tmp nor its /var/tmp
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	binary := filepath.Join(dir, "nova-evac")
+	binary := filepath.Join(dirForNodes(t), "nova-evac")
 	command(t, old, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/nova-evac")
 	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, old, lab.Novasim, 3)})
 	c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "2s", "--instances", fmt.Sprintf("%s=%d", source, instances)))
