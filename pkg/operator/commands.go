@@ -39,6 +39,9 @@ type Commands struct {
 	Node func(ctx context.Context, names ...string) (string, error)
 	// APITimeout is how long a request can remain inside Nova's API before it takes effect.
 	APITimeout time.Duration
+	// QueuePurged is the operator's confirmation that the host's RPC queue is empty. Set it only if the operator was
+	// shown a record that asks for the purge. Without it, Admit refuses such a record.
+	QueuePurged bool
 	// StartSupervisor starts a supervisor in this process if none runs in the cluster. It is called only after the
 	// request is written: a supervisor started earlier would evacuate a host that is to be forgotten. Optional.
 	StartSupervisor func() error
@@ -221,9 +224,13 @@ func (o Commands) Forget(ctx context.Context, host string) error {
 // request writes an operator request into all records of a host, creating one if there is none, and waits until the
 // request is carried out.
 func (o Commands) request(ctx context.Context, host string, f lookupResult, service nova.Service, request record.OperatorRequest) error {
+	// The supervisors take an admit request in a record that asks for a purge as proof of the purge.
+	unconfirmed := func(r cib.Stored) bool {
+		return request == record.RequestAdmit && r.Status.Reason == record.ReasonQueuedRPC && !o.QueuePurged
+	}
 	for _, other := range f.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
-			return r.WithRequest(request, o.Now()), found && r.Err == nil
+			return r.WithRequest(request, o.Now()), found && r.Err == nil && !unconfirmed(r)
 		})
 		if err != nil {
 			return err
@@ -238,9 +245,13 @@ func (o Commands) request(ctx context.Context, host string, f lookupResult, serv
 			return err
 		}
 	}
+	var refused error
 	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		next := r.Record
 		switch {
+		case unconfirmed(r):
+			refused = fmt.Errorf("host %s: %s", host, r.Status)
+			return next, false
 		case !found && recorded:
 			return next, false // a supervisor has returned the host to service
 		case !found:
@@ -251,7 +262,7 @@ func (o Commands) request(ctx context.Context, host string, f lookupResult, serv
 		return next.WithRequest(request, o.Now()), true
 	})
 	if err != nil || !written {
-		return err
+		return cmp.Or(err, refused)
 	}
 	if o.StartSupervisor != nil {
 		if err := o.StartSupervisor(); err != nil {

@@ -89,8 +89,7 @@ func TestAnInstanceThatStaysOnItsHostIsNotStartedThereBesideItsMovedGuest(t *tes
 	})
 }
 
-// Admit does not power a host on before an operator was told of the message. If he admits the host again,
-// he has emptied the queue.
+// Admit does not power a host on until an operator who was told of the message confirms that the queue is empty.
 func TestAdmitSaysFirstThatAUsersMessageWaits(t *testing.T) {
 	powered(t, 3, func(w *world, h *hand) {
 		w.keepOff = true // no supervisor looks for messages before the operator does
@@ -100,11 +99,15 @@ func TestAdmitSaysFirstThatAUsersMessageWaits(t *testing.T) {
 		w.must(w.cloud.Stop(w.cloud.State().Instances[0].ID, "req-user"))
 		w.must(h.cut("compute-1"))
 		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		if err := w.operator().Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "rabbitmqctl purge_queue compute.compute-1") {
-			w.Errorf("it is admitted: %v", err)
+		o := w.operator()
+		for _, when := range []string{"before", "after"} {
+			if err := o.Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "rabbitmqctl purge_queue compute.compute-1") {
+				w.Errorf("it is admitted %s the record asks for a purge: %v", when, err)
+			}
+			w.poweredOn(0)
 		}
-		w.poweredOn(0)
-		_ = w.operator().Admit(w.Context(), "compute-1") // Nova refuses this until the host has booted
+		o.QueuePurged = true
+		_ = o.Admit(w.Context(), "compute-1") // Nova refuses this until the host has booted
 		w.poweredOn(1)
 	})
 }

@@ -70,7 +70,9 @@ func TestStartWrapper(t *testing.T) {
 				w.Fatalf("%+v, %s", w.service(), r.Encode())
 			}
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
-			w.must(w.operator().Admit(w.Context(), "compute-1"))
+			o := w.operator()
+			o.QueuePurged = true
+			w.must(o.Admit(w.Context(), "compute-1"))
 			w.letIn()
 			w.unharmed(5)
 		}, train)

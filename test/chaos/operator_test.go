@@ -143,9 +143,15 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	if failed() {
 		return w.evacuateAfterAll(about, host, o)
 	}
-	if r, _ := w.recordOf(host); purge.MatchString(r.Status.String()) {
+	// The command shows the record before it asks for confirmation.
+	all, _ := w.records.Query(context.Background())
+	o.QueuePurged = slices.ContainsFunc(all, func(r cib.Stored) bool {
+		return w.host(r.Host) == host && purge.MatchString(r.Status.String())
+	})
+	if o.QueuePurged {
 		w.purges(host)
 	}
+	o.QueuePurged = o.QueuePurged || w.guards.noPurgeShown
 	err := o.Admit(context.Background(), host)
 	switch {
 	case err == nil && failed():

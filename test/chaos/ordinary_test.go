@@ -60,7 +60,7 @@ func (w *world) has(name string) bool {
 // against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
 func (g guards) against() string {
 	switch {
-	case g.noUnread, g.noPurgeProof:
+	case g.noUnread, g.noPurgeProof, g.noPurgeShown:
 		return "users"
 	case g.noMoving, g.noPostCopy:
 		return "moves"

@@ -96,6 +96,7 @@ type guards struct {
 	noBindings     bool // a supervisor does not ask where ports and volumes are bound
 	noMasakari     bool // a supervisor takes the reason with which Masakari disables a host for an operator's
 	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
+	noPurgeShown   bool // admit confirms a purge that the record asked for only after the command began
 	noLostHosts    bool // a supervisor does not see that the cluster has lost a host that Nova has up
 	noStaysOff     bool // a supervisor believes that the cluster leaves every fenced host off
 	noOverdue      bool // status does not ask how old a record is
