@@ -189,8 +189,8 @@ func (s *Supervisor) tooEarlyToBoot(r record.Record) bool {
 	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < minBootTime/2
 }
 
-// probeSource sends times concurrent probes to the machine, then queries the cluster and the gate. It writes any change
-// of the power state to the record.
+// probeSource sends times probes to the machine, probeSpacing apart, then queries the cluster and the gate. It writes
+// any change of the power state to the record.
 func (e *evacuator) probeSource(ctx context.Context, times int) {
 	r := e.stored().Record
 	node, host := r.NodeName(), e.claim.host
@@ -201,7 +201,11 @@ func (e *evacuator) probeSource(ctx context.Context, times int) {
 	results := make([]cluster.ProbeResult, times)
 	group, queryCtx := errgroup.WithContext(ctx)
 	for n := range results {
-		group.Go(func() (err error) { results[n], err = e.s.probe(queryCtx, node, host); return err })
+		group.Go(func() (err error) {
+			time.Sleep(time.Duration(n) * probeSpacing)
+			results[n], err = e.s.probe(queryCtx, node, host)
+			return err
+		})
 	}
 	err := group.Wait()
 	if err != nil || ctx.Err() != nil {

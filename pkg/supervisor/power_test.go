@@ -44,6 +44,9 @@ type hand struct {
 
 	// says is what machines answer, whatever their power is.
 	says map[string]cluster.ProbeResult
+	// burst is for how long all probes of compute-1 are lost, from the first one. lostUntil is when that ends.
+	burst     time.Duration
+	lostUntil time.Time
 }
 
 func (h *hand) set(change func()) {
@@ -119,6 +122,14 @@ func (h *hand) Probe(_ context.Context, node string) (cluster.ProbeResult, error
 	h.mu.Lock()
 	asking, silence := h.asking, h.silence
 	says, told := h.says[node]
+	if node == "compute-1" && h.burst > 0 {
+		if h.lostUntil.IsZero() {
+			h.lostUntil = time.Now().Add(h.burst)
+		}
+		if time.Now().Before(h.lostUntil) {
+			says, told = cluster.Unreachable, true
+		}
+	}
 	h.mu.Unlock()
 	time.Sleep(asking)
 	if told && says != cluster.Unreachable {
@@ -310,6 +321,22 @@ func (w *world) keeps() record.Record {
 }
 
 // ---- kept off, and powered on
+
+func TestABurstOfLostProbesDoesNotProveThatAHostIsOff(t *testing.T) {
+	powered(t, 3, func(w *world, h *hand) {
+		w.start("ctl1")
+		h.set(func() { h.burst = 80 * time.Millisecond })
+		// The fence device has reported success, and cut nothing.
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		w.must(err)
+		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		for _, i := range w.cloud.State().Instances {
+			if i.Host != "compute-1" || i.TaskState != "" {
+				w.Errorf("%s is evacuated from a running host", i.Name)
+			}
+		}
+	})
+}
 
 func TestAHostThatIsKeptOffIsPoweredOnAndLetIn(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {

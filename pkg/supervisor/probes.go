@@ -38,6 +38,10 @@ type probeFailures struct {
 // timeout.
 const probeConcurrency = 64
 
+// probeSpacing is the least time between two failed probes for both to count. Packets that are sent together are lost
+// together, for example when a switch's queue overflows. A new evacuation waits for it cluster.MinProbes-1 times.
+const probeSpacing = 50 * time.Millisecond
+
 // probeAll probes nodes concurrently and records the results. nodes maps each node to its name in Nova, or to ""; see
 // probe.
 func (s *Supervisor) probeAll(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error) {
@@ -85,7 +89,10 @@ func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now tim
 		return
 	}
 	before := m.failures[node]
-	if now.Sub(before.last) >= minBootTime/2 {
+	switch gap := now.Sub(before.last); {
+	case gap.Abs() < probeSpacing:
+		return
+	case gap >= minBootTime/2:
 		before = probeFailures{since: now}
 	}
 	m.failures[node] = probeFailures{before.probes + 1, before.since, now}

@@ -39,6 +39,19 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 	}
 }
 
+func TestProbesThatFailTogetherCountOnce(t *testing.T) {
+	for gap, off := range map[time.Duration]bool{0: false, probeSpacing / 2: false, probeSpacing: true} {
+		m, now := probeHistory{failures: map[string]probeFailures{}}, time.Unix(0, 0)
+		for range cluster.MinProbes {
+			now = now.Add(gap)
+			m.observe("compute-1", cluster.Unreachable, now)
+		}
+		if m.isOff("compute-1", now) != off {
+			t.Errorf("probes %v apart: off is %v", gap, !off)
+		}
+	}
+}
+
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
