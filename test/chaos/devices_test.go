@@ -93,7 +93,7 @@ func (w *world) deviceDies(about string) {
 func (w *world) awaitRecord(host string) {
 	for began, silent := time.Now(), time.Duration(0); ; {
 		time.Sleep(10*time.Second + 31*time.Nanosecond)
-		if _, recorded := w.recordOf(host); recorded || w.over.Load() || w.returned(host) {
+		if _, recorded := w.recordOf(host); recorded || w.over.Load() || w.returned(host) || w.disowned(host) {
 			return
 		}
 		says := w.statusOf(host)
@@ -111,6 +111,14 @@ func (w *world) awaitRecord(host string) {
 			return
 		}
 	}
+}
+
+// disowned reports whether an operator has had a host forgotten, and it is still forced down.
+func (w *world) disowned(host string) bool {
+	down := slices.ContainsFunc(w.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == host && h.ForcedDown })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return down && w.forgotten[host]
 }
 
 // returned reports whether a host is back in service.
