@@ -105,7 +105,7 @@ func (h *hostState) planPowerOn() step {
 		return h.wait(h.resultOf(queryRetriedRebuilds).blocker)
 	case h.admitRequested(): // the operator overrules what follows
 	case h.options.KeepOff:
-		return h.waitQuietly(manualPowerOn(h.NodeName()))
+		return h.waitQuietly(manualPowerOn(h.Host, h.NodeName()))
 	case h.view.Maintenance:
 		return h.waitQuietly(powerInMaintenance())
 	case !h.resultOf(queryQueuedRebuilds).blocker.IsZero():

@@ -102,7 +102,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 
 		// The host is evacuated, and off.
 		{"it is powered on", off, nil, nil, by, powerOn, blocker{}},
-		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1")},
+		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
 		{"the cluster is in maintenance mode", off, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, powerInMaintenance()},
 		{"the reason for what was left is worth more", off + " skipped=2", func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
 		{"a message waits that another host's evacuation has left", off, nil, because(queryQueuedRebuilds), "", write, cellDown("compute-1")},

@@ -143,12 +143,13 @@ func sameHost(recorded, other string) blocker {
 
 // Blockers of powering on an evacuated host.
 
-func manualPowerOn(node string) blocker {
+// manualPowerOn points to admit, because nothing has checked the host's RPC queue yet.
+func manualPowerOn(recorded, node string) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: node + " is evacuated, and off.",
 		Next:    "nova-evac does not power hosts on (power_on=never).",
-		Action:  "Power it on when it is ready to return to service.",
+		Action:  "When it is ready, have it checked for queued RPC messages and powered on: nova-evac admit " + recorded,
 	}
 }
 

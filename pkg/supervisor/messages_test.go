@@ -51,7 +51,7 @@ func messages() []struct {
 		{"stale", stale(several)},
 		{"hostEmpty", hostEmpty(several)},
 		{"sameHost", sameHost("compute-1", "compute-1.example.org")},
-		{"manualPowerOn", manualPowerOn("compute-1")},
+		{"manualPowerOn", manualPowerOn("compute-1", "compute-1")},
 		{"powerInMaintenance", powerInMaintenance()},
 		{"rebuildQueuedOnHost", rebuildQueuedOnHost("web-1", "compute-2", "compute-1")},
 		{"migrationToHost", migrationToHost("web-1", "compute-2", "compute-1")},
