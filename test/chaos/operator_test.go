@@ -205,8 +205,10 @@ func (w *world) retryDead(host string) {
 
 // stillSaysOf is stillSays for a host by its name in Nova.
 func (w *world) stillSaysOf(host, text string) bool {
-	r, _ := w.recordOf(host)
-	return w.stillSays(r.Host, text)
+	all, _ := w.records.Query(context.Background())
+	return slices.ContainsFunc(all, func(r cib.Stored) bool { // it may be recorded under two names
+		return w.host(r.Host) == host && strings.Contains(r.Status.String(), text)
+	})
 }
 
 // evacuateAfterAll has an operator fence and evacuate a host that was to return.
