@@ -109,5 +109,7 @@ func (w *world) oldRequestWon(i novasim.InstanceState) bool {
 		return false
 	}
 	old, repeated := all[len(all)-2], all[len(all)-1]
-	return old.Dest == i.Host && repeated.Status == "failed" && (w.machines[old.Source] == nil) != (w.machines[old.Dest] == nil)
+	// Nova's conductor may have given the old record to the repeated request, and left the new one without a destination.
+	lost := old.Dest == i.Host && repeated.Status == "failed" || repeated.Dest == "" && old.Dest != i.Host && old.Status == "failed"
+	return lost && (w.machines[old.Source] == nil) != (w.machines[i.Host] == nil)
 }
