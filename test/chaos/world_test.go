@@ -1780,6 +1780,7 @@ func (w *world) operate() {
 	w.mendBroken()
 	w.deleteLost()
 	w.lookAfter()
+	w.helpWrapper()
 	w.decide(false)
 	all, err := w.records.Query(context.Background())
 	if err != nil {

@@ -1,6 +1,12 @@
 package chaos
 
-import "github.com/nova-evac/nova-evac/test/novasim"
+import (
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
 
 // ---- TripleO's wrapper of nova-compute
 
@@ -12,4 +18,27 @@ func (w *world) wrapped() bool {
 // wrapComputes gives a cloud the wrapper, and a Nova of its time: a newer one never lets such a host return.
 func (w *world) wrapComputes(cfg *novasim.Config) {
 	cfg.StartWrapper, cfg.ForcesUpUnchecked = w.wrapped(), w.wrapped()
+}
+
+// helpWrapper has an operator follow docs/moving-over.md for an enabled host whose nova-compute has not started for 15
+// minutes: disable it, and enable it when it has returned.
+func (w *world) helpWrapper() {
+	if !w.wrapped() {
+		return
+	}
+	const reason = "the wrapper waits"
+	for _, h := range w.cloud.State().Hosts {
+		r, recorded := w.recordOf(h.Name)
+		about, enabled := "wrapper "+h.Name, "enabled"
+		switch since := w.operated[about]; {
+		case h.DisabledReason == reason && h.Up && !recorded:
+			w.log("an operator enables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled}))
+		case !h.ForcedDown || h.Status != enabled || !strings.Contains(r.Status.String(), "start nova-compute on the host"):
+			delete(w.operated, about)
+		case since.IsZero():
+			w.operated[about] = time.Now()
+		case time.Since(since) > 15*time.Minute:
+			w.log("an operator disables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.Disabled(reason)))
+		}
+	}
 }
