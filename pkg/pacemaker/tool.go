@@ -59,8 +59,8 @@ func run(ctx context.Context, timeout time.Duration, name string,
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if deadline, _ := ctx.Deadline(); time.Until(deadline) < timeout {
-		timeout = time.Until(deadline).Round(10 * time.Millisecond) // the caller's deadline may be nearer
+	if deadline, limited := caller.Deadline(); limited && time.Until(deadline) < timeout {
+		timeout = time.Until(deadline).Round(10 * time.Millisecond)
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = Environ()
