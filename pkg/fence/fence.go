@@ -330,7 +330,7 @@ func (c *call) config() (config.Config, error) {
 	given := maps.Clone(c.given)
 	script := cmp.Or(c.raw["password_script"], c.raw["passwd_script"])
 	if script != "" && given["password"] == "" && given["password_file"] == "" {
-		password, err := printedBy(script)
+		password, err := printedBy(script, scriptTime)
 		if err != nil {
 			return config.Config{}, fmt.Errorf("password_script %s: %w", script, err)
 		}
@@ -460,20 +460,24 @@ func (c *call) validate() int {
 // scriptTime bounds a password_script.
 const scriptTime = 3 * time.Second
 
-// printedBy runs a command without a shell, and gives what the command prints.
-func printedBy(command string) (string, error) {
+// printedBy runs a command without a shell, for at most timeout, and returns what it prints.
+func printedBy(command string, timeout time.Duration) (string, error) {
 	words := strings.Fields(command)
 	if len(words) == 0 {
 		return "", errors.New("expected a program")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), scriptTime)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.WaitDelay = time.Second // a child of the command may hold the pipe open
 	var out limitedBuffer
 	cmd.Stdout = &out
-	if err := cmd.Run(); err != nil || out.err != nil {
-		return "", cmp.Or(out.err, err)
+	err := cmd.Run()
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("it did not finish within %v", timeout)
+	}
+	if err = cmp.Or(out.err, err); err != nil {
+		return "", err
 	}
 	return strings.TrimRight(string(out.text), "\r\n"), nil
 }

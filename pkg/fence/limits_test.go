@@ -3,6 +3,7 @@ package fence
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
@@ -14,7 +15,10 @@ func TestLimitOfStandardInput(t *testing.T) {
 }
 
 func TestLimitOfAPasswordScript(t *testing.T) {
-	if _, err := printedBy("yes"); err == nil || !strings.Contains(err.Error(), "longer than 4 MiB") {
+	if _, err := printedBy("yes", time.Minute); err == nil || !strings.Contains(err.Error(), "longer than 4 MiB") {
+		t.Error(err)
+	}
+	if _, err := printedBy("sleep 60", 50*time.Millisecond); err == nil || err.Error() != "it did not finish within 50ms" {
 		t.Error(err)
 	}
 }
