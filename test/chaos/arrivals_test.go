@@ -437,7 +437,13 @@ func (w *world) checkVerdicts() (pending bool) {
 			continue
 		}
 		_, want, since := w.causes(i)
-		listed := time.Now().Add(m.Succeeded.Sub(w.cloud.Now())) // late, if Nova could not close the record
+		succeeded := m.Succeeded // late, if Nova could not close this record or another one of the instance
+		for _, other := range migrations {
+			if other.Instance == i.ID {
+				succeeded = latest(succeeded, other.Succeeded)
+			}
+		}
+		listed := time.Now().Add(succeeded.Sub(w.cloud.Now()))
 		if time.Since(latest(since, troubled, listed)) < verdictLimit {
 			pending = pending || want != ""
 			continue
