@@ -328,7 +328,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 3},
 		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 18},
-		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "split_brain", 4000000462},
+		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "stopped: ", 6},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 7},

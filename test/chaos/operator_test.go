@@ -22,6 +22,8 @@ const (
 	insists = 90 * time.Minute
 	// again is the pause between two tries.
 	again = 15 * time.Second
+	// slowAnswer names the runs in which an operator takes minutes to answer the question that admit asks.
+	slowAnswer = "slow answer"
 )
 
 // shell is what an operator's command reaches from a controller.
@@ -150,6 +152,9 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	})
 	if o.QueuePurged {
 		w.purges(host)
+	}
+	if w.guards.against() == slowAnswer {
+		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
 	}
 	o.QueuePurged = o.QueuePurged || w.guards.noPurgeShown
 	err := o.Admit(context.Background(), host)

@@ -60,8 +60,10 @@ func (w *world) has(name string) bool {
 // against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
 func (g guards) against() string {
 	switch {
-	case g.noUnread, g.noPurgeProof, g.noPurgeShown:
+	case g.noUnread, g.noPurgeProof:
 		return "users"
+	case g.noPurgeShown:
+		return slowAnswer
 	case g.noMoving, g.noPostCopy:
 		return "moves"
 	case g.noMachine:
