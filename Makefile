@@ -80,7 +80,7 @@ test: build ## run the tests for a submission; as root also on a real cluster
 test-guests: build ## test with real guests on libvirt and Ceph, as root
 	test/run.sh guests
 
-test-all: build ## run every test, as before a release
+test-all: build ## run every test, as before a release (RESUME=yes)
 	test/run.sh all
 
 # make lanes LANE=sid RUN=TestStorm

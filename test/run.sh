@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # run.sh [guests|all]: what `make test` runs before each submission, `make test-guests` and
 # `make test-all`. As root it installs what it needs and leaves nothing out; otherwise it says what
-# it left out. With CI=true nothing may be.
+# it left out. With CI=true nothing may be. With RESUME=yes, `all` does not repeat what has passed
+# on this commit.
 set -u
 cd "$(dirname "$0")/.."
 all= guests=
@@ -24,9 +25,21 @@ trap 'rm -f "${log[@]}"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
 mortal="setpriv --pdeathsig TERM"  # it ends with whoever began it, in whatever way that ends
+stamps=  # the directory that notes what has passed on this commit; none if the checkout differs from it
+if [ -n "$all" ] && changes=$(git status --porcelain 2>/dev/null) && [ -z "$changes" ]; then
+    stamps=$(git rev-parse --git-common-dir)/test-all/$(git rev-parse HEAD)-$(id -u)
+    [ "${RESUME:-}" = yes ] || rm -rf "$stamps"
+    mkdir -p "$stamps"
+fi
 begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what it said
-    local name=$1; shift
+    local name=$1 stamp; shift
     log[$name]=${log[$name]:-$(mktemp)} begun[$name]=$EPOCHSECONDS
+    if [ -n "$stamps" ]; then
+        stamp=$stamps/$name  # a lab's command has this run's name in it, and differs each time
+        [ "$name" != tended ] || stamp+=-$(sha256sum <<<"$*" | cut -c1-16)
+        if [ -s "$stamp" ]; then set -- cat "$stamp"
+        else set -- bash -c '"$@" && date "+not repeated: it passed on this commit on %F at %R" >"$0"' "$stamp" $mortal "$@"; fi
+    fi
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
 has_capacity() {  # for another lab: fewer than three run, or those that do are mostly waiting
