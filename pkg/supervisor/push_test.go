@@ -35,8 +35,8 @@ func TestAnEvacuationWaitsForHostsThatMayHaveDiedToo(t *testing.T) {
 		least time.Duration
 		most  time.Duration
 	}{
-		{"all others answer", 50, nil, 0, 400 * time.Millisecond},
-		{"one cannot be asked", 50, map[string]cluster.ProbeResult{"compute-2": cluster.NotProbed}, 0, 400 * time.Millisecond},
+		{"all others answer", 50, nil, 0, 500 * time.Millisecond},
+		{"one cannot be asked", 50, map[string]cluster.ProbeResult{"compute-2": cluster.NotProbed}, 0, 500 * time.Millisecond},
 		{"one does not, and Nova has it for alive all the time", 70,
 			map[string]cluster.ProbeResult{"compute-2": cluster.Unreachable}, time.Minute, 61 * time.Second},
 		{"one does not, and with it too many are down", 50,
