@@ -78,7 +78,7 @@ func (g guards) against() string {
 		return "results"
 	case g.noLostHosts:
 		return "racks"
-	case g.noQueue, g.noStaysOff:
+	case g.noQueue:
 		return "queue"
 	case g.noEarlyForceUp:
 		return "wrapper"
