@@ -70,6 +70,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		if w.chance("paused") < 0.3 {
 			cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 1, Host: w.hosts[0], VMState: "paused"})
 		}
+		w.slowRebuilds(&cfg)
 		w.surround(&cfg)
 		w.keepDisks(&cfg)
 		w.shareDisks(&cfg)
@@ -316,8 +317,8 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
-		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 1},
-		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 8},
+		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 2},
+		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 14},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 60},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
@@ -333,6 +334,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 7},
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 18},
+		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
 		{"the stored verifications", guards{noStored: true}, "works, and is still stored as needs_look", 2},
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},

@@ -80,6 +80,8 @@ func (g guards) against() string {
 		return "racks"
 	case g.noQueue:
 		return "queue"
+	case g.noStaysOff:
+		return slowReboot
 	case g.noEarlyForceUp:
 		return "wrapper"
 	case g.noStored, g.noQuorum, g.noBootTime, g.noARP:

@@ -9,10 +9,21 @@ import (
 
 // ---- requests that wait for a dead destination
 
+// slowReboot names the runs in which the cluster reboots fenced hosts, with a long pause between off and on. The pause
+// is long enough for a supervisor to see the host off.
+const slowReboot = "slow reboot"
+
+// slowRebuilds has rebuilds outlast such a reboot, so that a repeated request is still in progress when the host boots.
+func (w *world) slowRebuilds(cfg *novasim.Config) {
+	if w.guards.against() == slowReboot {
+		w.keptOff, cfg.RebuildTime = false, bootMax
+	}
+}
+
 // destinationReboots has a destination die when the first instances are sent, so that the scheduler still chooses it.
 // Somebody switches it on soon, and its nova-compute finds the requests.
 func (w *world) destinationReboots(some) {
-	if w.guards.against() != "queue" && w.chance("destination reboots") >= 0.03 {
+	if kind := w.guards.against(); kind != "queue" && kind != slowReboot && w.chance("destination reboots") >= 0.03 {
 		return
 	}
 	w.boots.Go(func() {

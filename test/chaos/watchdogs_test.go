@@ -20,7 +20,7 @@ func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
 	nodes := map[string]cluster.Cover{}
 	for _, of := range p.w.names {
 		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs(),
-			StaysOff: p.w.staysOff()}
+			StaysOff: p.w.staysOff() || p.w.guards.noStaysOff}
 	}
 	return cluster.Coverage{Nodes: nodes}, p.ready()
 }

@@ -98,6 +98,7 @@ type guards struct {
 	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
 	noPurgeShown   bool // admit confirms a purge that the record asked for only after the command began
 	noLostHosts    bool // a supervisor does not see that the cluster has lost a host that Nova has up
+	noStaysOff     bool // a supervisor believes that the cluster leaves every fenced host off
 	noOverdue      bool // status does not ask how old a record is
 	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
 	noStored       bool // a supervisor does not read the stored verifications
@@ -1367,6 +1368,9 @@ func (w *world) fenceHost(about, host string) {
 	w.switchOff(about, host)
 	if !w.keptOff {
 		w.pause("remapped "+about, 50*time.Millisecond, 3*time.Second)
+		if w.guards.against() == slowReboot {
+			time.Sleep(20 * time.Second)
+		}
 		w.carelessly(host) // nobody checks which messages wait for the host
 		w.levelOn("remapped "+about, host)
 	}
