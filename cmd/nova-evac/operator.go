@@ -149,7 +149,7 @@ func (h foundHost) grant(c *cli.Context, name string,
 		return err
 	}
 	o := h.operator()
-	o.QueuePurged = h.record.Status.Reason == record.ReasonQueuedRPC // eachWish has shown it, and the operator went on
+	o.PurgeConfirmed = h.record.Status.Reason == record.ReasonQueuedRPC // eachWish has shown it, and the operator went on
 	o.Notice = func(text string) { fmt.Fprintln(c.App.Writer, text) }
 	end := func() error { return nil }
 	if !supervised(view) {

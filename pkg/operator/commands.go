@@ -39,9 +39,9 @@ type Commands struct {
 	Node func(ctx context.Context, names ...string) (string, error)
 	// APITimeout is how long a request can remain inside Nova's API before it takes effect.
 	APITimeout time.Duration
-	// QueuePurged is the operator's confirmation that the host's RPC queue is empty. Set it only if the operator was
-	// shown a record that asks for the purge. Without it, Admit refuses such a record.
-	QueuePurged bool
+	// PurgeConfirmed is the operator's confirmation that the host's RPC queue is empty. Set it only if the operator
+	// was shown a record that asks for the purge. Without it, Admit refuses such a record.
+	PurgeConfirmed bool
 	// StartSupervisor starts a supervisor in this process if none runs in the cluster. It is called only after the
 	// request is written: a supervisor started earlier would evacuate a host that is to be forgotten. Optional.
 	StartSupervisor func() error
@@ -226,7 +226,7 @@ func (o Commands) Forget(ctx context.Context, host string) error {
 func (o Commands) request(ctx context.Context, host string, f lookupResult, service nova.Service, request record.OperatorRequest) error {
 	// The supervisors take an admit request in a record that asks for a purge as proof of the purge.
 	unconfirmed := func(r cib.Stored) bool {
-		return request == record.RequestAdmit && r.Status.Reason == record.ReasonQueuedRPC && !o.QueuePurged
+		return request == record.RequestAdmit && r.Status.Reason == record.ReasonQueuedRPC && !o.PurgeConfirmed
 	}
 	for _, other := range f.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {

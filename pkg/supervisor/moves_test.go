@@ -106,7 +106,7 @@ func TestAdmitSaysFirstThatAUsersMessageWaits(t *testing.T) {
 			}
 			w.poweredOn(0)
 		}
-		o.QueuePurged = true
+		o.PurgeConfirmed = true
 		_ = o.Admit(w.Context(), "compute-1") // Nova refuses this until the host has booted
 		w.poweredOn(1)
 	})

@@ -427,7 +427,10 @@ func (w *world) checkVerdicts() (pending bool) {
 	}
 	stored, _ := w.records.Verifications(context.Background())
 	calm, troubled := w.undisturbed(), w.troubledLast()
-	migrations := w.cloud.Migrations("")
+	migrations, byInstance := w.cloud.Migrations(""), map[string][]novasim.Migration{}
+	for _, m := range migrations {
+		byInstance[m.Instance] = append(byInstance[m.Instance], m)
+	}
 	for _, m := range migrations {
 		i, known := calm[m.Instance]
 		w.mu.Lock()
@@ -438,10 +441,8 @@ func (w *world) checkVerdicts() (pending bool) {
 		}
 		_, want, since := w.causes(i)
 		succeeded := m.Succeeded // late, if Nova could not close this record or another one of the instance
-		for _, other := range migrations {
-			if other.Instance == i.ID {
-				succeeded = latest(succeeded, other.Succeeded)
-			}
+		for _, other := range byInstance[i.ID] {
+			succeeded = latest(succeeded, other.Succeeded)
 		}
 		listed := time.Now().Add(succeeded.Sub(w.cloud.Now()))
 		if time.Since(latest(since, troubled, listed)) < verdictLimit {
@@ -450,8 +451,8 @@ func (w *world) checkVerdicts() (pending bool) {
 		}
 		var results []verify.Result // an instance may have several evacuations, and a host several names
 		for _, v := range stored {
-			for _, other := range migrations {
-				if r, found := v.Find(other.ID); found && other.Instance == i.ID && r.Cause != verify.Gone {
+			for _, other := range byInstance[i.ID] {
+				if r, found := v.Find(other.ID); found && r.Cause != verify.Gone {
 					results = append(results, r)
 				}
 			}

@@ -146,17 +146,13 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		return w.evacuateAfterAll(about, host, o)
 	}
 	// The command shows the record before it asks for confirmation.
-	all, _ := w.records.Query(context.Background())
-	o.QueuePurged = slices.ContainsFunc(all, func(r cib.Stored) bool {
-		return w.host(r.Host) == host && purge.MatchString(r.Status.String())
-	})
-	if o.QueuePurged {
+	if o.PurgeConfirmed = w.stillSaysOf(host, record.PurgeCommand); o.PurgeConfirmed {
 		w.purges(host)
 	}
 	if w.guards.against() == slowAnswer {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
 	}
-	o.QueuePurged = o.QueuePurged || w.guards.noPurgeShown
+	o.PurgeConfirmed = o.PurgeConfirmed || w.guards.noPurgeShown
 	err := o.Admit(context.Background(), host)
 	switch {
 	case err == nil && failed():
@@ -208,7 +204,7 @@ func (w *world) retryDead(host string) {
 	}
 }
 
-// stillSaysOf is stillSays for a host by its name in Nova.
+// stillSaysOf reports whether any record of a host, by its name in Nova, contains text.
 func (w *world) stillSaysOf(host, text string) bool {
 	all, _ := w.records.Query(context.Background())
 	return slices.ContainsFunc(all, func(r cib.Stored) bool { // it may be recorded under two names
