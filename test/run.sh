@@ -42,15 +42,16 @@ begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what i
     fi
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
-has_capacity() {  # for another lab: fewer than three run, or those that do are mostly waiting
-    local load newest
-    [ "$(jobs -rp | wc -l)" -ge 3 ] || return 0
-    read -r load _ </proc/loadavg
-    newest=$(printf '%s\n' "${begun[@]}" | sort -n | tail -n 1)
-    [ $((EPOCHSECONDS-newest)) -ge 120 ] && [ "${load%.*}" -lt "$(nproc)" ]  # the load average lags
+idle_ticks() { awk '$1 == "cpu" { print $5 }' /proc/stat; }  # in hundredths of a second
+has_capacity() {  # for another lab: fewer than two run, or the CPUs are idle for a fifth of ten seconds
+    local before
+    [ "$(jobs -rp | wc -l)" -ge 2 ] || return 0
+    before=$(idle_ticks)
+    sleep 10 & wait $!
+    [ $(($(idle_ticks)-before)) -ge $((200*$(nproc))) ] && [ "$(jobs -rp | wc -l)" -lt 6 ]  # each takes gigabytes
 }
 lab() {  # begin, as soon as there is capacity: labs that compete for the CPUs take longer together
-    until has_capacity; do sleep 5 & wait $!; done
+    [ -n "$stamps" -a -s "$stamps/$1" ] || until has_capacity; do :; done
     begin "$@"
 }
 outcome() {  # it sets took and reason, for part
@@ -79,19 +80,20 @@ e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  #
 # What would hurt most if it broke, with the real Pacemaker and the real Nova: on fake hypervisors,
 # and with real guests.
 main='TestClusterWithRealNova/^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
-libvirt='^TestGuestsOnLibvirt$' ceph='^TestGuestsOnCeph$'
-begin_guests() {
-    lab ceph "${e2e[@]}" -run "$ceph"
-    lab libvirt "${e2e[@]}" -run "$libvirt"
+labs=()
+begin_tests() {  # begin_tests TEST...: each of test/e2e in a lab of its own, unless it has begun
+    local name letters=({a..z} {A..Z})
+    for name; do
+        [ -z "${pid[$name]:-}" ] || continue
+        lab "$name" env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}${letters[${#labs[@]}]}" "${e2e[@]}" -run "^$name\$"
+        labs+=("$name")
+    done
 }
-await_guests() {
-    part "real guests on libvirt" outcome libvirt
-    part "real guests on Ceph, OVN and Cinder" outcome ceph
-}
+await_tests() { local name; for name in "${labs[@]}"; do part "on the lab: $name" outcome "$name"; done; }
 if [ -n "$guests" ]; then
     [ -n "$root" ] || { echo "real guests need root" >&2; exit 1; }
     part "install what real guests need" test/lab/guests/install.sh ceph ovn
-    begin_guests; await_guests; summary; exit
+    begin_tests TestGuestsOnCeph TestGuestsOnLibvirt; await_tests; summary; exit
 fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
@@ -99,18 +101,16 @@ fi
 race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
 plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
-nova='^(TestClusterWithRealNova|TestSoak)$' simulated='^TestClusterWithSimulatedCloud$' conformance='^TestConformance' bad='^(TestBadDays|TestSeveralFailures|TestTwoClustersShareOneNova)$'
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 if [ -n "$root" ] && [ -n "$all" ]; then
-    lab nova "${e2e[@]}" -run "$nova"
-    lab others env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}o" "${e2e[@]}" -skip "$nova|$simulated|$conformance|$bad|$libvirt|$ceph"
+    begin_tests TestClusterWithRealNova TestBadDays
 elif [ -n "$root" ]; then
     lab main "${e2e[@]}" -run "$main"
-    lab libvirt "${e2e[@]}" -run "$libvirt/$power_cut"
+    lab libvirt "${e2e[@]}" -run "^TestGuestsOnLibvirt\$/$power_cut"
 fi
 command -v chromium >/dev/null || leave "the report's page in a browser: there is no chromium"
 if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc"; race=("${plain[@]}"); fi
@@ -153,19 +153,13 @@ else
     fi
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
+    tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
-    begin_guests
-    lab bad env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}b" "${e2e[@]}" -run "$bad"
-    lab simulated "${e2e[@]}" -run "$simulated"
-    lab conformance-13 test/lanes/run.sh trixie -test.run "$conformance"
-    lab conformance "${e2e[@]}" -run "$conformance"
+    begin_tests TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
+    lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
     lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/($power_cut|^pcs_makes)"
-    part "the conformance suite on the real Nova" outcome conformance
-    part "the real Pacemaker with the simulated cloud" outcome simulated
-    part "the real Pacemaker with the real Nova" outcome nova
-    part "ordinary bad days with the real Pacemaker and the real Nova" outcome bad
-    part "the configurations of the field, setup and storms on the real Pacemaker" outcome others
-    await_guests
+    begin_tests $tests
+    await_tests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
 elif [ -n "$all" ]; then
