@@ -52,7 +52,7 @@ func (r *reader) guest(i Instance) Guest {
 	for _, e := range i.Evacuations {
 		may := (e.Source == r.Host || r.claimedForAnother(e, i)) && e.Dest != "" &&
 			r.mayHaveGuest(e, i, leavesGuest(i.Server.Fault))
-		if may && (last.ID == 0 || e.Updated.After(last.Updated)) {
+		if may && (last.ID == 0 || e.rebuiltAfter(last)) {
 			last = e
 		}
 	}
@@ -62,6 +62,23 @@ func (r *reader) guest(i Instance) Guest {
 		g.Host, g.LiveMigrating, g.State = to, true, r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
 	}
 	return g
+}
+
+// rebuiltAfter reports whether a destination worked on e later than on other. Within one second, the ids decide.
+func (e Evacuation) rebuiltAfter(other Evacuation) bool {
+	return cmp.Or(cmp.Compare(e.lastRebuildStep().Sub(other.lastRebuildStep()), 0), cmp.Compare(e.ID, other.ID)) > 0
+}
+
+// lastRebuildStep returns the latest known time at which the evacuation made progress. The update of a completed record
+// does not count: the source's nova-compute makes it at startup, however long ago the rebuild ended.
+func (e Evacuation) lastRebuildStep() Time {
+	switch {
+	case e.Status != nova.StatusCompleted:
+		return e.Updated
+	case e.Events.Started.After(e.Created):
+		return e.Events.Started
+	}
+	return e.Created
 }
 
 // GuestElsewhere returns a host other than host on which an evacuation of the instance left a guest behind, or "" if
