@@ -246,17 +246,28 @@ func (s stock) bears(voters map[string]bool, spare int) (b Bears) {
 	return b
 }
 
-// votes returns the compute hosts that are full members of the cluster, by Nova's names, and how many members the cluster
-// can lose. Two members are taken to have corosync's two_node, or a quorum device.
+// votes returns the compute hosts that are online full members of the cluster, by Nova's names, and how many more members
+// the cluster can lose. Two members are taken to have corosync's two_node, or a quorum device.
 func votes(f Facts) (voters map[string]bool, spare int) {
 	if f.Cluster == nil {
 		return nil, 0
 	}
+	offline := func(name string) bool {
+		n, known := f.Cluster.View.Nodes[name]
+		return known && !n.Online
+	}
 	voters = map[string]bool{}
 	for _, n := range computeNodes(f).nodes {
-		voters[n.match.Service.Host] = !n.remote
+		voters[n.match.Service.Host] = !n.remote && !offline(n.name)
 	}
-	return voters, max(1, (len(f.Cluster.Config.Members())-1)/2)
+	members := f.Cluster.Config.Members()
+	spare = max(1, (len(members)-1)/2)
+	for _, name := range members {
+		if offline(name) {
+			spare--
+		}
+	}
+	return voters, spare
 }
 
 // short returns what these hosts lack for instances that found no room on them.

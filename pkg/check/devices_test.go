@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
 // hyperconverged returns the facts of a cluster whose members are the compute hosts, each with an instance.
@@ -57,6 +58,17 @@ func TestHyperconvergedHostsMayFailOnlyWhileAQuorumIsLeft(t *testing.T) {
 		got, _ := Borne(hyperconverged(t, "fence_ipmilan", strings.Fields(hosts)...))
 		if got.Hosts != want || listed(got.Short) != "the cluster's quorum" {
 			t.Errorf("%s: %+v", hosts, got)
+		}
+	}
+}
+
+func TestAnOfflineMemberHasUsedUpAVote(t *testing.T) {
+	for online, want := range map[bool]int{true: 2, false: 1} {
+		f := hyperconverged(t, "fence_ipmilan", "a", "b", "c", "d")
+		f.Cluster.Config.Nodes = append(f.Cluster.Config.Nodes, cibconfig.Node{Name: "ctl"})
+		f.Cluster.View.Nodes = map[string]cluster.Node{"ctl": {Online: online}}
+		if got, _ := Borne(f); got.Hosts != want || listed(got.Short) != "the cluster's quorum" {
+			t.Errorf("online=%v: %+v", online, got)
 		}
 	}
 }
