@@ -268,7 +268,7 @@ func table(c *Config) []Parameter {
 		{
 			Name: "verbose", Group: Evacuation, Letter: "v", Kind: YesNo, Reloadable: true, into: &c.Verbose,
 			Short: "log debug messages",
-			Long:  "Log debug messages, for developers.",
+			Long:  "Log debug messages, for developers. The fence agent ignores it.",
 		},
 		{
 			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Value: "number",
