@@ -389,8 +389,10 @@ func (r *reader) queueTimeout(host string) time.Duration {
 func (r *reader) startedAfterFencing(e Evacuation) bool {
 	fenced, known := r.Clock.fencedBy(r.services[e.Dest].DisabledReason)
 	if !known {
-		// An operator had nova-evac forget this host, and nothing keeps it off.
-		return r.services[e.Dest].DisabledReason == nova.DisownedReason && r.recentlyHeard(e.Dest)
+		// Another disabled_reason has replaced the fencing time. A host that is on consumes its queue before its first
+		// heartbeat. One that an operator had nova-evac forget has no record, so only its heartbeats show that it is on.
+		forgotten := r.services[e.Dest].DisabledReason == nova.DisownedReason
+		return r.PoweredOn[e.Dest] && e.begun() || forgotten && r.recentlyHeard(e.Dest)
 	}
 	started := e.Updated
 	if e.unclaimed() {
