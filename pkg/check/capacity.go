@@ -117,12 +117,15 @@ func listed(short []Shortage) string {
 // Losses returns the loss of each host that has instances, the worst first. It
 // returns none if placement did not answer.
 func Losses(f Facts) []Loss {
-	s, _ := newStock(f)
+	s, told := newStock(f)
+	if !told {
+		return nil
+	}
 	return s.losses()
 }
 
 func (s stock) losses() []Loss {
-	var losses []Loss
+	losses := []Loss{}
 	for _, dead := range s.rooms {
 		if guests := s.guests[dead.host]; len(guests)+len(s.blocked[dead.host]) > 0 {
 			loss := s.lose(dead, guests)

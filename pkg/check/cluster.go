@@ -55,7 +55,7 @@ func (ck *checker) hooks(c Cluster) {
 		ck.device(c, Hook, hook)
 		ck.password(hook)
 		parameters := config.Parameters(hook.Parameters)
-		if only := strings.ToLower(parameters["record_only"]); only == "2" || only == "disabled" {
+		if config.DisablesHook(parameters["record_only"]) {
 			ck.add(Broken, Hook, hook.ID,
 				"record_only="+parameters["record_only"]+" disables it: no host is recorded or evacuated",
 				"remove record_only")
@@ -76,12 +76,16 @@ func (ck *checker) hooks(c Cluster) {
 	}
 }
 
-// password looks whether the password of a resource is in the CIB.
+// password reports the secrets of a resource that are stored in the CIB.
 func (ck *checker) password(p cibconfig.Primitive) {
-	if password := p.Parameters["password"]; password != "" && password != "lrm://" {
-		ck.add(Hint, Password, p.ID,
-			"Its password is stored in the CIB, where every member of the group haclient can read it",
-			"store it in a file on each controller, and set password_file")
+	const exposed = " is stored in the CIB, where every member of the group haclient can read it"
+	parameters := config.Parameters(p.Parameters)
+	stored := func(name string) bool { return parameters[name] != "" && parameters[name] != "lrm://" }
+	if stored("password") {
+		ck.add(Hint, Password, p.ID, "Its password"+exposed, "store it in a file on each controller, and set password_file")
+	}
+	if stored("application_credential_secret") {
+		ck.add(Hint, Password, p.ID, "Its application credential"+exposed, "store it in clouds.yaml on each controller, and set cloud")
 	}
 }
 

@@ -434,8 +434,8 @@ func table(c *Config) []Parameter {
 			Values: []string{"evacuated", powerOnNever},
 			Short:  "when to power a fenced host on",
 			Long: "When the cluster powers a fenced host on again. With evacuated, it does so after the host's " +
-				"instances have moved. With never, an operator has to power it on, and instances that fail to " +
-				"evacuate are retried indefinitely.",
+				"instances have moved. With never, the host stays off until an operator runs nova-evac admit, and " +
+				"instances that fail to evacuate are retried indefinitely.",
 		},
 		{
 			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", into: &c.Supervisor.Refence,
@@ -572,6 +572,11 @@ func Parameters(given map[string]string) map[string]string {
 		}
 	}
 	return known
+}
+
+// DisablesHook reports whether this value of record_only makes the fence hook do nothing, as it does fence_compute.
+func DisablesHook(recordOnly string) bool {
+	return recordOnly == "2" || recordOnly == "Disabled" || recordOnly == "disabled"
 }
 
 // texts gives a text for each parameter that has one.

@@ -92,7 +92,7 @@ func (a *Hook) Run(ctx context.Context, args []string, stdin io.Reader) int {
 	if over {
 		return code
 	}
-	if slices.Contains([]string{"2", "Disabled", "disabled"}, r.given["record_only"]) {
+	if config.DisablesHook(r.given["record_only"]) {
 		// As in fence_compute: the device stands in the configuration and does nothing.
 		a.warn("record_only=%s: nothing is recorded and nothing is evacuated", r.given["record_only"])
 		return exitOK

@@ -42,7 +42,7 @@ var (
 	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
 		"1 while a recorded host has a status message and its phase is not evacuated, otherwise 0. nova-evac status shows the message.", []string{"host"}, nil)
 	reasonDesc = prometheus.NewDesc("nova_evac_host_reason",
-		"1 for the reason why a recorded host is waiting, with its urgency: action_required, deferred or none.",
+		"1 for the reason why a host is waiting, with its urgency: action_required, deferred or none.",
 		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
 		"1 while a recorded host, or an instance evacuated from a host, requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
