@@ -11,6 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
+// ShelvedInError is logged for an instance that its user shelved before a stale rebuild request put it in error.
+const ShelvedInError = "a stale request has put this shelved instance in error. To unshelve it, first set " +
+	"vm_state='shelved_offloaded' and task_state=NULL in the table instances of its cell's database"
+
 // clearReplayed resets instances that a stale rebuild request has put in error. Their evacuation first targeted this
 // host when it was already dead, and they have since moved to another one. When this host starts, its nova-compute
 // executes the stale request, fails, and sets the instance to error with a rebuild task. The guest is not touched
@@ -41,9 +45,14 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 		if err != nil {
 			return err
 		}
+		if i.Host == host || i.VMState != "error" || !strings.HasPrefix(i.TaskState, "rebuild") {
+			continue
+		}
+		if i.Host == "" { // Nova's API can reset an instance only to active or error
+			c.log.WithField("instance", i.ID).Warn(ShelvedInError)
+		}
 		// If the instance's host is down, the instance is evacuated instead.
-		at, _ := history.ServiceOf(services, i.Host)
-		if i.Host == host || !at.Up || i.VMState != "error" || !strings.HasPrefix(i.TaskState, "rebuild") {
+		if at, _ := history.ServiceOf(services, i.Host); !at.Up {
 			continue
 		}
 		if err := c.clear(i); err != nil && !errors.Is(err, nova.ErrNotFound) && !isRefusal(err) {

@@ -101,6 +101,17 @@ func (s *surroundings) foundLate(i novasim.InstanceState) bool {
 	return s.messages.of[i.ID] && slices.ContainsFunc(i.RanOn, func(host string) bool { return !s.messages.careless[host].IsZero() })
 }
 
+// shelvedInError, followed by an instance's id, counts the supervisors' warnings about that instance.
+const shelvedInError = "shelved in error "
+
+// reportedAsShelved reports whether a supervisor has said how to repair a shelved instance that an old request has put
+// in error (docs/limits.md).
+func (w *world) reportedAsShelved(i novasim.InstanceState) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return i.Host == "" && w.counter[shelvedInError+i.ID] > 0
+}
+
 // purge finds the host whose queue a record asks to empty: messages wait for it, and it is off.
 var purge = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 

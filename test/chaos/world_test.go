@@ -1534,6 +1534,9 @@ func (h hook) Fire(e *logrus.Entry) error {
 	h.p.w.mu.Unlock()
 	if !dead {
 		h.p.w.log("%s says: %s %v", h.p.id, e.Message, e.Data["host"])
+		if e.Message == supervisor.ShelvedInError {
+			h.p.w.nth(fmt.Sprint(shelvedInError, e.Data["instance"]))
+		}
 	}
 	return nil
 }
@@ -2101,7 +2104,7 @@ func (w *world) allReturn() string {
 // and Nova does not start it. Or it was lost by a known limit (docs/limits.md), or a neighbour has sent it twice.
 func (w *world) reasoned(i novasim.InstanceState, recorded map[string]bool) bool {
 	return i.VMState == "shelved_offloaded" || i.VMState == "soft-delete" || i.TaskState == "deleting" || i.Host == "" && w.around.foundLate(i) ||
-		w.awaitsStoppedCompute(i) ||
+		w.awaitsStoppedCompute(i) || w.reportedAsShelved(i) ||
 		w.waits(i) && recorded[i.Host] && (!w.up(i.Host) || i.VMState == "error") || i.Condition == novasim.Lost &&
 		w.lostByLimit(i.ID) ||
 		i.Condition == "astray" && w.around.sentByNeighbour(i.ID) || (i.VMState == "paused" || i.VMState == "resized") && recorded[i.Host] || i.VMState == "stopped" &&
