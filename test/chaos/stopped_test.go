@@ -25,9 +25,12 @@ func (w *world) startedForGood(i novasim.InstanceState) bool {
 	}) {
 		return false // its user has thought better of it
 	}
+	w.mu.Lock()
+	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return w.forgotten[host] })
+	w.mu.Unlock()
 	w.around.mu.Lock()
 	defer w.around.mu.Unlock()
-	return len(w.around.sends[i.ID]) == 0 && w.around.counts["an operator forgets a host"] == 0
+	return len(w.around.sends[i.ID]) == 0 && !forgotten && w.around.counts["an operator forgets a host"] == 0
 }
 
 // ---- instances that come back stopped
