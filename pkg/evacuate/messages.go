@@ -269,7 +269,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	skipped := func(problem string, args ...any) record.Message {
 		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It is started on %s when that host returns.", host))
 		if !s.CanReturn {
-			return m.Requiring(fmt.Sprintf("To start it, power %s on when all other instances have moved.", host))
+			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. Then purge the RPC queue of %s, and power it on.", host))
 		}
 		return m
 	}

@@ -105,7 +105,7 @@ func (h *hostState) planPowerOn() step {
 		return h.wait(h.resultOf(queryRetriedRebuilds).blocker)
 	case h.admitRequested(): // the operator overrules what follows
 	case h.options.KeepOff:
-		return h.waitQuietly(manualPowerOn(h.Host, h.NodeName()))
+		return h.wait(manualPowerOn(h.Host, h.NodeName()))
 	case h.view.Maintenance:
 		return h.waitQuietly(powerInMaintenance())
 	case !h.resultOf(queryQueuedRebuilds).blocker.IsZero():
@@ -221,7 +221,9 @@ func (h *hostState) planReturn() step {
 // returnToService enables it.
 func (h *hostState) mayAwaitForceUp() bool {
 	booted := h.Power != record.PowerOff && h.unreachableSince.IsZero() && h.view.Nodes[h.NodeName()].Live()
-	return booted && !h.computeAlive && h.Failed == 0 && h.match.Service.ForcedDown && !h.match.Service.Enabled
+	// Once the host is in service, only a late request of ours brings the marker back. Any other reason is an operator's.
+	ours := h.Failed == 0 || h.match.Service.DisabledByUs()
+	return booted && !h.computeAlive && ours && h.match.Service.ForcedDown && !h.match.Service.Enabled
 }
 
 // planForceUp clears forced_down before nova-compute runs. That may start nova-compute, so like planPowerOn it waits

@@ -104,6 +104,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it is powered on", off, nil, nil, by, powerOn, blocker{}},
 		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
 		{"the cluster is in maintenance mode", off, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, powerInMaintenance()},
+		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
 		{"the reason for what was left is worth more", off + " skipped=2", func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
 		{"a message waits that another host's evacuation has left", off, nil, because(queryQueuedRebuilds), "", write, cellDown("compute-1")},
 		{"it was tried a moment ago", off, func(h *hostState) { h.powerOnTried = h.now.Add(-powerOnRetryInterval / 2) }, nil, "", write, blocker{}},
@@ -158,6 +159,10 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		// The host is on, and its nova-compute may wait for forced_down to be cleared.
 		{"its nova-compute may still start", on, wrapped, nil, "", write, notStarted("compute-1")},
 		{"its nova-compute is overdue", on, wrapped, yes(queryComputeOverdue), on + " owner=ctl1", clearForcedDown, blocker{}},
+		{"overdue, and a late request has forced it down again", on + " failed=1", func(h *hostState) { wrapped(h); h.match.Service.DisabledReason = record.ReasonPrefix },
+			yes(queryComputeOverdue), on + " failed=1 owner=ctl1", clearForcedDown, blocker{}},
+		{"overdue, and an operator has forced it down again", on + " failed=1", func(h *hostState) { wrapped(h); h.match.Service.DisabledReason = "repair" },
+			yes(queryComputeOverdue), "", write, notStarted("compute-1")},
 		{"overdue, and somebody has enabled it", on, func(h *hostState) { wrapped(h); h.match.Service.Enabled = true }, yes(queryComputeOverdue), "", write, notStarted("compute-1")},
 		{"overdue, and its machine is silent", on, func(h *hostState) { wrapped(h); h.unreachableSince = h.now }, yes(queryComputeOverdue), "", write, notStarted("compute-1")},
 		{"overdue, and it was tried lately", on, func(h *hostState) { wrapped(h); h.forcedUp = h.now.Add(time.Second - forceUpRetry) }, yes(queryComputeOverdue), "", write, notStarted("compute-1")},
