@@ -1,11 +1,16 @@
 package supervisor_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -30,29 +35,51 @@ func replayOldRequests(t *testing.T, meanwhile func(*world)) {
 			w.must(err)
 			want[ids[0]] = state
 		}
-		send := func(dest string) {
-			for id := range want {
-				w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), id, dest))
-			}
-		}
-		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
-		w.must(w.cloud.SetService("compute-3", nova.Down("")))
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		send("compute-1")
-		time.Sleep(time.Minute)
-		send("compute-2")
-		time.Sleep(time.Minute)
-
+		queueOldRequests(w, slices.Sorted(maps.Keys(want)))
 		w.fence()
 		meanwhile(w)
-		w.start("ctl1")
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		w.power()
-		w.letIn()
+		returnToService(w)
 		for _, i := range w.cloud.State().Instances {
 			if state := want[i.ID]; state != "" && (i.VMState != state || i.TaskState != "" || i.Host != "compute-2") {
 				w.Errorf("%s, expected %s: %+v", i.Name, state, i)
 			}
 		}
 	})
+}
+
+func TestAnOldRequestForAShelvedInstanceIsReported(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-3"})
+		w.must(err)
+		queueOldRequests(w, ids)
+		w.must(w.cloud.Shelve(ids[0], "req-user"))
+		w.fence()
+		returnToService(w)
+		if !slices.ContainsFunc(w.log.AllEntries(), func(e *logrus.Entry) bool {
+			return e.Message == supervisor.ShelvedInError && e.Data["instance"] == ids[0]
+		}) {
+			w.Errorf("nothing was logged about %+v", w.cloud.State().Instances)
+		}
+	})
+}
+
+// queueOldRequests evacuates instances of compute-3 to compute-1, which is dead, and then to compute-2.
+func queueOldRequests(w *world, ids []string) {
+	w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
+	w.must(w.cloud.SetService("compute-3", nova.Down("")))
+	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+	for _, dest := range []string{"compute-1", "compute-2"} {
+		for _, id := range ids {
+			w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), id, dest))
+		}
+		time.Sleep(time.Minute)
+	}
+}
+
+// returnToService starts a supervisor, and has the fenced host evacuated and returned to service.
+func returnToService(w *world) {
+	w.start("ctl1")
+	w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	w.power()
+	w.letIn()
 }
