@@ -33,7 +33,8 @@ const (
 
 // arrivals is the truth about the guests, which the clusters under one Nova share.
 type arrivals struct {
-	on bool // the supervisors verify instances
+	on       bool // the supervisors verify instances
+	bootTime time.Duration
 
 	mu sync.Mutex
 	// defects are by instance, and noUplink is a host. Both stay here when they are mended.
@@ -66,6 +67,7 @@ func (w *world) bootGuests(cfg *novasim.Config) {
 	w.around.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" ||
 		eligible && w.has("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
+	w.around.arrivals.bootTime = cfg.GuestBootTime
 }
 
 // verifyWith gives a supervisor its access to the verifications and to the evidence.
@@ -367,8 +369,12 @@ func (w *world) causes(i novasim.InstanceState) (ever []verify.Cause, now verify
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	d, mended := a.defects[i.ID], !a.mended[i.ID].IsZero()
+	booted := since.Add(a.bootTime)
 	if len(volumes) > 0 || d != novasim.VolumeDetached && d != novasim.VolumeElsewhere {
 		ever, since = causesOf[d], latest(since, a.mended[i.ID])
+	}
+	if len(ever) > 0 && mended && a.mended[i.ID].Before(booted) { // a finding ends only when the guest shows life
+		ever = append(slices.Clone(ever), verify.NoWrites)
 	}
 	if len(ever) > 0 && !mended && d != novasim.PortDisabled {
 		now = ever[0]
