@@ -272,10 +272,10 @@ func believe(a Assessment, r Result, covered bool, waited, lasted, timeout time.
 		return true
 	case a.Cause.Certain():
 		return lasted >= min(ConfirmTime, timeout) || r.State == Starting && waited >= deadline
-	case r.State == NeedsLook: // missing evidence does not resolve a finding
-		return covered
+	case r.State == NeedsLook && !covered: // missing evidence does not resolve a finding
+		return false
 	case a.State == NeedsLook:
-		return waited >= timeout
+		return r.State == NeedsLook || waited >= timeout
 	}
 	return !a.Incomplete || waited >= deadline
 }

@@ -100,7 +100,13 @@ func TestTracker(t *testing.T) {
 		}, []string{"0s starting ", "1m0s needs_look volume_detached", "24h0m10s exempt gone"}},
 		"a repair resolves a page although another source fails": {func(c *oneInstance, s int) {
 			c.Evidence.Ports[0].Down, c.AttachmentsErr = s < 100, failing
-		}, []string{"0s starting ", "1m0s needs_look port_down", "1m50s not_verified no_cinder"}},
+		}, []string{"0s starting ", "1m0s needs_look port_down", "6m0s not_verified no_cinder"}},
+		"a repair during a short outage does not end the verification": {func(c *oneInstance, s int) {
+			c.Evidence.Ports[0].Down, c.Guest.Writes = s < 100, 0
+			if s >= 100 && s < 200 {
+				c.GuestErr = failing
+			}
+		}, []string{"0s starting ", "1m0s needs_look port_down", "3m30s needs_look no_writes", "24h0m10s exempt gone"}},
 		"a guest that dies at boot is named although Nova stops it": {func(c *oneInstance, s int) {
 			if c.Guest = (nova.Diagnostics{}); s > 15 {
 				c.Evidence.Server.VMState = "stopped"
