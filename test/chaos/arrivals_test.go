@@ -469,6 +469,10 @@ func (w *world) checkVerdicts() (pending bool) {
 }
 
 func (w *world) checkVerdict(i novasim.InstanceState, want verify.Cause, results []verify.Result) {
+	if want != "" && slices.ContainsFunc(results, func(r verify.Result) bool { return r.State == verify.Unverified }) {
+		// The verification of the host's second record may have begun minutes later.
+		results = slices.DeleteFunc(results, func(r verify.Result) bool { return r.State == verify.Starting })
+	}
 	switch {
 	case want == "":
 		if n := slices.IndexFunc(results, func(r verify.Result) bool { return r.State.Open() }); n >= 0 {
