@@ -127,6 +127,17 @@ func (v *verifier) load(ctx context.Context) error {
 	return nil
 }
 
+// isCurrent rereads the store, and reports whether it was as last read. A supervisor that has missed the notifications of
+// some changes would otherwise overwrite another one's findings.
+func (v *verifier) isCurrent(ctx context.Context) (bool, error) {
+	before := v.stored
+	v.reads = -1
+	if err := v.load(ctx); err != nil {
+		return false, err
+	}
+	return maps.EqualFunc(before, v.stored, func(a, b verify.Verification) bool { return a.Encode() == b.Encode() }), nil
+}
+
 func (v *verifier) host(name string) *verifiedHost {
 	if v.hosts[name] == nil {
 		v.hosts[name] = &verifiedHost{seen: v.s.Now(), stage: evacuationStage{known: true}}
@@ -235,6 +246,9 @@ func (v *verifier) save(ctx context.Context) error {
 	}
 	if err := v.s.ensureQuorum(ctx); err != nil {
 		return err
+	}
+	if current, err := v.isCurrent(ctx); !current {
+		return err // the next round writes the merged results
 	}
 	v.reads, v.unsavedSince = -1, time.Time{}
 	if err := v.s.Verifications.PutVerifications(ctx, changed); err != nil {
