@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -68,7 +70,7 @@ func (w *world) watchdogFences(about string) {
 	w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	if fails {
 		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
-		if _, recorded := w.recordOf(host); recorded && w.computeRuns(host) {
+		if r, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !w.cameBack(r) {
 			w.refuse("%s is recorded, although its watchdog has not reset it", host)
 		}
 	} else {
@@ -84,6 +86,14 @@ func (w *world) watchdogFences(about string) {
 		w.carelessly(host) // nobody checks which messages wait for the host
 		w.switchOn(about, host, false)
 	}
+}
+
+// cameBack reports whether a record is that of an earlier fencing, which a rollback of the CIB has restored.
+func (w *world) cameBack(r cib.Stored) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	then, err := record.Parse(r.Host, w.rewoundTo[r.Host])
+	return err == nil && then.ID == r.ID && then.Gen == r.Gen
 }
 
 // isCutOff reports whether a host runs, and no controller reaches its machine.
