@@ -102,6 +102,9 @@ func (h *hostState) planEvacuation() step {
 func (h *hostState) planPowerOn() step {
 	switch {
 	case h.admitRequested() && !h.resultOf(queryRetriedRebuilds).blocker.IsZero():
+		if h.requiresPurge() {
+			return step{} // another status would undo the operator's confirmation of the purge
+		}
 		return h.wait(h.resultOf(queryRetriedRebuilds).blocker)
 	case h.admitRequested(): // the operator overrules what follows
 	case h.options.KeepOff:

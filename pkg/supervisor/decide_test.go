@@ -105,6 +105,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"an operator powers it on", off, func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
 		{"the cluster is in maintenance mode", off, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, powerInMaintenance()},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
+		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(queryRetriedRebuilds), "", write, blocker{}},
 		{"the reason for what was left is worth more", off + " skipped=2", func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
 		{"a message waits that another host's evacuation has left", off, nil, because(queryQueuedRebuilds), "", write, cellDown("compute-1")},
 		{"it was tried a moment ago", off, func(h *hostState) { h.powerOnTried = h.now.Add(-powerOnRetryInterval / 2) }, nil, "", write, blocker{}},
