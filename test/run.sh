@@ -20,8 +20,8 @@ leave() { skipped=$((skipped+1)); left+=("$1"); [ "${CI:-}" != true ] || failed=
 formatted() { reason=$(gofmt -l .); [ -z "$reason" ]; }
 static() { readelf -d bin/nova-evac | grep -q "no dynamic section"; }
 
-declare -A log=() pid=() begun=()
-trap 'rm -f "${log[@]}"' EXIT
+declare -A log=() pid=() begun=() stamp=()
+trap 'rm -f "${log[@]}" "${log[@]/%/.passed}"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
 mortal="setpriv --pdeathsig TERM"  # it ends with whoever began it, in whatever way that ends
@@ -32,14 +32,15 @@ if [ -n "$all" ] && changes=$(git status --porcelain 2>/dev/null) && [ -z "$chan
     mkdir -p "$stamps"
 fi
 begin() {  # begin NAME COMMAND...: outcome NAME waits for it, and prints what it said
-    local name=$1 stamp; shift
+    local name=$1; shift
     log[$name]=${log[$name]:-$(mktemp)} begun[$name]=$EPOCHSECONDS
+    stamp[$name]=${log[$name]}.passed; rm -f "${stamp[$name]}"
     if [ -n "$stamps" ]; then
-        stamp=$stamps/$name  # a lab's command has this run's name in it, and differs each time
-        [ "$name" != tended ] || stamp+=-$(sha256sum <<<"$*" | cut -c1-16)
-        if [ -s "$stamp" ]; then set -- cat "$stamp"
-        else set -- bash -c '"$@" && date "+not repeated: it passed on this commit on %F at %R" >"$0"' "$stamp" $mortal "$@"; fi
+        stamp[$name]=$stamps/$name  # a lab's command has this run's name in it, and differs each time
+        [ "$name" != tended ] || stamp[$name]+=-$(sha256sum <<<"$*" | cut -c1-16)
     fi
+    if [ -s "${stamp[$name]}" ]; then set -- cat "${stamp[$name]}"
+    else set -- bash -c '"$@" && date "+not repeated: it passed on this commit on %F at %R" >"$0"' "${stamp[$name]}" $mortal "$@"; fi
     $mortal setsid "$@" >"${log[$name]}" 2>&1 & pid[$name]=$!
 }
 idle_ticks() { awk '$1 == "cpu" { print $5 }' /proc/stat; }  # in hundredths of a second
@@ -55,12 +56,13 @@ lab() {  # begin, as soon as there is capacity: labs that compete for the CPUs t
     begin "$@"
 }
 outcome() {  # it sets took and reason, for part
-    local rc=0; wait "${pid[$1]}" || rc=$?
+    # The stamp tells the result: bash forgets a child's exit status when the process ids wrap around.
+    wait "${pid[$1]}" 2>/dev/null
     cat "${log[$1]}"; took=$(($(stat -c %Y "${log[$1]}")-begun[$1]))
-    [ $rc != 0 ] || return 0
+    [ ! -s "${stamp[$1]}" ] || return 0
     reason=$(awk -f test/failures.awk "${log[$1]}" | cut -c1-300)
     reason=${reason:-$(tail -n 5 "${log[$1]}")}
-    return $rc
+    return 1
 }
 tended() {  # a signal to this script is heard at once
     local rc=0
