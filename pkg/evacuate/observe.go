@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ type Observation struct {
 
 // Run returns a verdict on each instance, and by id a message for those that are not in progress. It changes nothing.
 func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.Time) ([]Verdict, map[string]record.Message, error) {
-	s, err := o.situation(ctx, n, p, now)
+	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -35,10 +36,20 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 	return plan.Instances, instanceMessages(plan, s), nil
 }
 
-// Overdue returns the instances whose rebuild is overdue. The owner may know more or less than an observer, so that
-// includes every instance that Nova has shown as rebuilding for that long, whatever its evacuation's outcome is.
-func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time) ([]Verdict, error) {
-	s, err := o.situation(ctx, n, DefaultPolicy, now)
+// Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
+// know more or less than an observer, so that includes every instance that Nova has shown as rebuilding for that long,
+// whatever its evacuation's outcome is.
+func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
+	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
+	s, err := o.situation(ctx, n, DefaultPolicy, now, func(s *history.Snapshot) {
+		open := map[string]bool{}
+		for _, m := range s.Evacuations {
+			open[m.Instance] = open[m.Instance] || m.Open()
+		}
+		s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), func(server nova.Server) bool {
+			return server.TaskState == "" && !open[server.ID] || len(ids) > 0 && !slices.Contains(ids, server.ID)
+		})
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +67,9 @@ func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time) 
 	return overdue, nil
 }
 
-// situation polls Nova, and adds what the record says.
-func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func() time.Time) (Situation, error) {
+// situation polls Nova, and adds what the record says. narrow may drop instances before the follow-up queries run.
+func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func() time.Time,
+	narrow func(*history.Snapshot)) (Situation, error) {
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced = o.Fenced
@@ -65,6 +77,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func()
 	if err != nil {
 		return Situation{}, err
 	}
+	narrow(&snapshot)
 	snapshot.AbandonedUpTo = r.AbandonedUpTo
 	if o.FencedHosts != nil {
 		snapshot.PoweredOn, snapshot.MaybeRunning = o.FencedHosts(snapshot.Services)

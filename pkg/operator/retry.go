@@ -27,11 +27,10 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 	fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
 	}
-	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.Overdue(ctx, o.Nova, o.Now)
+	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err
 	}
-	overdue = slices.DeleteFunc(overdue, func(i evacuate.Verdict) bool { return len(ids) > 0 && !slices.Contains(ids, i.ID) })
 	for _, id := range ids {
 		if !slices.ContainsFunc(overdue, func(i evacuate.Verdict) bool { return i.ID == id }) {
 			return nil, fmt.Errorf("host %s: instance %s has no overdue rebuild; 'nova-evac status %[1]s "+

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -139,6 +140,36 @@ func TestProgressWritesLeaveTimeToTheScheduler(t *testing.T) {
 		for n := range hosts {
 			c.Hosts = append(c.Hosts, fmt.Sprint("dead-", n))
 			c.Instances = append(c.Instances, novasim.Batch{Host: fmt.Sprint("dead-", n), Count: 60})
+		}
+	})
+}
+
+// eventCounter counts the requests for the events of evacuations, by instance.
+type eventCounter struct {
+	novasim.Direct
+	requests map[string]int
+}
+
+func (c eventCounter) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
+	c.requests[id]++
+	return c.Direct.RebuildEvents(ctx, id, created)
+}
+
+func TestRetryDoesNotReadTheAttemptsOfFailedInstances(t *testing.T) {
+	simulate(t, 3, func(w *world) {
+		for _, dest := range w.cloud.State().Hosts {
+			w.must(w.cloud.ChangeHost(dest.Name, novasim.HostChange{Fail: new("No space left on device"), FailCount: 100}))
+		}
+		w.start("ctl1")
+		w.fence()
+		w.until("failed", func(r record.Record) bool { return w.accepted() >= 6 })
+		w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
+		time.Sleep(time.Minute) // the last rebuilds fail
+		commands, counter := w.operator(), eventCounter{novasim.Direct{Cloud: w.cloud}, map[string]int{}}
+		commands.Nova = counter
+		_, err := commands.Overdue(w.Context(), "compute-1", nil)
+		if err == nil || !strings.Contains(err.Error(), "no rebuild is overdue") || len(counter.requests) > 0 {
+			w.Errorf("%v; requests: %v", err, counter.requests)
 		}
 	})
 }
