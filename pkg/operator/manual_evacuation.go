@@ -41,8 +41,8 @@ type ManualEvacuation struct {
 }
 
 // Record writes and returns the host's record. It refuses a host that Nova does not know, or that is not proven to be
-// off. Proof is an unfinished record, forced_down in Nova, a fencing since the last heartbeat, or PoweredOff. An
-// evacuation that is already in progress continues unchanged.
+// off. Proof is an unfinished record, a fencing since the last heartbeat, PoweredOff, or forced_down in Nova unless the
+// record has the host as powered on since. An evacuation that is already in progress continues unchanged.
 func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, error) {
 	lookup, err := findHost(ctx, b.Nova, b.Records, host, b.Domain)
 	if err != nil {
@@ -121,6 +121,13 @@ func (b ManualEvacuation) begin(r record.Record, unresolved *cib.Stored) record.
 func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResult, host, node string) error {
 	service, clock, lastHeartbeat := lookup.match.Service, lookup.cloud.Clock, history.Stamp(lookup.match.Service.Updated)
 	if service.ForcedDown {
+		// A returning host is still forced down from its last fencing. With Unconfirmed, another tool has fenced it again.
+		on := lookup.record != nil && lookup.record.Err == nil && lookup.record.Power != record.PowerOff
+		if on && !b.PoweredOff && !b.Unconfirmed {
+			return &HostUpError{fmt.Errorf("host %s: it was powered on after its last fencing, so instances may be "+
+				"running on it. Run 'nova-evac host --fence %[1]s' to power it off first; if you have powered it off "+
+				"yourself, confirm with --i-have-powered-it-off", service.Host)}
+		}
 		return nil
 	}
 	if b.PoweredOff {

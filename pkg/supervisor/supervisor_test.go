@@ -726,6 +726,25 @@ func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
 	})
 }
 
+func TestByHandRefusesAReturningHostThatIsStillForcedDown(t *testing.T) {
+	powered(t, 5, func(w *world, h *hand) {
+		w.manual = true
+		w.start("ctl1")
+		w.must(h.cut("compute-1"))
+		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		byHand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now}
+		var up *operator.HostUpError
+		if _, err := byHand.Record(w.Context(), "compute-1"); !errors.As(err, &up) || !w.service().ForcedDown || w.record().Gen != 1 {
+			w.Errorf("%v; the record: %s; Nova: %+v", err, w.record().Encode(), w.service())
+		}
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		byHand.PoweredOff = true
+		if r, err := byHand.Record(w.Context(), "compute-1"); err != nil || r.Gen != 2 {
+			w.Errorf("after the operator's confirmation: %v; the record: %s", err, r.Encode())
+		}
+	})
+}
+
 func TestAMalformedRecordIsShownAndLeftAlone(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.records.Restore(map[string]string{"compute-9": "phase=dancing"})
