@@ -98,7 +98,8 @@ func evacuateByHand(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := begin(c)
+	from, unread := sources(c).WithClusterPolicy()
+	s, err := beginFrom(from, c.App.ErrWriter)
 	if err != nil {
 		return err
 	}
@@ -116,6 +117,9 @@ func evacuateByHand(c *cli.Context) error {
 		fmt.Fprintf(c.App.ErrWriter, "nova-evac: a supervisor runs the evacuation, "+
 			"with the parameters of its resource; ignored: %s\n",
 			strings.Join(flags, ", "))
+	}
+	if unread != nil && !supervisorRuns {
+		fmt.Fprintf(c.App.ErrWriter, "nova-evac: only the options apply, not the parameters of the cluster's resource: %v\n", unread)
 	}
 	hand := s.byHand()
 	hand.PoweredOff = c.Bool("i-have-powered-it-off")

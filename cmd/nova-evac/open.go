@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -30,8 +31,11 @@ type connections struct {
 }
 
 // begin reads a command's configuration, and opens Nova, the records and the cluster.
-func begin(c *cli.Context) (s connections, err error) {
-	if s.cfg, err = load(c); err != nil {
+func begin(c *cli.Context) (connections, error) { return beginFrom(sources(c), c.App.ErrWriter) }
+
+// beginFrom is begin with other sources. It writes the configuration's warnings to warn.
+func beginFrom(from config.Sources, warn io.Writer) (s connections, err error) {
+	if s.cfg, err = loadFrom(from, warn); err != nil {
 		return s, err
 	}
 	if s.nova, err = connect(s.cfg, "shell"); err != nil {
@@ -136,7 +140,7 @@ func coverage(ctx context.Context) (cluster.Coverage, error) {
 func sources(c *cli.Context) config.Sources {
 	from := config.Sources{Given: given(c), Env: os.Getenv}
 	if !c.IsSet("records") {
-		from.Resource = func() (map[string]string, error) { return clusterResource(c.Context) }
+		from.Resource = sync.OnceValues(func() (map[string]string, error) { return clusterResource(c.Context) })
 	}
 	return from
 }

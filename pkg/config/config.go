@@ -9,7 +9,8 @@
 //     was named explicitly: stray variables do not change a cloud named with `cloud`.
 //  3. The parameters of the cluster's own nova-evacuate resource, if neither 1
 //     nor 2 says where the cloud is (no auth_url, no cloud). Then 2 is left out
-//     altogether, so that a stray OS_PASSWORD does not mix with them.
+//     altogether, so that a stray OS_PASSWORD does not mix with them. See also
+//     Sources.WithClusterPolicy.
 //  4. The entry of clouds.yaml, with secure.yaml on top of it, that 1, 2 or 3 names.
 //  5. The defaults of the table in parameters.go.
 //

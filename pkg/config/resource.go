@@ -62,3 +62,23 @@ func readSecret(dir, resource, parameter string) (string, error) {
 	// Pacemaker strips white space at the end too.
 	return strings.TrimRight(string(text), " \t\r\n"), nil
 }
+
+// WithClusterPolicy returns s with those parameters of the cluster's resource that govern an evacuation, unless s gives
+// them. They then apply whichever source has the credentials: a sourced openrc must not switch off local_disks=leave
+// or before_evacuation. If the resource cannot be read, it returns s and the error.
+func (s Sources) WithClusterPolicy() (Sources, error) {
+	if s.Resource == nil {
+		return s, nil
+	}
+	resource, err := s.Resource()
+	if err != nil {
+		return s, err
+	}
+	resource, s.Given = Parameters(resource), Parameters(s.Given)
+	for _, p := range Offered("domain", "api_timeout", Planning, Evacuation) {
+		if _, given := s.Given[p.Name]; !given && resource[p.Name] != "" {
+			s.Given[p.Name] = resource[p.Name]
+		}
+	}
+	return s, nil
+}

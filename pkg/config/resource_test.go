@@ -81,3 +81,21 @@ func TestTheClustersResourceGivesItsParameters(t *testing.T) {
 		})
 	}
 }
+
+func TestTheClustersPolicyAppliesWithOtherCredentials(t *testing.T) {
+	resource := func() (map[string]string, error) {
+		return map[string]string{"auth_url": "http://resource", "username": "supervisor", "before_evacuation": "/bin/true",
+			"max_in_flight": "3", "api_timeout": "200"}, nil
+	}
+	openrc := map[string]string{"OS_AUTH_URL": "http://openrc", "OS_USERNAME": "operator"}
+	from, err := Sources{Given: map[string]string{"max_in_flight": "5"}, Resource: resource,
+		Env: func(name string) string { return openrc[name] }}.WithClusterPolicy()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg, _, err := Load(from)
+	got := fmt.Sprintln(cfg.Nova.AuthURL, cfg.Nova.Username, cfg.BeforeEvacuation, cfg.Supervisor.Policy.MaxInFlight, cfg.Nova.Timeout)
+	if want := "http://openrc operator [/bin/true] 5 3m20s\n"; err != nil || got != want {
+		t.Errorf("got %q, want %q: %v", got, want, err)
+	}
+}

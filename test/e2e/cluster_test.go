@@ -451,6 +451,8 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 
 	run("an operator's commands run before the first instance and after the last one, and again for the next owner", one, operatorsCommands)
 
+	run("the resource's parameters apply in a shell with an openrc", map[string]int{"compute-1": 4}, evacuatesWithAnOpenrc)
+
 	run("two hosts die at once", map[string]int{"compute-1": 30, "compute-2": 30}, func(c *cluster) {
 		c.must(c.Kill(c.Context(), "compute-1", "crash"))
 		c.must(c.Kill(c.Context(), "compute-2", "crash"))

@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -65,6 +68,30 @@ func operatorsCommands(c *cluster) {
 	if len(told) != 1 {
 		c.Errorf("one more owner was to run them: %v", told)
 	}
+}
+
+// evacuatesWithAnOpenrc evacuates a host in a shell that has its own credentials, while no supervisor runs. The
+// parameters of the resource still apply.
+func evacuatesWithAnOpenrc(c *cluster) {
+	const mark = "/root/before_evacuation.ran"
+	c.parameter("before_evacuation", "/usr/bin/touch "+mark)
+	supervisors := func(ctx context.Context, action string) {
+		_, err := c.Exec(ctx, "ctl1", "crm", "resource", action, "nova-evacuate-clone")
+		c.must(err)
+		_, err = c.Exec(ctx, "ctl1", "crm_resource", "--wait", "--timeout", "50s")
+		c.must(err)
+	}
+	supervisors(c.Context(), "stop")
+	c.Cleanup(func() { supervisors(context.Background(), "start") })
+	c.must(c.Kill(c.Context(), "compute-1", "power"))
+	c.until("compute-1", time.Minute, "to be recorded", func(h status.Host) bool { return h.Gen > 0 })
+	out, err := c.Exec(c.Context(), "ctl1", "env", "OS_AUTH_URL="+c.CloudURL()+"/v3", "OS_USERNAME="+lab.User,
+		"OS_PASSWORD="+lab.Password, "OS_PROJECT_NAME="+lab.Project, "nova-evac", "host", "compute-1")
+	c.must(err)
+	if _, err := c.Exec(c.Context(), "ctl1", "rm", mark); err != nil || !strings.Contains(out, "this command does the work") {
+		c.Errorf("before_evacuation has not run in the shell: %v; the command said: %s", err, out)
+	}
+	c.check(4, "compute-1")
 }
 
 // rebuildsHang has all rebuilds of the simulated cloud wait at their end, or go on.
