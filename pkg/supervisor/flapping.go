@@ -14,8 +14,9 @@ type Flapping struct {
 	Within   time.Duration
 }
 
-// fencings counts how often a host was fenced, evacuated and powered on in the period within before it last came up. It
-// uses Nova's evacuation records and timestamps, which outlive the host's record and the cluster.
+// fencings counts how often a host was fenced, evacuated and powered on, from the period within before its last such
+// fencing. It uses Nova's evacuation records and timestamps, which outlive the host's record and the cluster. The first
+// evacuation stands for the time of a fencing.
 //
 // A starting nova-compute marks all evacuations from its host as completed, and Nova does not let the host return to
 // service before that. So the evacuations of the next fencing have later timestamps. One fencing may need two starts,
@@ -24,18 +25,19 @@ func fencings(evacuations []nova.Migration, host string, within time.Duration) i
 	from := slices.DeleteFunc(slices.Clone(evacuations),
 		func(m nova.Migration) bool { return m.Source != host || m.Status != nova.StatusCompleted })
 	slices.SortFunc(from, func(a, b nova.Migration) int { return a.Created.Compare(b.Created) })
-	var on []time.Time // when the host came up after each fencing
+	var fenced []time.Time
+	var up time.Time // when the host came up after the last of them
 	for _, m := range from {
-		switch last := len(on) - 1; {
-		case last < 0 || m.Created.After(on[last]):
-			on = append(on, m.Updated)
-		case m.Updated.After(on[last]):
-			on[last] = m.Updated
+		if len(fenced) == 0 || m.Created.After(up) {
+			fenced = append(fenced, m.Created)
+		}
+		if m.Updated.After(up) {
+			up = m.Updated
 		}
 	}
 	count := 0
-	for _, at := range on {
-		if on[len(on)-1].Sub(at) <= within {
+	for _, at := range fenced {
+		if fenced[len(fenced)-1].Sub(at) <= within {
 			count++
 		}
 	}

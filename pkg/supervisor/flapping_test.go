@@ -15,19 +15,20 @@ func TestAHostThatIsFencedAgainAndAgainWaitsForAnOperator(t *testing.T) {
 	simulate(t, 2, func(w *world) {
 		w.flapping = supervisor.Flapping{Fencings: 3, Within: time.Hour}
 		w.start("ctl1")
-		dies := func() {
+		dies := func(offFor time.Duration) {
 			w.fence()
 			w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+			time.Sleep(offFor)
 			w.power()
 		}
 		for _, pause := range []time.Duration{61 * time.Minute, 2 * time.Minute, 2 * time.Minute} { // the first fencing is too old
-			dies()
+			dies(0)
 			w.letIn()
 			time.Sleep(pause)
 			_, err := w.cloud.AddInstances(novasim.Batch{Count: 2, Host: "compute-1"})
 			w.must(err)
 		}
-		dies()
+		dies(2 * time.Hour) // the time of the fencing counts, not that of the boot
 		r := w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(flapping)") })
 		if want := "compute-1 was fenced 3 times within 1h (flapping)."; !strings.HasPrefix(r.Status.String(), want) {
 			w.Errorf("it waits for %s", r.Status)
