@@ -93,7 +93,7 @@ const (
 	// nova-evacuate that is missing, not cloned, not monitored, at risk of a permanent ban by migration-threshold, or
 	// running on compute hosts; mixed versions; a NovaEvacuate that is also configured.
 	Clone Topic = "clone"
-	// CIB: a CIB that rejects changes. The check tries an update that changes nothing.
+	// CIB: a CIB that is unreachable, or rejects changes. The check tries an update that changes nothing.
 	CIB Topic = "cib"
 	// Size: more than 100 remote nodes in one cluster; a clone of supervisors without clone-max in a large cluster, or
 	// with one below the number of controllers.
@@ -147,6 +147,8 @@ type Facts struct {
 	// Cluster and Cloud are nil if they were not asked, or did not answer.
 	Cluster *Cluster
 	Cloud   *Cloud
+	// CIBErr is why the cluster or the records could not be read, or nil.
+	CIBErr  error
 	Records []cib.Stored
 	// Disarmed is what operators have disarmed.
 	Disarmed   []record.Disarmed

@@ -14,6 +14,10 @@ import (
 
 // cluster looks at all that Pacemaker tells.
 func (ck *checker) cluster(f Facts, h hosts) {
+	if f.CIBErr != nil {
+		ck.add(Broken, CIB, "", "The cluster could not be checked: "+oneLine(f.CIBErr),
+			"run this command as root on a controller where Pacemaker is running")
+	}
 	if f.Cluster == nil {
 		return
 	}

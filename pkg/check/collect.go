@@ -74,7 +74,8 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 		}
 	}
 	facts.Cloud = &cloud
-	return facts, cmp.Or(c.ConfigErr, noRecords, noDisarmed, noCluster, accounts[0].Err)
+	facts.CIBErr = cmp.Or(noRecords, noDisarmed, noCluster)
+	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
 }
 
 // listedInstances returns the instances of all hosts, in the order of the hosts' names.
