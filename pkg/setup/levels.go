@@ -27,6 +27,7 @@ func (b *builder) levels() []Step {
 	var asking, others []Step
 	seen := map[string]bool{}          // levels for several hosts, by the id of the first one
 	powerless := map[string][]string{} // the nodes of levels that cut no power, by number and devices
+	unknown := map[string][]string{}   // the nodes of levels with a device that does not exist, by device
 	for _, c := range b.computes {
 		hook := b.hookOf(c.node)
 		if hook == "" {
@@ -38,6 +39,9 @@ func (b *builder) levels() []Step {
 		}
 		for _, l := range levels {
 			seen[l.ID] = true
+			for _, id := range b.unknownDevices(l) {
+				unknown[id] = append(unknown[id], SetLevel{Level: l}.For())
+			}
 			if devices := b.withoutHooks(l); len(devices) > 0 && len(b.power(l)) == 0 && !b.onlyAsks(devices) {
 				level := fmt.Sprintf("level %d (%s)", l.Index, strings.Join(devices, ", "))
 				powerless[level] = append(powerless[level], SetLevel{Level: l}.For())
@@ -56,6 +60,10 @@ func (b *builder) levels() []Step {
 		b.problem("%s of %s does not cut the power. If it succeeds, Pacemaker considers the host fenced, but its "+
 			"instances are not evacuated. Append each host's power fence device to that level, then run setup again "+
 			"(see docs/configuring.md, \"Kernel dumps\")", level, abridged(powerless[level]))
+	}
+	for _, id := range slices.Sorted(maps.Keys(unknown)) {
+		b.problem("A fencing level of %s names %s, which does not exist, so that level always fails. Create the "+
+			"device or correct the level, then run setup again", abridged(slices.Compact(unknown[id])), id)
 	}
 	return append(asking, others...)
 }
@@ -183,6 +191,14 @@ func (b *builder) power(l cibconfig.Level) []string {
 	return slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool {
 		p, ok := b.c.Primitive(id)
 		return ok && !b.c.CutsPower(p)
+	})
+}
+
+// unknownDevices returns the devices of a level that neither exist nor are created by this proposal.
+func (b *builder) unknownDevices(l cibconfig.Level) []string {
+	return slices.DeleteFunc(b.withoutHooks(l), func(id string) bool {
+		_, exists := b.c.Primitive(id)
+		return exists || id == cluster.Watchdog || id == b.patienceID
 	})
 }
 

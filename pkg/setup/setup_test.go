@@ -322,6 +322,9 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 				`<fencing-level id="a" target="n1" index="1" devices="kdump,evac"/>`+
 					`<fencing-level id="b" target="n1" index="2" devices="bmc"/>`),
 			in: Input{Services: hosts("n1")}, problem: "level 1 (kdump) of n1 does not cut the power", missing: "level 1 of n1: kdump\n"},
+		{name: "a level whose device was deleted",
+			cib: cibWith("", remote("n1")+bmc, "", `<fencing-level id="a" target="n1" index="1" devices="pdu"/>`),
+			in:  Input{Services: hosts("n1")}, problem: "A fencing level of n1 names pdu, which does not exist"},
 		{name: "the power behind a kernel dump",
 			cib: cibWith("", remote("n1")+bmc+device("kdump", "fence_kdump", Pair{"pcmk_host_list", "n1"}), "",
 				`<fencing-level id="a" target="n1" index="1" devices="kdump,bmc"/>`),
