@@ -83,7 +83,7 @@ func (ck *checker) instances(f Facts) {
 	}
 	ck.about(Hint, Instances, "rules", left[evacuate.SkippedByRule], "would remain on their hosts, as instance_rules specifies", "")
 	ck.about(Warning, Instances, "octavia", amphorae,
-		"would be evacuated without the files that Octavia injected, and their load balancers would stay in error. "+
+		"would be evacuated without the files that Octavia injected, and their load balancers could stay in error. "+
 			"Octavia replaces its instances itself",
 		`exclude them: instance_rules="leave name:amphora-*"`)
 	ck.about(Warning, Instances, "stopped", left[evacuate.CannotStop],

@@ -294,8 +294,8 @@ func table(c *Config) []Parameter {
 		{
 			Name: "leave_error", Group: Planning, Kind: YesNo, into: &c.Supervisor.Policy.LeaveError,
 			Short: "do not evacuate instances in the error state",
-			Long: "Do not evacuate instances that were in the error state when their host failed. An instance " +
-				"is still evacuated if its evacuation from that host failed in the hour before the fencing. By default, " +
+			Long: "Do not evacuate instances that were in the error state when their host failed. This does " +
+				"not apply if the host was fenced again, and the error came from an evacuation in the hour before that. By default, " +
 				"instances in error are evacuated, and run afterwards unless they had been stopped.",
 		},
 		{
@@ -303,8 +303,8 @@ func table(c *Config) []Parameter {
 			into:   &c.Supervisor.Policy.ResetStates,
 			Values: []string{"paused", "rescued", "suspended"},
 			Short:  "instance states to reset so that Nova evacuates them",
-			Long: "The states, among paused, suspended and rescued, in which an instance is reset to error. Nova " +
-				"evacuates such an instance only after a reset, and boots it on another host. Its memory is lost " +
+			Long: "Also evacuate instances in these states: any of paused, suspended and rescued. nova-evac first " +
+				"resets such an instance to error, as Nova requires. It then boots on another host. Its memory is lost " +
 				"with the failed host in any case.",
 		},
 		{

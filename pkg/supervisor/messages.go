@@ -89,7 +89,7 @@ func hostUnknown(host string, candidates []string) blocker {
 	return blocker{Reason: record.ReasonHostUnknown,
 		Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
 		Action: record.Steps(action,
-			"Correct pcmk_host_map of the hook. Then delete this record: nova-evac forget "+host)}
+			"Fix pcmk_host_map of the fence_nova_evac resource. Then delete this record: nova-evac forget "+host)}
 }
 
 // ambiguous reports that the name matches several hosts in Nova.
@@ -99,7 +99,7 @@ func ambiguous(m hostname.Match) blocker {
 		Reason:  record.ReasonHostUnknown,
 		Problem: fmt.Sprintf("%s was fenced, and that name matches %s in Nova.", m.Name, strings.Join(names, " and ")),
 		Next:    "Nothing is evacuated yet.",
-		Action: "Correct pcmk_host_map of the hook. Then run this with the correct name: " +
+		Action: "Fix pcmk_host_map of the fence_nova_evac resource. Then run this with the correct name: " +
 			"nova-evac host " + names[0],
 	}
 }
