@@ -123,8 +123,8 @@ type Instance struct {
 	// the guest of a stopped instance and then stops it. If the host died in between, the instance appears to have been
 	// running (nova/compute/manager.py, _do_rebuild_instance; seen on Nova 26.2).
 	ArrivedBeforeFencing bool
-	// ArrivedAfterFencing is true if the instance was evacuated to the host after the host was fenced. Its guest then
-	// runs there even while the host is forced down.
+	// ArrivedAfterFencing is true if the instance was evacuated to the host after the host was fenced, and is not
+	// being evacuated from it again. Its guest then runs there even while the host is forced down.
 	ArrivedAfterFencing bool
 	// Guest is where the instance may have a guest. It is set only if no evacuation is in progress.
 	Guest Guest

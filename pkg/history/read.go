@@ -75,7 +75,9 @@ func (r *reader) instance(server nova.Server) Instance {
 		e.Target = cmp.Or(e.Dest, r.allocatedHost(server.ID))
 		e.Outcome = r.outcome(*e, i)
 	}
-	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, r.arrivedAfterFencing)
+	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		return r.arrivedAfterFencing(e) && !r.leavingSince(e, i.Evacuations)
+	})
 	inProgress := func(e Evacuation) bool { return r.mayBeCurrent(e, i) && e.Outcome.InProgress() }
 	i.InProgress = slices.ContainsFunc(i.Evacuations, inProgress)
 	switch {
@@ -486,6 +488,14 @@ func (r *reader) arrivedAfterFencing(e Evacuation) bool {
 		return r.SeenPoweredOn
 	}
 	return r.fenced.CertainlyBefore(e.Events.Ended)
+}
+
+// leavingSince reports whether an evacuation from the host followed arrival, and has not ended. The host has then failed
+// again, and its next nova-compute will delete the instance's guest and local disk.
+func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool {
+	return slices.ContainsFunc(evacuations, func(e Evacuation) bool {
+		return e.Source == r.Host && e.ID > arrival.ID && e.Open() && e.Status != nova.StatusCompleted
+	})
 }
 
 // age returns how old a record is.
