@@ -359,7 +359,7 @@ func (ck *checker) nPlusOne(f Facts, losses []Loss) {
 		found := fmt.Sprintf("Any one of %s can fail: its instances fit elsewhere. %d can fail in succession, the fullest first",
 			plural(len(losses), "host with instances", "hosts with instances"), bears.Hosts)
 		if len(bears.Short) > 0 {
-			found += ". Missing for one more: " + listed(bears.Short)
+			found += ". For a further host, these are lacking: " + listed(bears.Short)
 		}
 		ck.add(severity, NPlusOne, "", found+proviso, "")
 	}
