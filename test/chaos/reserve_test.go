@@ -51,9 +51,9 @@ func (w *world) makeRoom(r cib.Stored) {
 	case time.Since(since) > 10*time.Minute:
 		w.log("an operator makes room on all hosts")
 		w.operated["room "+r.Host] = time.Now()
-		for _, host := range w.hosts {
+		for _, host := range w.cloud.State().Hosts { // the record may name a host of another cluster
 			free := 0
-			_ = w.cloud.ChangeHost(host, novasim.HostChange{Capacity: &free})
+			_ = w.cloud.ChangeHost(host.Name, novasim.HostChange{Capacity: &free})
 		}
 	}
 }
