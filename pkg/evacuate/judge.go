@@ -70,6 +70,9 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	if i.SharedDisk && !guest.MayRun() && waitsForPeer(inst, s, p) {
 		return is(NoPeer)
 	}
+	if inst.StaleRequestOn != "" {
+		return is(StaleRequest)
+	}
 	i.Reason = lastFailure(inst, a)
 	switch {
 	case s.Now.Before(a.NotBefore):

@@ -324,6 +324,11 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 			fmt.Sprintf("%s may already be starting elsewhere: the controller that was evacuating it failed.", name),
 			fmt.Sprintf("That will be known %s.", windowEnd(s.InFlight, s.Now)),
 		)
+	case StaleRequest:
+		return record.NoActionNeeded(record.ReasonUnconfirmed,
+			fmt.Sprintf("%s is booting, and may still have an old request to rebuild %s.", inst.StaleRequestOn, name),
+			"To avoid split brain, the instance waits until that host is in service, for at most 15 minutes.",
+		)
 	}
 	return failureMessage(i, inst, s)
 }

@@ -35,7 +35,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	of := history.Instance{Server: nova.Server{VMState: "paused", Fault: "No valid host was found."},
 		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
 			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
-		Guest: history.Guest{Host: "compute-2"}}
+		Guest: history.Guest{Host: "compute-2"}, StaleRequestOn: "compute-3"}
 	s := Situation{CanReturn: true, UnsupportedHypervisor: "ironic", InFlight: history.InFlightWindow{Until: t0.Add(time.Minute)},
 		Attempts:    map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
 		QueryErrors: map[string]error{"6f0c8a52": refused, "": refused}}

@@ -72,6 +72,8 @@ const (
 	AnswerLost Reason = "answer lost"
 	// MayBeInFlight: an earlier owner may have submitted it.
 	MayBeInFlight Reason = "sent before"
+	// StaleRequest: a booting host may be about to execute a request from its previous evacuation.
+	StaleRequest Reason = "stale request"
 
 	// ArrivedAfterFencing: it arrived on the host after the host was fenced.
 	ArrivedAfterFencing Reason = "came since"
@@ -105,7 +107,7 @@ var reasons = map[Reason]State{
 	// These instances are retried after their backoff.
 	RequestFailed: Failed, RebuildFailed: Failed, Abandoned: Failed, MessageLost: Failed, NoResult: Failed, NoPeer: Failed,
 	QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
-	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed,
+	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed, StaleRequest: Unconfirmed,
 	ArrivedAfterFencing: Skipped, SkippedInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
 	NoCapacity: Skipped, AlwaysRefused: Skipped, UnsupportedHypervisor: Skipped, HostAdmitted: Skipped, SkippedByRule: Skipped,
 	CannotStop: Skipped, FailsEverywhere: Skipped,

@@ -74,6 +74,11 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		},
 		AnswerLost:    func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		MayBeInFlight: func(s *scene, _ *Policy) { s.InFlight = late },
+		StaleRequest: func(s *scene, _ *Policy) {
+			s.Snapshot.Services = append(s.Snapshot.Services, nova.Service{Host: "booting", ForcedDown: true})
+			s.Back = map[string]bool{"booting": true}
+			s.Snapshot.Evacuations = []nova.Migration{{ID: 1, Instance: "a", Source: "d1", Status: nova.StatusAccepted, Created: t0.Add(-time.Minute)}}
+		},
 	}
 	stays := map[Reason]show{
 		ArrivedAfterFencing: func(s *scene, _ *Policy) {

@@ -274,6 +274,9 @@ func verdict(i Instance) []string {
 	default:
 		all = append(all, "stays")
 	}
+	if i.StaleRequestOn != "" {
+		all = append(all, "a stale request may be queued on "+i.StaleRequestOn)
+	}
 	if i.Failed && !i.InProgress {
 		all = append(all, "its evacuation failed")
 	}

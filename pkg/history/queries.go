@@ -40,8 +40,10 @@ func (i Instance) Queries(intent Intent) Queries {
 			q.Events = append(q.Events, e.Migration)
 		}
 	}
-	// The destination may have claimed a stale record of another host.
-	q.AllRecords = intent == Submit && (inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken())
+	// The destination may have claimed a stale record of another host, or a booting host may be about to. That claim
+	// can overwrite the record of the instance's arrival, so the host's own records do not show who is affected.
+	q.AllRecords = intent == Submit &&
+		(inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken() || i.reader.bootingHost("") != "")
 	q.Allocations = intent == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead)
 	return q
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -78,6 +79,7 @@ func (r *reader) instance(server nova.Server) Instance {
 	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		return r.arrivedAfterFencing(e) && !r.leavingSince(e, i.Evacuations)
 	})
+	i.StaleRequestOn = r.staleRequestOn(i)
 	inProgress := func(e Evacuation) bool { return r.mayBeCurrent(e, i) && e.Outcome.InProgress() }
 	i.InProgress = slices.ContainsFunc(i.Evacuations, inProgress)
 	switch {
@@ -496,6 +498,36 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 	return slices.ContainsFunc(evacuations, func(e Evacuation) bool {
 		return e.Source == r.Host && e.ID > arrival.ID && e.Open() && e.Status != nova.StatusCompleted
 	})
+}
+
+// staleRequestOn returns the value of Instance.StaleRequestOn. A request that was repeated leaves one record pending,
+// until its destination has claimed it and checked the task. Records cross, so it does not show which host that is.
+func (r *reader) staleRequestOn(i Instance) string {
+	pending, recent, source := false, false, ""
+	for _, e := range i.Evacuations {
+		if e.Source == r.Host {
+			continue
+		}
+		recent = recent || r.age(e) < bootTimeout
+		if r.fenced.recent(e) && (e.Status == nova.StatusAccepted || e.unclaimed() && e.Dest == "" || r.justClaimed(e)) {
+			pending, source = true, e.Source
+		}
+	}
+	if !pending || !recent {
+		return ""
+	}
+	return r.bootingHost(source)
+}
+
+// bootingHost returns a fenced host that is powered on and not yet in service, other than the host and except. It
+// returns "" if there is none.
+func (r *reader) bootingHost(except string) string {
+	for _, host := range slices.Sorted(maps.Keys(r.PoweredOn)) {
+		if r.PoweredOn[host] && r.services[host].ForcedDown && host != r.Host && host != except {
+			return host
+		}
+	}
+	return ""
 }
 
 // age returns how old a record is.
