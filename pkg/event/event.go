@@ -40,7 +40,7 @@ const (
 	Unprotected Name = "unprotected"
 	// ReturnedToService: the host is back in service, or an operator has run `nova-evac forget`.
 	ReturnedToService Name = "let_in"
-	// NeedsLook: an evacuated instance is broken (`instance_broken`), or shows no sign of life (`instance_suspect`).
+	// NeedsLook: an evacuated instance is broken (`instance_broken`), or appears unhealthy (`instance_suspect`).
 	NeedsLook Name = "needs_look"
 	// Working: an evacuated instance works. This is notified only if it needed a look before.
 	Working Name = "working"

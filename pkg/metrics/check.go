@@ -29,7 +29,7 @@ func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []ch
 		found.WithLabelValues(f.Severity.String(), string(f.Topic)).Inc()
 	}
 	instances := vector("nova_evac_check_host_instances",
-		"Instances of a host whose evacuation would be requested if it failed.", "host")
+		"Instances of a host that have an allocation in placement and are not excluded from evacuation.", "host")
 	without := vector("nova_evac_check_host_instances_without_room",
 		"Instances of a host for which the other hosts lack capacity.", "host")
 	for _, l := range losses {

@@ -101,7 +101,7 @@ const (
 	ReasonInstancesDown Reason = "instances_down"
 	// ReasonVerifying: evacuated instances have started, and show no sign of life yet.
 	ReasonVerifying Reason = "verifying"
-	// ReasonInstanceSuspect: an evacuated instance has shown no sign of life within `verify_timeout`.
+	// ReasonInstanceSuspect: an evacuated instance lacks disk writes or traffic after `verify_timeout`, or has disk errors.
 	ReasonInstanceSuspect Reason = "instance_suspect"
 	// ReasonInstanceBroken: an evacuated instance is in error, or has a faulty port or volume attachment.
 	ReasonInstanceBroken Reason = "instance_broken"
