@@ -37,7 +37,9 @@ func (w *world) watchHeadline() {
 		for _, host := range w.hosts {
 			r, _ := w.recordOf(host)
 			down := slices.DeleteFunc(slices.Clone(instances), func(i novasim.InstanceState) bool { return i.Host != host || !w.missedByUser(i) })
-			if state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, r.AbandonedUpTo, w.powered(host)); state != seen[host].state {
+			unblocked, _ := w.unblocked.Load(r.Host)
+			state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, r.AbandonedUpTo, w.powered(host), unblocked)
+			if state != seen[host].state {
 				seen[host] = stateSince{state, time.Now()}
 			}
 			named := slices.ContainsFunc(hosts, func(h status.Host) bool { return w.host(h.Host) == host })

@@ -343,6 +343,7 @@ func (w *world) fenceUnusable(r cib.Stored) {
 	case time.Since(since) > 30*time.Minute:
 		delete(w.operated, about)
 		w.log("%s is fenced, as the record of %s asks", found[1], r.Host)
+		w.unblocked.Store(r.Host, time.Now())
 		w.switchOff(w.nth(about), found[1])
 	}
 }

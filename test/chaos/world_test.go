@@ -157,6 +157,8 @@ type world struct {
 	over    atomic.Bool // the run has ended
 	// operated is when an operator last did something, by what it was and to which host or instance.
 	operated map[string]time.Time
+	// unblocked is when an operator last fenced another host that a host's evacuation waited for, by the latter.
+	unblocked sync.Map
 	// insisted are the hosts on which an operator is at work, forgotten those that an operator has had forgotten.
 	insisted, forgotten map[string]bool
 	splitRecord         map[string]bool // hosts whose fencings are spread over several records
