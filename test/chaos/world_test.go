@@ -1929,6 +1929,11 @@ func (w *world) goBack(about string, back int, restored bool) {
 			return
 		}
 	}
+	for _, r := range all {
+		if old, err := record.Parse(r.Host, was[r.Host]); err == nil && r.NovaMarker().OtherRecord(old.NovaMarker()) {
+			w.splitRecord[w.host(r.Host)] = true // the record of an earlier outage lacks this one's fencing
+		}
+	}
 	w.records.Restore(was)
 	w.records.RestoreVerifications(verified)
 	w.rewound, w.rewoundTo = time.Now(), was
