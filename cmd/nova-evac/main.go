@@ -48,7 +48,7 @@ const (
 	// exitNoNova: Nova or Keystone is unreachable or fails, or the login is refused.
 	exitNoNova = 4
 	// exitNoRecord: the CIB or the records file is unreachable, or was changed concurrently. `status` exits with 1 if
-	// it cannot reach the CIB at its start. `gate`: `--timeout` expired, and neither the cluster nor Nova has responded.
+	// it cannot reach the CIB at its start. `gate`: `--timeout` expired, and the host's state is unknown.
 	exitNoRecord = 5
 	// exitWarnings: `check` has warnings.
 	exitWarnings = 6

@@ -47,10 +47,11 @@ type Topic string
 
 // The topics.
 const (
-	// Login: credentials of a resource or of the command that Keystone or Nova rejects; a catalogue without a Nova
+	// Login: a failed login with the credentials of a resource or of the command; a catalogue without a Nova
 	// endpoint of this type and region.
 	Login Topic = "login"
-	// Password: a password of the hook or of nova-evacuate in the CIB, where the group haclient can read it.
+	// Password: a password or application credential of the hook or of nova-evacuate in the CIB, where the group
+	// haclient can read it.
 	Password Topic = "password"
 	// Policy: a Nova or placement policy that denies a query or hides fields; a user without the role admin; a user
 	// who cannot fetch, and so cannot evacuate, an instance of another project.
@@ -62,7 +63,7 @@ const (
 	// NovaAnswers: failed queries to Nova; cells that are down.
 	NovaAnswers Topic = "nova"
 	// Clock: clock skew between the controllers and Nova. If Nova's responses have no Date header, as under plain
-	// uwsgi, it is accurate to ten seconds.
+	// uwsgi, the measurement is accurate to ten seconds.
 	Clock Topic = "clock"
 	// Controllers: no running conductor or scheduler.
 	Controllers Topic = "nova-services"
@@ -83,7 +84,8 @@ const (
 	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where a controller's failure
 	// can get healthy compute hosts fenced.
 	Reconnect Topic = "reconnect"
-	// Gate: a missing gate where one is needed. The check cannot see a systemd drop-in.
+	// Gate: a missing gate where one is needed; a refence setting that conflicts with it. The check cannot see a
+	// systemd drop-in.
 	Gate Topic = "gate"
 	// Timeout: timeouts that are too short; monitors and reconnect_interval that detect a failed host late.
 	Timeout Topic = "timeout"

@@ -121,7 +121,7 @@ func table(c *Config) []Parameter {
 			Name: "username", Old: "login", Group: Login, Letter: "l", Value: "name", into: &c.Nova.Username,
 			Env: []string{"OS_USERNAME"}, Clouds: []string{"username", "user_name"},
 			Short: "user name",
-			Long:  "The user name. The user needs the admin role, because Nova allows only administrators to evacuate.",
+			Long:  "The user name. The user needs the admin role, which Nova's default policy requires to evacuate.",
 		},
 		{
 			Name: "user_id", into: &c.Nova.UserID,
@@ -196,7 +196,7 @@ func table(c *Config) []Parameter {
 			Values: []string{authPassword, "v3password", "v2password", authApplicationCredential},
 			Env:    []string{"OS_AUTH_TYPE"}, Clouds: []string{"auth_type"},
 			Long: "Which credentials to use if several are set: password (or v3password), or " +
-				"v3applicationcredential. Other types, such as a token, are not supported because they expire.",
+				"v3applicationcredential. Other kinds of credentials, such as tokens, are not supported.",
 		},
 		{
 			Name: "region_name", Group: Login, Otherwise: "the only one", Value: "name", into: &c.Nova.Region,
@@ -211,7 +211,7 @@ func table(c *Config) []Parameter {
 			Env:    []string{"OS_INTERFACE", "OS_ENDPOINT_TYPE"},
 			Clouds: []string{"compute_interface", "endpoint_type", "interface"},
 			Short:  "endpoint interface",
-			Long:   "Which of Nova's endpoints to use: internalURL, publicURL or adminURL. The suffix URL is optional.",
+			Long:   "Which OpenStack endpoints to use: internalURL, publicURL or adminURL. The suffix URL is optional.",
 		},
 		{
 			Name: "compute_endpoint_override", into: &c.Nova.ComputeEndpoint,
@@ -304,7 +304,7 @@ func table(c *Config) []Parameter {
 			Values: []string{"paused", "rescued", "suspended"},
 			Short:  "instance states to reset so that Nova evacuates them",
 			Long: "Also evacuate instances in these states: any of paused, suspended and rescued. nova-evac first " +
-				"resets such an instance to error, as Nova requires. It then boots on another host. Its memory is lost " +
+				"resets their state, as Nova requires. They then boot on another host. Their memory is lost " +
 				"with the failed host in any case.",
 		},
 		{
@@ -322,8 +322,8 @@ func table(c *Config) []Parameter {
 			Short: "rules that set the order of evacuation",
 			Long: "Comma-separated rules that set the order in which a host's instances are evacuated. The first " +
 				"matching rule assigns a priority tier from 0 to 1000, and an instance that matches none is in tier " +
-				"500. The lowest tier goes first, and the next starts when its instances are recovered. Example: '1 " +
-				"tag:database, tier flavor:ha:tier, 900 project:ID'.",
+				"500. The lowest tier goes first, and the next starts when its instances are recovered, have failed " +
+				"twice or are stuck. Example: '1 tag:database, tier flavor:ha:tier, 900 project:ID'.",
 		},
 		{
 			Name: "tier_delay", Group: Planning, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
@@ -369,7 +369,7 @@ func table(c *Config) []Parameter {
 			into:  &c.Supervisor.EvacuateDelay,
 			Short: "delay between a fencing and the evacuation",
 			Long: "The minimum delay in seconds between a host's fencing and the start of its evacuation. It gives " +
-				"the storage time to release the failed host's locks.",
+				"the storage time to release the failed host's locks. Resuming a held host skips the delay.",
 		},
 		{
 			Name: "before_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
@@ -442,13 +442,13 @@ func table(c *Config) []Parameter {
 			Short: "fence a host again if it powers on too early",
 			Long: "Fence a host again, once, if it is found booting before its instances have moved and no gate holds back " +
 				"its nova-compute. If such a host is not fenced again, the remaining evacuations are held until an " +
-				"operator decides. If no evacuation was requested yet, the host keeps its instances.",
+				"operator decides. If none was requested yet, it keeps its instances instead.",
 		},
 		{
 			Name: "reserve", Group: Supervision, Otherwise: "none", Value: "aggregate", into: &c.Supervisor.Reserve,
 			Short: "host aggregate of the reserved (spare) hosts",
 			Long: "The host aggregate of the reserved (spare) hosts. They stay disabled in Nova until an evacuation " +
-				"lacks capacity elsewhere. They are disabled again when they have no instances and no host is fenced.",
+				"lacks capacity elsewhere. They are disabled again when they are empty and no evacuation is pending.",
 		},
 		{
 			Name: "metrics", Group: Supervision, Kind: Loopback, Otherwise: "none", Value: "address", into: &c.Metrics,

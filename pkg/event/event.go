@@ -35,10 +35,11 @@ const (
 	Evacuated Name = "evacuated"
 	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
-	// Unprotected: the host might not be evacuated, because a fencing level lacks the hook. The host * means that fencing
-	// is disabled.
+	// Unprotected: the host might not be evacuated, because it has no fencing level or one without the hook. The host *
+	// means that fencing is disabled.
 	Unprotected Name = "unprotected"
-	// ReturnedToService: the host is back in service, or an operator has run `nova-evac forget`.
+	// ReturnedToService: the host's record is gone: the host is back in service, an operator has run `nova-evac
+	// forget`, or the record was lost from the CIB.
 	ReturnedToService Name = "let_in"
 	// NeedsLook: an evacuated instance is broken (`instance_broken`), or appears unhealthy (`instance_suspect`).
 	NeedsLook Name = "needs_look"

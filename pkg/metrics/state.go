@@ -49,7 +49,7 @@ var (
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
 		"Instances of a host that the cluster has lost or fenced, and that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
-		"1 for a host with a fencing level that lacks the hook, or for * if fencing is disabled. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
+		"1 for a host with no fencing level or one without the hook, or for * if fencing is disabled. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
 		"1 for each host that has an owner. The label owner names that controller.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",

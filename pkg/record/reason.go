@@ -49,9 +49,9 @@ const (
 	ReasonMalformed Reason = "malformed"
 	// ReasonAwaitingOwner: no supervisor has claimed the record yet.
 	ReasonAwaitingOwner Reason = "awaiting_owner"
-	// ReasonOwnerUnreachable: the owner's controller is unreachable, and not fenced yet.
+	// ReasonOwnerUnreachable: the owner's controller may have failed, and is not known to be off.
 	ReasonOwnerUnreachable Reason = "owner_unreachable"
-	// ReasonHostUnknown: the record matches no host in Nova, or several.
+	// ReasonHostUnknown: the record matches no host in Nova, several, or a stale one.
 	ReasonHostUnknown Reason = "host_unknown"
 	// ReasonDuplicateRecord: the host is also recorded under another name, and that record is processed first.
 	ReasonDuplicateRecord Reason = "duplicate_record"
@@ -59,7 +59,8 @@ const (
 	ReasonOperatorHold Reason = "operator_hold"
 	// ReasonMaintenance: the host is disarmed, or the cluster is in maintenance mode.
 	ReasonMaintenance Reason = "maintenance"
-	// ReasonStorm: too many hosts are down, or nova-evac is waiting to see whether more have failed.
+	// ReasonStorm: too many hosts are down, `storm_delay` is not over, or nova-evac is checking whether more
+	// have failed.
 	ReasonStorm Reason = "storm"
 	// ReasonDelay: `evacuate_delay`, `tier_delay` or `healthy_delay` is not over.
 	ReasonDelay Reason = "delay"
@@ -67,7 +68,7 @@ const (
 	ReasonCommand Reason = "command"
 	// ReasonClusterUnavailable: the owner's partition has no quorum, or Pacemaker does not answer.
 	ReasonClusterUnavailable Reason = "cluster_unavailable"
-	// ReasonNovaUnavailable: Keystone, Nova or its database is unreachable, fails, or refuses nova-evac.
+	// ReasonNovaUnavailable: Keystone, a Nova service or its database is down, fails, or refuses nova-evac.
 	ReasonNovaUnavailable Reason = "nova_unavailable"
 	// ReasonNotForcedDown: Nova does not have the host as forced down.
 	ReasonNotForcedDown Reason = "not_forced_down"
@@ -101,7 +102,8 @@ const (
 	ReasonInstancesDown Reason = "instances_down"
 	// ReasonVerifying: evacuated instances have started, and show no sign of life yet.
 	ReasonVerifying Reason = "verifying"
-	// ReasonInstanceSuspect: an evacuated instance lacks disk writes or traffic after `verify_timeout`, or has disk errors.
+	// ReasonInstanceSuspect: an evacuated guest is not running, has disk errors, or lacks disk writes or traffic after
+	// `verify_timeout`.
 	ReasonInstanceSuspect Reason = "instance_suspect"
 	// ReasonInstanceBroken: an evacuated instance is in error, or has a faulty port or volume attachment.
 	ReasonInstanceBroken Reason = "instance_broken"
