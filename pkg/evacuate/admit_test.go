@@ -8,6 +8,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // An operator wants the host back. An instance stays if the host has its
@@ -65,6 +67,27 @@ func TestAHostThatIsWantedBackAndWasNeverDownIsLetIn(t *testing.T) {
 		}).decide(policy)
 		if plan.ReadyToEnable != wanted || !plan.Returned {
 			t.Errorf("wanted: %t; returned: %t, let in: %t", wanted, plan.Returned, plan.ReadyToEnable)
+		}
+	}
+}
+
+// Two hosts that share their disks may each hold an instance that can run only on the other. Admitting either is then
+// blocked, so the advice needs a step that depends on neither.
+func TestBlockedAdmitAdvisesAnotherPeer(t *testing.T) {
+	for _, admit := range []bool{false, true} {
+		s := at(func(s *scene) {
+			s.ForcedDownConfirmed, s.AdmitRequested = true, admit
+			s.Snapshot.Servers = []nova.Server{server("a")}
+			s.Snapshot.Servers[0].FromImage = true
+			s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
+			died(s, "d1")
+			s.Facts = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{
+				{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}},
+			}}
+		})
+		says := record.Join(Messages(s.decide(policy), s.situation())...).String()
+		if !strings.Contains(says, "nova-evac admit d1") || strings.Contains(says, "mount the storage on another host") != admit {
+			t.Errorf("admit requested: %t: %s", admit, says)
 		}
 	}
 }

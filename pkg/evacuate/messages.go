@@ -472,10 +472,14 @@ func providePeer(s Situation) string {
 			steps = append(steps, purpose+": nova-evac admit "+host)
 		}
 	}
-	if len(steps) > 0 {
-		return record.Steps(steps[:min(len(steps), 3)]...)
+	if len(steps) == 0 {
+		return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
 	}
-	return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
+	steps = steps[:min(len(steps), 3)]
+	if s.AdmitRequested { // perhaps for a peer's instance, and then each host waits for the other
+		steps = append(steps, "If none can return, mount the storage on another host and add that host to the aggregate.")
+	}
+	return record.Steps(steps...)
 }
 
 // queryFailedMessage reports that a failed query blocks an instance.

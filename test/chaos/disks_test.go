@@ -3,6 +3,7 @@ package chaos
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -18,8 +19,10 @@ type disks struct {
 	changing bool
 	// stops: some instances are to come back stopped, which with oldAPIs not every nova-api can do.
 	stops, oldAPIs bool
-	// peers are the hosts that share their disks, as an aggregate says throughout; nil: there are none.
+	// peers are the hosts that share their disks, as an aggregate says; nil: there are none.
 	peers []string
+	// extended: an operator has since shared that storage with all hosts.
+	extended atomic.Bool
 	// late are instances that were evacuated before their users, an operator or an old nova-api had them stay.
 	late map[string]bool
 }
@@ -68,18 +71,34 @@ func (w *world) shareDisks(cfg *novasim.Config) {
 		novasim.Batch{Host: w.hosts[0], Name: shared, Ephemeral: true}, novasim.Batch{Host: w.hosts[0], BootVolume: true})
 }
 
+// peers returns the hosts that share their disks now.
+func (w *world) peers() []string {
+	if w.disks.extended.Load() {
+		return w.hosts
+	}
+	return w.disks.peers
+}
+
 // declareShared has an aggregate say which hosts share their disks.
 func (w *world) declareShared() {
 	if w.disks.peers != nil {
-		w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.disks.peers, Metadata: map[string]string{rules.SharedDisks: "true"}})
+		w.cloud.SetAggregate(nova.Aggregate{Name: "storage", Hosts: w.peers(), Metadata: map[string]string{rules.SharedDisks: "true"}})
 	}
+}
+
+// shareWithAll has an operator mount the shared storage on the last host, too, and add that host to the aggregate.
+func (w *world) shareWithAll() {
+	w.log("an operator shares the storage with all hosts")
+	w.count("the shared storage is extended")
+	w.disks.extended.Store(true)
+	w.declareShared()
 }
 
 // sendsShared notes a breach if an instance is sent where its disk cannot be reached. A neighbour's evacuation or a live
 // migration may have left a guest there, whose host comes first.
 func (w *world) sendsShared(by, id, dest string) {
 	i := w.instance(id)
-	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.disks.peers, i.Host) || slices.Contains(w.disks.peers, dest) {
+	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
 		return
 	}
 	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })

@@ -46,14 +46,19 @@ func (w *world) mendBroken() {
 
 // lostUnseen reports whether an instance may have lost its disk without a trace. Somebody, or a cluster without a gate,
 // has switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'. The
-// instance was not evacuated again, because no host can rebuild it or an operator has admitted its host.
+// instance was not evacuated again, because no host can rebuild it, no peer accepts it, or an operator has admitted its
+// host.
 func (w *world) lostUnseen(id string) bool {
 	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
 	failed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "failed" }
+	overwritten := func(m novasim.Migration) bool {
+		return m.Instance == id && m.Status == "error" && !m.Succeeded.IsZero()
+	}
 	if all := w.cloud.Migrations(""); !w.around.occurred(switchedOnAndDies) && (w.keptOff || w.gated) || slices.ContainsFunc(all, completed) {
 		return false
 	} else if i := w.instance(id); !strings.HasPrefix(i.Name, broken) {
-		return slices.ContainsFunc(all, failed) && w.everAdmitted(i.Host)
+		return slices.ContainsFunc(all, failed) && w.everAdmitted(i.Host) ||
+			slices.ContainsFunc(all, overwritten) && strings.HasPrefix(i.Name, shared)
 	}
 	return true
 }
@@ -161,6 +166,9 @@ func (w *world) admitPeer(r cib.Stored) {
 			if w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, err); err == nil && w.up(w.host(peer[1])) {
 				return
 			}
+		}
+		if w.stillSaysOf(w.host(r.Host), "mount the storage on another host") {
+			w.shareWithAll()
 		}
 	}
 }
