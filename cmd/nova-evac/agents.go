@@ -114,5 +114,5 @@ func machine() string {
 	return name
 }
 
-// userAgent names the role of this process in nova-api's log.
+// userAgent names the role of this process in the access log of Nova's web server.
 func userAgent(role string) string { return fmt.Sprintf("nova-evac/%s (%s)", version, role) }

@@ -25,7 +25,7 @@ func gateCommand() *cli.Command {
 		Usage: "wait until nova-compute may start on this host (run it before nova-compute)",
 		Description: "Waits until the instances of this fenced host have moved. The gate reads the records. If they are unreachable\n" +
 			"and cloud credentials are set, it queries Nova. Exit codes: 0 nova-compute may start; 3 timeout, and it must not\n" +
-			"start; 5 timeout, and neither the records nor Nova responded.",
+			"start; 5 timeout, and the host's state is unknown.",
 		Flags: append(parameterFlags(config.Login, "records", "host"),
 			spanFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
 			spanFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+

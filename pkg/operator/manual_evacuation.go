@@ -123,15 +123,20 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 	if service.ForcedDown {
 		// A returning host is still forced down from its last fencing. With Unconfirmed, another tool has fenced it again.
 		on := lookup.record != nil && lookup.record.Err == nil && lookup.record.Power != record.PowerOff
-		if on && !b.PoweredOff && !b.Unconfirmed {
+		switch {
+		case !on || b.Unconfirmed:
+			return nil
+		case b.PoweredOff:
+			return b.checkUnreachable(ctx, service.Host, "Run 'nova-evac host --fence "+service.Host+"' to power it off first")
+		default:
 			return &HostUpError{fmt.Errorf("host %s: it was powered on after its last fencing, so instances may be "+
 				"running on it. Run 'nova-evac host --fence %[1]s' to power it off first; if you have powered it off "+
 				"yourself, confirm with --i-have-powered-it-off", service.Host)}
 		}
-		return nil
 	}
 	if b.PoweredOff {
-		return b.checkUnreachable(ctx, service.Host)
+		return b.checkUnreachable(ctx, service.Host, "If it is off and another machine has that address, run 'openstack "+
+			"compute service set --down "+service.Host+" nova-compute', then repeat this command")
 	}
 	names := []string{host, service.Host, node}
 	if lookup.record != nil && lookup.record.Err == nil {
@@ -174,17 +179,16 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 		service.Host, seen, why)
 }
 
-// checkUnreachable returns a HostUpError if the host's machine responds to a probe. The operator may have mistyped the
-// name.
-func (b ManualEvacuation) checkUnreachable(ctx context.Context, host string) error {
+// checkUnreachable returns a HostUpError that ends with advice if the host's machine responds to a probe. The operator
+// may have mistyped the name.
+func (b ManualEvacuation) checkUnreachable(ctx context.Context, host, advice string) error {
 	if b.Probe == nil {
 		return nil
 	}
 	for range cluster.MinProbes {
 		if address, result := b.Probe(ctx, host); result.On() {
-			return &HostUpError{fmt.Errorf("host %s: its machine responds at %s, so its instances may be running. If "+
-				"it is off and another machine has that address, run 'openstack compute service set --down %[1]s "+
-				"nova-compute', then repeat this command", host, address)}
+			return &HostUpError{fmt.Errorf("host %s: its machine responds at %s, so its instances may be running. %s",
+				host, address, advice)}
 		}
 	}
 	return nil

@@ -737,8 +737,14 @@ func TestByHandRefusesAReturningHostThatIsStillForcedDown(t *testing.T) {
 		if _, err := byHand.Record(w.Context(), "compute-1"); !errors.As(err, &up) || !w.service().ForcedDown || w.record().Gen != 1 {
 			w.Errorf("%v; the record: %s; Nova: %+v", err, w.record().Encode(), w.service())
 		}
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		probed := cluster.Reachable
 		byHand.PoweredOff = true
+		byHand.Probe = func(context.Context, string) (string, cluster.ProbeResult) { return "192.0.2.1", probed }
+		if _, err := byHand.Record(w.Context(), "compute-1"); !errors.As(err, &up) || w.record().Gen != 1 {
+			w.Errorf("confirmed although its machine responds: %v; the record: %s", err, w.record().Encode())
+		}
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		probed = cluster.Unreachable
 		if r, err := byHand.Record(w.Context(), "compute-1"); err != nil || r.Gen != 2 {
 			w.Errorf("after the operator's confirmation: %v; the record: %s", err, r.Encode())
 		}
