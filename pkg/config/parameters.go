@@ -348,7 +348,7 @@ func table(c *Config) []Parameter {
 			Short: "hold new evacuations if more than this percentage of hosts is down",
 			Long: "If more than this percentage of the compute hosts is down, new evacuations are held until fewer " +
 				"are. In such a mass failure, the hosts themselves are probably not at fault. Hosts that are reserved " +
-				"or disabled by an operator are not counted, nor are unfenced hosts that have been silent for a day. " +
+				"or disabled by an operator are not counted, nor are hosts without a heartbeat for a day, unless fenced. " +
 				"100 disables the limit.",
 		},
 		{
