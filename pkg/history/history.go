@@ -126,7 +126,7 @@ type Instance struct {
 	// ArrivedAfterFencing is true if the instance was evacuated to the host after the host was fenced, and is not
 	// being evacuated from it again. Its guest then runs there even while the host is forced down.
 	ArrivedAfterFencing bool
-	// StaleRequestOn is a booting host whose RPC queue may hold a request from the instance's previous evacuation, or
+	// StaleRequestOn is a booting host whose RPC queue may hold a request from an earlier evacuation of the instance, or
 	// "". Nova executes such a request if the instance has the task rebuilding, which a new evacuation would give it.
 	StaleRequestOn string
 	// Guest is where the instance may have a guest. It is set only if no evacuation is in progress.

@@ -502,10 +502,17 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 
 // staleRequestOn returns the value of Instance.StaleRequestOn. A request that was repeated leaves one record pending,
 // until its destination has claimed it and checked the task. Records cross, so it does not show which host that is.
+// A single request from the host has nothing to cross with, and its own Outcome covers it.
 func (r *reader) staleRequestOn(i Instance) string {
+	requests := 0
+	for _, e := range i.Evacuations {
+		if e.Source == r.Host && r.fenced.recent(e) {
+			requests++
+		}
+	}
 	pending, recent, source := false, false, ""
 	for _, e := range i.Evacuations {
-		if e.Source == r.Host {
+		if e.Source == r.Host && requests < 2 {
 			continue
 		}
 		recent = recent || r.age(e) < bootTimeout
