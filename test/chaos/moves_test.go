@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -128,18 +129,20 @@ func (w *world) awaitMoves(host string) {
 
 // startedTwice reports whether Nova itself has run an instance twice that was live-migrated. Nova starts the guest on
 // the old host, if that boots before a supervisor can evacuate it. That happens if the cluster powers the host on at
-// once and no gate holds its nova-compute, or if an operator has had it forgotten, which opens the gate. Nova also does
-// so if the user rebuilds the instance, which is in error; or if the host is on again, and its power device lies.
+// once, or somebody pushes its button, and no gate holds its nova-compute; or if an operator has had it forgotten, which
+// opens the gate. Nova also does so if the user rebuilds the instance, which is in error; or if the host is on again,
+// and its power device lies.
 func (s *surroundings) startedTwice(b novasim.Breach) bool {
 	s.mu.Lock()
 	forgotten := s.counts["an operator forgets a host"]+s.counts["an operator forgets a host, whatever its state"] > 0
 	lied := s.counts["a fence device cuts no power"]+s.counts["a fence device cuts the power of another host"] > 0
+	careless := maps.Clone(s.messages.careless)
 	s.mu.Unlock()
-	if w := s.first; b.Kind != novasim.SplitBrain || (w.keptOff || w.gated && !forgotten) && !lied && !s.asked(b.Instance) {
-		return false
-	}
-	return slices.ContainsFunc(s.first.cloud.Migrations(""), func(m novasim.Migration) bool {
-		return m.Kind == novasim.LiveMigration && m.Instance == b.Instance && m.Created.Before(b.At)
+	w := s.first
+	return b.Kind == novasim.SplitBrain && slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
+		held := w.keptOff && (careless[m.Source].IsZero() || w.gated) || w.gated && !forgotten
+		return m.Kind == novasim.LiveMigration && m.Instance == b.Instance && m.Created.Before(b.At) &&
+			(!held || lied || s.asked(b.Instance))
 	})
 }
 
