@@ -493,10 +493,12 @@ func (r *reader) arrivedAfterFencing(e Evacuation) bool {
 }
 
 // leavingSince reports whether an evacuation from the host followed arrival, and has not ended. The host has then failed
-// again, and its next nova-compute will delete the instance's guest and local disk.
+// again, and its next nova-compute will delete the instance's guest and local disk. A completed evacuation has
+// deleted them already, so only an arrival that is known to have ended late can have replaced them.
 func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool {
+	undated := arrival.Status == nova.StatusCompleted && arrival.Events.Ended.IsZero()
 	return slices.ContainsFunc(evacuations, func(e Evacuation) bool {
-		return e.Source == r.Host && e.ID > arrival.ID && e.Open() && e.Status != nova.StatusCompleted
+		return e.Source == r.Host && e.ID > arrival.ID && e.Open() && (e.Status != nova.StatusCompleted || undated)
 	})
 }
 
