@@ -56,12 +56,28 @@ func (r *reader) guest(i Instance) Guest {
 			last = e
 		}
 	}
+	if last.ID == 0 {
+		last = r.failedInEventsOnly(i)
+	}
 	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
 		g.State = r.guestState(last)
 	} else if to := r.LiveMigrations[i.Server.ID]; to != "" {
 		g.Host, g.LiveMigrating, g.State = to, true, r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
 	}
 	return g
+}
+
+// failedInEventsOnly returns an accepted evacuation whose events show a failure that may have left a guest, with the
+// guest's host as its Dest, or the zero value. Its destination wrote the failure into an older record. A host that then
+// boots and executes that older request overwrites both the record and the instance's fault.
+func (r *reader) failedInEventsOnly(i Instance) Evacuation {
+	for _, e := range i.Evacuations {
+		if e.Source == r.Host && e.Status == nova.StatusAccepted && e.Events.Failed && i.failedWithGuest(e.Events.Host) {
+			e.Dest = e.Events.Host
+			return e
+		}
+	}
+	return Evacuation{}
 }
 
 // rebuiltAfter reports whether a destination worked on e later than on other. Within one second, the ids decide.
