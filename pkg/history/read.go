@@ -532,7 +532,8 @@ func (r *reader) staleRequestOn(i Instance) string {
 // returns "" if there is none.
 func (r *reader) bootingHost(except string) string {
 	for _, host := range slices.Sorted(maps.Keys(r.PoweredOn)) {
-		if r.PoweredOn[host] && r.services[host].ForcedDown && host != r.Host && host != except {
+		service := r.services[host] // forced_down is cleared early for a nova-compute that waits for that, as TripleO's does
+		if r.PoweredOn[host] && (service.ForcedDown || !service.Enabled && service.DisabledByUs()) && host != r.Host && host != except {
 			return host
 		}
 	}
