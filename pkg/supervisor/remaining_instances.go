@@ -204,7 +204,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 	case asWanted && !i.Starting() && i.misplaced.IsZero():
 		return 0, blocker{}
 	case !idle:
-		return byWaiting, inTask(i.Server)
+		return byWaiting, inTask(i.Server, i.power.StaysStopped() && !i.Starting())
 	case i.guestOn != "":
 		return byOperator, mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
 	case i.misplacedErr != nil:
@@ -212,7 +212,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 	case !i.misplaced.IsZero():
 		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
 	case i.Starting(): // it stays in error until the reboot has ended
-		return byWaiting, inTask(i.Server)
+		return byWaiting, inTask(i.Server, false)
 	case i.open:
 		return byOperator, neverArrived(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && (!i.requested || i.retried):

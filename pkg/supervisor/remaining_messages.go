@@ -85,9 +85,13 @@ func beingStarted(i nova.Server) blocker {
 	return record.NoActionNeeded(record.ReasonInstancesDown, nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
-func inTask(i nova.Server) blocker {
+func inTask(i nova.Server, wasStopped bool) blocker {
+	action := hardReboot
+	if wasStopped {
+		action = "stop"
+	}
 	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, with the task state '%s'.", nameOf(i), i.TaskState), "nova-evac waits for the task to end.").
-		Unless(startTime, serverCommand(i, hardReboot))
+		Unless(startTime, serverCommand(i, action))
 }
 
 func suspended(i nova.Server) blocker {

@@ -98,7 +98,8 @@ func (w *world) heed(r cib.Stored) {
 	for _, m := range advised.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
 		i := w.instance(id)
-		if i.Host != w.host(r.Host) || i.VMState == "active" && i.Condition == "running" && m[8] == "" && len(i.GuestsOn) == 1 && i.TaskState == "" {
+		runs := i.VMState == "active" && i.Condition == "running" && len(i.GuestsOn) == 1 && i.TaskState == ""
+		if i.Host != w.host(r.Host) || runs && m[8] == "" && m[1] != "stop" {
 			continue // it needs that no more
 		}
 		var err error
