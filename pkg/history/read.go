@@ -506,15 +506,17 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 // until its destination has claimed it and checked the task. Records cross, so it does not show which host that is.
 // A single request from the host has nothing to cross with, and its own Outcome covers it.
 func (r *reader) staleRequestOn(i Instance) string {
-	requests := 0
+	requests, first := 0, time.Duration(0)
 	for _, e := range i.Evacuations {
 		if e.Source == r.Host && r.fenced.recent(e) {
-			requests++
+			requests, first = requests+1, max(first, r.age(e))
 		}
 	}
 	pending, recent, source := false, false, ""
 	for _, e := range i.Evacuations {
-		if e.Source == r.Host && requests < 2 {
+		// The wait counts from the first request. If each retry renewed it, an instance that keeps failing would wait for
+		// as long as any host stays out of service, and its failures would never reach an operator.
+		if e.Source == r.Host && (requests < 2 || first >= bootTimeout) {
 			continue
 		}
 		recent = recent || r.age(e) < bootTimeout
