@@ -116,12 +116,13 @@ func (c *Cloud) SetVolume(id, status string) error {
 }
 
 // DestroyGuest is an operator's virsh destroy and undefine of an instance's guest on a host. It does nothing if Nova
-// has the instance on that host, or has a task for it.
+// has the instance on that host, has a task for it, or is finishing a rebuild there.
 func (c *Cloud) DestroyGuest(name, host string) {
 	defer c.lock()()
 	h := c.host(host)
 	for _, i := range c.instances {
-		if h != nil && i.name == name && i.host != host && i.taskState == "" {
+		arriving := slices.ContainsFunc(i.attempts, func(a *attempt) bool { return a.dest == h && a.canProceed() })
+		if h != nil && i.name == name && i.host != host && i.taskState == "" && !arriving {
 			delete(h.guests, i.id)
 			delete(h.disks, i.id)
 		}
