@@ -50,7 +50,8 @@ type surroundings struct {
 func (w *world) surround(cfg *novasim.Config) {
 	w.around = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
 		sends: map[string][]time.Time{}, lists: map[string][]time.Time{}, blind: map[string]bool{},
-		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{}}}
+		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{},
+			verifiedAs: map[string][]string{}}}
 	if w.clocksApart() {
 		w.count("clocks apart")
 	}

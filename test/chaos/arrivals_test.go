@@ -44,6 +44,8 @@ type arrivals struct {
 	mended map[string]time.Time
 	// disturbed are the instances that a probe has found stopped, busy, in error or with a port elsewhere.
 	disturbed map[string]bool
+	// verifiedAs are the names under which the verifications of a host were stored.
+	verifiedAs map[string][]string
 	// troubled is when a fault last hit the verification, and failed when a request of a probe last failed.
 	troubled, failed time.Time
 	denied           bool // a source of evidence was missing or forbidden
@@ -302,6 +304,7 @@ func (s verifications) PutVerifications(ctx context.Context, all []verify.Verifi
 		for _, v := range all {
 			s.p.w.log("%s stores the verification of %s: %s", s.p.id, v.Host, v.Encode())
 			s.p.w.checkFindings(v)
+			s.p.w.noteSecondName(v)
 		}
 		return m.PutVerifications(ctx, all)
 	})
@@ -312,6 +315,18 @@ func (s verifications) DeleteVerification(ctx context.Context, host string) erro
 	return s.access("delete", func(m *cib.Memory) error {
 		s.p.w.log("%s deletes the verification of %s", s.p.id, host)
 		return m.DeleteVerification(ctx, host)
+	})
+}
+
+// noteSecondName restarts the time limit for verdicts if a host that was recorded under two names is verified again.
+func (w *world) noteSecondName(v verify.Verification) {
+	a := &w.around.arrivals
+	a.update(func() {
+		if names := a.verifiedAs[v.Source]; !slices.Contains(names, v.Host) {
+			if a.verifiedAs[v.Source] = append(names, v.Host); len(names) > 0 {
+				a.troubled = time.Now()
+			}
+		}
 	})
 }
 
