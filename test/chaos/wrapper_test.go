@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -20,8 +21,9 @@ func (w *world) wrapComputes(cfg *novasim.Config) {
 	cfg.StartWrapper, cfg.ForcesUpUnchecked = w.wrapped(), w.wrapped()
 }
 
-// helpWrapper has an operator follow docs/moving-over.md for an enabled host whose nova-compute has not started for 15
-// minutes: disable it, and enable it when it has returned.
+// helpWrapper has an operator follow docs/moving-over.md for an enabled host whose nova-compute has not started for 20
+// minutes: disable it, and enable it when it has returned. By then status asks, even if the record's own text is about
+// the instances that wait for the host.
 func (w *world) helpWrapper() {
 	if !w.wrapped() {
 		return
@@ -30,14 +32,16 @@ func (w *world) helpWrapper() {
 	for _, h := range w.cloud.State().Hosts {
 		r, recorded := w.recordOf(h.Name)
 		about, enabled := "wrapper "+h.Name, "enabled"
+		waits := strings.Contains(r.Status.String(), "start nova-compute on the host") ||
+			r.Phase == record.Returning && r.Status.Reason == record.ReasonInstancesSkipped && !w.computeRuns(h.Name)
 		switch since := w.operated[about]; {
 		case h.DisabledReason == reason && h.Up && !recorded:
 			w.log("an operator enables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled}))
-		case !h.ForcedDown || h.Status != enabled || !strings.Contains(r.Status.String(), "start nova-compute on the host"):
+		case !h.ForcedDown || h.Status != enabled || !waits:
 			delete(w.operated, about)
 		case since.IsZero():
 			w.operated[about] = time.Now()
-		case time.Since(since) > 15*time.Minute:
+		case time.Since(since) > 20*time.Minute:
 			w.log("an operator disables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.Disabled(reason)))
 		}
 	}
