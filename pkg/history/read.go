@@ -506,17 +506,18 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 // until its destination has claimed it and checked the task. Records cross, so it does not show which host that is.
 // A single request from the host has nothing to cross with, and its own Outcome covers it.
 func (r *reader) staleRequestOn(i Instance) string {
-	requests, first := 0, time.Duration(0)
+	requests, oldest := 0, time.Duration(0)
 	for _, e := range i.Evacuations {
 		if e.Source == r.Host && r.fenced.recent(e) {
-			requests, first = requests+1, max(first, r.age(e))
+			requests, oldest = requests+1, max(oldest, r.age(e))
 		}
 	}
+	// The wait counts from the first request. If each retry renewed it, an instance that keeps failing would wait for as
+	// long as any host stays out of service, and its failures would never reach an operator.
+	repeated := requests > 1 && oldest < bootTimeout
 	pending, recent, source := false, false, ""
 	for _, e := range i.Evacuations {
-		// The wait counts from the first request. If each retry renewed it, an instance that keeps failing would wait for
-		// as long as any host stays out of service, and its failures would never reach an operator.
-		if e.Source == r.Host && (requests < 2 || first >= bootTimeout) {
+		if e.Source == r.Host && !repeated {
 			continue
 		}
 		recent = recent || r.age(e) < bootTimeout
@@ -534,8 +535,7 @@ func (r *reader) staleRequestOn(i Instance) string {
 // returns "" if there is none.
 func (r *reader) bootingHost(except string) string {
 	for _, host := range slices.Sorted(maps.Keys(r.PoweredOn)) {
-		service := r.services[host] // forced_down is cleared early for a nova-compute that waits for that, as TripleO's does
-		if r.PoweredOn[host] && (service.ForcedDown || !service.Enabled && service.DisabledByUs()) && host != r.Host && host != except {
+		if r.PoweredOn[host] && r.services[host].OutOfService() && host != r.Host && host != except {
 			return host
 		}
 	}

@@ -42,6 +42,10 @@ func (s Service) DisabledByUs() bool {
 	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason
 }
 
+// OutOfService reports whether a fenced host has yet to return to service: it is forced down, or still disabled by us.
+// forced_down is cleared first for a nova-compute that waits for that, as TripleO's does.
+func (s Service) OutOfService() bool { return s.ForcedDown || !s.Enabled && s.DisabledByUs() }
+
 // service is a service in Nova's JSON.
 type service struct {
 	ID             string    `json:"id"`

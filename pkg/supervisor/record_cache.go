@@ -214,11 +214,7 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range reappeared {
-		out := slices.ContainsFunc(servicesOf(s.cloud(services), r.Record),
-			func(service nova.Service) bool {
-				return service.ForcedDown || !service.Enabled && service.DisabledByUs()
-			})
-		if out {
+		if slices.ContainsFunc(servicesOf(s.cloud(services), r.Record), nova.Service.OutOfService) {
 			s.cache.forgetReturn(r.Record)
 			s.reread()
 			continue
