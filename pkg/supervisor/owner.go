@@ -87,6 +87,8 @@ func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error
 		return true, nil
 	case r.Owner != m.owner:
 		return false, errLost
+	case r.OnHold() && r.Claim != m.claimed.Claim: // restoring the claim would undo the hold
+		return false, errLost
 	case r.OnHold():
 		return false, errHeld
 	}
@@ -103,9 +105,11 @@ const (
 	anyGeneration generation = true
 )
 
-// mayWrite reports whether the holder of the claim may still change the record.
+// mayWrite reports whether the holder of the claim may still change the record. The owner's name is not enough: a store
+// that has rolled back may hold the claim of a crashed supervisor on this controller. Releasing that claim would
+// declare its requests answered.
 func (m claimSnapshot) mayWrite(r cib.Stored, found bool, which generation) bool {
-	if !found || r.Err != nil || r.Owner != m.owner {
+	if !found || r.Err != nil || r.Owner != m.owner || r.Claim != m.claimed.Claim {
 		return false
 	}
 	return which == anyGeneration || !supersedes(r.NovaMarker(), m.claimed)

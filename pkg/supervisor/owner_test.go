@@ -78,6 +78,7 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 		{"it was let in and fenced, and has no owner", ours, inStore(otherLife(1, ""), "", fenced), false, errLost},
 		{"it was let in and fenced, and is ours", ours, inStore(otherLife(1, "ctl1/c"), "ctl1"), false, errRefenced},
 		{"an operator holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byHuman), false, errHeld},
+		{"it went back to an earlier claim, and is held", ours, inStore(gen(2, "ctl1/a"), "ctl1", byHuman), false, errLost},
 		{"the guard holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byGuard), false, errHeld},
 		{"its source holds it, and it is followed", ours, inStore(gen(2, "ctl1/b"), "ctl1", bySource), false, nil},
 		{"an operator has resumed it", ours, inStore(gen(2, "ctl1/b"), "ctl1", record.Resumed), false, nil},
@@ -100,7 +101,8 @@ func TestTheLastWordIsTheOwners(t *testing.T) {
 		may    bool
 	}{
 		{"as it was claimed", inStore(gen(2, "ctl1/b"), "ctl1"), sameGeneration, true},
-		{"it went back in time", inStore(gen(1, "ctl1/a"), "ctl1"), sameGeneration, true},
+		{"it went back to an earlier claim of this controller", inStore(gen(1, "ctl1/a"), "ctl1"), sameGeneration, false},
+		{"it went back to another record of this controller", inStore(otherLife(1, "ctl1/a"), "ctl1"), anyGeneration, false},
 		{"it is held", inStore(gen(2, "ctl1/b"), "ctl1", byHuman), sameGeneration, true},
 		{"fenced again", inStore(gen(3, "ctl1/b"), "ctl1", fenced), sameGeneration, false},
 		{"fenced again, and that is known", inStore(gen(3, "ctl1/b"), "ctl1", fenced), anyGeneration, true},
