@@ -47,6 +47,9 @@ type verifiedHost struct {
 	stage, listed evacuationStage
 	// active is true while the host is being evacuated. Rebuilds also continue during a hold.
 	active bool
+	// unfinished is true until the evacuation ends. Even a record without an owner or counts may have rebuilds under
+	// way: those that an earlier owner has requested.
+	unfinished bool
 	// seen is when the host was first seen, or last had a record. polled is the time of its last poll.
 	seen, polled time.Time
 }
@@ -148,15 +151,27 @@ func (v *verifier) host(name string) *verifiedHost {
 // noteRecords updates the hosts from their records. No instance has left a host that was never claimed.
 func (v *verifier) noteRecords() {
 	for _, h := range v.hosts {
-		h.stage, h.active = evacuationStage{known: true}, false
+		h.stage, h.active, h.unfinished = evacuationStage{known: true}, false, false
 	}
 	for _, r := range v.s.cache.all() {
 		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
 			h := v.host(r.Host)
 			h.record, h.seen = r.Record, v.s.Now()
-			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && (r.Owner != "" || r.Total > 0)
+			h.stage, h.unfinished = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished()
+			h.active = h.unfinished && (r.Owner != "" || r.Total > 0)
 		}
 	}
+}
+
+// pollInterval returns how often the host is polled, or 0 if its results cannot change.
+func (h *verifiedHost) pollInterval(results verify.Verification) time.Duration {
+	switch {
+	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0:
+		return verify.PollInterval
+	case h.unfinished, results.Open():
+		return verify.RecheckInterval
+	}
+	return 0
 }
 
 // poll polls the hosts that are due.
@@ -164,15 +179,9 @@ func (v *verifier) poll(ctx context.Context) error {
 	delay := time.Duration(v.turns.rank) * turnDelay
 	var due []string
 	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
-		h, results := v.hosts[name], v.tracker.Get(name)
-		interval := verify.RecheckInterval
-		switch {
-		case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0:
-			interval = verify.PollInterval
-		case !results.Open():
-			continue
-		}
-		if v.s.Now().Sub(h.polled) >= interval+delay-watchInterval/2 { // rounds are not exactly watchInterval apart
+		h := v.hosts[name]
+		interval := h.pollInterval(v.tracker.Get(name))
+		if interval > 0 && v.s.Now().Sub(h.polled) >= interval+delay-watchInterval/2 { // rounds are not exactly watchInterval apart
 			due, h.polled = append(due, name), v.s.Now()
 		}
 	}
