@@ -24,6 +24,8 @@ type evacuator struct {
 	latency *latency         // the time until the first evacuation request
 	purged  bool             // the after_evacuation command has purged the host's RPC queue
 
+	firstProbes <-chan probeRound // see startProbes
+
 	// A host can have a duplicate record; see snapshot.precedingRecord.
 
 	// unconfirmed is true if a duplicate record has unconfirmed requests.

@@ -3,10 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
@@ -149,7 +146,7 @@ func (e *evacuator) watchSource(ctx context.Context, probed chan<- struct{}) {
 		e.power.probes = cluster.MinProbes
 		e.mu.Unlock()
 	} else {
-		e.probeSource(ctx, cluster.MinProbes)
+		e.probeFirst(ctx)
 	}
 	close(probed)
 	tick := time.NewTicker(probeInterval)
@@ -189,34 +186,39 @@ func (s *Supervisor) tooEarlyToBoot(r record.Record) bool {
 	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < minBootTime/2
 }
 
-// probeSource sends times probes to the machine, probeSpacing apart, then queries the cluster and the gate. It writes
-// any change of the power state to the record.
+// probeFirst takes the evacuation's first result from the probes that were sent while the claim was written. It sends new
+// ones if those have failed, or are older than a result ever gets between two regular probes.
+func (e *evacuator) probeFirst(ctx context.Context) {
+	if round, ok := <-e.firstProbes; ok && e.s.Now().Sub(round.began) <= probeInterval {
+		e.evaluateProbes(ctx, round)
+		return
+	}
+	e.probeSource(ctx, cluster.MinProbes)
+}
+
+// probeSource sends times probes to the machine, and evaluates them.
 func (e *evacuator) probeSource(ctx context.Context, times int) {
+	// Without a result the cluster is unavailable, so nothing is submitted either.
+	if round, err := e.s.sendProbes(ctx, e.stored().Record, times); err == nil {
+		e.evaluateProbes(ctx, round)
+	}
+}
+
+// evaluateProbes completes a round by querying the cluster and the gate. It writes any change of the power state to the
+// record.
+func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
+	if ctx.Err() != nil {
+		return
+	}
 	r := e.stored().Record
-	node, host := r.NodeName(), e.claim.host
-	if e.s.isMember(node) { // the cluster knows whether a full member is on
-		host = ""
-	}
-	round := probeRound{gen: r.Gen, times: times, early: e.s.tooEarlyToBoot(r)}
-	results := make([]cluster.ProbeResult, times)
-	group, queryCtx := errgroup.WithContext(ctx)
-	for n := range results {
-		group.Go(func() (err error) {
-			time.Sleep(time.Duration(n) * probeSpacing)
-			results[n], err = e.s.probe(queryCtx, node, host)
-			return err
-		})
-	}
-	err := group.Wait()
-	if err != nil || ctx.Err() != nil {
-		return // the cluster is unavailable, so nothing is submitted either
-	}
-	round.result = slices.Max(results)
+	node := r.NodeName()
 	round.on = round.result.On() || e.s.memberOnline(ctx, node)
 	if round.gateQueried = round.on || r.Power != record.PowerOff; round.gateQueried {
-		if round.gate, err = e.s.Power.Gate(ctx, node); err != nil {
+		gate, err := e.s.Power.Gate(ctx, node)
+		if err != nil {
 			return
 		}
+		round.gate = gate
 	}
 	switch power, changed := e.applyProbe(round); {
 	case changed && power == record.PowerOff:
@@ -224,17 +226,6 @@ func (e *evacuator) probeSource(ctx context.Context, times int) {
 	case changed:
 		e.recordPowerOn(power)
 	}
-}
-
-// probeRound is the result of one call of probeSource.
-type probeRound struct {
-	gen         int // the record's generation when the round began
-	times       int // the number of probes
-	result      cluster.ProbeResult
-	on          bool // the machine is reachable, or is a full member that is online
-	early       bool // the machine cannot have booted since the fencing: see tooEarlyToBoot
-	gate        cluster.GateState
-	gateQueried bool // gate is valid
 }
 
 // applyProbe merges a probe round into e.power. It returns the strongest sign that the host is on, and whether the

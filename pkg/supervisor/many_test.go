@@ -55,9 +55,7 @@ func TestAHundredHostsAreSharedByTheSupervisors(t *testing.T) {
 		dead := w.many(99)
 		for _, node := range []string{"ctl2", "ctl3"} { // ctl1 is quicker than these
 			p := w.running[node]
-			p.mu.Lock()
-			p.late = 50 * time.Millisecond
-			p.mu.Unlock()
+			p.delayWrites(50 * time.Millisecond)
 		}
 		before := w.members.count()
 		w.die(dead)
@@ -88,9 +86,7 @@ func TestMonitorSucceedsWhileAHundredHostsAreClaimed(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		dead := w.many(99)
 		for _, p := range w.running {
-			p.mu.Lock()
-			p.late = 9 * time.Second // the cluster is slow
-			p.mu.Unlock()
+			p.delayWrites(9 * time.Second) // the cluster is slow
 		}
 		w.die(dead)
 		for range 60 {

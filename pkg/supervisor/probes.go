@@ -64,6 +64,56 @@ func (s *Supervisor) probeAll(ctx context.Context, nodes map[string]string) (map
 	return results, group.Wait()
 }
 
+// probeRound is the result of a series of probes of a fenced host. sendProbes sets the fields up to early, and
+// evaluateProbes the others.
+type probeRound struct {
+	began       time.Time
+	gen         int // the record's generation when the round began
+	times       int // the number of probes
+	result      cluster.ProbeResult
+	early       bool // the machine cannot have booted since the fencing: see tooEarlyToBoot
+	on          bool // the machine is reachable, or is a full member that is online
+	gate        cluster.GateState
+	gateQueried bool // gate is valid
+}
+
+// sendProbes sends times probes to the machine of r's host, probeSpacing apart.
+func (s *Supervisor) sendProbes(ctx context.Context, r record.Record, times int) (probeRound, error) {
+	node, host := r.NodeName(), r.Host
+	if s.isMember(node) { // the cluster knows whether a full member is on
+		host = ""
+	}
+	round := probeRound{began: s.Now(), gen: r.Gen, times: times, early: s.tooEarlyToBoot(r)}
+	results := make([]cluster.ProbeResult, times)
+	group, ctx := errgroup.WithContext(ctx)
+	for n := range results {
+		group.Go(func() (err error) {
+			time.Sleep(time.Duration(n) * probeSpacing)
+			results[n], err = s.probe(ctx, node, host)
+			return err
+		})
+	}
+	err := group.Wait()
+	round.result = slices.Max(results)
+	return round, err
+}
+
+// startProbes sends the first probes of an evacuation in the background. They take as long as writing its claim, and
+// need none. The channel is closed without a value if there is no result.
+func (s *Supervisor) startProbes(ctx context.Context, r record.Record) <-chan probeRound {
+	first := make(chan probeRound, 1)
+	s.queries.Go(func() {
+		defer close(first)
+		if s.Power == nil {
+			return
+		}
+		if round, err := s.sendProbes(ctx, r, cluster.MinProbes); err == nil && ctx.Err() == nil {
+			first <- round
+		}
+	})
+	return first
+}
+
 // probe checks whether a node's machine is on, at the address that the cluster has for it. If the cluster has none, or
 // a name that does not resolve, probe falls back to the hypervisor's address in Nova, unless host is empty.
 func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.ProbeResult, error) {

@@ -59,6 +59,33 @@ func TestAnEvacuationWaitsForHostsThatMayHaveDiedToo(t *testing.T) {
 	}
 }
 
+func TestAHostIsProbedWhileItsClaimIsWritten(t *testing.T) {
+	powered(t, 5, func(w *world, h *hand) {
+		h.silence = 300 * time.Millisecond
+		w.start("ctl1").delayWrites(400 * time.Millisecond)
+		w.must(h.cut("compute-1"))
+		if took := w.firstRequest(); took > 600*time.Millisecond { // one after the other, they take 800 ms
+			w.Errorf("the first request came after %v", took)
+		}
+	})
+}
+
+func TestProbesFromBeforeASlowClaimAreRepeated(t *testing.T) {
+	powered(t, 5, func(w *world, h *hand) {
+		h.compute = "held"
+		p := w.start("ctl1")
+		p.delayWrites(2 * time.Second)
+		w.must(h.cut("compute-1"))
+		time.Sleep(time.Second)
+		p.delayWrites(0)
+		h.press("compute-1")
+		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		if n := w.accepted(); n > 0 {
+			w.Errorf("%d instances are evacuated from a running host", n)
+		}
+	})
+}
+
 func TestAnEvacuationWaitsForASilentNodeThatNovaCallsOtherwise(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
 		w.start("ctl1")

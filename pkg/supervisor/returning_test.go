@@ -290,9 +290,7 @@ func TestAHoldStandsWhoseAnswerIsLate(t *testing.T) {
 		p := w.start("ctl1")
 		w.fence()
 		w.until("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
-		p.mu.Lock()
-		p.late = 2 * time.Second // the supervisor reads what it wrote before the write returns
-		p.mu.Unlock()
+		p.delayWrites(2 * time.Second) // the supervisor reads what it wrote before the write returns
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		for range 100 {

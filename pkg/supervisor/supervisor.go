@@ -186,7 +186,8 @@ type Supervisor struct {
 	quorum       *sharedQuery[bool]
 	views        *sharedQuery[cluster.View]
 	guardResults *sharedQuery[guardResult]
-	// queryCtx is the context of the shared queries, cancelQueries cancels it, and queries tracks those in flight.
+	// queryCtx is the context of the shared queries, and cancelQueries cancels it. queries tracks the shared queries and
+	// the first probes that are in flight.
 	queryCtx      context.Context
 	cancelQueries context.CancelFunc
 	queries       sync.WaitGroup

@@ -173,6 +173,13 @@ func (p *process) delay(d time.Duration) {
 	p.slow = d
 }
 
+// delayWrites has each change of a record return so long after it is stored.
+func (p *process) delayWrites(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.late = d
+}
+
 func (n mortalNova) Ready(ctx context.Context) error {
 	n.p.mu.Lock()
 	login := n.p.login

@@ -143,6 +143,7 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
 	read, _ := s.cache.lastRead()
+	probes := s.startProbes(ctx, f.step.next)
 	c, err := s.claim(ctx, r, f.step.next)
 	if c == nil {
 		return err
@@ -150,7 +151,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	s.Log.WithField("host", r.Host).Info(f.step.log)
 	t.compareClocks(r)
 	e := newEvacuator(c, newLatency(read, f.since, s.Now()))
-	e.fresh = f.step.do == begin
+	e.fresh, e.firstProbes = f.step.do == begin, probes
 	go c.perform(e.run) // Supervisor.stop ends the work, and not ctx: the work waits for answers, and releases its claim
 	return nil
 }
