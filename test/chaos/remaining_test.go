@@ -151,12 +151,12 @@ func (w *world) instancesOf(recorded string) (text string) {
 // peerWanted finds the hosts that an instance with a shared disk waits for.
 var peerWanted = regexp.MustCompile(`(?:Return one of them to service|If that one cannot return): nova-evac admit (\S+)`)
 
-// admitPeer has an operator admit the first of those hosts that can return, if a record has asked for ten minutes.
+// admitPeer has an operator admit the first of those hosts that can return, if a record asked for that ten minutes ago
+// and does so now. It may have said something else in between.
 func (w *world) admitPeer(r cib.Stored) {
 	peers, about := peerWanted.FindAllStringSubmatch(r.Status.String(), -1), "peer "+r.Host
 	switch since := w.operated[about]; {
 	case peers == nil:
-		delete(w.operated, about)
 	case since.IsZero():
 		w.operated[about] = time.Now()
 	case time.Since(since) > 10*time.Minute:
