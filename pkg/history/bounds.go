@@ -8,6 +8,11 @@ const (
 	// and in the since key of nova-evac's record.
 	clockMargin = 3 * time.Second
 
+	// arrivalsMargin is how long before the fencing an evacuation may be dated and still be verified. A process that has
+	// just started may know only the clock of one nova-api, and that may be ahead of the one that dates the record. An
+	// evacuation that really began so shortly before the fencing is worth verifying too.
+	arrivalsMargin = time.Minute
+
 	// clockTolerance is how far apart the clocks of two controllers may be and still count as equal.
 	clockTolerance = 5 * time.Second
 

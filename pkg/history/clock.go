@@ -173,7 +173,7 @@ func (f FencingTime) CertainlyBeforeBy(d time.Duration, t Time) bool {
 func (f FencingTime) RecordsSince() time.Time { return f.from.Add(-longestRebuild).at }
 
 // ArrivalsSince returns the earliest timestamp of an evacuation that the record's first fencing has caused.
-func (f FencingTime) ArrivalsSince() time.Time { return f.first.Add(-clockMargin).at }
+func (f FencingTime) ArrivalsSince() time.Time { return f.first.Add(-arrivalsMargin).at }
 
 // earlierFencingWindow is how long an earlier failure may still matter for a host that is fenced again: its record is
 // kept until every instance runs.

@@ -18,3 +18,11 @@ func TestARecordThatWasLostProvesNoMoment(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFirstEvacuationIsVerifiedAlthoughOneAPIsClockIsAhead(t *testing.T) {
+	fenced := time.Date(2026, 3, 1, 3, 5, 0, 0, time.UTC)
+	created := fenced.Add(time.Second) // by a clock that is right
+	if since := (Clock{Ahead: 20 * time.Second}).LocalFencing(fenced).ArrivalsSince(); since.After(created) {
+		t.Errorf("evacuations are verified from %v on", since)
+	}
+}

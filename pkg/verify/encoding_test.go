@@ -61,7 +61,7 @@ func TestEncodingOfALargeHost(t *testing.T) {
 func TestMergeConverges(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	some := func() Verification {
-		v := Verification{Host: "c1", Source: "c1", Since: t0}
+		v := Verification{Host: "c1", Source: "c1", Since: t0.Add(-time.Duration(random.IntN(3)) * time.Minute)}
 		for id := 1; id < 6; id++ {
 			r := []Result{
 				{State: Starting}, {State: Working, AliveAt: t0.Add(time.Duration(1+random.IntN(9)) * time.Second)},
@@ -84,6 +84,9 @@ func TestMergeConverges(t *testing.T) {
 		a2 := a.Merge(stored(b2))
 		if b3 := b2.Merge(stored(a2)); a2.Encode() != b3.Encode() {
 			t.Fatalf("%s\nand %s\nbecome %s\nand %s", a.Encode(), b.Encode(), a2.Encode(), b3.Encode())
+		}
+		if a2.Since.After(a.Since) || a2.Since.After(b.Since) {
+			t.Fatalf("%s\nand %s\nbecome %s, which covers fewer evacuations", a.Encode(), b.Encode(), a2.Encode())
 		}
 		for _, before := range append(a.Results, b.Results...) {
 			after, _ := a2.Find(before.Evacuation)

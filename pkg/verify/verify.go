@@ -175,7 +175,11 @@ func (v Verification) Merge(stored Verification) Verification {
 		}
 		newer = append(newer, theirs)
 	}
-	v.Host, v.Source, v.Since = stored.Host, stored.Source, stored.Since
+	// Supervisors may date the fencing differently. With the later time, the first evacuations would count as gone.
+	if v.Since.IsZero() || stored.Since.Before(v.Since) {
+		v.Since = stored.Since
+	}
+	v.Host, v.Source = stored.Host, stored.Source
 	return v.with(newer)
 }
 
