@@ -464,12 +464,13 @@ func noPeer(name string, s Situation) string {
 func providePeer(s Situation) string {
 	var steps []string
 	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
-		if service, _ := s.History.ServiceOf(host); host != s.History.Host && (service.DisabledByUs() || service.ForcedDown) && len(s.peers()) == 0 {
+		service, _ := s.History.ServiceOf(host)
+		if command := returnCommand(service); command != "" && host != s.History.Host && len(s.peers()) == 0 {
 			purpose := "Return one of them to service"
 			if len(steps) > 0 {
 				purpose = "If that one cannot return"
 			}
-			steps = append(steps, purpose+": nova-evac admit "+host)
+			steps = append(steps, purpose+": "+command)
 		}
 	}
 	if len(steps) == 0 {
@@ -480,6 +481,17 @@ func providePeer(s Situation) string {
 		steps = append(steps, "If none can return, mount the storage on another host and add that host to the aggregate.")
 	}
 	return record.Steps(steps...)
+}
+
+// returnCommand returns the command that returns a host to service, or "" if it is in service or no command would help.
+func returnCommand(service nova.Service) string {
+	switch {
+	case service.DisabledByUs(), service.ForcedDown:
+		return "nova-evac admit " + service.Host
+	case service.Up && !service.Enabled: // admit does not undo an operator's decision
+		return "openstack compute service set --enable " + service.Host + " nova-compute"
+	}
+	return ""
 }
 
 // queryFailedMessage reports that a failed query blocks an instance.

@@ -76,3 +76,24 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 }
 
 func TestEachMessageHasAllParts(t *testing.T) { wording.CheckLiterals(t, "messages.go") }
+
+func TestTheCommandThatReturnsAPeerToService(t *testing.T) {
+	const admit, enable = "nova-evac admit c2", "openstack compute service set --enable c2 nova-compute"
+	for _, c := range []struct {
+		name    string
+		service nova.Service
+		want    string
+	}{
+		{"it is in service", nova.Service{Up: true, Enabled: true}, ""},
+		{"it is forced down", nova.Service{ForcedDown: true, Enabled: true}, admit},
+		{"nova-evac has disabled it", nova.Service{Up: true, DisabledReason: record.NovaMarker{Gen: 1}.DisabledReason()}, admit},
+		{"an operator has disabled it", nova.Service{Up: true, DisabledReason: "a faulty fan"}, enable},
+		{"it was forgotten and admitted", nova.Service{Up: true, DisabledReason: nova.DisownedReason}, enable},
+		{"it is disabled and down", nova.Service{DisabledReason: "a faulty fan"}, ""},
+	} {
+		c.service.Host = "c2"
+		if got := returnCommand(c.service); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -252,7 +252,12 @@ func (s *surroundings) refusals() (refused []string, crashes int) {
 
 // wasRaced is world.raced of all clusters.
 func (s *surroundings) wasRaced(instance string) bool {
-	return s.first.raced[instance] || s.second != nil && s.second.raced[instance]
+	raced := func(w *world) bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.raced[instance]
+	}
+	return raced(s.first) || s.second != nil && raced(s.second)
 }
 
 // behindGate reports whether a gate keeps nova-compute of a host from starting, or will when the host has booted.

@@ -168,6 +168,9 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
 		peer := peerWanted.FindStringSubmatch(err.Error())[1]
 		w.log("an operator admits %s first: %v", peer, w.admit("peer "+about, peer, o))
+	case peerDisabled.MatchString(err.Error()):
+		peer, enabled := peerDisabled.FindStringSubmatch(err.Error())[1], "enabled"
+		w.log("an operator enables %s first: %v", peer, w.cloud.SetService(peer, nova.ServiceChange{Status: &enabled}))
 	case strings.Contains(err.Error(), "to merge the records"):
 		if w.powered(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)

@@ -151,6 +151,9 @@ func (w *world) instancesOf(recorded string) (text string) {
 // peerWanted finds the hosts that an instance with a shared disk waits for.
 var peerWanted = regexp.MustCompile(`(?:Return one of them to service|If that one cannot return): nova-evac admit (\S+)`)
 
+// peerDisabled finds such a host that an operator has disabled.
+var peerDisabled = regexp.MustCompile(`openstack compute service set --enable (\S+) nova-compute`)
+
 // admitPeer has an operator admit the first of those hosts that can return, if a record asked for that ten minutes ago
 // and does so now. It may have said something else in between.
 func (w *world) admitPeer(r cib.Stored) {
@@ -192,9 +195,8 @@ func (w *world) stoppedForGood(i novasim.InstanceState) bool {
 	rebuilt := slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" })
 	w.mu.Lock()
 	untracked := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] || w.splitRecord[host] })
-	raced := w.raced[i.ID]
 	w.mu.Unlock()
-	return rebuilt || untracked || raced || w.cold(i) || w.around.sentByNeighbour(i.ID)
+	return rebuilt || untracked || w.around.wasRaced(i.ID) || w.cold(i) || w.around.sentByNeighbour(i.ID)
 }
 
 // noteSplitRecord notes a host that has got a second record before it returned to service: under another name, or because
