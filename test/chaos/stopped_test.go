@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -15,7 +16,8 @@ import (
 const shut = "shut"
 
 // startedForGood reports whether an instance runs that its user had stopped. Nova starts it for a moment when it is
-// evacuated. Nobody stops it again if a neighbour has sent it, or if an operator has had its host forgotten.
+// evacuated. Nobody stops it again if a neighbour has sent it, if an operator has had its host forgotten, or if its new
+// host has crashed in that moment (docs/limits.md).
 func (w *world) startedForGood(i novasim.InstanceState) bool {
 	if !strings.HasPrefix(i.Name, shut) || i.Deleted || i.VMState != "active" || i.TaskState != "" {
 		return false
@@ -24,6 +26,11 @@ func (w *world) startedForGood(i novasim.InstanceState) bool {
 		return m.Instance == i.ID && m.Kind == novasim.Resize // its user resized it while it ran for that moment
 	}) {
 		return false // its user has thought better of it
+	}
+	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
+	if synced := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "stop" && a.ByNova }); synced >= 0 &&
+		slices.ContainsFunc(actions[synced:], func(a nova.Action) bool { return a.Name == "evacuate" }) {
+		return false // Nova's power sync found it off after an evacuation
 	}
 	w.mu.Lock()
 	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return w.forgotten[host] })

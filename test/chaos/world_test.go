@@ -2053,7 +2053,7 @@ func (w *world) dump() {
 		w.log("%+v", h)
 	}
 	for _, i := range w.cloud.State().Instances {
-		if i.Condition != "running" && !i.Deleted {
+		if (i.Condition != "running" || w.startedForGood(i)) && !i.Deleted {
 			actions, _ := w.cloud.Actions(i.ID, false)
 			w.log("%+v: %v", i, actions)
 		}
