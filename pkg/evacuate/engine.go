@@ -124,6 +124,7 @@ type Engine struct {
 	fencing             history.FencingTime
 	writes              history.WriteTracker   // to Nova's database
 	inFlight            history.InFlightWindow // for an earlier owner's requests
+	poweredOnSince      map[string]time.Time   // see history.Snapshot
 	liveMigrations      map[string]string      // destinations, by instance; nil until fetched
 	events              map[int]fetchedEvents  // by the ids of evacuation records
 	queryFailures       map[query]queryFailure

@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -27,6 +28,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	e.noteHeartbeats(service)
 	if e.FencedHosts != nil {
 		snapshot.PoweredOn, snapshot.MaybeRunning = e.FencedHosts(snapshot.Services)
+		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
 	}
 	if e.KeptOff != nil {
 		snapshot.KeptOff = e.KeptOff(snapshot.Services)
@@ -122,6 +124,16 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 	if e.Now().Before(e.powerUnknownUntil) {
 		e.heartbeat = max(e.heartbeat, history.StampChanged)
 	}
+}
+
+// notePoweredOn returns since when each of the fenced hosts that are powered on has been so at every poll.
+func (e *Engine) notePoweredOn(hosts map[string]bool) map[string]time.Time {
+	since := map[string]time.Time{}
+	for host := range hosts {
+		since[host] = cmp.Or(e.poweredOnSince[host], e.Now())
+	}
+	e.poweredOnSince = since
+	return since
 }
 
 // source returns what is known of the host's power now.

@@ -31,6 +31,9 @@ type Snapshot struct {
 	SeenPoweredOn bool
 	// PoweredOn holds the other fenced hosts that are powered on but have not returned to service yet.
 	PoweredOn map[string]bool
+	// PoweredOnSince is when the engine first found each of those hosts powered on, on the controller's clock. It is
+	// empty for a reader that polls only once.
+	PoweredOnSince map[string]time.Time
 	// MaybeRunning holds the hosts that may have kept running despite their fencing, so that their rebuilds continue.
 	MaybeRunning map[string]bool
 	// KeptOff holds the hosts whose power a fence device has cut, and that nova-evac powers on only after the instances

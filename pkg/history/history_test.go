@@ -74,7 +74,8 @@ type scene struct {
 }
 
 func newScene(t *testing.T) *scene {
-	s := &scene{T: t, look: Snapshot{Host: "src", PoweredOn: map[string]bool{}, Allocations: map[string][]string{}, Events: map[int]nova.RebuildEvents{}}}
+	s := &scene{T: t, look: Snapshot{Host: "src", PoweredOn: map[string]bool{}, PoweredOnSince: map[string]time.Time{},
+		Allocations: map[string][]string{}, Events: map[int]nova.RebuildEvents{}}}
 	s.record, s.look.Now = record.Record{Gen: 1, Since: s.moment("03:00:00"), StampedBy: "here"}, s.moment("03:01:00")
 	s.look.Services = []nova.Service{{Host: "src", ForcedDown: true}}
 	return s
@@ -123,7 +124,7 @@ func (s *scene) take(words []string) {
 		"ahead":      func(w []string) { s.look.Clock.Ahead, s.err = time.ParseDuration(w[0]) },
 		"began":      func(w []string) { s.look.Began = s.moment(w[0]) },
 		"seen-on":    func([]string) { s.look.SeenPoweredOn = true },
-		"back":       func(w []string) { s.look.PoweredOn[w[0]] = true },
+		"back":       func(w []string) { s.back(w[0], s.facts(w[1:])) },
 		"living":     func(w []string) { s.look.MaybeRunning = map[string]bool{w[0]: true} },
 		"room":       func(w []string) { s.look.Allocations[w[0]] = w[1:] },
 		"host":       func(w []string) { s.host(w[0], w[1], s.facts(w[2:])) },
@@ -153,6 +154,13 @@ func (s *scene) fenced(since string, facts map[string]string) {
 	}
 	if at := facts["told"]; at != "" {
 		s.told = record.NovaMarker{Gen: 1, Since: s.record.Since, FencedAt: s.moment(at)}
+	}
+}
+
+func (s *scene) back(host string, facts map[string]string) {
+	s.look.PoweredOn[host] = true
+	if since := facts["since"]; since != "" {
+		s.look.PoweredOnSince[host] = s.moment(since)
 	}
 }
 

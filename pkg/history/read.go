@@ -79,7 +79,7 @@ func (r *reader) instance(server nova.Server) Instance {
 	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		return r.arrivedAfterFencing(e) && !r.leavingSince(e, i.Evacuations)
 	})
-	i.StaleRequestOn = r.staleRequestOn(i)
+	i.StaleRequestOn = cmp.Or(r.bootingTarget(i), r.staleRequestOn(i))
 	inProgress := func(e Evacuation) bool { return r.mayBeCurrent(e, i) && e.Outcome.InProgress() }
 	i.InProgress = slices.ContainsFunc(i.Evacuations, inProgress)
 	switch {
@@ -502,9 +502,22 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 	})
 }
 
-// staleRequestOn returns the value of Instance.StaleRequestOn. A request that was repeated leaves one record pending,
-// until its destination has claimed it and checked the task. Records cross, so it does not show which host that is.
-// A single request from the host has nothing to cross with, and its own Outcome covers it.
+// bootingTarget returns the destination of a request that is still queued, if that host is booting. The wait counts from
+// the power-on: an operator may admit the host long after the request has been given up.
+func (r *reader) bootingTarget(i Instance) string {
+	for _, e := range i.Evacuations {
+		since, on := r.PoweredOnSince[e.Target]
+		queued := e.Source == r.Host && e.Status == nova.StatusAccepted && !e.begun()
+		if queued && on && r.Now.Sub(since) < bootTimeout && r.services[e.Target].OutOfService() {
+			return e.Target
+		}
+	}
+	return ""
+}
+
+// staleRequestOn returns a booting host that may have one of several requests for the instance. A request that was
+// repeated leaves one record pending, until its destination has claimed it and checked the task. Records cross, so it
+// does not show which host that is. A single request from the host has nothing to cross with: see bootingTarget.
 func (r *reader) staleRequestOn(i Instance) string {
 	requests, oldest := 0, time.Duration(0)
 	for _, e := range i.Evacuations {
