@@ -33,6 +33,7 @@ func TestADiskIsLostOnlyWhereNovaComputeHasDestroyedIt(t *testing.T) {
 		{"it has come back since, and the host was fenced after that", "01:00:00", "02:00:00", nova.StatusCompleted, "d1", "here", false, false},
 		{"it was sent before this fencing, and the host was started after it", "02:59:00", "03:05:00", nova.StatusCompleted, "d1", "here", true, true},
 		{"the same, and nobody knows when the fencing was by Nova's clock", "02:50:00", "03:05:00", nova.StatusCompleted, "d1", "elsewhere", false, true},
+		{"the host was started during an outage that this record does not cover", "02:50:00", "02:55:00", nova.StatusCompleted, "d1", "here", false, true},
 		{"its rebuild has failed", "03:01:00", "03:02:00", nova.StatusFailed, "d1", "here", false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -388,10 +388,12 @@ func (i Instance) DiskLost() bool {
 }
 
 // DiskMayBeLost reports whether DiskLost is true, or a start of the host between two of its fencings may have destroyed
-// the instance's disk.
+// the instance's disk. The record lacks the earlier fencing if an operator has had the host forgotten, so every recent
+// evacuation counts.
 func (i Instance) DiskMayBeLost() bool {
 	return i.DiskLost() || slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
-		return e.Source == i.reader.Host && e.Status == nova.StatusCompleted && i.reader.fenced.FirstPossiblyBefore(e.Created)
+		fenced := i.reader.fenced
+		return e.Source == i.reader.Host && e.Status == nova.StatusCompleted && (fenced.recent(e) || fenced.FirstPossiblyBefore(e.Created))
 	})
 }
 
