@@ -153,7 +153,7 @@ func (w *world) stayedLate(id string) bool {
 
 // lostByLimit reports whether an instance may be lost by a known limit (docs/limits.md).
 func (w *world) lostByLimit(id string) bool {
-	return w.stayedLate(id) || w.revertDropped(id) || w.around.lostByNeighbour(id) || w.lostUnseen(id)
+	return w.stayedLate(id) || w.revertDropped(id) || w.around.lostByNeighbour(id) || w.lostUnseen(id) || w.around.wasRaced(id)
 }
 
 // deleteLost has users delete the instances that were lost by a known limit.
@@ -172,6 +172,12 @@ func (w *world) keeps(i novasim.InstanceState) bool {
 
 // sendsDisk notes a breach if an instance is sent whose disk has to stay.
 func (w *world) sendsDisk(by, id string) {
+	if i, err := (novasim.Direct{Cloud: w.cloud}).Server(w.t.Context(), id); err == nil && slices.Contains(i.Tags, stays) {
+		first := w.first()
+		first.mu.Lock()
+		first.disks.late[id] = true // its user has tagged it since the last poll
+		first.mu.Unlock()
+	}
 	for _, i := range w.cloud.State().Instances {
 		// Supervisors finish what a neighbour has begun. A live migration has taken the disk along.
 		switch {
