@@ -141,13 +141,7 @@ func (e *evacuator) watchSource(ctx context.Context, probed chan<- struct{}) {
 		close(probed)
 		return
 	}
-	if r := e.stored(); r.Power == record.PowerOff && e.s.probes.isOff(r.NodeName(), e.s.Now()) {
-		e.mu.Lock()
-		e.power.probes = cluster.MinProbes
-		e.mu.Unlock()
-	} else {
-		e.probeFirst(ctx)
-	}
+	e.probeFirst(ctx)
 	close(probed)
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
@@ -187,7 +181,8 @@ func (s *Supervisor) tooEarlyToBoot(r record.Record) bool {
 }
 
 // probeFirst takes the evacuation's first result from the probes that were sent while the claim was written. It sends new
-// ones if those have failed, or are older than a result ever gets between two regular probes.
+// ones if those have failed, or are older than a result ever gets between two regular probes. Probes from before the
+// fencing do not count: a host that was only cut off may be back, and the fence device may have missed it.
 func (e *evacuator) probeFirst(ctx context.Context) {
 	if round, ok := <-e.firstProbes; ok && e.s.Now().Sub(round.began) <= probeInterval {
 		e.evaluateProbes(ctx, round)

@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -123,6 +125,23 @@ func TestAHostThatCannotBeFencedIsNamedAndEvacuatedWhenAHumanHasConfirmed(t *tes
 		time.Sleep(10 * time.Second)
 		if h := w.shown(); h.Phase == status.Unfenced || h.Done != 12 {
 			w.Errorf("afterwards: %+v", h)
+		}
+	})
+}
+
+func TestProbesFromBeforeAFencingDoNotProveThatTheHostIsOff(t *testing.T) {
+	unfenceable(t, 3, func(w *world) {
+		w.hand.set(func() { w.hand.says = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
+		w.ends(cluster.Fencing{Failed: true})
+		time.Sleep(time.Minute)
+		// Its network is back. The fence device reports success, and cuts nothing.
+		w.hand.set(func() { w.hand.says = nil })
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		w.must(err)
+		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		if n := w.accepted(); n > 0 {
+			w.Errorf("%d instances are evacuated from a running host", n)
 		}
 	})
 }
