@@ -104,6 +104,16 @@ func (w *world) forget(o operator.Commands, host string) error {
 	return err
 }
 
+// forgetUnlisted has an operator delete the duplicate record of a host that is back in service, if that record asks for it.
+func (w *world) forgetUnlisted(r cib.Stored) {
+	about := "unlisted " + r.Host
+	if strings.Contains(r.Status.String(), "removed permanently: nova-evac forget") && w.returned(w.host(r.Host)) &&
+		time.Since(w.operated[about]) > time.Minute {
+		w.operated[about] = time.Now()
+		w.log("an operator forgets %s, as its record asks: %v", r.Host, w.shell(w.nth(about)).Forget(context.Background(), r.Host))
+	}
+}
+
 // says has an operator give one command about a host, whatever the host's state, and leave it at that.
 func (w *world) says(about string) {
 	host, o := w.hosts[int(w.chance("whom "+about)*2)], w.shell(about)

@@ -1803,6 +1803,7 @@ func (w *world) operate() {
 		}
 		w.endHold(r, host)
 		w.admitPeer(r)
+		w.forgetUnlisted(r)
 		if name := named.FindStringSubmatch(r.Status.String()); name != nil && time.Since(w.operated["name "+r.Host]) > time.Minute {
 			w.operated["name "+r.Host] = time.Now()
 			w.byHand(name[1])
