@@ -71,6 +71,20 @@ func TestAHostThatIsWantedBackAndWasNeverDownIsLetIn(t *testing.T) {
 	}
 }
 
+// The clock that dated the fencing is behind, so the dead host's last heartbeat seems to follow it.
+func TestAHostThatIsOffIsNotEnabledWhileNovaStillShowsItUp(t *testing.T) {
+	for _, off := range []bool{false, true} {
+		plan := at(func(s *scene) {
+			s.AdmitRequested, s.MachineOff = true, off
+			s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: t0.Add(50 * time.Second)}
+			s.Snapshot.Servers = []nova.Server{server("a")}
+		}).decide(policy)
+		if plan.ReadyToEnable == off {
+			t.Errorf("off: %t; ready to enable: %t", off, plan.ReadyToEnable)
+		}
+	}
+}
+
 // Two hosts that share their disks may each hold an instance that can run only on the other. Admitting either is then
 // blocked, so the advice needs a step that depends on neither.
 func TestBlockedAdmitAdvisesAnotherPeer(t *testing.T) {

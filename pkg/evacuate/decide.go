@@ -58,7 +58,9 @@ func decideHost(plan *Plan, s Situation) {
 	// The host's evacuations show that it was forced down before. Now it is up, so somebody has returned it to service.
 	backInService := !service.ForcedDown && service.Up && s.History.EvacuationStarted
 	plan.Returned = !s.ForcedDownConfirmed && (backInService || s.History.HeartbeatAfterFencing && !off)
-	plan.ReadyToEnable = plan.Returned && service.Up && (s.Heartbeat == history.Alive && s.History.Intact || s.AdmitRequested)
+	// Nova shows a dead host as up for a minute, so an operator's word needs a heartbeat or a machine that may be on.
+	alive := s.Heartbeat == history.Alive
+	plan.ReadyToEnable = plan.Returned && service.Up && (alive && s.History.Intact || s.AdmitRequested && (alive || !s.MachineOff))
 	disable, needed := service.ForceDownUpdate(s.DisabledReason)
 	plan.Disable, plan.ForceDown = disable, needed && !s.ForcedDownConfirmed && !plan.Returned
 	if service.ForcedDown && !s.Source.Safe() {
