@@ -486,7 +486,7 @@ func providePeer(s Situation) string {
 // returnCommand returns the command that returns a host to service, or "" if it is in service or no command would help.
 func returnCommand(service nova.Service) string {
 	switch {
-	case service.DisabledByUs(), service.ForcedDown:
+	case service.OutOfService():
 		return "nova-evac admit " + service.Host
 	case service.Up && !service.Enabled: // admit does not undo an operator's decision
 		return "openstack compute service set --enable " + service.Host + " nova-compute"

@@ -47,9 +47,6 @@ type verifiedHost struct {
 	stage, listed evacuationStage
 	// active is true while the host is being evacuated. Rebuilds also continue during a hold.
 	active bool
-	// unfinished is true until the evacuation ends. Even a record without an owner or counts may have rebuilds under
-	// way: those that an earlier owner has requested.
-	unfinished bool
 	// seen is when the host was first seen, or last had a record. polled is the time of its last poll.
 	seen, polled time.Time
 }
@@ -151,14 +148,13 @@ func (v *verifier) host(name string) *verifiedHost {
 // noteRecords updates the hosts from their records. No instance has left a host that was never claimed.
 func (v *verifier) noteRecords() {
 	for _, h := range v.hosts {
-		h.stage, h.active, h.unfinished = evacuationStage{known: true}, false, false
+		h.stage, h.active = evacuationStage{known: true}, false
 	}
 	for _, r := range v.s.cache.all() {
 		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
 			h := v.host(r.Host)
 			h.record, h.seen = r.Record, v.s.Now()
-			h.stage, h.unfinished = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished()
-			h.active = h.unfinished && (r.Owner != "" || r.Total > 0)
+			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && (r.Owner != "" || r.Total > 0)
 		}
 	}
 }
@@ -168,7 +164,8 @@ func (h *verifiedHost) pollInterval(results verify.Verification) time.Duration {
 	switch {
 	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0:
 		return verify.PollInterval
-	case h.unfinished, results.Open():
+	// Even a record without an owner or counts may have rebuilds under way: those that an earlier owner has requested.
+	case h.stage.recorded && h.record.Unfinished(), results.Open():
 		return verify.RecheckInterval
 	}
 	return 0

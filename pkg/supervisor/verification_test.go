@@ -4,22 +4,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 func TestAHostIsPolledWhileItsResultsCanChange(t *testing.T) {
+	recorded := func(phase record.Phase, active bool) verifiedHost {
+		stage := evacuationStage{known: true, recorded: true, phase: phase}
+		return verifiedHost{record: record.Record{Phase: phase}, stage: stage, listed: stage, active: active}
+	}
 	for _, c := range []struct {
 		name   string
 		host   verifiedHost
 		result verify.State
 		want   time.Duration
 	}{
-		{"an owner evacuates it", verifiedHost{active: true, unfinished: true}, verify.Working, verify.PollInterval},
+		{"an owner evacuates it", recorded(evacuating, true), verify.Working, verify.PollInterval},
 		{"its phase has changed", verifiedHost{stage: evacuationStage{phase: evacuated}}, verify.Working, verify.PollInterval},
 		{"an instance is starting", verifiedHost{}, verify.Starting, verify.PollInterval},
 		{"an instance is faulty", verifiedHost{}, verify.NeedsLook, verify.RecheckInterval},
-		{"it is held, and an earlier owner's rebuilds may end", verifiedHost{unfinished: true}, verify.Working, verify.RecheckInterval},
-		{"it is evacuated, and its instances work", verifiedHost{}, verify.Working, 0},
+		{"it is held, and an earlier owner's rebuilds may end", recorded(evacuating, false), verify.Working, verify.RecheckInterval},
+		{"it is evacuated, and its instances work", recorded(evacuated, false), verify.Working, 0},
+		{"its unfinished record was deleted", verifiedHost{record: record.Record{Phase: evacuating}}, verify.Working, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			results := verify.Verification{Results: []verify.Result{{State: c.result}}}
