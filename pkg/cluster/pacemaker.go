@@ -132,13 +132,24 @@ func parse(out []byte) (View, []Resource, error) {
 	return v, all, nil
 }
 
-// readXML parses the XML output of a Pacemaker tool.
-func readXML(tool string, out []byte) (*cibconfig.Element, error) {
+// readXML parses the XML output of a Pacemaker tool. sections are the paths, such as "a/b", of the elements that the
+// tool prints even if they are empty. A missing one is an error: its contents are unknown.
+func readXML(tool string, out []byte, sections ...string) (*cibconfig.Element, error) {
 	root, err := cibconfig.ParseElement(out)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s printed no XML: %w", ErrUnavailable, tool, err)
 	}
+	for _, section := range sections {
+		if len(root.Find(strings.Split(section, "/")...)) == 0 {
+			return nil, errIncomplete(tool, section)
+		}
+	}
 	return root, nil
+}
+
+// errIncomplete returns the error for output that lacks a part.
+func errIncomplete(tool, part string) error {
+	return fmt.Errorf("%w: the output of %s lacks %s", ErrUnavailable, tool, part)
 }
 
 func is(e *cibconfig.Element, attribute string) bool { return e.Attr(attribute) == "true" }

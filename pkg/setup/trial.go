@@ -11,23 +11,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-// Simulate has Pacemaker compute what it would do with the configuration that a plan makes. Without events
-// it begins with the start of all controllers, and with events it goes on from there.
-type Simulate func(events ...string) (cluster.Simulation, error)
+// Simulator has Pacemaker compute what it would do with the configuration that a plan makes.
+type Simulator interface {
+	// Start starts all controllers. The other methods continue from the resulting state, and do not change it.
+	Start() (cluster.Simulation, error)
+	// Inject simulates an event, given as an option of crm_simulate.
+	Inject(event string) (cluster.Simulation, error)
+	// Scores returns where each resource may run.
+	Scores() (cluster.Scores, error)
+}
 
 // Try has a controller and a compute host die in a simulation, and adds to the plan what would go wrong.
 // c is the configuration that the plan makes.
-func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
+func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
 	if cibconfig.Truth(c.Property("maintenance-mode")) {
 		p.note("The cluster is in maintenance mode, so no host failure was simulated. " +
 			"Run 'nova-evac setup --diff' after the maintenance")
 		return nil
 	}
-	up, err := simulate()
+	up, err := simulator.Start()
 	if err != nil {
 		return err
 	}
-	if err := p.tryTwice(c, simulate); err != nil {
+	if err := p.tryTwice(c, simulator); err != nil {
 		return err
 	}
 	hooks := c.OfType(hookType)
@@ -53,7 +59,7 @@ func (p *Proposal) Try(c cibconfig.Config, simulate Simulate) error {
 			"target-role, is-managed and constraints of %s", p.evacuated[0])
 	}
 	for _, node := range dying {
-		then, err := simulate(death(c, up, node))
+		then, err := simulator.Inject(death(c, up, node))
 		if err != nil {
 			return err
 		}
@@ -88,11 +94,11 @@ func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) 
 
 // tryTwice finds resources that Pacemaker would start a second time, on another node, when it takes a
 // silent compute host for fenced.
-func (p *Proposal) tryTwice(c cibconfig.Config, simulate Simulate) error {
+func (p *Proposal) tryTwice(c cibconfig.Config, simulator Simulator) error {
 	if len(c.OfType(cibconfig.Patience)) == 0 {
 		return nil
 	}
-	placed, err := simulate(cluster.ShowScores)
+	placed, err := simulator.Scores()
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,21 @@ func (w where) simulation(fenced ...string) cluster.Simulation {
 	return s
 }
 
+// fakeSimulator has the result of each event, and that of the start under "".
+type fakeSimulator map[string]cluster.Simulation
+
+func (f fakeSimulator) Start() (cluster.Simulation, error) { return f.Inject("") }
+
+func (f fakeSimulator) Inject(event string) (cluster.Simulation, error) {
+	s, known := f[event]
+	if !known {
+		return s, errors.New("unexpected event " + event)
+	}
+	return s, nil
+}
+
+func (fakeSimulator) Scores() (cluster.Scores, error) { return nil, errors.New("no scores") }
+
 func TestADeathIsTriedBeforeItHappens(t *testing.T) {
 	text := cibWith("", remote("n1")+remote("n2")+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1 n2"}), "", "")
 	up := where{"fence-nova": {"ctl2"}, "nova-evacuate": {"ctl1", "ctl2"}, "n1": {"ctl1"}, "n2": {"ctl2"}}
@@ -72,13 +87,7 @@ func TestADeathIsTriedBeforeItHappens(t *testing.T) {
 				t.Fatal(err)
 			}
 			plan.Notes = nil
-			err = plan.Try(parse(t, written(patch)), func(events ...string) (cluster.Simulation, error) {
-				s, known := c.comes[strings.Join(events, " ")]
-				if !known {
-					return s, errors.New("nobody expects " + strings.Join(events, " "))
-				}
-				return s, nil
-			})
+			err = plan.Try(parse(t, written(patch)), fakeSimulator(c.comes))
 			var problems string
 			for _, p := range plan.Problems {
 				problems += p.Text + "\n"

@@ -74,16 +74,34 @@ func (a *Applier) simulate(ctx context.Context, text []byte, config cibconfig.Co
 	if err != nil {
 		return err
 	}
-	up, then := filepath.Join(a.dir, "up.xml"), filepath.Join(a.dir, "then.xml")
-	return plan.Try(config, func(events ...string) (cluster.Simulation, error) {
-		if len(events) > 0 {
-			return cluster.Pacemaker{}.Simulate(ctx, up, then, events...)
-		}
-		for _, name := range config.Members() {
-			events = append(events, "--node-up="+name)
-		}
-		return cluster.Pacemaker{}.Simulate(ctx, start, up, events...)
+	return plan.Try(config, fileSimulator{
+		ctx: ctx, members: config.Members(),
+		start: start, up: filepath.Join(a.dir, "up.xml"), then: filepath.Join(a.dir, "then.xml"),
 	})
+}
+
+// fileSimulator is the Simulator that runs crm_simulate.
+type fileSimulator struct {
+	ctx     context.Context
+	members []string
+	// start, up and then are the files of the CIB: at first, with all controllers started, and after an event.
+	start, up, then string
+}
+
+func (s fileSimulator) Start() (cluster.Simulation, error) {
+	var events []string
+	for _, name := range s.members {
+		events = append(events, "--node-up="+name)
+	}
+	return cluster.Pacemaker{}.Simulate(s.ctx, s.start, s.up, events...)
+}
+
+func (s fileSimulator) Inject(event string) (cluster.Simulation, error) {
+	return cluster.Pacemaker{}.Simulate(s.ctx, s.up, s.then, event)
+}
+
+func (s fileSimulator) Scores() (cluster.Scores, error) {
+	return cluster.Pacemaker{}.ScoresOf(s.ctx, s.up)
 }
 
 // Verify returns an error if applying p would leave the cluster incomplete: an agent is not installed on this node,
