@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/control"
@@ -67,26 +65,6 @@ func runPatience(ctx context.Context, args []string) int {
 
 func fenceProtocol(as agents.Agent) fence.Protocol {
 	return fence.Protocol{As: as, Version: version, Stdout: printed{os.Stdout}, Stderr: printed{os.Stderr}}
-}
-
-// answersAs returns the type of the agent that really runs for a resource. It differs from the configured type if
-// nova-evac is installed on this machine under the name of an older agent.
-func answersAs(p cibconfig.Primitive) string {
-	path, own := "", ""
-	switch p.Type {
-	case agents.FenceCompute.Name:
-		path, own = filepath.Join("/usr/sbin", p.Type), agents.Hook.Name
-	case agents.NovaEvacuate.Name:
-		path, own = filepath.Join("/usr/lib/ocf/resource.d", p.Provider, p.Type), agents.Supervisor.Name
-	default:
-		return p.Type
-	}
-	self, _ := os.Executable()
-	ours, _ := os.Stat(self)
-	if there, _ := os.Stat(path); os.SameFile(there, ours) { // false if a file is missing
-		return own
-	}
-	return p.Type
 }
 
 // runAlert tells this node's supervisor that something has happened in the cluster. The

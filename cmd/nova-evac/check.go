@@ -65,8 +65,8 @@ func gather(c *cli.Context) (facts check.Facts, unavailable, err error) {
 	}
 	facts, unavailable = check.Collector{
 		Config: cfg, ConfigErr: invalid, Records: b.records, InCluster: !c.IsSet("records"),
-		Connect:   func(cfg config.Config) (*nova.Client, error) { return connect(cfg, "check") },
-		AgentType: answersAs, Machine: machine(), Version: version,
+		Connect: func(cfg config.Config) (*nova.Client, error) { return connect(cfg, "check") },
+		Machine: machine(), Version: version,
 	}.Collect(c.Context)
 	return facts, unavailable, context.Cause(c.Context)
 }

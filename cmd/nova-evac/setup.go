@@ -158,7 +158,7 @@ type clusterSetup struct {
 func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	in := setup.Input{Patience: s.Bool("patience")}
 	var err error
-	if in.Cluster, err = cluster.ParseWithFenceActions(s.ctx, text); err != nil {
+	if in.Cluster, err = cluster.ParseWithAgents(s.ctx, text); err != nil {
 		return in, err
 	}
 	if in.HostMap, err = hostMapFlag(s.StringSlice("host-map")); err != nil {

@@ -70,13 +70,14 @@ const (
 	// Stonith: disabled fencing, startup-fencing=false, maintenance mode, concurrent-fencing, load-threshold.
 	Stonith Topic = "stonith"
 	// Level: a fencing level without the hook, without a device that cuts the power, in the wrong order, or with a
-	// device that does not cover the node; no level at all.
+	// device that does not cover the node; no level at all; a level of a removed node.
 	Level Topic = "level"
 	// Hook: a fence_nova_evac that is missing, stopped, failing or disabled by record_only; an unknown parameter.
 	Hook Topic = "hook"
 	// Power: a fence device that is stopped or failing; a fenced compute host that reboots immediately; a fenced
 	// controller that stays off; a controller without a fence device; compute hosts that only a BMC can power off;
-	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable.
+	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable; a
+	// device that fences no cluster node.
 	Power Topic = "power"
 	// Patience: Pacemaker limits that are too low for fence_nova_patience, which probes unreachable hosts before
 	// their power is cut; resources that it exposes to split brain.
@@ -84,6 +85,9 @@ const (
 	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where a controller's failure
 	// can get healthy compute hosts fenced.
 	Reconnect Topic = "reconnect"
+	// Patching: Pacemaker 2.1.5, where restarting pacemaker_remote powers a compute host off. The check sees only the
+	// controllers' version, so this is a hint.
+	Patching Topic = "patching"
 	// Gate: a missing gate where one is needed; a refence setting that conflicts with it. The check cannot see a
 	// systemd drop-in.
 	Gate Topic = "gate"
@@ -100,8 +104,8 @@ const (
 	// Size: more than 100 remote nodes in one cluster; a clone of supervisors without clone-max in a large cluster, or
 	// with one below the number of controllers.
 	Size Topic = "size"
-	// Names: nodes that match no Nova host, or several; Nova hosts that are not cluster nodes; wrong names in the host
-	// map.
+	// Names: nodes that match no Nova host, or several; Nova hosts that are not cluster nodes; wrong names and removed
+	// nodes in the host map.
 	Names Topic = "names"
 	// Silent: nova-compute services without a recent heartbeat.
 	Silent Topic = "silent"
@@ -127,8 +131,8 @@ const (
 // topics are all topics, in the order in which findings of one severity are shown.
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
-	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Masakari, Disarmed, Names, Down, Silent,
-	Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
+	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Patching, Masakari, Disarmed, Names,
+	Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
 }
 
 // Finding is one thing that was found.

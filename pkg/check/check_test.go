@@ -206,6 +206,8 @@ func TestFindings(t *testing.T) {
 		change   func(f *Facts)
 		want     []string
 	}{
+		{"Pacemaker 2.1.5 fences a host whose pacemaker_remote restarts", edits{`"2.1.6"`, `"2.1.5-a3f44794f94"`},
+			nil, []string{"hint patching "}},
 		// The death of a controller.
 		{"one supervisor of this version does not outlive its controller", nil, func(f *Facts) {
 			f.Cluster.Versions["ctl1"], f.Cluster.Versions["ctl2"] = "0.1.0", "0.1.0"
@@ -355,13 +357,13 @@ func TestFindings(t *testing.T) {
 			[]string{"broken level compute-1"}},
 		{"with nothing behind it no power is ever cut",
 			append(asked(limits), `target="compute-1" index="2" `+level, `target="compute-8" index="2" `+level), nil,
-			[]string{"broken level compute-1"}},
+			[]string{"broken level compute-1", "hint level compute-8"}},
 		{"a device that asks may be for another host", asked(strings.Replace(limits, "compute-1", "compute-2", 1)), nil,
 			[]string{"warning level compute-1"}},
 		{"a controller that no device fences stops the others",
 			edits{`<fencing-level target="ctl1"`, `<fencing-level target="ctl9"`, `value="ctl1 ctl2 ctl3"`,
 				`value="ctl2 ctl3"`}, nil,
-			[]string{"warning power ctl1"}},
+			[]string{"warning power ctl1", "hint level ctl9"}},
 		{"a hook between two power devices does, too", edits{level, `devices="bmc,fence-nova,bmc-2" id="fencing-2"`,
 			`<primitive id="bmc" `, powerDevice("bmc-2", "fence_lab") + `<primitive id="bmc" `},
 			func(f *Facts) {
@@ -372,10 +374,10 @@ func TestFindings(t *testing.T) {
 				`<fencing-level id="two" index="2" target="compute-1" devices="bmc"/><fencing-level target="compute-1"`}, nil,
 			[]string{"broken level compute-1"}},
 		{"a host without a level may be fenced by the hook alone", edits{`target="compute-1"`, `target="nobody"`}, nil,
-			[]string{"broken level compute-1"}},
+			[]string{"broken level compute-1", "hint level nobody"}},
 		{"a host without a level that no hook is for is never evacuated",
 			edits{`target="compute-1"`, `target="nobody"`, "compute-1:compute-1;", ""}, nil,
-			[]string{"broken level compute-1"}},
+			[]string{"broken level compute-1", "hint level nobody"}},
 		{"a level may name a device that is not there", edits{level, `devices="ipmi,bmc,fence-nova" id="fencing-2"`}, nil,
 			[]string{"broken level compute-1"}},
 		{"a watchdog needs the gate", sbd("watchdog"), nil, []string{"broken gate compute-1"}},

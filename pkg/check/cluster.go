@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +30,8 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	}
 	ck.patience(c, h)
 	ck.reconnect(c, h, f.Version)
+	ck.patching(c, h)
+	ck.leftovers(c.Config)
 	ck.power(c, h, f.Supervisor)
 	ck.reliability(c.Config, h)
 	ck.retries(c.Config, h)
@@ -54,7 +55,6 @@ func (ck *checker) hooks(c Cluster) {
 			"There is no fence device "+agents.Hook.Name+": nova-evac is not notified when a host is fenced",
 			"create it: see crm-examples, or run 'nova-evac setup'")
 	}
-	nodes := c.Config.NodeNames()
 	for _, hook := range hooks {
 		ck.device(c, Hook, hook)
 		ck.password(hook)
@@ -68,13 +68,6 @@ func (ck *checker) hooks(c Cluster) {
 			ck.add(Hint, Hook, hook.ID,
 				"Pacemaker calls it for one host at a time: if many hosts fail together, some are recorded late",
 				"set "+cibconfig.ActionLimit+"="+cibconfig.NoActionLimit+"; 'nova-evac setup' does that")
-		}
-		for _, name := range hook.Targets() {
-			if !slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, name) }) {
-				ck.add(Warning, Names, hook.ID,
-					"Its pcmk_host_map or pcmk_host_list names "+name+", which is not a cluster node",
-					"correct the name, or remove it")
-			}
 		}
 		ck.limits(c.Config, hook, parameters)
 	}

@@ -31,9 +31,6 @@ type Collector struct {
 	InCluster bool
 	// Connect makes a client for the command's login, or for that of a resource.
 	Connect func(config.Config) (*nova.Client, error)
-	// AgentType returns the type of the agent that runs for a resource: nova-evac may be installed under the name
-	// of an older agent.
-	AgentType func(cibconfig.Primitive) string
 	// Machine is this machine's host name, and Version this program's version.
 	Machine, Version string
 }
@@ -154,12 +151,8 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	if err != nil {
 		return asked, err
 	}
-	if asked.Config, err = cluster.ParseWithFenceActions(ctx, text); err != nil {
+	if asked.Config, err = cluster.ParseWithAgents(ctx, text); err != nil {
 		return asked, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
-	}
-	for n := range asked.Config.Primitives {
-		p := &asked.Config.Primitives[n]
-		p.Type = c.AgentType(*p)
 	}
 	if asked.View, asked.Resources, err = (cluster.Pacemaker{}).Snapshot(ctx); err != nil {
 		return asked, err

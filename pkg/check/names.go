@@ -58,7 +58,9 @@ func computeNodes(f Facts) hosts {
 		}
 	}
 	for _, r := range f.Cluster.Config.Remotes() {
-		consider(r.Name, true)
+		if r.Resource != "" { // without its resource, the node is neither monitored nor fenced
+			consider(r.Name, true)
+		}
 	}
 	for _, name := range f.Cluster.Config.Members() {
 		consider(name, false)
@@ -117,7 +119,7 @@ func (ck *checker) names(f Facts, h hosts) {
 		}
 	}
 	for _, remote := range f.Cluster.Config.Remotes() {
-		if !slices.ContainsFunc(h.nodes, func(n node) bool { return n.name == remote.Name }) {
+		if remote.Resource != "" && !slices.ContainsFunc(h.nodes, func(n node) bool { return n.name == remote.Name }) {
 			ck.add(Hint, Names, remote.Name,
 				"Nova knows no such host, and no hook names it: nova-evac does not treat it as a compute host",
 				"if it is one, add it to pcmk_host_map of the hook")

@@ -64,8 +64,11 @@ type Primitive struct {
 	// Class, Provider and Type name the agent: "stonith", "" and "fence_ipmilan", or "ocf", "pacemaker"
 	// and "remote".
 	Class, Provider, Type string
-	Parameters, Meta      map[string]string
-	Operations            []Operation
+	// Alias is the configured type if nova-evac is installed under that name of an older agent. Type is then the
+	// agent that really runs. The CIB does not show this: cluster.ParseWithAgents sets it.
+	Alias            string
+	Parameters, Meta map[string]string
+	Operations       []Operation
 	// SharesOperations is true if its list of operations is that of another resource, too (id-ref).
 	SharesOperations bool
 	// Clone and Group are the ids of the clone and the group around it, empty for none.
@@ -131,9 +134,22 @@ type Expression struct{ Attribute, Operation, Value string }
 // Agent is the full name of a primitive's agent, as crmsh has it: ocf:pacemaker:remote.
 func (p Primitive) Agent() string {
 	if p.Provider == "" {
-		return p.Class + ":" + p.Type
+		return p.Class + ":" + p.ConfiguredType()
 	}
-	return p.Class + ":" + p.Provider + ":" + p.Type
+	return p.Class + ":" + p.Provider + ":" + p.ConfiguredType()
+}
+
+// ConfiguredType is the type of the primitive's agent as the CIB has it.
+func (p Primitive) ConfiguredType() string { return cmp.Or(p.Alias, p.Type) }
+
+// UseAgentsOf copies what is known about the installed agents from an earlier configuration of the same cluster.
+func (c *Config) UseAgentsOf(earlier Config) {
+	c.FenceActions = earlier.FenceActions
+	for n, p := range c.Primitives {
+		if was, _ := earlier.Primitive(p.ID); was.Alias != "" && was.Alias == p.Type {
+			c.Primitives[n].Alias, c.Primitives[n].Type = was.Alias, was.Type
+		}
+	}
 }
 
 // Fences reports whether the primitive is a fencing device.

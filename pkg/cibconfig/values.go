@@ -73,6 +73,11 @@ func HostMap(text string) (plugs map[string]string, nodes []string) {
 	return plugs, nodes
 }
 
+// HostList reads a pcmk_host_list (Pacemaker, stonith__parse_targets).
+func HostList(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
+}
+
 // HostCheck is a way in which Pacemaker finds out which nodes a fencing device can fence.
 type HostCheck int
 
@@ -122,9 +127,7 @@ func parseTargets(hostMap, hostList string) *targets {
 	for _, node := range t.nodes {
 		listed[node], t.foldedPlugs[strings.ToLower(node)] = true, t.plugs[node]
 	}
-	// Pacemaker, stonith__parse_targets
-	between := func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }
-	for _, node := range strings.FieldsFunc(hostList, between) {
+	for _, node := range HostList(hostList) {
 		if !listed[node] {
 			listed[node], t.nodes = true, append(t.nodes, node)
 		}

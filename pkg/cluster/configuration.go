@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
@@ -17,16 +18,19 @@ func ReadCIB(ctx context.Context) ([]byte, error) {
 	return out, nil
 }
 
-// ParseWithFenceActions parses a CIB, and fills in FenceActions from the metadata of its fence agents.
-func ParseWithFenceActions(ctx context.Context, text []byte) (cibconfig.Config, error) {
+// ParseWithAgents parses a CIB, and adds what only the agents on this machine show: their FenceActions, and which
+// resources run nova-evac under the name of an older agent.
+func ParseWithAgents(ctx context.Context, text []byte) (cibconfig.Config, error) {
 	c, err := cibconfig.Parse(text)
 	if err != nil {
 		return c, err
 	}
+	self, _ := os.Executable() // without it, no agent is recognized
+	resolveAliases(&c, "/", self)
 	var types []string
 	for _, p := range c.Primitives {
 		if p.Fences() {
-			types = append(types, p.Type)
+			types = append(types, p.ConfiguredType())
 		}
 	}
 	c.FenceActions = Pacemaker{}.FenceActions(ctx, types)

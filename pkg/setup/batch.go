@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
@@ -59,7 +60,8 @@ func (p Patch) batches(size int) []Patch {
 func (t *tree) isBatched(id string) bool {
 	e := t.byID[id]
 	agent := cmp.Or(e.Attr("type"), t.byID[e.Attr("template")].Attr("type"))
-	return e.Name() == "primitive" && !slices.Contains([]string{hookType, cibconfig.Patience, agentType}, agent)
+	own := []string{hookType, cibconfig.Patience, agentType, agents.FenceCompute.Name, agents.NovaEvacuate.Name}
+	return e.Name() == "primitive" && !slices.Contains(own, agent)
 }
 
 // with returns a copy of the CIB without its status, in which the resources ids are as in other.

@@ -35,11 +35,14 @@ func (b *builder) hook() {
 	existing := b.c.OfType(hookType)
 	for _, p := range existing {
 		b.hostMap(p, len(existing) == 1)
+		if list := p.Parameters["pcmk_host_list"]; b.pruneHostList(list) != list {
+			b.parameter(p, "pcmk_host_list", b.pruneHostList(list), whyRemoved)
+		}
 		b.parameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
 			"record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a time")
 		b.keepsRunning(p, nil)
 		b.optIn(p.ID+"-opt-in", p.ID)
-		for _, node := range b.hookTargets(p) {
+		for _, node := range slices.DeleteFunc(b.hookTargets(p), b.removed.Has) {
 			if levels, _ := b.levelsOf(node); len(levels) == 0 && !slices.Contains(b.evacuated, node) {
 				b.problem("%s covers %s, which has no fencing level. Pacemaker may call only the hook, and %[2]s "+
 					"would be evacuated while it is still running (split brain). Add a level that starts with its "+
@@ -106,6 +109,7 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 	const parameter = "pcmk_host_map"
 	value := hook.Parameters[parameter]
 	plugs, nodes := cibconfig.HostMap(value)
+	changed := false
 	asks := hook.HostCheck() == cibconfig.CheckAsked || hook.HostCheck() == cibconfig.CheckNone
 	for _, c := range b.computes {
 		wrong := hook.Names(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
@@ -118,8 +122,11 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 			at, nodes = len(nodes), append(nodes, c.node)
 		}
 		plugs[nodes[at]] = c.host
+		changed = true
+	}
+	if kept := b.withoutRemoved(nodes); changed || len(kept) < len(nodes) {
 		var entries []string
-		for _, node := range nodes {
+		for _, node := range kept {
 			entries = append(entries, node+":"+plugs[node])
 		}
 		value = strings.Join(entries, ";")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
@@ -202,7 +203,10 @@ func (b *builder) unknownDevices(l cibconfig.Level) []string {
 	})
 }
 
-// withoutHooks returns the devices of a level that are no hooks.
+// withoutHooks returns the devices of a level that are no hooks. It also omits fence_evacuate, which the hook replaces.
 func (b *builder) withoutHooks(l cibconfig.Level) []string {
-	return slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool { return slices.Contains(b.hookIDs, id) })
+	return slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool {
+		device, _ := b.c.Primitive(id)
+		return slices.Contains(b.hookIDs, id) || device.Alias == agents.FenceEvacuate.Name
+	})
 }

@@ -83,7 +83,8 @@ func (b *builder) oldPatience(p cibconfig.Primitive, nodes []string) {
 	b.keepsRunning(p, nil)
 	if list := p.Parameters["pcmk_host_list"]; list != "" {
 		lacking := slices.DeleteFunc(slices.Clone(nodes), p.Names)
-		b.parameter(p, "pcmk_host_list", strings.Join(append([]string{list}, lacking...), " "), whyPatience)
+		list = strings.Join(append([]string{list}, lacking...), " ")
+		b.parameter(p, "pcmk_host_list", b.pruneHostList(list), whyPatience)
 	}
 	for _, limit := range patienceLimits(fence.PatienceOf(p)) {
 		now := p.Parameters[limit.Name]

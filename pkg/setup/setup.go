@@ -88,22 +88,15 @@ func NewAgents(steps []Step) (agents []string) {
 	return agents
 }
 
-// rivals are agents that evacuate as well, or tell Nova that a host is down or up.
-var rivals = []string{"NovaEvacuate", "NovaCompute", "nova-compute-wait", "fence_compute", "fence_evacuate"}
-
 // New makes the plan. Each method that it calls sees to one part of the configuration.
 func New(in Input) Proposal {
 	b := builder{
 		Input: in, c: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
 		planned: map[string]bool{},
 	}
-	for _, rival := range rivals {
-		for _, p := range b.c.OfType(rival) {
-			b.block("%s (%s) also handles evacuations, so instances could run on two hosts (split brain). Remove it "+
-				"from the cluster and from the fencing levels, then run setup again", p.ID, p.Agent())
-		}
-	}
+	b.rejectRivals()
 	b.findComputes()
+	b.findRemoved()
 	b.schema()
 	b.fenceControllers()
 	b.keepOff()
@@ -115,6 +108,7 @@ func New(in Input) Proposal {
 	b.hook()
 	b.patience()
 	b.Steps = append(b.Steps, levels...)
+	b.removeLevels()
 	b.options()
 	b.connections()
 	b.supervisors()
@@ -129,7 +123,8 @@ type builder struct {
 	ids      map[string]bool // the ids that exist, also in steps
 	planned  map[string]bool // the changes that have a step, by What
 	computes []compute
-	hookIDs  []string // the fence devices that are hooks, also the one to be made
+	removed  cibconfig.NodeSet // see findRemoved
+	hookIDs  []string          // the fence devices that are hooks, also the one to be made
 	// patienceID is the device that asks silent hosts, also one to be made. It is empty for none.
 	patienceID string
 	mentioned  []string // Nova's hosts that a problem or an operator names

@@ -37,7 +37,8 @@ func (b *builder) supervisors() {
 	}
 	if len(existing) == 1 {
 		p := existing[0]
-		clone = AddClone{ID: p.Clone, Primitive: AddPrimitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.Type}}
+		primitive := AddPrimitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.ConfiguredType()}
+		clone = AddClone{ID: p.Clone, Primitive: primitive}
 	} else if b.ids[clone.ID] || b.ids[clone.Primitive.ID] {
 		b.block("The resource ID %s or %s is in use. Rename that resource, "+
 			"then run setup again", clone.Primitive.ID, clone.ID)

@@ -56,7 +56,7 @@ func (a *Applier) patched(
 		}
 	}
 	made.cluster, err = cibconfig.Parse(text)
-	made.cluster.FenceActions = in.Cluster.FenceActions
+	made.cluster.UseAgentsOf(in.Cluster)
 	return made, text, err
 }
 

@@ -5,7 +5,8 @@
         <nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="2s"/>
         <nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="true"/>
         <nvpair id="cib-bootstrap-options-have-watchdog" name="have-watchdog" value="false"/>
-        <nvpair id="cib-bootstrap-options-dc-version" name="dc-version" value="2.1.5-a3f44794f94"/>
+        <!-- Recorded on 2.1.5, for which check has a hint. -->
+        <nvpair id="cib-bootstrap-options-dc-version" name="dc-version" value="2.1.6"/>
         <nvpair id="cib-bootstrap-options-cluster-infrastructure" name="cluster-infrastructure" value="corosync"/>
         <nvpair id="cib-bootstrap-options-cluster-name" name="cluster-name" value="chk"/>
         <nvpair name="stonith-action" value="off" id="cib-bootstrap-options-stonith-action"/>

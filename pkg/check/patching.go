@@ -1,0 +1,26 @@
+package check
+
+import (
+	"slices"
+	"strings"
+)
+
+// fencesOnRestart is the Pacemaker version whose pacemaker-remoted exits without waiting for the cluster, which then
+// fences the host (a regression that 2.1.6 fixes, according to Pacemaker's ChangeLog).
+const fencesOnRestart = "2.1.5"
+
+// patching reports a cluster in which a restart of pacemaker_remote probably powers a compute host off.
+//
+// It is only a hint, because the check cannot see the compute hosts' version or their needrestart settings. No
+// precaution would clear a warning, and a permanent exit code 6 would hide the warnings that an operator can fix.
+func (ck *checker) patching(c Cluster, h hosts) {
+	version, _, _ := strings.Cut(c.Config.Property("dc-version"), "-") // 2.1.5-a3f44794f94
+	if version != fencesOnRestart || !slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
+		return
+	}
+	ck.add(Hint, Patching, "",
+		"The cluster runs Pacemaker "+version+". If a compute host has that version too, restarting its "+
+			"pacemaker_remote powers the host off. Package and library updates can restart it",
+		"exclude it from needrestart (crm-examples/needrestart-pacemaker-remote.conf), and stop a host's "+
+			"connection before you patch it: docs/patching.md")
+}
