@@ -65,6 +65,9 @@ func parseSet(out []byte) ([]*cibconfig.Element, error) {
 	if err != nil {
 		return nil, fmt.Errorf("query the CIB: cibadmin printed no XML: %w", err)
 	}
+	if set.Name() != "cluster_property_set" {
+		return nil, fmt.Errorf("query the CIB: cibadmin printed the element %s instead of the property set", set.Name())
+	}
 	return set.Find("nvpair"), nil
 }
 

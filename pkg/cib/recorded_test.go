@@ -22,6 +22,9 @@ func TestEveryPacemakerStoresAlike(t *testing.T) {
 				t.Errorf("%s: %s exited with %d, expected %d", name, a.Call, a.Code, want)
 			}
 		}
+		if pairs, err := parseSet(answer("history-none").Out); err == nil {
+			t.Errorf("other XML is read as the records %v", pairs)
+		}
 		pairs, err := parseSet(answer("records").Out)
 		if err != nil {
 			t.Fatal(err)

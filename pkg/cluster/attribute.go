@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
@@ -15,6 +16,9 @@ func (a Attribute) Values(ctx context.Context) (map[string]string, error) {
 	out, code, err := run(ctx, 0, "attrd_updater", "--name", string(a), "--all", "--query")
 	if err != nil && code != pacemaker.ExitConfig { // ExitConfig: no node has the attribute
 		return nil, err
+	}
+	if err == nil && len(bytes.TrimSpace(out)) > 0 && !bytes.Contains(out, []byte(`host="`)) {
+		return nil, errIncomplete("attrd_updater", "the nodes")
 	}
 	return parseAttributes(out), nil
 }

@@ -68,7 +68,7 @@ func (Pacemaker) Fencings(ctx context.Context) ([]Fencing, error) {
 
 // events parses the fencing history from stonith_admin's output.
 func events(out []byte) ([]*cibconfig.Element, error) {
-	root, err := readXML("stonith_admin", out)
+	root, err := readXML("stonith_admin", out, "list")
 	return root.Find("list", "fence_event"), err
 }
 

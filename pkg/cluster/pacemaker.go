@@ -25,7 +25,7 @@ type Pacemaker struct{}
 
 // crmMon are the arguments that limit crm_mon's output to what parse needs. With 10,000 resources that costs 2.7 s
 // of CPU, against more than 4 s for the full output (Pacemaker 2.1.5).
-var crmMon = []string{"--one-shot", "--output-as=xml", "--inactive", "--include=none,dc,options,nodes,resources"}
+var crmMon = []string{"--one-shot", "--output-as=xml", "--inactive", "--include=none,dc,counts,options,nodes,resources"}
 
 // View returns the current state of the cluster. It runs crm_mon, which takes 15 ms.
 func (p Pacemaker) View(ctx context.Context) (View, error) {
@@ -41,7 +41,11 @@ func (Pacemaker) Quorum(ctx context.Context) (bool, error) {
 	if code == pacemaker.ExitQuorum {
 		return false, nil
 	}
-	return strings.TrimSpace(string(out)) == "1", err
+	answer := strings.TrimSpace(string(out))
+	if err == nil && answer != "0" && answer != "1" {
+		err = errIncomplete("crm_node", "the quorum")
+	}
+	return answer == "1", err
 }
 
 // Resource is the state of a resource, or of one instance of a clone.
@@ -71,7 +75,11 @@ func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
 // NodeName returns this machine's node name, which may differ from its host name.
 func (Pacemaker) NodeName(ctx context.Context) (string, error) {
 	out, _, err := run(ctx, 0, "crm_node", "--name")
-	return strings.TrimSpace(string(out)), err
+	name := strings.TrimSpace(string(out))
+	if err == nil && name == "" {
+		err = errIncomplete("crm_node", "the node's name")
+	}
+	return name, err
 }
 
 // run is pacemaker.Run with every error wrapped in ErrUnavailable.
@@ -83,20 +91,24 @@ func run(ctx context.Context, timeout time.Duration, name string, args ...string
 	return out, code, err
 }
 
-// parse parses crm_mon's XML (xml/api/crm_mon-2.*.rng). A node state that is neither true nor false is an error.
+// parse parses crm_mon's XML (xml/api/crm_mon-2.*.rng). A node state that is neither true nor false is an error. So
+// is a missing part, which would make a live supervisor look gone.
 func parse(out []byte) (View, []Resource, error) {
 	var m struct {
 		DC struct {
 			Present bool   `xml:"present,attr"`
 			Quorum  string `xml:"with_quorum,attr"`
 		} `xml:"summary>current_dc"`
-		Options struct {
+		Configured struct {
+			Number string `xml:"number,attr"`
+		} `xml:"summary>resources_configured"`
+		Options *struct {
 			Maintenance bool `xml:"maintenance-mode,attr"`
 		} `xml:"summary>cluster_options"`
 		Nodes []struct {
 			Name        string `xml:"name,attr"`
-			Online      bool   `xml:"online,attr"`
-			Unclean     bool   `xml:"unclean,attr"`
+			Online      *bool  `xml:"online,attr"`
+			Unclean     *bool  `xml:"unclean,attr"`
 			Pending     bool   `xml:"pending,attr"`
 			Type        string `xml:"type,attr"`
 			Maintenance bool   `xml:"maintenance,attr"`
@@ -106,8 +118,13 @@ func parse(out []byte) (View, []Resource, error) {
 	if err := xml.Unmarshal(out, &m); err != nil {
 		return View{}, nil, fmt.Errorf("%w: crm_mon printed no XML: %w", ErrUnavailable, err)
 	}
-	if len(m.Nodes) == 0 {
+	switch {
+	case len(m.Nodes) == 0:
 		return View{}, nil, fmt.Errorf("%w: crm_mon lists no nodes", ErrUnavailable)
+	case m.Options == nil:
+		return View{}, nil, errIncomplete("crm_mon", "the cluster's options")
+	case m.Resources == nil && m.Configured.Number != "0": // crm_mon omits the section if there are no resources
+		return View{}, nil, errIncomplete("crm_mon", "the resources")
 	}
 	v := View{
 		// with_quorum is absent without a DC: an election is in progress, or this node cannot see the DC. Either way
@@ -118,7 +135,10 @@ func parse(out []byte) (View, []Resource, error) {
 		Supervisors: map[string]bool{},
 	}
 	for _, n := range m.Nodes {
-		v.Nodes[n.Name] = Node{Online: n.Online, Unclean: n.Unclean, Pending: n.Pending, Remote: n.Type == "remote",
+		if n.Online == nil || n.Unclean == nil {
+			return View{}, nil, errIncomplete("crm_mon", "the state of "+n.Name)
+		}
+		v.Nodes[n.Name] = Node{Online: *n.Online, Unclean: *n.Unclean, Pending: n.Pending, Remote: n.Type == "remote",
 			Maintenance: n.Maintenance}
 	}
 	all := resources(m.Resources)

@@ -50,8 +50,9 @@ func (Pacemaker) Simulate(ctx context.Context, cib, after string, events ...stri
 	return parseSimulation(out)
 }
 
+// injectArgs avoids --save-input, whose CIB is invalid: it includes the implicit resources of guest nodes.
 func injectArgs(from, to string, events []string) []string {
-	return append([]string{"--quiet", "--quorum=true", "--xml-file=" + from, "--save-input=" + to}, events...)
+	return append([]string{"--quiet", "--quorum=true", "--xml-file=" + from, "--save-output=" + to}, events...)
 }
 
 func transitionArgs(from, to string) []string {

@@ -2,6 +2,7 @@ package reconnect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -24,11 +25,14 @@ func (Pacemaker) Membership(ctx context.Context) (Membership, error) {
 	if code == exitNoQuorum {
 		return Membership{}, nil
 	}
-	return parseMembership(string(out)), err
+	if err != nil {
+		return Membership{}, err
+	}
+	return parseMembership(string(out))
 }
 
 // parseMembership reads the status that corosync-quorumtool prints. It ends with a table of the members.
-func parseMembership(out string) (m Membership) {
+func parseMembership(out string) (m Membership, err error) {
 	head, table, _ := strings.Cut(out, "Nodeid")
 	for line := range strings.Lines(head) {
 		if value, found := strings.CutPrefix(line, "Quorate:"); found {
@@ -41,7 +45,10 @@ func parseMembership(out string) (m Membership) {
 			m.IDs = append(m.IDs, first)
 		}
 	}
-	return m
+	if !strings.Contains(head, "Quorate:") || m.Quorum && len(m.IDs) == 0 {
+		return Membership{}, errors.New("the output of corosync-quorumtool lacks the quorum or the members")
+	}
+	return m, nil
 }
 
 // CIB runs cibadmin.

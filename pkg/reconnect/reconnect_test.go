@@ -236,7 +236,15 @@ func TestPollIsRareWhileAlertsArrive(t *testing.T) {
 }
 
 func TestMembershipIsReadFromCorosync(t *testing.T) {
-	m := parseMembership(`Quorum information
+	for _, incomplete := range []string{"", "Quorate: Yes\n"} {
+		if m, err := parseMembership(incomplete); err == nil {
+			t.Errorf("%q is read as %+v", incomplete, m)
+		}
+	}
+	if s, err := parseState([]byte("<cib><configuration/></cib>"), nil); err == nil {
+		t.Errorf("a CIB without a status is read as %+v", s)
+	}
+	m, err := parseMembership(`Quorum information
 ------------------
 Nodes:            2
 Node ID:          1
@@ -249,7 +257,7 @@ Membership information
 3232235778          1    A,V,NMW 192.0.2.12
          0          1            Qdevice
 `)
-	if !m.Quorum || !slices.Equal(m.IDs, []string{"1", "3232235778"}) {
+	if err != nil || !m.Quorum || !slices.Equal(m.IDs, []string{"1", "3232235778"}) {
 		t.Errorf("%+v", m)
 	}
 }

@@ -1,6 +1,7 @@
 package reconnect
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -40,6 +41,9 @@ func parseState(cib []byte, members []string) (state, error) {
 	config, err := cibconfig.Parse(cib)
 	if err != nil {
 		return state{}, err
+	}
+	if config.Status == nil {
+		return state{}, errors.New("the CIB lacks its status section")
 	}
 	var expiries map[string]time.Time
 	if slices.ContainsFunc(config.Primitives, func(p cibconfig.Primitive) bool { return config.IDs[pauseID(p.ID)] }) {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # record.sh DIR: bring a lab up and write what this Pacemaker's tools print into DIR, a new
 # test/recorded/VERSION: each call of theirs that nova-evac makes, in each state of
-# the cluster that it tells apart. It takes two minutes.
+# the cluster that it tells apart. It takes two minutes. record-files.sh adds the calls that need no cluster.
 . "$(dirname "$0")/cluster/lib.sh"
 to=$(realpath -m "${1:?usage: record.sh DIR}"); mkdir -p "$to" || exit 1
 config=$(mktemp) && cat >"$config" <<'E2'
@@ -106,4 +106,5 @@ until_view ctl1 noquorum.xml '<current_dc .*with_quorum="false"'
 at ctl1 node-svc stop pacemaker
 record down.xml ctl1 timeout 60 "${view[@]}"
 record down-records.xml ctl1 timeout 60 cibadmin --query --xpath "$set"
+"$LABDIR/record-files.sh" "$to" || exit 1
 echo "recorded in $to"

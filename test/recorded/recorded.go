@@ -7,6 +7,7 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"strconv"
 	"strings"
@@ -27,9 +28,19 @@ type Answer struct {
 // Each runs a test with the answers of each version. The test fails if it asks for a name without a recorded answer.
 func Each(t *testing.T, test func(t *testing.T, answer func(name string) Answer)) {
 	t.Helper()
+	EachWith(t, "healthy", test)
+}
+
+// EachWith is Each for the versions that have a certain answer. At least one version must have it.
+func EachWith(t *testing.T, required string, test func(t *testing.T, answer func(name string) Answer)) {
+	t.Helper()
 	all, err := versions()
 	if err != nil {
 		t.Fatal(err)
+	}
+	maps.DeleteFunc(all, func(_ string, answers map[string]Answer) bool { return answers[required].Call == "" })
+	if len(all) == 0 {
+		t.Fatalf("no version has a recorded %s", required)
 	}
 	for version, answers := range all {
 		t.Run("of Pacemaker "+version, func(t *testing.T) {
