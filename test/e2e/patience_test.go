@@ -43,7 +43,9 @@ func (c *cluster) on(t *testing.T) *cluster { return &cluster{T: t, Lab: c.Lab, 
 // applySetup runs nova-evac setup, as an operator does.
 func (c *cluster) applySetup(options ...string) {
 	c.Helper()
-	_, err := c.Exec(c.Context(), "ctl1", append([]string{"nova-evac", "setup", "--apply", "--yes"}, options...)...)
+	undo := fmt.Sprintf("/root/undo-%d.xml", time.Now().UnixNano()) // the default directory is read-only in a lane
+	command := append([]string{"nova-evac", "setup", "--apply", "--yes", "--save", undo}, options...)
+	_, err := c.Exec(c.Context(), "ctl1", command...)
 	c.must(err)
 }
 

@@ -72,6 +72,9 @@ func (c *cluster) setup(cib string, args ...string) (said string, code int) {
 	switch {
 	case errors.As(err, &exit):
 		c.Logf("setup %v: %v", args, err)
+		if strings.Contains(err.Error(), "could not simulate") {
+			c.Error("setup has skipped its simulation")
+		}
 		return out, exit.ExitCode()
 	case err != nil:
 		c.Fatal(err)
@@ -179,7 +182,8 @@ func read(c *cluster, file string) string {
 	c.Helper()
 	text, err := os.ReadFile("../../pkg/setup/testdata/" + file)
 	c.must(err)
-	return string(text)
+	// pcs needs the metadata of each agent, and on Debian 13 the lab does not install fence_apc.
+	return strings.ReplaceAll(string(text), `"fence_apc"`, `"fence_ipmilan"`)
 }
 
 // TestSetup configures a real cluster that has never heard of nova-evac, has it evacuate a
@@ -208,8 +212,9 @@ func TestSetup(t *testing.T) {
 	_, err = c.Exec(t.Context(), "ctl1", "crm_attribute", "--name", "somebody", "--delete")
 	c.must(err)
 
-	if _, code := c.setup("", "--apply", "--yes", "--batch-size", "5", "--save", "/root/undo.xml"); code != 0 {
-		t.Fatalf("exit code %d", code)
+	applied, code := c.setup("", "--apply", "--yes", "--batch-size", "5", "--save", "/root/undo.xml")
+	if code != 0 || !strings.Contains(applied, "\ndone; ") { // not "done, but untested"
+		t.Fatalf("exit code %d: %s", code, applied)
 	}
 	if said, code := c.setup("", "--diff"); code != 0 || said != "nothing to do\n" {
 		t.Errorf("exit code %d: %s", code, said)
