@@ -14,7 +14,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-all lanes chaos soak bench lab-up lab-down clean
+.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-site test-all lanes chaos soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
@@ -60,10 +60,11 @@ demo: build ## evacuate a host of the simulated cloud; needs no root
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-18s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-lint: ## run gofmt, go vet and staticcheck
+lint: ## run gofmt, go vet, staticcheck, shellcheck, flake8 and mypy
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "gofmt -w would change:" $$files >&2; exit 1; }
 	go vet ./...
 	go tool staticcheck ./...
+	test/lint.sh
 
 # Not part of CI: it downloads the vulnerability database. `go run` with a version leaves go.mod unchanged.
 vuln: ## check for known vulnerabilities with govulncheck; needs the network
@@ -79,6 +80,9 @@ test: build ## run the tests for a submission; as root also on a real cluster
 
 test-guests: build ## test with real guests on libvirt and Ceph, as root
 	test/run.sh guests
+
+test-site: build ## test the packages and the manual on Debian 13 under systemd, as root
+	go test -count=1 -timeout 2h -v ./test/site
 
 test-all: build ## run every test, as before a release (RESUME=yes)
 	test/run.sh all

@@ -106,7 +106,7 @@ units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance)
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
-[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core
+[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 if [ -n "$root" ] && [ -n "$all" ]; then
     begin_tests TestClusterWithRealNova TestBadDays
@@ -125,6 +125,8 @@ part "gofmt" formatted
 part "go.mod is tidy" tended go mod tidy -diff
 part "go vet" tended go vet ./...
 part "staticcheck" tended go tool staticcheck ./...
+if command -v shellcheck flake8 mypy | wc -l | grep -qx 3; then part "shell and Python files" tended test/lint.sh
+else leave "the shell and Python files: there is no shellcheck, flake8 or mypy"; fi
 if command -v readelf >/dev/null; then part "one static binary" static
 else leave "whether the binary is static: there is no readelf"; fi
 part "simulation" tended "${plain[@]}" ./test/chaos -seeds 100 -skip TestASeedReplaysExactly
@@ -158,12 +160,17 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
     begin_tests TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
+    lab site go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site
+    # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
+    lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
     lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/($power_cut|^pcs_makes)"
     begin_tests $tests
     await_tests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
+    part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
+    part "Debian 13: the packages and the manual's commands under systemd" outcome site
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi

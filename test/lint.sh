@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# lint.sh: check the shell files with shellcheck, the Python files with flake8, and the types of
+# those outside the tests with mypy. The files in lint-exempt.txt are older than these checks.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+shell=() python=() typed=()
+while IFS= read -r file; do
+    IFS= read -r -n 100 first <"$file" || :
+    if [[ $file == *.sh || $file == *.bash || $first =~ ^#!.*[/\ ](ba|da)?sh( |$) ]]; then
+        shell+=("$file")
+    elif [[ $file == *.py || $first == '#!'*python* ]]; then
+        python+=("$file")
+        [[ $file == test/* || $file == */testdata/* ]] || typed+=("$file")
+    fi
+done < <(  # not git ls-files: a source archive has no repository
+    find . \( -name .git -o -path ./bin -o -path ./dist -o -path ./vendor \) -prune -o -type f -printf '%P\n' |
+        grep -vxFf test/lint-exempt.txt | sort)
+
+rc=0
+check() {  # check TOOL ARGUMENT...
+    if ! command -v "$1" >/dev/null; then
+        echo "lint.sh: $1 is missing: apt-get install $1" >&2; rc=1
+    else
+        "$@" || rc=1
+    fi
+}
+[ ${#shell[@]} = 0 ] || check shellcheck --external-sources --source-path=SCRIPTDIR "${shell[@]}"
+[ ${#python[@]} = 0 ] || check flake8 --max-line-length=120 "${python[@]}"
+# One at a time: mypy refuses two programs of one name.
+for file in "${typed[@]}"; do check mypy --strict --no-error-summary --cache-dir=/dev/null "$file"; done
+exit $rc
