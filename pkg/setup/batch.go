@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
@@ -87,13 +88,26 @@ func (t *tree) pending(changes []*cibconfig.Element) []*cibconfig.Element {
 		}
 		return ""
 	}
+	changes = slices.DeleteFunc(slices.Clone(changes), t.isInDeletedResource)
 	isPending := map[string]bool{}
 	for _, change := range changes {
 		if !t.has(change) {
 			isPending[unit(change)] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(changes), func(c *cibconfig.Element) bool { return !isPending[unit(c)] })
+	return slices.DeleteFunc(changes, func(c *cibconfig.Element) bool { return !isPending[unit(c)] })
+}
+
+// isInDeletedResource reports whether a change restores a setting of a resource that has since been deleted, such as
+// the remote node or the fence device of a removed host.
+func (t *tree) isInDeletedResource(change *cibconfig.Element) bool {
+	path := change.Attr("path")
+	found := primitiveInPath.FindStringSubmatch(path)
+	if found == nil || t.byID[found[1]] != nil {
+		return false
+	}
+	deletesResource := change.Attr("operation") == "delete" && strings.HasSuffix(path, found[0])
+	return !deletesResource
 }
 
 // has reports whether the CIB is already as a change of an undo file would leave it.

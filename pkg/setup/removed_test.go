@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -76,4 +77,29 @@ func TestRemovedHost(t *testing.T) {
 			t.Error(kept)
 		}
 	})
+}
+
+func TestUndoSkipsTheResourcesOfARemovedHost(t *testing.T) {
+	text := readFile(t, "testdata/crmsh.xml")
+	in := Input{Cluster: parse(t, text), Services: hosts("compute-1", "compute-2", "compute-3"), Parameters: credentials}
+	patch, err := NewPatch(text, New(in).Missing())
+	if err != nil {
+		t.Fatal(err)
+	}
+	resources := regexp.MustCompile(`(?s)<primitive [^>]*id="(ipmi-)?compute-3".*?</primitive>`)
+	if n := len(resources.FindAll(written(patch), -1)); n != 2 {
+		t.Fatalf("compute-3 has %d resources", n)
+	}
+	undo, err := Undo([]byte(patch.UndoText()), resources.ReplaceAll(written(patch), nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	original := newTree(patch.before)
+	for _, id := range []string{"compute-3", "ipmi-compute-3"} {
+		_, parent := original.at("/cib/configuration/resources/primitive[@id='" + id + "']")
+		original.remove(parent, original.byID[id])
+	}
+	if rest := (Patch{before: undo.after, after: original.root}); !rest.Empty() {
+		t.Errorf("not undone: %q", rest.What())
+	}
 }
