@@ -80,7 +80,13 @@ func run(ctx context.Context, timeout time.Duration, name string,
 	case errors.As(err, &exit):
 		code = exit.ExitCode()
 		line, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
-		err = fmt.Errorf("%w: %s", err, strings.TrimPrefix(line, name+": "))
+		if line == "" && code == exitNoDaemon { // crm_mon prints its error into the XML on standard output
+			line = "not connected to the cluster: Pacemaker is not running here, or no controller has connected to this " +
+				"remote node"
+		}
+		if line != "" {
+			err = fmt.Errorf("%w: %s", err, strings.TrimPrefix(line, name+": "))
+		}
 	}
 	return nil, stderr.Bytes(), code, fmt.Errorf("%s: %w", name, err)
 }

@@ -19,6 +19,10 @@ func TestAToolsFailureIsOneLine(t *testing.T) {
 	}{
 		{"success", "echo fine", 0, ""},
 		{"a code", "echo 'no such object' >&2; echo more >&2; exit 105", 105, "sh: exit status 105: no such object"},
+		{"a code without a message", "exit 1", 1, "sh: exit status 1"},
+		{"no connection", "exit 102", 102, "sh: exit status 102: not connected to the cluster: Pacemaker is not running " +
+			"here, or no controller has connected to this remote node"},
+		{"no connection, with a message", "echo refused >&2; exit 102", 102, "sh: exit status 102: refused"},
 		{"no answer", "exec sleep 60", -1, "sh: no answer within 200ms"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
