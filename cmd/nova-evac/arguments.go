@@ -25,7 +25,7 @@ var former = map[string][]string{
 	"resume": {"state-dir"},
 	"admit":  {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts"},
 	"forget": {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts"},
-	"gate":   {"state-dir", "max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts", "domain"},
+	"gate":   {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts", "domain"},
 }
 
 // optionsFirst puts a command's options before its arguments, and removes former ones. People also write options after

@@ -20,13 +20,16 @@ import (
 const gatePoll = 2 * time.Second
 
 func gateCommand() *cli.Command {
+	stateDir := config.Offered("state_dir")[0]
+	stateDir.Short = "directory that records that the gate has opened in this boot; empty to record nothing"
 	return &cli.Command{
 		Name:  "gate",
 		Usage: "wait until nova-compute may start on this host (run it before nova-compute)",
 		Description: "Waits until the instances of this fenced host have moved. The gate reads the records. If they are unreachable\n" +
 			"and cloud credentials are set, it queries Nova. Exit codes: 0 nova-compute may start; 3 timeout, and it must not\n" +
-			"start; 5 timeout, and the host's state is unknown.",
-		Flags: append(parameterFlags(config.Login, "records", "host"),
+			"start; 5 timeout, and the host's state is unknown. Once the gate has opened in this boot, it also opens if\n" +
+			"the state is unknown and nothing suggests a fencing.",
+		Flags: append(parameterFlags(config.Login, "records", "host"), newFlag(stateDir),
 			spanFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
 			spanFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
 				"queried; 0 means never")),
@@ -54,6 +57,9 @@ func gateCommand() *cli.Command {
 				return err
 			}
 			g.OpenUnknown = spanOf(c, "open-if-unknown")
+			if dir := c.String("state-dir"); dir != "" {
+				g.Stamp, g.Override = agent.NewStamp(dir, host), overrideCommand(c)
+			}
 			g.Say = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
 			ctx := c.Context
 			if limit := spanOf(c, "timeout"); limit > 0 {
@@ -71,6 +77,17 @@ func gateCommand() *cli.Command {
 			return err
 		},
 	}
+}
+
+// overrideCommand returns the command that opens this gate in an unknown state, by writing the stamp that it reads.
+func overrideCommand(c *cli.Context) string {
+	command := "nova-evac gate --open-if-unknown=1s"
+	for _, name := range []string{"host", "state-dir"} {
+		if c.String(name) != "" && c.IsSet(name) {
+			command += " --" + name + "=" + c.String(name)
+		}
+	}
+	return command
 }
 
 // newGate makes the gate of a host. The gate asks Nova only if options or the environment name a cloud: newGate does

@@ -25,6 +25,11 @@ var (
 	ErrUnknown = errors.New("cannot determine whether the host is being evacuated")
 )
 
+// suspicion is the error of a poll that could not determine the host's state, but found a sign of a fencing.
+type suspicion struct{ error }
+
+func (s suspicion) Unwrap() error { return s.error }
+
 // Gate keeps nova-compute from starting on a fenced host until the host's instances have left
 // it. When nova-compute starts, it destroys the guests and the disks of all instances whose
 // evacuation has begun, even of those that are not elsewhere yet (nova/compute/manager.py,
@@ -48,6 +53,11 @@ type Gate struct {
 	// OpenUnknown is the time after which the gate opens although neither
 	// the records nor Nova could be asked. With 0 the gate stays closed.
 	OpenUnknown time.Duration
+	// Stamp lets the gate open in an unknown state if it has opened before in this boot, and nothing suggests a
+	// fencing. It may be nil.
+	Stamp *Stamp
+	// Override is the command with which an operator writes Stamp while the state is unknown.
+	Override string
 	// Poll is the pause between two looks.
 	Poll time.Duration
 	// Attest tells the cluster whether the gate holds nova-compute back. Without that,
@@ -70,6 +80,7 @@ func (g Gate) Wait(ctx context.Context) error {
 	var last error
 	var heldBy *cib.Stored // the record that has held the gate last, at heldAt
 	var heldAt time.Time
+	stampRevoked := false // the stamp should be gone, but could not be removed
 	for {
 		found, err := g.look(ctx)
 		held := found.why
@@ -78,15 +89,25 @@ func (g Gate) Wait(ctx context.Context) error {
 		} else if err == nil && held == "" && time.Since(heldAt) < lostTime && g.lost(ctx, heldBy) {
 			held = "its record has disappeared, and may be restored within a minute"
 		}
+		blocked := held != "" || errors.As(err, new(suspicion))
+		if blocked && !stampRevoked {
+			stampRevoked = !g.removeStamp()
+		}
+		// An interrupted poll may have missed a record.
+		stampApplies := g.Stamp != nil && !blocked && !stampRevoked && ctx.Err() == nil
 		switch {
 		case err != nil && ctx.Err() != nil && last != nil:
 			return last // this look was cut off, and says nothing
 		case err == nil && held == "":
-			g.attest(ctx, false)
+			g.open(ctx, true)
+			return nil
+		case err != nil && stampApplies && g.Stamp.isCurrent():
+			g.Say(fmt.Sprintf("%v: the gate opens anyway, because it has already opened since this host booted", err))
+			g.open(ctx, false)
 			return nil
 		case err != nil && g.OpenUnknown > 0 && time.Since(began) >= g.OpenUnknown:
 			g.Say(fmt.Sprintf("%v: the gate opens anyway, because --open-if-unknown has expired", err))
-			g.attest(ctx, false)
+			g.open(ctx, stampApplies)
 			return nil
 		case err == nil:
 			if trouble := g.attest(ctx, true); trouble != untold && ctx.Err() == nil {
@@ -101,7 +122,7 @@ func (g Gate) Wait(ctx context.Context) error {
 		}
 		if text := err.Error(); text != said && ctx.Err() == nil {
 			said = text
-			g.Say(text)
+			g.Say(text + ". " + g.advice(err, heldBy))
 		}
 		last = err
 		select {
@@ -110,6 +131,50 @@ func (g Gate) Wait(ctx context.Context) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// open withdraws the attestation, and writes the stamp if asked to. A missing stamp only makes a later start wait.
+func (g Gate) open(ctx context.Context, stamp bool) {
+	g.attest(ctx, false)
+	if !stamp || g.Stamp == nil {
+		return
+	}
+	if err := g.Stamp.write(); err != nil {
+		g.Say(fmt.Sprintf("warning: cannot record that the gate has opened: %v", err))
+	}
+}
+
+// removeStamp reports whether the stamp is gone.
+func (g Gate) removeStamp() bool {
+	if g.Stamp == nil {
+		return true
+	}
+	err := g.Stamp.remove()
+	if err != nil {
+		g.Say(fmt.Sprintf("warning: cannot record that the gate is closed: %v", err))
+	}
+	return err == nil
+}
+
+// advice tells the operator how to get past a gate that waits because of err. heldBy may be nil.
+func (g Gate) advice(err error, heldBy *cib.Stored) string {
+	const ifSafe = "nova-compute waits until the cluster or Nova responds. If 'nova-evac status' on a controller shows " +
+		"no evacuation of this host, "
+	host := g.Host
+	if heldBy != nil {
+		host = heldBy.Host
+	}
+	switch {
+	case errors.Is(err, ErrHeld):
+		return fmt.Sprintf("nova-compute waits until the instances have moved. To return the host to service with "+
+			"those that remain, run 'nova-evac admit %s' on a controller.", host)
+	case errors.As(err, new(suspicion)):
+		return "nova-compute waits, because this host may be fenced. Run 'nova-evac status' on a controller. If it shows " +
+			"no evacuation of this host, add --open-if-unknown=1s to the gate's options, and restart nova-compute."
+	case g.Stamp == nil:
+		return ifSafe + "add --open-if-unknown=1s to the gate's options, and restart nova-compute."
+	}
+	return ifSafe + fmt.Sprintf("run '%s' here to let it start.", g.Override)
 }
 
 // lost reports whether a record has vanished, or has gone back to an earlier fencing. The record of an evacuated host
@@ -158,17 +223,35 @@ func (g Gate) look(ctx context.Context) (closure, error) {
 
 func (g Gate) records(ctx context.Context) (closure, error) {
 	view, err := g.Members.View(ctx)
-	if err != nil {
-		return closure{}, err
+	if err == nil && !view.Quorum {
+		err = fmt.Errorf("%w: this node's partition has no quorum, so its records may be stale", cib.ErrUnavailable)
 	}
-	if !view.Quorum {
-		return closure{}, fmt.Errorf("%w: this node's partition has no quorum, so its records may be stale",
-			cib.ErrUnavailable)
+	if err != nil {
+		if g.Stamp != nil && g.staleRecordsSuggestFencing(ctx, view) {
+			err = suspicion{fmt.Errorf("%w; an unfinished record may be this host's", err)}
+		}
+		return closure{}, err
 	}
 	all, err := g.Records.Query(ctx)
 	if err != nil {
 		return closure{}, err
 	}
+	return g.match(ctx, view, all)
+}
+
+// staleRecordsSuggestFencing reports whether records that cannot be trusted would keep the gate closed. They prove
+// nothing, but they outweigh the stamp.
+func (g Gate) staleRecordsSuggestFencing(ctx context.Context, view cluster.View) bool {
+	all, err := g.Records.Query(ctx)
+	if err != nil {
+		return false
+	}
+	found, err := g.match(ctx, view, all)
+	return err != nil || found.why != ""
+}
+
+// match finds this host's unfinished record. It returns a suspicion if a record may or may not be this host's.
+func (g Gate) match(ctx context.Context, view cluster.View, all []cib.Stored) (closure, error) {
 	names, nodes := []string{g.Host}, slices.Collect(maps.Keys(view.Nodes))
 	if g.Node != nil {
 		if node := g.Node(ctx); node != "" {
@@ -199,9 +282,9 @@ func (g Gate) records(ctx context.Context) (closure, error) {
 	if node != "" && elsewhere {
 		return closure{}, nil // this host is a known node, and all the records are of other nodes
 	}
-	return closure{}, fmt.Errorf("%s matches no record and no cluster node, and %s, which may be this host, is being "+
-		"evacuated: set the gate's host parameter to this host's name in Nova",
-		strings.Join(names, ", "), hostname.Hosts(unfinished))
+	return closure{}, suspicion{fmt.Errorf("%s matches no record and no cluster node, and %s, which may be this host, "+
+		"is being evacuated: set the gate's host parameter to this host's name in Nova",
+		strings.Join(names, ", "), hostname.Hosts(unfinished))}
 }
 
 // holds says why a record keeps nova-compute from starting.
@@ -255,8 +338,8 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 	service := m.Service
 	switch {
 	case m.State != hostname.Unique && slices.ContainsFunc(services, fenced):
-		return "", fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: set the gate's host parameter "+
-			"to this host's name in Nova", m.Err())
+		return "", suspicion{fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: set the gate's host "+
+			"parameter to this host's name in Nova", m.Err())}
 	case m.State != hostname.Unique:
 		return "", nil // a host that Nova does not know has no instances
 	case service.Partial:
@@ -267,7 +350,8 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 	}
 	servers, err := g.Nova.Servers(ctx, service.Host)
 	if err != nil {
-		return "", err
+		return "", suspicion{fmt.Errorf("%s is marked as fenced in Nova, and its instances cannot be listed: %w",
+			service.Host, err)}
 	}
 	left := 0
 	for _, s := range servers {

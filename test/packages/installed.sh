@@ -93,6 +93,48 @@ printf '[Service]\nExecStart=/bin/true\n' >/etc/systemd/system/nova-compute.serv
 systemd-analyze verify nova-compute.service 2>"$tmp/verify" || { cat "$tmp/verify"; fail "systemd does not take the drop-in"; }
 ! grep -q nova-evac "$tmp/verify" || fail "$(cat "$tmp/verify")"
 
+echo "== the gate makes no ordering cycle if Pacemaker starts nova-compute"
+printf '[Unit]\nWants=pacemaker.service\nBefore=pacemaker.service pacemaker_remote.service\n' >>/etc/systemd/system/nova-compute.service
+systemd-analyze verify nova-compute.service >"$tmp/verify" 2>&1 || fail "$(cat "$tmp/verify")"
+! grep -q 'ordering cycle' "$tmp/verify" || fail "$(cat "$tmp/verify")"
+
+echo "== the package records an open gate only on a host that was not fenced"
+mkdir -p /run/systemd/system "$tmp/bin"
+cat >"$tmp/bin/systemctl" <<'END'
+#!/bin/sh
+case $* in
+"--quiet is-active $UNIT.service") [ "$ACTIVE" = active ];;
+"is-enabled $UNIT.service") echo "$ENABLED";;
+*) echo unexpected; exit 1;;
+esac
+END
+chmod +x "$tmp/bin/systemctl"
+while read -r want unit active enabled arguments; do
+    rm -f /run/nova-evac/gate-opened.*
+    read -ra arguments <<<"$arguments"
+    UNIT=$unit ACTIVE=$active ENABLED=$enabled PATH=$tmp/bin:$PATH /var/lib/dpkg/info/nova-evac-compute.preinst "${arguments[@]}"
+    got=closed
+    if [ -e "/run/nova-evac/gate-opened.$(uname -n)" ]; then
+        got=invalid
+        ! nova-evac gate --timeout 1m 2>"$tmp/gate" || got=open # no cluster runs here
+    fi
+    [ "$got" = "$want" ] || fail "preinst ${arguments[*]} with $unit $active and $enabled: the gate is $got"
+done <<'END'
+open   nova-compute           active     enabled   install
+open   nova-compute           active     enabled   upgrade 0.2.0-1 0.2.1-1
+open   nova-compute           inactive   not-found install
+open   nova-compute           inactive   disabled  install
+closed nova-compute           inactive   enabled   install
+closed nova-compute           inactive   masked    install
+closed nova-compute           inactive   disabled  install 0.2.0-1 0.2.1-1
+closed nova-compute           activating disabled  upgrade 0.2.0-1 0.2.1-1
+closed nova-compute           active     enabled   abort-upgrade 0.2.1-1
+open   openstack-nova-compute active     enabled   2
+open   openstack-nova-compute inactive   disabled  1
+closed openstack-nova-compute inactive   disabled  2
+END
+rmdir /run/systemd/system
+
 echo "== removed"
 systemctl enable nova-evac-check.timer 2>/dev/null
 [ -L /etc/systemd/system/timers.target.wants/nova-evac-check.timer ] || fail "the timer was not enabled"

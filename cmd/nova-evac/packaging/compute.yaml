@@ -23,7 +23,7 @@ contents:
   - {src: copyright, dst: /usr/share/doc/nova-evac-compute/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compute/LICENSE, packager: rpm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.crm, dst: /usr/share/doc/nova-evac-compute/examples/nova-compute-gate.crm, file_info: {mode: 0o644}}
-scripts: {postinstall: reload-units.sh, postremove: reload-units.sh}
+scripts: {preinstall: stamp-gate.sh, postinstall: reload-units.sh, postremove: reload-units.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)"], recommends: ["pacemaker-remote | pacemaker"]}
   rpm: {depends: ["nova-evac-common = ${PACKAGE_VERSION}-1"], recommends: [pacemaker-remote]}

@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/safefile"
+)
+
+// Stamp is the file that records that a host's gate has opened since the machine booted. A power fencing ends the
+// boot, so a host with a stamp of the current boot has not been fenced since its gate opened.
+//
+// The package nova-evac-compute writes the same file: see cmd/nova-evac/packaging/stamp-gate.sh.
+type Stamp struct {
+	path string
+	proc string // the mount point of procfs
+}
+
+// NewStamp returns the stamp of a host in stateDir.
+func NewStamp(stateDir, host string) *Stamp {
+	return &Stamp{path: filepath.Join(stateDir, "gate-opened."+host), proc: "/proc"}
+}
+
+// boot identifies the current boot by the kernel's boot ID and the start time of process 1. The ID alone is not enough
+// for a machine that is a container, since its kernel survives the fencing.
+func (s *Stamp) boot() (string, error) {
+	id, err := os.ReadFile(filepath.Join(s.proc, "sys/kernel/random/boot_id"))
+	if err != nil {
+		return "", err
+	}
+	stat, err := os.ReadFile(filepath.Join(s.proc, "1/stat"))
+	if err != nil {
+		return "", err
+	}
+	// The start time is the 20th field after the process's name, which may contain spaces: see proc_pid_stat(5).
+	const startTime = 19
+	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+	bootID := strings.TrimSpace(string(id))
+	if bootID == "" || len(fields) <= startTime {
+		return "", fmt.Errorf("%s does not identify this boot", s.proc)
+	}
+	return bootID + " " + fields[startTime] + "\n", nil
+}
+
+// isCurrent reports whether the stamp was written in this boot, by root or this user.
+func (s *Stamp) isCurrent() bool {
+	boot, err := s.boot()
+	if err != nil {
+		return false
+	}
+	content, err := safefile.ReadOurs(s.path)
+	return err == nil && string(content) == boot
+}
+
+func (s *Stamp) write() error {
+	if s.isCurrent() {
+		return nil
+	}
+	boot, err := s.boot()
+	if err != nil {
+		return err
+	}
+	if err := safefile.MakeOwned(filepath.Dir(s.path)); err != nil {
+		return err
+	}
+	if err := s.remove(); err != nil {
+		return err
+	}
+	return safefile.WriteNew(s.path, []byte(boot))
+}
+
+func (s *Stamp) remove() error {
+	if err := os.Remove(s.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
