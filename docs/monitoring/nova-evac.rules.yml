@@ -117,6 +117,15 @@ groups:
         annotations:
           summary: "a failed host would not be evacuated, or not safely: {{ $labels.check }}"
           description: "Run `nova-evac check` on a controller for the cause and the fix."
+      # The cluster does not notice a stopped nova-compute on a live host, so no supervisor reports it.
+      - alert: NovaEvacComputeSilent
+        expr: max(nova_evac_check_findings{check="silent",severity="warning"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "nova-compute sends no heartbeats on {{ $value }} hosts that are not being evacuated"
+          description: "`nova-evac check` names the hosts. On each, `systemctl status nova-compute` shows whether it is stopped or waits behind the gate."
       - alert: NovaEvacNoRoom
         expr: max by (host) (nova_evac_check_host_instances_without_room) > 0
         for: 1m

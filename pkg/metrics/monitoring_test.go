@@ -174,12 +174,6 @@ func promtool(t *testing.T) string {
 // 20 minutes. The alert of its cause must fire, since routes and silences match on that name, and only one alert
 // may be critical.
 func TestAlertsPageOncePerCause(t *testing.T) {
-	tool := promtool(t)
-	rules, err := filepath.Abs(alertRules)
-	if err != nil {
-		t.Fatal(err)
-	}
-	type object = map[string]any
 	var tests []object
 	for alert, host := range map[string]status.Host{
 		"NovaEvacHostHeld":         {Phase: status.Held},
@@ -192,16 +186,48 @@ func TestAlertsPageOncePerCause(t *testing.T) {
 		s, m := fakeSupervisor{hosts: []status.Host{host}}, New("0.1.0")
 		m.watch(s)
 		_, text := getMetrics(t, m, s, "/metrics")
-		var series []object
-		for _, sample := range regexp.MustCompile(`(?m)^(nova_evac_host\S+) (\d+)$`).FindAllStringSubmatch(text, -1) {
-			series = append(series, object{"series": sample[1], "values": sample[2] + "+0x20"})
-		}
 		once := func(selector string) object {
 			return object{"expr": `count(ALERTS{alertstate="firing",` + selector + `})`, "eval_time": "20m",
 				"exp_samples": []object{{"labels": "{}", "value": 1}}}
 		}
-		tests = append(tests, object{"interval": "1m", "input_series": series,
+		tests = append(tests, object{"interval": "1m", "input_series": steadySeries(text, "nova_evac_host"),
 			"promql_expr_test": []object{once(`alertname="` + alert + `"`), once(`severity="critical"`)}})
+	}
+	evaluateRules(t, tests)
+}
+
+func TestSilentComputeAlert(t *testing.T) {
+	var tests []object
+	for topic, want := range map[check.Topic][]object{check.Silent: {{"labels": "{}", "value": 1}}, check.Down: nil} {
+		var text strings.Builder
+		if err := WriteCheck(&text, time.Unix(0, 0), []check.Finding{{Severity: check.Warning, Topic: topic}}, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		tests = append(tests, object{"interval": "1m", "input_series": steadySeries(text.String(), "nova_evac_check"),
+			"promql_expr_test": []object{{"expr": `count(ALERTS{alertstate="firing",alertname="NovaEvacComputeSilent"})`,
+				"eval_time": "20m", "exp_samples": want}}})
+	}
+	evaluateRules(t, tests)
+}
+
+// object is a mapping in promtool's test file.
+type object = map[string]any
+
+// steadySeries turns the metrics whose names begin with prefix into series that keep their value for 20 intervals.
+func steadySeries(metrics, prefix string) (series []object) {
+	for _, sample := range regexp.MustCompile(`(?m)^(`+prefix+`\S+) (\d+)$`).FindAllStringSubmatch(metrics, -1) {
+		series = append(series, object{"series": sample[1], "values": sample[2] + "+0x20"})
+	}
+	return series
+}
+
+// evaluateRules has promtool run tests of the alert rules.
+func evaluateRules(t *testing.T, tests []object) {
+	t.Helper()
+	tool := promtool(t)
+	rules, err := filepath.Abs(alertRules)
+	if err != nil {
+		t.Fatal(err)
 	}
 	text, err := yaml.Marshal(object{"rule_files": []string{rules}, "tests": tests})
 	if err != nil {
