@@ -35,6 +35,9 @@ const (
 	probeInterval = time.Second
 	// minBootTime is the minimum time from powering a compute host on until its nova-compute starts guests.
 	minBootTime = 30 * time.Second
+	// gateReportTime is how long a host that has come on may take to report its gate: the cluster must connect to it
+	// first (five seconds, seen on Pacemaker 3.0.0). It is short because it delays the warning where there is no gate.
+	gateReportTime = minBootTime / 2
 	// refenceMin and refenceMax limit the exponential backoff between attempts to fence a host again. The first
 	// attempts are urgent, because the host may still be booting.
 	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
@@ -48,6 +51,8 @@ type sourcePower struct {
 	probes int              // the number of probes so far
 	power  record.PowerSeen // the strongest sign since the fencing that the host is on
 	gate   cluster.GateState
+	// gateDeadline is when gateReportTime ends; zero until the host is on without a gate.
+	gateDeadline time.Time
 	// unprobeable is true if the machine cannot be probed, so that only heartbeats show whether it is on.
 	unprobeable bool
 	gateQueried bool // the gate was queried, after a sign that the host is on
@@ -75,7 +80,17 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	if e.power.liveness = liveness; liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
-	return e.power.source(e.record.Record, e.s.Power != nil)
+	state := e.power.source(e.record.Record, e.s.Power != nil)
+	// Sites with a gate set refence=no. Both states hold back the same requests, but only SourceOn raises the alarm.
+	if state == evacuate.SourceOn && !e.s.Refence && e.s.Power != nil && e.claimed.Power == record.PowerOff && !e.power.neverOff {
+		if e.power.gateDeadline.IsZero() {
+			e.power.gateDeadline = e.s.Now().Add(gateReportTime)
+		}
+		if e.s.Now().Before(e.power.gateDeadline) {
+			return evacuate.SourceUnknown
+		}
+	}
+	return state
 }
 
 // machineOff reports whether the machine has been probed often enough, and nothing indicates that it is on.
