@@ -110,9 +110,13 @@ func TestTheDocumentationsProseIsWrapped(t *testing.T) {
 }
 
 func TestTheChangelogBeginsWithThisVersion(t *testing.T) {
-	releases := strings.Split(pages(t)["CHANGELOG.md"], "\n## ")[1:]
-	if current := strings.TrimSpace(release); !strings.HasPrefix(releases[0], current+" ") && !strings.Contains(releases[0], "Unreleased") {
-		t.Errorf("it begins with %.20q, and this is %s", releases[0], current)
+	release, isDev := strings.CutSuffix(strings.TrimSpace(versionFile), devSuffix)
+	sections := strings.Split(pages(t)["CHANGELOG.md"], "\n## ")[1:]
+	if isDev && strings.HasPrefix(sections[0], "Unreleased\n") {
+		sections = sections[1:]
+	}
+	if !strings.HasPrefix(sections[0], release+" (") {
+		t.Errorf("VERSION is %q, but the changelog has %.20q; see \"Release\" in CONTRIBUTING.md", versionFile, sections[0])
 	}
 }
 

@@ -42,6 +42,8 @@ var changing = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|\d[\d:.TZhms-]*|[ -
 // may differ. With -update the page gets the output, in which this machine is ctl1.
 func quoted(ts *testscript.TestScript, _ bool, args []string) {
 	output := strings.ReplaceAll(ts.ReadFile("stdout"), " by "+machine()+"\n", " by ctl1\n")
+	release, _, _ := strings.Cut(version, "+")
+	output = strings.ReplaceAll(output, version, release)
 	alike := func(text string) string { return changing.ReplaceAllString(text, "#") }
 	ts.Check(golden.Block(filepath.Join(repositoryPath, args[0]), args[1], output, alike))
 }

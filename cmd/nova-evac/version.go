@@ -1,7 +1,7 @@
 package main
 
 import (
-	_ "embed" // for the release
+	_ "embed" // for versionFile
 	"fmt"
 	"regexp"
 	"runtime"
@@ -13,17 +13,19 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// release is the version of this tree, or the last release before it.
+// versionFile is the plain version in a release's tree. In any other tree it is the last release, with devSuffix.
 //
 //go:embed VERSION
-var release string
+var versionFile string
+
+const devSuffix = "+dev"
 
 func init() {
 	module := ""
 	if about, known := debug.ReadBuildInfo(); known {
 		module = about.Main.Version
 	}
-	version = versionOf(version, strings.TrimSpace(release), module)
+	version = versionOf(version, strings.TrimSpace(versionFile), module)
 	// The default flag also takes -v, which means verbose in the fence agents.
 	cli.VersionFlag = &cli.BoolFlag{Name: "version", Usage: "print the version", DisableDefaultText: true}
 	cli.VersionPrinter = printVersion
@@ -32,18 +34,20 @@ func init() {
 // aCommit matches the end of the version that Go gives to an untagged commit: the commit's time and hash.
 var aCommit = regexp.MustCompile(`[-.]([0-9]{14})-([0-9a-f]{12})(\+dirty)?$`)
 
-// versionOf returns the version of a build. That is the one that the Makefile has set. With 'go install' it follows
-// from the module's version. packaging/version.sh makes the same version of an untagged commit.
-func versionOf(set, release, module string) string {
+// versionOf returns the version of a build: the one that the Makefile has set, if any. Otherwise tree, the content of
+// VERSION, decides whether this is a release, and the module's version only identifies the commit.
+// packaging/version.sh follows the same rules.
+func versionOf(set, tree, module string) string {
+	release, isDev := strings.CutSuffix(tree, devSuffix)
 	switch at := aCommit.FindStringSubmatch(module); {
 	case set != "":
 		return set
+	case !isDev && !strings.HasSuffix(module, "+dirty"):
+		return release
 	case at != nil:
 		return release + "+" + at[1] + "." + at[2] + strings.Replace(at[3], "+", ".", 1)
-	case strings.HasPrefix(module, "v"):
-		return module[1:]
 	}
-	return release
+	return release + "+0.unknown"
 }
 
 func versionCommand() *cli.Command {

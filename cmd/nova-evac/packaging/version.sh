@@ -1,7 +1,8 @@
 #!/bin/sh
-# version.sh: the version of this tree. ../VERSION has the release. The commit with its tag is that
-# release, and so is a tree without git. Any other commit is told apart, and a later one is the newer
-# package: 0.1.0+20260301030000.0123abcd4567. versionOf in ../version.go makes the same for 'go install'.
+# version.sh: the version of this tree. ../VERSION says 0.1.0 in that release's tree, and 0.1.0+dev in
+# later ones; tags do not matter. A later or modified tree names its commit, so that the newer one is
+# the newer package: 0.1.0+20260301030000.0123abcd4567. Without git it is 0.1.0+0.unknown, which dpkg
+# and rpm both sort between the two. versionOf in ../version.go does the same for 'go install'.
 #
 # version.sh VERSION SECONDS: the packages' version for one that a packager gives, such as what
 # `git describe` says. v1.2.3-rc1 is 1.2.3~rc1, before 1.2.3; five commits after v1.2.3 is
@@ -16,16 +17,15 @@ if [ $# = 2 ]; then
     exit
 fi
 cd "$(dirname "$0")/.."
-release=$(cat VERSION)
-if [ ! -e ../../.git ]; then
+tree=$(cat VERSION)
+release=${tree%+dev}
+build=0.unknown dirty=
+if [ -e ../../.git ] && commit=$(git rev-parse --verify --short=12 HEAD); then
+    [ -z "$(git status --porcelain --untracked-files=no)" ] || dirty=.dirty
+    build=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S).$commit$dirty
+fi
+if [ "$tree" = "$release" ] && [ -z "$dirty" ]; then
     echo "$release"
-elif ! commit=$(git rev-parse --verify --short=12 HEAD); then
-    echo "$release+unknown"
 else
-    dirty=; [ -z "$(git status --porcelain --untracked-files=no)" ] || dirty=.dirty
-    if [ -z "$dirty" ] && [ -n "$(git tag --points-at HEAD --list "v$release")" ]; then
-        echo "$release"
-    else
-        echo "$release+$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S).$commit$dirty"
-    fi
+    echo "$release+$build"
 fi
