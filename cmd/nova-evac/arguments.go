@@ -23,7 +23,7 @@ var former = map[string][]string{
 	"host":   {"storm-share", "storm-hosts"},
 	"hold":   {"state-dir"},
 	"resume": {"state-dir"},
-	"admit":  {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts"},
+	"admit":  {"storm-share", "storm-hosts"},
 	"forget": {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts"},
 	"gate":   {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts", "domain"},
 }

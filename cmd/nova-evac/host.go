@@ -15,7 +15,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -31,7 +30,7 @@ func hostCommand() *cli.Command {
 		Description: "NAME is the host's name in Nova. A host that may still be on is refused; --fence powers it off first.\n" +
 			"If supervisors run in the cluster, they evacuate the host with their own settings, and this command shows the\n" +
 			"progress. Otherwise this command evacuates the host itself; if you interrupt it, run it again to continue.",
-		Flags: append(hostFlags(),
+		Flags: append(evacuationFlags(),
 			&cli.BoolFlag{Name: "fence", Usage: "have Pacemaker power the hosts off first", DisableDefaultText: true},
 			&cli.BoolFlag{Name: "i-have-powered-it-off", Usage: "confirm that the hosts are off; if one is still " +
 				"running, its instances can corrupt their disks (split brain)",
@@ -40,28 +39,6 @@ func hostCommand() *cli.Command {
 				"and return immediately", DisableDefaultText: true}),
 		Action: evacuateByHand,
 	}
-}
-
-// hostFlags returns the flags of `host`. Its help text has a group for the flags
-// that count only if no supervisor runs.
-func hostFlags() []cli.Flag {
-	flags := parameterFlags(config.Login, "domain", "records", config.Planning, config.Evacuation, "state_dir")
-	for _, flag := range flags {
-		if f := flag.(*parameterFlag); f.parameter.Group == config.Planning || f.parameter.Group == config.Evacuation {
-			f.Category = "Options that apply only if no supervisor runs in the cluster"
-		}
-	}
-	return flags
-}
-
-// withoutEffect returns the given flags that do not count if a supervisor does the work.
-func withoutEffect(c *cli.Context) (flags []string) {
-	for _, p := range config.Offered(config.Planning, config.Evacuation) {
-		if c.IsSet(flagName(p)) {
-			flags = append(flags, "--"+flagName(p))
-		}
-	}
-	return flags
 }
 
 // oneHost returns the host's name and the output format, for a command that takes one host.
@@ -98,8 +75,7 @@ func evacuateByHand(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	from, unread := sources(c).WithClusterPolicy()
-	s, err := beginFrom(from, c.App.ErrWriter)
+	s, err := begin(c)
 	if err != nil {
 		return err
 	}
@@ -113,13 +89,8 @@ func evacuateByHand(c *cli.Context) error {
 		return refused("no supervisor is running, so nothing would be evacuated with --detach; start the " +
 			"nova-evacuate resource, or omit --detach to evacuate from this shell")
 	}
-	if flags := withoutEffect(c); supervisorRuns && flags != nil {
-		fmt.Fprintf(c.App.ErrWriter, "nova-evac: a supervisor runs the evacuation, "+
-			"with the parameters of its resource; ignored: %s\n",
-			strings.Join(flags, ", "))
-	}
-	if unread != nil && !supervisorRuns {
-		fmt.Fprintf(c.App.ErrWriter, "nova-evac: only the options apply, not the parameters of the cluster's resource: %v\n", unread)
+	if err := checkPolicy(c, s.cfg, supervisorRuns); err != nil {
+		return err
 	}
 	hand := s.byHand()
 	hand.PoweredOff = c.Bool("i-have-powered-it-off")
@@ -141,7 +112,7 @@ func evacuateByHand(c *cli.Context) error {
 		return nil
 	}
 	f := follower{records: s.records, order: order, out: c.App.Writer, display: newDisplay(c.App.Writer),
-		newer: func(ctx context.Context) []status.Host { return askSupervisor(ctx, c.String("state-dir"), false).Hosts }}
+		newer: func(ctx context.Context) []status.Host { return askSupervisor(ctx, s.cfg.StateDir, false).Hosts }}
 	if supervisorRuns {
 		return f.follow(c.Context)
 	}
@@ -192,7 +163,7 @@ func (conn connections) workHere(c *cli.Context, f follower) error {
 	if _, shown := terminal(os.Stderr); shown && f.display != nil {
 		lines = f.display
 	}
-	here, end, err := conn.superviseHere(c, f.order, lines)
+	here, end, err := conn.superviseHere(c, func(r record.Record) bool { return slices.Contains(f.order, r.Host) }, lines)
 	if err != nil {
 		return err
 	}
@@ -205,10 +176,10 @@ func (conn connections) workHere(c *cli.Context, f follower) error {
 	return errors.Join(err, end())
 }
 
-// superviseHere runs a supervisor in this process, for some hosts only, until end is called. Its log goes to lines.
-func (conn connections) superviseHere(c *cli.Context, hosts []string,
+// superviseHere runs a supervisor in this process, for some records only, until end is called. Its log goes to lines.
+func (conn connections) superviseHere(c *cli.Context, only func(record.Record) bool,
 	lines io.Writer) (here *supervisor.Supervisor, end func() error, err error) {
-	owner, dir, presence, err := announceShell(c.Context, conn.members, c.String("state-dir"))
+	owner, dir, presence, err := announceShell(c.Context, conn.members, conn.cfg.StateDir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -222,7 +193,7 @@ func (conn connections) superviseHere(c *cli.Context, hosts []string,
 	chosen := conn.cfg.Supervisor
 	options.Settings = supervisor.Settings{Policy: chosen.Policy, Domain: chosen.Domain, KeepOff: chosen.KeepOff,
 		Refence: chosen.Refence}
-	options.Only = func(host string) bool { return slices.Contains(hosts, host) }
+	options.Only = only
 	here = supervisor.New(options)
 	fmt.Fprintf(c.App.Writer, "no supervisor is running, so this command does the work, as %s (%s)\n", owner, dir)
 	working, stop := context.WithCancel(context.WithoutCancel(c.Context))

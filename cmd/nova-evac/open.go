@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -30,12 +28,9 @@ type connections struct {
 	backend
 }
 
-// begin reads a command's configuration, and opens Nova, the records and the cluster.
-func begin(c *cli.Context) (connections, error) { return beginFrom(sources(c), c.App.ErrWriter) }
-
-// beginFrom is begin with other sources. It writes the configuration's warnings to warn.
-func beginFrom(from config.Sources, warn io.Writer) (s connections, err error) {
-	if s.cfg, err = loadFrom(from, warn); err != nil {
+// begin loads a command's settings, and opens Nova, the records and the cluster.
+func begin(c *cli.Context) (s connections, err error) {
+	if s.cfg, err = load(c); err != nil {
 		return s, err
 	}
 	if s.nova, err = connect(s.cfg, "shell"); err != nil {
@@ -45,7 +40,7 @@ func beginFrom(from config.Sources, warn io.Writer) (s connections, err error) {
 	return s, err
 }
 
-// operator carries out what an operator wishes.
+// operator carries out an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Domain: conn.cfg.Supervisor.Domain,
@@ -136,38 +131,6 @@ func coverage(ctx context.Context) (cluster.Coverage, error) {
 	return cluster.CoverageOf(c), err
 }
 
-// sources are where a command's configuration comes from.
-func sources(c *cli.Context) config.Sources {
-	from := config.Sources{Given: given(c), Env: os.Getenv}
-	if !c.IsSet("records") {
-		from.Resource = sync.OnceValues(func() (map[string]string, error) { return clusterResource(c.Context) })
-	}
-	return from
-}
-
-// clusterResource reads the parameters of the cluster's own nova-evacuate resource.
-func clusterResource(ctx context.Context) (map[string]string, error) {
-	c, err := cluster.ReadConfig(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return config.FromResource(c, config.SecretsDir)
-}
-
-func load(c *cli.Context) (config.Config, error) { return loadFrom(sources(c), c.App.ErrWriter) }
-
-// loadFrom puts a configuration together, and writes its warnings.
-func loadFrom(from config.Sources, warn io.Writer) (config.Config, error) {
-	cfg, warnings, err := config.Load(from)
-	for _, w := range warnings {
-		fmt.Fprintf(warn, "nova-evac: %s\n", w)
-	}
-	if err = errors.Join(err, cfg.Validate()); err != nil {
-		return cfg, &exit{exitMisuse, err}
-	}
-	return cfg, nil
-}
-
 // connect makes the client of a command. role names the command in nova-api's log.
 func connect(cfg config.Config, role string) (*nova.Client, error) {
 	cfg.Nova.UserAgent = userAgent(role)
@@ -187,4 +150,29 @@ func makeStateDir(dir string) error {
 		return fmt.Errorf("state_dir: %w", err)
 	}
 	return nil
+}
+
+// findHost begins a command about one host.
+func findHost(c *cli.Context, name string) (connections, operator.Host, error) {
+	conn, err := begin(c)
+	if err != nil {
+		return conn, operator.Host{}, err
+	}
+	hosts, err := conn.findInNova(c, name)
+	if err != nil {
+		return conn, operator.Host{}, err
+	}
+	return conn, hosts[0], nil
+}
+
+// findInNova looks hosts up. It fails if Nova does not say which host a name means.
+func (conn connections) findInNova(c *cli.Context, names ...string) ([]operator.Host, error) {
+	hosts, err := conn.operator().Find(c.Context, names...)
+	for _, h := range hosts {
+		if h.Service.Host == "" {
+			return nil, fmt.Errorf("%s: host %s: the name matches no unique host in Nova; "+
+				"'nova-evac status' lists the candidates", c.Command.Name, h.Name)
+		}
+	}
+	return hosts, err
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -13,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 var planFormats = formats{"table", "json"}
@@ -44,29 +42,30 @@ func planCommand() *cli.Command {
 
 // makePlan asks Nova, placement and the records what would be done with a host's instances.
 func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
-	h, err := findHost(c, name)
+	conn, h, err := findHost(c, name)
 	if err != nil {
 		return plan, err
 	}
-	host, settings := h.service.Host, supervisorSettings(c, h.cfg)
+	warnOfUnknownPolicy(c, conn.cfg)
+	host, settings := h.Service.Host, conn.cfg.Supervisor
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
-	foreseen, err := evacuate.Predict(c.Context, h.nova, host, settings.Policy, time.Now)
+	foreseen, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now)
 	if err != nil {
 		return plan, err
 	}
 	services := &facts.Cloud.Services
-	if services.Answer, services.Err = h.nova.Services(c.Context); services.Err != nil {
+	if services.Answer, services.Err = conn.nova.Services(c.Context); services.Err != nil {
 		return plan, services.Err
 	}
-	facts.Cloud.QueryInventory(c.Context, h.nova, settings.Policy.Rules)
+	facts.Cloud.QueryInventory(c.Context, conn.nova, settings.Policy.Rules)
 	if err := facts.Cloud.Instances[host].Err; err != nil {
 		return plan, err // its obstacles would go unnoticed
 	}
-	took, unknown := check.EvacuationDurations(c.Context, h.nova)
+	took, unknown := check.EvacuationDurations(c.Context, conn.nova)
 	plan = check.NewForecast(facts, host, foreseen, took)
-	if h.recorded {
-		plan.Notes = append(plan.Notes, already(h.record))
-		if node := h.record.NodeName(); node != host {
+	if h.Recorded {
+		plan.Notes = append(plan.Notes, already(h.Record))
+		if node := h.Record.NodeName(); node != host {
 			plan.Node = node
 		}
 	}
@@ -74,23 +73,6 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		plan.Notes = append(plan.Notes, unknown.Error())
 	}
 	return plan, context.Cause(c.Context)
-}
-
-// supervisorSettings returns the settings of the cluster's supervisors, even if the command logs in with other
-// credentials. Options of the command replace them.
-func supervisorSettings(c *cli.Context, own config.Config) supervisor.Settings {
-	from := sources(c)
-	if from.Resource == nil {
-		return own.Supervisor
-	}
-	resource, err := from.Resource()
-	if err != nil || len(resource) == 0 {
-		return own.Supervisor
-	}
-	parameters := config.Parameters(resource)
-	maps.Copy(parameters, given(c))
-	cfg, _, _ := config.Load(config.Sources{Given: parameters}) // 'nova-evac check' reports its errors
-	return cfg.Supervisor
 }
 
 // already says what the record of a fenced host tells.

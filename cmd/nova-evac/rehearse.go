@@ -91,38 +91,43 @@ type assumptions struct {
 
 // rehearsalFacts reads the current state of the cloud and the cluster.
 func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes assumptions, err error) {
-	var h foundHost
-	for _, name := range names {
-		if h, err = findHost(c, name); err != nil {
-			return f, notes, err
-		}
-		if h.recorded {
+	conn, err := begin(c)
+	if err != nil {
+		return f, notes, err
+	}
+	hosts, err := conn.findInNova(c, names...)
+	if err != nil {
+		return f, notes, err
+	}
+	for _, h := range hosts {
+		if h.Recorded {
 			return f, notes, refused("rehearse: host %s: it was fenced: "+
-				"'nova-evac status %[1]s' and 'nova-evac report %[1]s' show the real evacuation", name)
+				"'nova-evac status %[1]s' and 'nova-evac report %[1]s' show the real evacuation", h.Name)
 		}
-		if !slices.Contains(f.FailingHosts, h.service.Host) {
-			f.FailingHosts = append(f.FailingHosts, h.service.Host)
+		if !slices.Contains(f.FailingHosts, h.Service.Host) {
+			f.FailingHosts = append(f.FailingHosts, h.Service.Host)
 		}
 	}
-	settings := supervisorSettings(c, h.cfg)
+	warnOfUnknownPolicy(c, conn.cfg)
+	settings := conn.cfg.Supervisor
 	f.Settings = supervisor.Settings{
 		Policy: settings.Policy, Guard: settings.Guard,
 		EvacuateDelay: settings.EvacuateDelay, Reserve: settings.Reserve,
 	}
-	if f.Records, err = h.records.Query(c.Context); err != nil {
+	if f.Records, err = conn.records.Query(c.Context); err != nil {
 		return f, notes, err
 	}
-	if f.Controllers, err = controllers(c.Context, h.members); err != nil {
+	if f.Controllers, err = controllers(c.Context, conn.members); err != nil {
 		return f, notes, err
 	}
 	if f.OwnerDies = c.Bool("owner-dies"); f.OwnerDies && len(f.Controllers) < 2 {
 		return f, notes, refused("rehearse: --owner-dies: there is no other controller that could take over")
 	}
-	if notes.caveats, err = cloudFacts(c.Context, h.nova, settings, &f); err != nil {
+	if notes.caveats, err = cloudFacts(c.Context, conn.nova, settings, &f); err != nil {
 		return f, notes, err
 	}
 	f.Now = time.Now()
-	f.Rebuild, notes.basis, err = rebuildTime(c, h.nova)
+	f.Rebuild, notes.basis, err = rebuildTime(c, conn.nova)
 	return f, notes, err
 }
 

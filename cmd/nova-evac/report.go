@@ -50,45 +50,45 @@ func reportCommand() *cli.Command {
 }
 
 func makeReport(c *cli.Context, name string) (report.Report, error) {
-	h, err := findHost(c, name)
+	conn, h, err := findHost(c, name)
 	if err != nil {
 		return report.Report{}, err
 	}
 	var r *record.Record
-	if h.recorded && h.record.Err == nil {
-		r = &h.record.Record
+	if h.Recorded && h.Record.Err == nil {
+		r = &h.Record.Record
 	}
-	events, gaps := readJournal(c.String("state-dir"), name, h.service.Host, r)
+	events, gaps := readJournal(conn.cfg.StateDir, name, h.Service.Host, r)
 	fencing, err := report.SelectFencing(r, events, c.Int("gen"), machine())
 	if err != nil {
 		return report.Report{}, refused("report: host %s: %w", name, err)
 	}
-	if h.fencings != nil && r == nil {
-		all, err := h.fencings(c.Context)
+	if conn.fencings != nil && r == nil {
+		all, err := conn.fencings(c.Context)
 		if err != nil && fencing.Since.IsZero() {
 			gaps = append(gaps, fmt.Sprintf("the cluster's fencing history: %v", err))
 		}
 		for _, f := range all {
-			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.service.Host)) {
+			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.Service.Host)) {
 				fencing.History = append(fencing.History, f.Completed)
 			}
 		}
 	}
-	facts, err := report.Gather(c.Context, h.nova, h.service, fencing, time.Now)
+	facts, err := report.Gather(c.Context, conn.nova, h.Service, fencing, time.Now)
 	if err != nil {
 		return report.Report{}, err
 	}
 	if facts.Fencing.Since.IsZero() && len(facts.Migrations) == 0 {
 		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and no fencing of it is recorded here", name)
 	}
-	stored, err := h.records.Verifications(c.Context)
+	stored, err := conn.records.Verifications(c.Context)
 	if err != nil {
 		return report.Report{}, err
 	}
-	verifier := report.Verifier{Stored: stored, Cloud: h.nova, Timeout: supervisorSettings(c, h.cfg).VerifyTimeout}
+	verifier := report.Verifier{Stored: stored, Cloud: conn.nova, Timeout: conn.cfg.Supervisor.VerifyTimeout}
 	verifier.Verify(c.Context, &facts)
 	if facts.Fencing.Failure.IsZero() {
-		if facts.Fencing.Failure, err = h.failure(c.Context, facts.Fencing); err != nil {
+		if facts.Fencing.Failure, err = conn.failure(c.Context, h.Service.Host, facts.Fencing); err != nil {
 			gaps = append(gaps, fmt.Sprintf("the time of the host's failure: %v", err))
 		}
 	}
@@ -97,15 +97,15 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 }
 
 // failure returns the failure that led to a host's first fencing, if the cluster still has it.
-func (h foundHost) failure(ctx context.Context, f report.Fencing) (cluster.Failure, error) {
-	if h.fencings == nil || f.Since.IsZero() || f.Gen > 1 {
+func (conn connections) failure(ctx context.Context, host string, f report.Fencing) (cluster.Failure, error) {
+	if conn.fencings == nil || f.Since.IsZero() || f.Gen > 1 {
 		return cluster.Failure{}, nil
 	}
 	history, err := cluster.ReadFailureHistory(ctx)
 	if err != nil {
 		return cluster.Failure{}, err
 	}
-	return history.Before(cmp.Or(f.Node, hostname.NodeIn(history.Config, h.service.Host)), f.Since), nil
+	return history.Before(cmp.Or(f.Node, hostname.NodeIn(history.Config, host)), f.Since), nil
 }
 
 // readJournal returns a host's events in this machine's journal, and gaps for what could not be read.

@@ -44,7 +44,11 @@ func superviseCommand() *cli.Command {
 
 func superviseConfig(c *cli.Context) (config.Config, error) {
 	if !c.Bool("config-stdin") {
-		return load(c)
+		cfg, err := load(c)
+		if err != nil {
+			return cfg, err
+		}
+		return cfg, requirePolicy(cfg)
 	}
 	from, err := config.DecodeSources(stdin(c.Context))
 	if errors.Is(err, errInterrupted) {

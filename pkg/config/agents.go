@@ -14,7 +14,7 @@ type Named struct{ Name, Value string }
 // ForAgents gives the parameters that the agents need to reach the cloud of the sources, for the cluster's
 // configuration. It gives no secret: the error says how to keep that in a file.
 func ForAgents(from Sources) ([]Named, error) {
-	layers, err := from.layers()
+	layers, _, err := from.layers()
 	if err != nil {
 		return nil, err
 	}

@@ -41,11 +41,10 @@ func TestTheAgentsParametersHaveNoSecret(t *testing.T) {
 			Env: env("OS_AUTH_URL", "x", "OS_PROJECT_ID", "p")}, nil, "^project_id: cannot be stored"},
 		{"no password", Sources{Given: map[string]string{"auth_url": "x", "username": "u", "project_name": "p"}}, nil, "the agents have no password"},
 		{"nothing", Sources{}, nil, "the agents have no cloud credentials"},
-		{"the cluster's own resource", Sources{Resource: func() (map[string]string, error) {
-			return map[string]string{"auth_url": "x", "username": "u", "tenant_name": "p", "password_file": "/etc/pw", "max_in_flight": "3"}, nil
-		}}, []Named{{"auth_url", "x"}, {"username", "u"}, {"password_file", "/etc/pw"}, {"tenant_name", "p"}}, ""},
+		{"the cluster's own resource", Sources{Resource: resource("auth_url", "x", "username", "u", "tenant_name", "p",
+			"password_file", "/etc/pw", "max_in_flight", "3")}, []Named{{"auth_url", "x"}, {"username", "u"}, {"password_file", "/etc/pw"}, {"tenant_name", "p"}}, ""},
 		{"the cluster's own resource cannot be read",
-			Sources{Resource: func() (map[string]string, error) { return nil, errors.New("two of them") }}, nil, "two of them"},
+			Sources{Resource: func() Resource { return UnreadableResource(errors.New("two of them")) }}, nil, "two of them"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := ForAgents(c.from)

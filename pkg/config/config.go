@@ -7,10 +7,10 @@
 //     fence agent's standard input.
 //  2. The OS_* variables of the environment, in the shell only, and only if no cloud
 //     was named explicitly: stray variables do not change a cloud named with `cloud`.
-//  3. The parameters of the cluster's own nova-evacuate resource, if neither 1
-//     nor 2 says where the cloud is (no auth_url, no cloud). Then 2 is left out
-//     altogether, so that a stray OS_PASSWORD does not mix with them. See also
-//     Sources.WithClusterPolicy.
+//  3. The parameters of the cluster's own nova-evacuate resource. Its settings always
+//     count: a sourced openrc must not switch off local_disks=leave. Its credentials
+//     count only if neither 1 nor 2 says where the cloud is (no auth_url, no cloud).
+//     Then 2 is left out altogether, so that a stray OS_PASSWORD does not mix with them.
 //  4. The entry of clouds.yaml, with secure.yaml on top of it, that 1, 2 or 3 names.
 //  5. The defaults of the table in parameters.go.
 //
@@ -73,8 +73,13 @@ type Config struct {
 	// Metrics, Webhook and WebhookSecretFile are empty for none.
 	Metrics, Webhook, WebhookSecretFile string
 	// Records is the path of a records file, empty for the cluster's CIB.
-	Records string
-	Verbose bool
+	Records  string
+	StateDir string
+	Verbose  bool
+
+	// UnknownPolicy is nil unless the configuration lacks a part of the resource's policy. A command that would itself
+	// evacuate must then refuse.
+	UnknownPolicy *UnknownPolicyError
 }
 
 // powerOnNever is the value of power_on that leaves it to operators.
@@ -89,9 +94,8 @@ type Sources struct {
 	// Env looks up an environment variable (os.Getenv); nil is no environment, and
 	// then clouds.yaml is looked for in /etc/openstack only.
 	Env func(name string) string `json:"-"`
-	// Resource gives the parameters of the cluster's own nova-evacuate resource, see
-	// FromResource. It is called only if they are needed; nil is no cluster.
-	Resource func() (map[string]string, error) `json:"-"`
+	// Resource reads the cluster's own nova-evacuate resource, see FromResource; nil is no cluster.
+	Resource func() Resource `json:"-"`
 	// CloudsDirs are the directories to look for clouds.yaml in, instead of the usual
 	// ones.
 	CloudsDirs []string `json:"clouds_dirs,omitempty"`
@@ -147,7 +151,7 @@ func meant(source map[string]string) map[string]string {
 // lines for the log. The error joins one line for each value that cannot be read. The Config
 // holds all other values, so that a caller can join Validate's error to it.
 func Load(from Sources) (cfg Config, warnings []string, err error) {
-	layers, err := from.layers()
+	layers, settings, err := from.layers()
 	var entry map[string]string // of clouds.yaml
 	above := merge(layers)
 	if cloud := above["cloud"]; cloud != "" {
@@ -178,11 +182,17 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 			warnings = append(warnings, bad.Error()+"; treated as no")
 			continue
 		}
+		if settings.Parameters[p.Name] != "" { // it must not keep an operator from looking, or from disarming
+			settings.Unreadable[p.Name] = bad
+			warnings = append(warnings, "the cluster's resource is invalid: "+bad.Error())
+			continue
+		}
 		if entry[p.Name] != "" && above[p.Name] == "" {
 			bad = safefile.Errorf("cloud %s: %w", above["cloud"], bad)
 		}
 		err = errors.Join(err, bad)
 	}
+	cfg.UnknownPolicy = settings.unknownPolicy()
 	cfg.Nova.Renew = func() (nova.Options, error) {
 		again, _, err := Load(from)
 		return again.Nova, err
@@ -208,24 +218,25 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 	return cfg, warnings, err
 }
 
-// layers are the sources without clouds.yaml and the defaults, the strongest first.
-func (from Sources) layers() ([]map[string]string, error) {
-	given := meant(Parameters(from.Given))
-	layers := []map[string]string{given}
-	env := map[string]string{}
-	if from.Env != nil {
-		env = meant(environment(from.Env))
+// layers returns the sources without clouds.yaml and the defaults, the strongest first. settings is the part of the
+// cluster's resource that is among them in any case.
+func (from Sources) layers() (layers []map[string]string, settings Resource, err error) {
+	given, env := meant(Parameters(from.Given)), meant(environment(from.env))
+	var resource Resource
+	if from.Resource != nil {
+		resource = from.Resource()
 	}
+	var login map[string]string
 	switch {
 	case given["cloud"] != "":
 		// The named cloud alone, see the package comment.
 	case given["auth_url"] != "" || env["auth_url"] != "" || env["cloud"] != "" || from.Resource == nil:
-		layers = append(layers, env)
+		login = env
 	default:
-		resource, err := from.Resource()
-		return append(layers, meant(Parameters(resource))), err
+		login, err = resource.login(given)
 	}
-	return layers, nil
+	settings = resource.settings(from.Given)
+	return []map[string]string{given, login, settings.Parameters}, settings, err
 }
 
 // rivals are the parameters that say the same thing as another one, in another way.
@@ -248,14 +259,19 @@ var rivals = map[string][]string{
 	"project_domain_id": {"project_domain"},
 }
 
+// hidden reports whether a stronger source has a parameter, or one of its rivals.
+func hidden(name string, above map[string]string) bool {
+	has := func(name string) bool { return above[name] != "" }
+	return has(name) || slices.ContainsFunc(rivals[name], has)
+}
+
 // merge lays sources over one another, the strongest first.
 func merge(layers []map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, layer := range layers {
 		above := maps.Clone(merged)
 		for name, value := range layer {
-			hides := func(other string) bool { return above[other] != "" }
-			if !hides(name) && !slices.ContainsFunc(rivals[name], hides) {
+			if !hidden(name, above) {
 				merged[name] = value
 			}
 		}

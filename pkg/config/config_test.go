@@ -42,13 +42,13 @@ func env(pairs ...string) func(string) string {
 	return func(name string) string { return m[name] }
 }
 
-func resource(pairs ...string) func() (map[string]string, error) {
-	return func() (map[string]string, error) {
+func resource(pairs ...string) func() Resource {
+	return func() Resource {
 		m := map[string]string{}
 		for i := 0; i < len(pairs); i += 2 {
 			m[pairs[i]] = pairs[i+1]
 		}
-		return m, nil
+		return Resource{Parameters: Parameters(m)}
 	}
 }
 
@@ -210,14 +210,6 @@ func TestTheEnginesDefaultsAreTheTables(t *testing.T) {
 	}
 }
 
-func TestTheResourceIsNotAskedForWithoutNeed(t *testing.T) {
-	asked := false
-	from := Sources{Env: env("OS_AUTH_URL", "https://e"), Resource: func() (map[string]string, error) { asked = true; return nil, nil }}
-	if _, _, err := Load(from); err != nil || asked {
-		t.Error(err, asked)
-	}
-}
-
 func TestSecureYAMLWinsOverCloudsYAML(t *testing.T) {
 	dir := filepath.Dir(file(t, "clouds.yaml", prodYAML, 0o644))
 	secure := "clouds: {prod: {auth: {password: from-secure}}, bare: {auth: {auth_url: 'https://s'}}}"
@@ -298,7 +290,7 @@ func TestWhatCannotBeUnderstoodIsNamed(t *testing.T) {
 		{"a kind of login that would run out", Sources{Given: map[string]string{"cloud": "token"}, CloudsDirs: []string{dir}},
 			[]string{`cloud token: auth_type is "v3token": expected one of password, v3password`}},
 		{"a cluster that cannot be asked",
-			Sources{Resource: func() (map[string]string, error) { return nil, errors.New("cibadmin failed") }},
+			Sources{Resource: func() Resource { return UnreadableResource(errors.New("cibadmin failed")) }},
 			[]string{"cibadmin failed"}},
 		{"a password file that is not there", Sources{Given: map[string]string{"password_file": "/nonexistent/p"}},
 			[]string{"password_file: open /nonexistent/p: no such file or directory"}},

@@ -475,7 +475,7 @@ func table(c *Config) []Parameter {
 			Long:  "The host's name in Nova. The default is this machine's host name.",
 		},
 		{
-			Name: "state_dir", Default: "/run/nova-evac", Value: "directory", Unique: true,
+			Name: "state_dir", Default: "/run/nova-evac", Value: "directory", Unique: true, into: &c.StateDir,
 			Short: "directory for the control socket and pid file",
 			Long: "The directory for the supervisor's control socket, pid file and journal. The gate agent also " +
 				"records there that it was started.",

@@ -51,6 +51,17 @@ func Pick(recorded []Names, name string) []int {
 // Of returns the names of a record.
 func Of(r record.Record) Names { return Names{r.Host, r.Node} }
 
+// Disarmed returns the maintenance window that covers r's host, if there is one. host is its name in Nova, or "" if that
+// is unknown. A short name may match two hosts, and then covers both.
+func Disarmed(windows []record.Disarmed, r record.Record, host string) (record.Disarmed, bool) {
+	for _, d := range windows {
+		if d.Host == record.AllHosts || Of(r).Matches(d.Host) || Matches(d.Host, host) {
+			return d, true
+		}
+	}
+	return record.Disarmed{}, false
+}
+
 // Recorded returns the records that best match name, without consulting Nova.
 func Recorded(all []cib.Stored, name string) []cib.Stored {
 	var names []Names

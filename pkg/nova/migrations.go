@@ -54,6 +54,12 @@ func (m Migration) Open() bool {
 	return m.Status == StatusAccepted || m.Status == StatusPreMigrating || m.Status == StatusCompleted
 }
 
+// AwaitsSource reports whether the source's nova-compute has yet to complete the evacuation. When it starts, it destroys
+// its own guest of the instance.
+func (m Migration) AwaitsSource() bool {
+	return m.Status == StatusAccepted || m.Status == StatusPreMigrating || m.Status == StatusDone
+}
+
 // migration is a record in Nova's JSON.
 type migration struct {
 	ID       int       `json:"id"`

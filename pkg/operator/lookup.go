@@ -2,12 +2,14 @@ package operator
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -26,17 +28,29 @@ type lookupResult struct {
 	unresolved *cib.Stored
 }
 
-// findHost looks a host up by any of its names.
-func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, domain string) (f lookupResult, err error) {
+// inventory is one reading of Nova's services and of the records. A command for many hosts looks them all up in it.
+type inventory struct {
+	cloud   hostname.Directory
+	records []cib.Stored
+	byHost  map[string][]cib.Stored
+}
+
+func takeInventory(ctx context.Context, n evacuate.Nova, records cib.Records, domain string) (inventory, error) {
 	services, err := n.Services(ctx)
 	if err != nil {
-		return f, err
+		return inventory{}, err
 	}
 	all, err := records.Query(ctx)
 	if err != nil {
-		return f, err
+		return inventory{}, err
 	}
-	f.cloud = hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
+	cloud := hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
+	return inventory{cloud, all, cloud.ByHost(all)}, nil
+}
+
+// find looks a host up by any of its names.
+func (in inventory) find(name string) (lookupResult, error) {
+	f, all := lookupResult{cloud: in.cloud}, in.records
 	f.match = f.cloud.Named(name)
 	named := hostname.Recorded(all, name)
 	if f.match.State == hostname.Unknown && len(named) == 1 && hostname.Of(named[0].Record).Is(name) {
@@ -47,7 +61,7 @@ func findHost(ctx context.Context, n evacuate.Nova, records cib.Records, name, d
 	}
 	inNova := f.match.State == hostname.Unique
 	if inNova {
-		if hostRecords := f.cloud.ByHost(all)[f.match.Service.Host]; len(hostRecords) > 0 {
+		if hostRecords := in.byHost[f.match.Service.Host]; len(hostRecords) > 0 {
 			first := max(slices.IndexFunc(hostRecords, func(r cib.Stored) bool { return r.Owner != "" }), 0)
 			f.record, f.others = &hostRecords[first], slices.Concat(hostRecords[:first], hostRecords[first+1:])
 		}
@@ -81,4 +95,58 @@ func (f lookupResult) mayBe(r cib.Stored, name string) bool {
 	m := f.cloud.Of(r.Record)
 	matches := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
 	return m.State != hostname.Unique && matches
+}
+
+// Host is a host that an operator has named.
+type Host struct {
+	// Name is the name that the operator gave.
+	Name string
+	// Record counts only if Recorded is true.
+	Record   cib.Stored
+	Recorded bool
+	// Service is the host's nova-compute. It is zero if the host has a record but no unique match in Nova.
+	Service nova.Service
+}
+
+// Find looks hosts up, and returns them in the same order. A missing record is not an error.
+func (o Commands) Find(ctx context.Context, names ...string) ([]Host, error) {
+	in, err := takeInventory(ctx, o.Nova, o.Records, o.Domain)
+	if err != nil {
+		return nil, err
+	}
+	hosts := make([]Host, len(names))
+	for n, name := range names {
+		f, err := in.find(name)
+		if err != nil {
+			return nil, err
+		}
+		hosts[n].Name = name
+		if hosts[n].Service, err = f.service(name); err != nil {
+			return nil, err
+		}
+		if f.record != nil {
+			hosts[n].Record, hosts[n].Recorded = *f.record, true
+		}
+	}
+	return hosts, nil
+}
+
+// service returns the nova-compute service of the host that was looked up as name. It returns the zero value if the
+// host's record matches no unique host in Nova.
+func (f lookupResult) service(name string) (nova.Service, error) {
+	switch {
+	case f.record == nil && f.unresolved != nil:
+		return nova.Service{}, unresolvedRecordError(name, f.unresolved.Host)
+	case f.record == nil:
+		return f.match.Service, f.match.Err()
+	case f.match.State == hostname.Unique && f.cloud.Of(f.record.Record).State == hostname.Unique:
+		return f.match.Service, nil
+	}
+	return nova.Service{}, nil
+}
+
+// unresolvedRecordError returns the error for a held record, named recorded, that may or may not belong to host.
+func unresolvedRecordError(host, recorded string) error {
+	return fmt.Errorf("host %s: it is not known yet whether the record of %s belongs to this host; 'nova-evac "+
+		"status' shows why. To select that record, use the name %[2]s", host, recorded)
 }

@@ -44,7 +44,11 @@ type ManualEvacuation struct {
 // off. Proof is an unfinished record, a fencing since the last heartbeat, PoweredOff, or forced_down in Nova unless the
 // record has the host as powered on since. An evacuation that is already in progress continues unchanged.
 func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, error) {
-	lookup, err := findHost(ctx, b.Nova, b.Records, host, b.Domain)
+	in, err := takeInventory(ctx, b.Nova, b.Records, b.Domain)
+	if err != nil {
+		return cib.Stored{}, err
+	}
+	lookup, err := in.find(host)
 	if err != nil {
 		return cib.Stored{}, err
 	}

@@ -15,11 +15,13 @@ import (
 // Overdue returns the instances of a host under evacuation whose rebuild is overdue. If ids are given, it returns those
 // instances, or an error if one of them is not overdue.
 func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]evacuate.Verdict, error) {
-	r, recorded, service, err := o.Find(ctx, host)
-	switch {
-	case err != nil:
+	found, err := o.Find(ctx, host)
+	if err != nil {
 		return nil, err
-	case !recorded:
+	}
+	r, service := found[0].Record, found[0].Service
+	switch {
+	case !found[0].Recorded:
 		return nil, fmt.Errorf("host %s: %w", host, ErrNoRecord)
 	case r.Err != nil || !r.Unfinished() || service.Host == "":
 		return nil, fmt.Errorf("host %s: it is not being evacuated", host)

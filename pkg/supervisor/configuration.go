@@ -82,11 +82,8 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 // maintenance returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
 // name in Nova, or "" if unknown.
 func maintenance(disarmed []record.Disarmed, r record.Record, host string) blocker {
-	for _, d := range disarmed {
-		// A short name may match two hosts. Then neither is evacuated.
-		if d.Host == record.AllHosts || hostname.Of(r).Matches(d.Host) || hostname.Matches(d.Host, host) {
-			return duringMaintenance(d)
-		}
+	if d, covered := hostname.Disarmed(disarmed, r, host); covered {
+		return duringMaintenance(d)
 	}
 	return blocker{}
 }

@@ -2,11 +2,9 @@ package supervisor
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -310,9 +308,8 @@ func (h *hostState) isNode() bool {
 // openEvacuations returns the instances whose evacuations from the host are not completed in Nova. When the host's
 // nova-compute starts, it destroys their guests there, even that of an instance that has since moved back.
 func (h *hostState) openEvacuations() (instances []string) {
-	open := []nova.Status{nova.StatusAccepted, nova.StatusPreMigrating, nova.StatusDone}
 	for _, m := range h.resultOf(queryEvacuations).evacuations {
-		if m.Source == h.match.Service.Host && slices.Contains(open, m.Status) {
+		if m.Source == h.match.Service.Host && m.AwaitsSource() {
 			instances = append(instances, m.Instance)
 		}
 	}

@@ -45,7 +45,8 @@ func tooManyDown(o outage, limit string) blocker {
 	return blocker{
 		Reason:  record.ReasonStorm,
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
-		Next:    "Check the network. Evacuation starts automatically when fewer are down.",
+		Next: "Check the network. If they only lost power, run 'nova-evac admit --all'. " +
+			"Evacuation starts automatically when fewer are down.",
 	}
 }
 

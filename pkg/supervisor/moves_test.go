@@ -106,7 +106,7 @@ func TestAdmitSaysFirstThatAUsersMessageWaits(t *testing.T) {
 			}
 			w.poweredOn(0)
 		}
-		o.PurgeConfirmed = true
+		o.PurgeConfirmed = map[string]bool{"compute-1": true}
 		_ = o.Admit(w.Context(), "compute-1") // Nova refuses this until the host has booted
 		w.poweredOn(1)
 	})

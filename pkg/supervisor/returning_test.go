@@ -333,7 +333,7 @@ func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 
 func TestAShellThatWorksItselfGoesOnToo(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.only = func(host string) bool { return host == "compute-1" }
+		w.only = func(r record.Record) bool { return r.Host == "compute-1" }
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.start("ctl1")
 		w.fence()
@@ -462,8 +462,8 @@ func TestAHostIsAdmittedInTheMiddleOnlyWhenItIsOn(t *testing.T) {
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown {
 			w.Errorf("%+v", s)
 		}
-		if _, _, service, err := w.operator().Find(w.Context(), "compute-1"); err != nil || service.Host != "compute-1" {
-			w.Errorf("%+v, %v", service, err)
+		if found, err := w.operator().Find(w.Context(), "compute-1"); err != nil || found[0].Service.Host != "compute-1" {
+			w.Errorf("%+v, %v", found, err)
 		}
 		if err := w.operator().Hold(w.Context(), "compute-1", ""); !errors.Is(err, operator.ErrNoRecord) {
 			w.Error(err)

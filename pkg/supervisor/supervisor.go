@@ -112,8 +112,8 @@ type Options struct {
 	Probe func(ctx context.Context, address string) cluster.ProbeResult
 	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
 	Machine string
-	// Only restricts the supervisor to the hosts for which it returns true. Optional.
-	Only func(host string) bool
+	// Only restricts the supervisor to the records for which it returns true. Optional.
+	Only func(record.Record) bool
 	// ShellGone reports whether no nova-evac command is running in a shell on this node any more. Optional.
 	ShellGone func() bool
 	// Fencings returns the cluster's fencing history. Optional.
@@ -327,7 +327,7 @@ func (s *Supervisor) onRecordsChanged(changed bool) {
 // watchHosts handles such records.
 func (s *Supervisor) evacuates(r cib.Stored) bool {
 	nameless := r.Hold == record.HeldByName && r.Owner == ""
-	return r.Err == nil && r.Unfinished() && !nameless && (s.Only == nil || s.Only(r.Host))
+	return r.Err == nil && r.Unfinished() && !nameless && (s.Only == nil || s.Only(r.Record))
 }
 
 // stop cancels all claims together, and waits until their tasks have ended.

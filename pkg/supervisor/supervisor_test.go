@@ -50,7 +50,7 @@ type world struct {
 	refence  bool
 	deaf     bool   // the store reports no changes of the records
 	reserve  string // the aggregate of the hosts that stand by
-	only     func(host string) bool
+	only     func(record.Record) bool
 	fencings []cluster.Fencing // the cluster's history
 	failures failures          // replaces fencings in tests that change them while supervisors run
 	coverage func(context.Context) (cluster.Coverage, error)

@@ -119,10 +119,10 @@ func (w *watch) concerns(r cib.Stored) bool {
 	case r.Unfinished():
 		// With an operator request the record is not on hold, so the main loop does not remove a dead owner from it.
 		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
-		return (w.s.Only == nil || w.s.Only(r.Host)) && held && (r.Owner == "" || r.Request != "")
+		return (w.s.Only == nil || w.s.Only(r.Record)) && held && (r.Owner == "" || r.Request != "")
 	}
 	// A nova-evac in a shell returns to service only the hosts for which that was requested.
-	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Host)
+	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Record)
 }
 
 // reset discards the observed heartbeats, the supervisors' turns, and the start times of pending queries.

@@ -71,7 +71,7 @@ func TestStartWrapper(t *testing.T) {
 			}
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
 			o := w.operator()
-			o.PurgeConfirmed = true
+			o.PurgeConfirmed = map[string]bool{"compute-1": true}
 			w.must(o.Admit(w.Context(), "compute-1"))
 			w.letIn()
 			w.unharmed(5)

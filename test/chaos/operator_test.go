@@ -156,13 +156,14 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		return w.evacuateAfterAll(about, host, o)
 	}
 	// The command shows the record before it asks for confirmation.
-	if o.PurgeConfirmed = w.stillSaysOf(host, record.PurgeCommand); o.PurgeConfirmed {
+	shown := w.stillSaysOf(host, record.PurgeCommand)
+	if shown {
 		w.purges(host)
 	}
 	if w.guards.against() == slowAnswer {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
 	}
-	o.PurgeConfirmed = o.PurgeConfirmed || w.guards.noPurgeShown
+	o.PurgeConfirmed = map[string]bool{host: shown || w.guards.noPurgeShown}
 	err := o.Admit(context.Background(), host)
 	switch {
 	case err == nil && failed():

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/operator"
+)
+
+func holdCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "hold",
+		Usage:     "pause the evacuation of hosts, or prevent it from starting",
+		ArgsUsage: "NAME…",
+		Flags: append(parameterFlags("records"),
+			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that is stored in the record, and shown by status"}),
+		Action: func(c *cli.Context) error {
+			return eachHost(c, "held; 'nova-evac resume' releases the hold", func(o operator.Commands, name string) error {
+				return o.Hold(c.Context, name, c.String("reason"))
+			})
+		},
+	}
+}
+
+func resumeCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "resume",
+		Usage:     "start or continue a held evacuation now",
+		ArgsUsage: "NAME…",
+		Flags:     parameterFlags("records"),
+		Action: func(c *cli.Context) error {
+			return eachHost(c, "resumed", func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })
+		},
+	}
+}
+
+// eachHost calls do for each host that the operator names, and then prints done. It continues after a failure: a
+// mistyped name must not leave the following hosts to be evacuated.
+func eachHost(c *cli.Context, done string, do func(o operator.Commands, name string) error) error {
+	names, err := hostNames(c)
+	if err != nil {
+		return err
+	}
+	b, err := openBackend(c.String("records"))
+	if err != nil {
+		return err
+	}
+	o := operator.Commands{Records: b.records, Members: b.members, Now: time.Now}
+	var failures []error
+	for _, name := range names {
+		if err := do(o, name); err != nil {
+			failures = append(failures, err)
+			continue
+		}
+		fmt.Fprintf(c.App.Writer, "%s: %s\n", name, done)
+	}
+	return errors.Join(failures...)
+}

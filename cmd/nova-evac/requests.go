@@ -1,0 +1,216 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/screen"
+)
+
+// request is a command that stores a request in the records of hosts, and waits until it is carried out.
+type request struct {
+	// effect is printed before the operator is asked, and done when a host's request was carried out.
+	effect, done string
+	// evacuates is true if carrying the request out may move instances.
+	evacuates bool
+	submit    func(operator.Commands, context.Context, ...string) error
+}
+
+func admitCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "admit",
+		Usage:     "return fenced hosts to service now",
+		ArgsUsage: "NAME… | --all",
+		Description: "The supervisors do this automatically when it is safe. A host that is being kept off is powered on, and the\n" +
+			"instances that remain on it are started there. It returns to service once its nova-compute runs, but a service\n" +
+			"that an operator disabled stays disabled. Ctrl-C does not cancel the request: the supervisors complete it.",
+		Flags: append(evacuationFlags(), yesFlag, &cli.BoolFlag{Name: "all", DisableDefaultText: true,
+			Usage: "admit all hosts that are held because too many are down, for example after a power loss"}),
+		Action: request{done: "returned to service", evacuates: true, submit: operator.Commands.Admit,
+			effect: "the instances that remain on it will run there, and Nova will schedule new ones to it"}.run,
+	}
+}
+
+func forgetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "forget",
+		Usage:     "delete the records of hosts; they stay disabled in Nova",
+		ArgsUsage: "NAME…",
+		Description: "A host that is forced down and disabled in Nova stays so, as if an operator had disabled it.\n" +
+			"nova-evac no longer evacuates it, or returns it to service.",
+		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
+		Action: func(c *cli.Context) error {
+			if c.Bool(findingsFlag.Name) {
+				return dismissFindings(c)
+			}
+			return request{done: "forgotten", submit: operator.Commands.Forget,
+				effect: "it will not be evacuated or returned to service; if Nova has it forced down or disabled, it stays so"}.run(c)
+		},
+	}
+}
+
+// run shows what the request does to all hosts, asks once, and has it carried out.
+func (r request) run(c *cli.Context) error {
+	names, err := hostNames(c)
+	switch all := c.Bool("all"); {
+	case all && c.Args().Present():
+		return misuse("%s: --all takes no names", c.Command.Name)
+	case !all && err != nil:
+		return err
+	}
+	conn, err := begin(c)
+	if err != nil {
+		return err
+	}
+	if err := conn.requireCurrentSupervisors(c.Context); err != nil {
+		return err
+	}
+	view, err := conn.members.View(c.Context)
+	if err == nil && r.evacuates {
+		err = checkPolicy(c, conn.cfg, supervised(view))
+	}
+	if err != nil {
+		return err
+	}
+	if c.Bool("all") {
+		if names, err = conn.stormHosts(c); err != nil {
+			return err
+		}
+	}
+	hosts, err := conn.operator().Find(c.Context, names...)
+	if err != nil {
+		return err
+	}
+	for _, h := range hosts {
+		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, describeHost(h))
+		for _, line := range record.Lines(h.Record.Status.String()) { // the operator may have to do something first
+			fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, line)
+		}
+		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, r.effect)
+	}
+	if err := conn.warnOfStormsEnd(c, hosts); err != nil {
+		return err
+	}
+	if err := confirm(c); err != nil {
+		return err
+	}
+	return r.carryOut(c, conn, hosts)
+}
+
+// stormHosts returns the hosts of `admit --all`, and names those that it skips.
+func (conn connections) stormHosts(c *cli.Context) ([]string, error) {
+	disarmed, err := conn.records.Disarmed(c.Context)
+	if err != nil {
+		return nil, err
+	}
+	hosts, skipped, err := conn.operator().Storm(c.Context, disarmed)
+	if errors.Is(err, operator.ErrNoStorm) {
+		return nil, refused("admit --all: %w; 'nova-evac status' lists the fenced hosts, and 'nova-evac admit NAME…' admits any", err)
+	}
+	for _, s := range skipped {
+		fmt.Fprintf(c.App.Writer, "%s: skipped, because %s; 'nova-evac status %[1]s' has the details\n", s.Host, s.Why)
+	}
+	if err == nil && len(hosts) == 0 {
+		return nil, refused("admit --all: all hosts were skipped; admit them by name")
+	}
+	return hosts, err
+}
+
+// warnOfStormsEnd says what becomes of the other hosts of a storm hold if these hosts no longer count as down.
+func (conn connections) warnOfStormsEnd(c *cli.Context, hosts []operator.Host) error {
+	others, err := conn.operator().OthersInStorm(c.Context, hosts)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	loss := ", and instances with local disks lose their data"
+	if conn.cfg.Supervisor.Policy.Rules.LocalDisks == rules.Leave {
+		loss = ""
+	}
+	fmt.Fprintf(c.App.Writer, "Also held by the storm: %s. As soon as fewer hosts are down, these are EVACUATED%s.\n"+
+		"To prevent that, admit them too, or first run: nova-evac hold %s\n", strings.Join(others, ", "), loss, strings.Join(others, " "))
+	return nil
+}
+
+// carryOut has the supervisors carry out the request. If none runs, this process runs one until it is done.
+func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Host) error {
+	view, err := conn.members.View(c.Context) // the operator may have taken minutes to answer
+	if err == nil && r.evacuates && !supervised(view) {
+		err = requirePolicy(conn.cfg)
+	}
+	if err != nil {
+		return err
+	}
+	o := conn.operator()
+	o.PurgeConfirmed = map[string]bool{}
+	var names []string
+	recordNames := map[string]bool{}
+	for _, h := range hosts {
+		names = append(names, h.Name)
+		recordNames[h.Record.Host], recordNames[h.Service.Host] = true, true
+		o.PurgeConfirmed[h.Name] = h.Record.Status.Reason == record.ReasonQueuedRPC // run has shown it, and the operator went on
+	}
+	several := len(hosts) > 1
+	o.Notice = func(host, text string) {
+		if several {
+			text = host + ": " + text
+		}
+		fmt.Fprintln(c.App.Writer, text)
+	}
+	o.Finished = func(host string, err error) {
+		if err == nil {
+			fmt.Fprintf(c.App.Writer, "%s: %s\n", host, r.done)
+		} else if several { // the others may take minutes
+			fmt.Fprintf(c.App.Writer, "%s: NOT %s, so it may still be evacuated: %v\n", host, r.done, err)
+		}
+	}
+	end := func() error { return nil }
+	if !supervised(view) {
+		o.StartSupervisor = func() error {
+			// This supervisor has no storm guard, so it must leave a host alone whose request has ended.
+			requested := func(r record.Record) bool { return r.Request != "" && recordNames[r.Host] }
+			_, stop, err := conn.superviseHere(c, requested, c.App.ErrWriter)
+			if err == nil {
+				end = stop
+			}
+			return err
+		}
+	}
+	err = r.submit(o, c.Context, names...)
+	return errors.Join(err, end())
+}
+
+// describeHost describes a host to an operator who is about to overrule the supervisors.
+func describeHost(h operator.Host) string {
+	var parts []string
+	r, service := h.Record, h.Service
+	switch left := r.Total - r.Done; {
+	case r.Err != nil:
+		parts = append(parts, r.Err.Error())
+	case !h.Recorded:
+		parts = append(parts, "it has no record")
+	case r.Phase == record.Fenced:
+		parts = append(parts, "fenced, and its instances have not been examined yet")
+	case r.Unfinished() || left > 0:
+		parts = append(parts, fmt.Sprintf("%s, and %d of %d instances have NOT moved", r.Phase, left, r.Total))
+	default:
+		parts = append(parts, fmt.Sprintf("%s, all %d instances have moved", r.Phase, r.Total))
+	}
+	if r.Owner != "" {
+		parts = append(parts, r.Owner+" is its owner")
+	}
+	if service.ForcedDown {
+		parts = append(parts, "forced down in Nova")
+	}
+	if !service.Enabled {
+		parts = append(parts, fmt.Sprintf("disabled in Nova (%s)", screen.OneLine(service.DisabledReason)))
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/config"
+)
+
+// load returns a command's settings: its options, then the parameters of the cluster's resource, whichever source has
+// the credentials. Every command gets its settings here, so that none evacuates or predicts differently from the
+// supervisors.
+func load(c *cli.Context) (config.Config, error) { return loadFrom(sources(c), c.App.ErrWriter) }
+
+// sources are where a command's configuration comes from.
+func sources(c *cli.Context) config.Sources {
+	from := config.Sources{Given: given(c), Env: os.Getenv}
+	if !c.IsSet("records") {
+		from.Resource = sync.OnceValue(func() config.Resource {
+			cib, err := cluster.ReadConfig(c.Context)
+			if err != nil {
+				return config.UnreadableResource(err)
+			}
+			return config.FromResource(cib, config.SecretsDir)
+		})
+	}
+	return from
+}
+
+// loadFrom puts a configuration together, and writes its warnings.
+func loadFrom(from config.Sources, warn io.Writer) (config.Config, error) {
+	cfg, warnings, err := config.Load(from)
+	for _, w := range warnings {
+		fmt.Fprintf(warn, "nova-evac: %s\n", w)
+	}
+	if err = errors.Join(err, cfg.Validate()); err != nil {
+		return cfg, &exit{exitMisuse, err}
+	}
+	return cfg, nil
+}
+
+// requirePolicy returns an error if a part of the resource's policy is unknown. A command that would itself evacuate
+// calls it before it changes anything.
+func requirePolicy(cfg config.Config) error {
+	unknown := cfg.UnknownPolicy
+	switch {
+	case unknown == nil:
+		return nil
+	case errors.Is(unknown, cluster.ErrUnavailable): // no option helps: the records are there, too
+		return unknown.Cause
+	}
+	var options []string
+	for _, p := range unknown.Parameters {
+		options = append(options, "--"+flagName(p))
+	}
+	return refused("%w. Nothing was changed. Start the nova-evacuate resource, or repeat this command with %s",
+		unknown, strings.Join(options, ", "))
+}
+
+// warnOfUnknownPolicy is requirePolicy for a command that only predicts.
+func warnOfUnknownPolicy(c *cli.Context, cfg config.Config) {
+	if cfg.UnknownPolicy == nil {
+		return
+	}
+	var names []string
+	for _, p := range cfg.UnknownPolicy.Parameters {
+		names = append(names, p.Name)
+	}
+	fmt.Fprintf(c.App.ErrWriter, "nova-evac: %v. This prediction assumes the default of %s\n",
+		cfg.UnknownPolicy, strings.Join(names, ", "))
+}
+
+// evacuationFlags returns the flags of a command that evacuates if no supervisor runs. Its help text has a group for
+// those that count only then.
+func evacuationFlags() []cli.Flag {
+	flags := parameterFlags(config.Login, "domain", "records", config.Planning, config.Evacuation, "state_dir")
+	for _, flag := range flags {
+		if f := flag.(*parameterFlag); f.parameter.Group == config.Planning || f.parameter.Group == config.Evacuation {
+			f.Category = "Options that apply only if no supervisor runs in the cluster"
+		}
+	}
+	return flags
+}
+
+// checkPolicy begins a command that has evacuationFlags. If no supervisor runs, it is requirePolicy. Otherwise it names
+// the options that have no effect.
+func checkPolicy(c *cli.Context, cfg config.Config, supervisorRuns bool) error {
+	if !supervisorRuns {
+		return requirePolicy(cfg)
+	}
+	var ignored []string
+	for _, p := range config.Offered(config.Planning, config.Evacuation) {
+		if c.IsSet(flagName(p)) {
+			ignored = append(ignored, "--"+flagName(p))
+		}
+	}
+	if ignored != nil {
+		fmt.Fprintf(c.App.ErrWriter, "nova-evac: a supervisor runs the evacuation, "+
+			"with the parameters of its resource; ignored: %s\n", strings.Join(ignored, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,187 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Admit returns hosts to service now, with the instances that remain on them, and waits for the results. A host that is
+// kept off is powered on first. On success each host is up in Nova, and enabled unless an operator disabled it; its
+// instances are started and its record is deleted. An error describes what blocks the supervisors.
+func (o Commands) Admit(ctx context.Context, hosts ...string) error {
+	return o.request(ctx, record.RequestAdmit, hosts, o.checkAdmit)
+}
+
+// Forget has the supervisors delete the records of hosts, and waits for the results. Each host remains forced down and
+// disabled in Nova, but the Nova marker is replaced, so that no supervisor restores the record.
+func (o Commands) Forget(ctx context.Context, hosts ...string) error {
+	return o.request(ctx, record.RequestForget, hosts, checkForget)
+}
+
+// target is a host for which a request is made.
+type target struct {
+	name string // as the operator gave it
+	lookupResult
+	compute nova.Service
+	// needed is false if the host is already as the request would leave it.
+	needed bool
+}
+
+// request checks all hosts, then stores all requests, and only then waits. A host that returns may end a storm hold, and
+// the supervisors would evacuate any host whose request is not stored by then. For the same reason, nothing is stored
+// if one host fails its check.
+func (o Commands) request(ctx context.Context, request record.OperatorRequest, hosts []string,
+	check func(context.Context, string, lookupResult) (target, error)) error {
+	in, err := takeInventory(ctx, o.Nova, o.Records, o.Domain)
+	if err != nil {
+		return err
+	}
+	targets, refusals := make([]target, len(hosts)), make([]error, len(hosts))
+	for n, host := range hosts {
+		var f lookupResult
+		if f, refusals[n] = in.find(host); refusals[n] == nil {
+			targets[n], refusals[n] = check(ctx, host, f)
+		}
+	}
+	switch err := errors.Join(refusals...); {
+	case err != nil && len(hosts) > 1:
+		return fmt.Errorf("%w\nNothing was changed, for any of the hosts", err)
+	case err != nil:
+		return err
+	}
+	results := &results{Commands: o}
+	var stored []pending
+	storing := context.WithoutCancel(ctx) // Ctrl-C must not leave the requests half stored
+	for _, t := range targets {
+		r, written, err := o.store(storing, t, request)
+		if err != nil {
+			storing = ctx // the CIB may be gone, and each further attempt would run into its timeout
+		}
+		if written {
+			stored = append(stored, pending{t.name, r, r})
+		} else {
+			results.finish(t.name, err)
+		}
+	}
+	if len(stored) > 0 && o.StartSupervisor != nil {
+		if err := o.StartSupervisor(); err != nil {
+			return err
+		}
+	}
+	return results.follow(ctx, stored)
+}
+
+func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (target, error) {
+	if f.unresolved != nil { // because of that record, a gate would keep the host's nova-compute from starting
+		return target{}, fmt.Errorf("host %s: it is not known yet whether the record of %s also belongs to this host. Run "+
+			"'nova-evac host %[1]s' to merge the records, or 'nova-evac forget %[2]s' to delete the other one", host, f.unresolved.Host)
+	}
+	service, err := f.service(host)
+	t := target{host, f, service, true}
+	switch {
+	case err != nil:
+	case service.Host == "":
+		err = fmt.Errorf("host %s: the name matches no unique host in Nova, so it cannot return to service; "+
+			"'nova-evac forget %[1]s' deletes its record", host)
+	case f.record != nil:
+		err = o.checkPurge(host, *f.record, record.RequestAdmit)
+	case service.Up && !service.ForcedDown && (service.Enabled || !service.DisabledByUs()):
+		t.needed = false
+	case !service.Up && !service.ForcedDown: // otherwise the supervisors check its instances
+		err = o.checkLiveMigrations(ctx, service.Host)
+	}
+	return t, err
+}
+
+func checkForget(_ context.Context, host string, f lookupResult) (target, error) {
+	service, err := f.service(host)
+	return target{host, f, service, f.record != nil || !service.Enabled && service.DisabledByUs()}, err
+}
+
+// checkPurge returns an error if r asks for a purge that the operator has not confirmed. The supervisors take an admit
+// request in such a record as proof of the purge.
+func (o Commands) checkPurge(host string, r cib.Stored, request record.OperatorRequest) error {
+	if request == record.RequestAdmit && r.Status.Reason == record.ReasonQueuedRPC && !o.PurgeConfirmed[host] {
+		return fmt.Errorf("host %s: %s", host, r.Status)
+	}
+	return nil
+}
+
+// checkLiveMigrations returns an error if an instance was being live-migrated from host when host died. The instance
+// may run on the destination, and booting the dead host would start a second copy (split brain).
+func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
+	migrations, err := o.Nova.LiveMigrations(ctx, host, o.Now())
+	if err != nil || len(migrations) == 0 {
+		return err
+	}
+	id := slices.Min(slices.Collect(maps.Keys(migrations)))
+	return fmt.Errorf("host %s: instance %s was being live-migrated to %s when the host failed, and may be running "+
+		"there. Booting the host would start a second copy (split brain). Evacuate the host first: nova-evac host "+
+		"--fence %[1]s", host, id, migrations[id])
+}
+
+// store writes a request into all records of a host, and creates one if there is none. written is false, without an
+// error, if nothing remains to be done.
+func (o Commands) store(ctx context.Context, t target, request record.OperatorRequest) (r cib.Stored, written bool, err error) {
+	if !t.needed {
+		return r, false, nil
+	}
+	for _, other := range t.others {
+		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
+			return r.WithRequest(request, o.Now()), found && r.Err == nil && o.checkPurge(t.name, r, request) == nil
+		})
+		if err != nil {
+			return r, false, err
+		}
+	}
+	name, node, recorded := t.compute.Host, "", t.record != nil
+	if recorded {
+		name = t.record.Host
+	} else if o.Node != nil {
+		if node, err = o.Node(ctx, name, t.name); err != nil {
+			return r, false, err
+		}
+	}
+	var refused error
+	r, written, err = cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
+		next := r.Record
+		switch refused = o.checkPurge(t.name, r, request); {
+		case refused != nil:
+			return next, false
+		case !found && recorded:
+			return next, false // a supervisor has returned the host to service
+		case !found:
+			next = newRecord(t.compute, node, o.Now())
+		case r.Err != nil:
+			next = r.FencedUnreadable(r.Node, record.Stamp{At: o.Now()})
+		}
+		return next.WithRequest(request, o.Now()), true
+	})
+	return r, written && err == nil, cmp.Or(err, refused)
+}
+
+// newRecord builds a record for a host that has none, from its Nova marker if there is one.
+func newRecord(service nova.Service, node string, now time.Time) record.Record {
+	if marker, fenced := service.FencingMarker(); fenced {
+		marker.Node = cmp.Or(marker.Node, node)
+		return record.FromMarker(service.Host, marker, now)
+	}
+	r := record.NewlyFenced(service.Host, node, record.Stamp{At: now.Add(-assumedOutage)})
+	if r.Updated = now; service.ForcedDown { // evacuations may be in progress, and must finish first
+		return r
+	}
+	return r.WithPhase(record.Returning) // the host was never forced down, so its instances remain on it
+}
+
+// assumedOutage is how long a host without a record is assumed to have been down. Before it returns to service, the
+// supervisors check the evacuations from it within that period.
+const assumedOutage = 24 * time.Hour
