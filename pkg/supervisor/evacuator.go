@@ -35,10 +35,11 @@ type evacuator struct {
 
 	// The claim's mutex guards the following fields.
 
-	progress evacuate.Progress
-	reported bool // progress has been set
-	power    sourcePower
-	command  blocker // the operator's command for which the evacuation waits
+	progress   evacuate.Progress
+	reported   bool // progress has been set
+	power      sourcePower
+	hasAddress bool    // watchAddress probes the machine
+	command    blocker // the operator's command for which the evacuation waits
 }
 
 func newEvacuator(c *claim, steps *latency) *evacuator {
@@ -56,7 +57,9 @@ func (e *evacuator) run() {
 	probed := make(chan struct{})
 	var background sync.WaitGroup
 	background.Go(func() { e.writeProgress(working) })
-	background.Go(func() { e.watchSource(working, probed) })
+	if e.s.Power != nil {
+		background.Go(func() { e.watchSource(working, probed) })
+	}
 	prefetched := make(chan guardResult, 1)
 	if e.fresh { // evaluate the guard while the host is being identified
 		background.Go(func() {
@@ -75,6 +78,9 @@ func (e *evacuator) run() {
 		return
 	}
 	e.latency.mark("name", e.s.Now())
+	if e.s.Power == nil {
+		background.Go(func() { e.watchAddress(working, host, probed) })
+	}
 	if e.fresh && !e.awaitGuard(host, prefetched) {
 		e.s.ledgers.release(host)
 		e.cancel(nil)
@@ -152,7 +158,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
+	return e.canProbe() && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
 }
 
 // canReturn reports whether a node will be powered on and returned to service after its evacuation.

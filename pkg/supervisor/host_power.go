@@ -80,7 +80,7 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	if e.power.liveness = liveness; liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
-	state := e.power.source(e.record.Record, e.s.Power != nil)
+	state := e.power.source(e.record.Record, e.canProbe())
 	// Sites with a gate set refence=no. Both states hold back the same requests, but only SourceOn raises the alarm.
 	if state == evacuate.SourceOn && !e.s.Refence && e.s.Power != nil && e.claimed.Power == record.PowerOff && !e.power.neverOff {
 		if e.power.gateDeadline.IsZero() {
@@ -92,6 +92,9 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	}
 	return state
 }
+
+// canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.
+func (e *evacuator) canProbe() bool { return e.s.Power != nil || e.hasAddress }
 
 // machineOff reports whether the machine has been probed often enough, and nothing indicates that it is on.
 func (e *evacuator) machineOff() bool {
@@ -152,10 +155,6 @@ func (e *evacuator) recordPowerOff() {
 // watchSource probes the host's machine until the evacuation ends. It records changes of the power state, and has the
 // host fenced again if mayRefence allows it. It closes probed once there are enough probes for a first result.
 func (e *evacuator) watchSource(ctx context.Context, probed chan<- struct{}) {
-	if e.s.Power == nil {
-		close(probed)
-		return
-	}
 	e.probeFirst(ctx)
 	close(probed)
 	tick := time.NewTicker(probeInterval)
@@ -214,8 +213,7 @@ func (e *evacuator) probeSource(ctx context.Context, times int) {
 	}
 }
 
-// evaluateProbes completes a round by querying the cluster and the gate. It writes any change of the power state to the
-// record.
+// evaluateProbes completes a round by querying the cluster and the gate, and records it.
 func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
 	if ctx.Err() != nil {
 		return
@@ -230,6 +228,11 @@ func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
 		}
 		round.gate = gate
 	}
+	e.recordProbes(round)
+}
+
+// recordProbes applies a completed round, and writes any change of the power state to the record.
+func (e *evacuator) recordProbes(round probeRound) {
 	switch power, changed := e.applyProbe(round); {
 	case changed && power == record.PowerOff:
 		e.recordPowerOff()

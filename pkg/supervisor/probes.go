@@ -77,19 +77,25 @@ type probeRound struct {
 	gateQueried bool // gate is valid
 }
 
-// sendProbes sends times probes to the machine of r's host, probeSpacing apart.
+// sendProbes sends times probes to the machine of r's node.
 func (s *Supervisor) sendProbes(ctx context.Context, r record.Record, times int) (probeRound, error) {
 	node, host := r.NodeName(), r.Host
 	if s.isMember(node) { // the cluster knows whether a full member is on
 		host = ""
 	}
+	return s.probeSeries(ctx, r, times, func(ctx context.Context) (cluster.ProbeResult, error) { return s.probe(ctx, node, host) })
+}
+
+// probeSeries calls probe times, probeSpacing apart, for the machine of r's host.
+func (s *Supervisor) probeSeries(ctx context.Context, r record.Record, times int,
+	probe func(context.Context) (cluster.ProbeResult, error)) (probeRound, error) {
 	round := probeRound{began: s.Now(), gen: r.Gen, times: times, early: s.tooEarlyToBoot(r)}
 	results := make([]cluster.ProbeResult, times)
 	group, ctx := errgroup.WithContext(ctx)
 	for n := range results {
 		group.Go(func() (err error) {
 			time.Sleep(time.Duration(n) * probeSpacing)
-			results[n], err = s.probe(ctx, node, host)
+			results[n], err = probe(ctx)
 			return err
 		})
 	}

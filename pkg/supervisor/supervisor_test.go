@@ -51,8 +51,9 @@ type world struct {
 	deaf     bool   // the store reports no changes of the records
 	reserve  string // the aggregate of the hosts that stand by
 	only     func(record.Record) bool
-	fencings []cluster.Fencing // the cluster's history
-	failures failures          // replaces fencings in tests that change them while supervisors run
+	options  func(*supervisor.Options) // has the last word
+	fencings []cluster.Fencing         // the cluster's history
+	failures failures                  // replaces fencings in tests that change them while supervisors run
 	coverage func(context.Context) (cluster.Coverage, error)
 	log      *logtest.Hook // of the supervisor that was started last
 
@@ -328,6 +329,9 @@ func (w *world) start(node string) *process {
 		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.failures.or(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
 	if w.hand != nil {
 		o.Power = mortalPower{w.hand, p}
+	}
+	if w.options != nil {
+		w.options(&o)
 	}
 	p.Supervisor = supervisor.New(o)
 	w.members.set(func(v *cluster.View) { v.Supervisors[node] = true })
