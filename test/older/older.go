@@ -12,7 +12,12 @@ import (
 const First = "be46dcd"
 
 // Peers are the versions whose supervisors may run beside today's, oldest first.
-var Peers = []string{"2cb2d71", "71f15b9"}
+var Peers = []string{
+	"2cb2d71",
+	"71f15b9", // 0.1.0
+	"5cef7e9", // 0.2.0
+	"a915e18", // a development build between 0.2.0 and 0.2.1
+}
 
 // Commits are all versions from which an upgrade is supported.
 var Commits = append([]string{First}, Peers...)

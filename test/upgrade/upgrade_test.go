@@ -236,7 +236,8 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 func TestAdmitAndForgetBesideOlderSupervisors(t *testing.T) {
 	t.Parallel()
 	program(t, today)
-	for old, supported := range map[string]bool{"be46dcd": false, "2cb2d71": false, "71f15b9": true} {
+	for _, old := range older.Commits {
+		supported := old != older.First && old != "2cb2d71"
 		program(t, old)
 		t.Run(old, func(t *testing.T) {
 			t.Parallel()
