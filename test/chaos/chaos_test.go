@@ -277,7 +277,8 @@ func differ(a, b []event) int {
 	return -1
 }
 
-// Schedules without a breach prove something only if the simulation would have found one.
+// Schedules without a breach prove something only if the simulation would have found one. If a change has shifted the
+// schedule of a seed, the search for another one can take minutes. With -short, the seeds run only with all guards on.
 func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -291,13 +292,13 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 20},
 		{"the look at a host's other names", guards{noNames: true}, "lost", 25},
 		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 181},
-		{"what a fencing is known by", guards{noIDs: true}, "not finished", 466},
+		{"what a fencing is known by", guards{noIDs: true}, "not finished", 816},
 		{"the look at whose a fenced host is", guards{noOwnWitness: true}, "does not belong to the cluster, is evacuated", 53},
 		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 39},
 		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 37},
-		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 344},
+		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 42},
 		{"the keys of a newer version", guards{noExtra: true}, "drops lanes, which it does not know", 2},
-		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 7},
+		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 53},
 		{"the question whether a guest runs that was left", guards{noRuns: true}, "reboots", 17},
 		{"the doubt about what a dead owner has sent", guards{noDoubt: true}, "double_send", 4},
 		{"the turns of tiers", guards{noTurns: true}, "has not come back", 6},
@@ -307,12 +308,12 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"whose clock says when they are armed again", guards{oneClock: true}, "too early", 36},
 		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
 		{"whether somebody else evacuates from a host that is to be powered on", guards{noOthers: true}, "lost", 525},
-		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 5},
+		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 94},
 		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 520},
 		{"the look at evacuations between other hosts", guards{noElsewhere: true}, "split_brain", 198},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
-		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "stopped: ", 18},
+		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "stopped: ", 6},
 		{"whether users' messages wait for a host that is to be powered on: a start", guards{noUnread: true}, "split_brain", 108},
 		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
@@ -332,7 +333,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "stopped: ", 6},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
-		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 7},
+		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 8},
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 18},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
@@ -344,18 +345,27 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			for n := range uint64(1001) {
-				seed := cmp.Or(n, c.seed)
-				if o := run(t, seed, c.off, false); strings.Contains(strings.Join(o.breaches, "\n"), c.want) {
-					t.Logf("%s: found with seed %d", c.name, seed)
-					// With the guard on, the seed has to pass. It fails if somebody breaks the guard in the product.
-					for _, b := range run(t, seed, guards{with: c.off.against()}, false).breaches {
-						t.Errorf("seed %d, with all guards on: %s", seed, b)
-					}
-					return
-				}
+			seed := c.seed
+			if !testing.Short() {
+				seed = findBreach(t, c.off, c.want, c.seed)
+				t.Logf("%s: found with seed %d", c.name, seed)
 			}
-			t.Error("1000 schedules found nothing")
+			// With the guard on, the seed has to pass. It fails if somebody breaks the guard in the product.
+			for _, b := range run(t, seed, guards{with: c.off.against()}, false).breaches {
+				t.Errorf("seed %d, with all guards on: %s", seed, b)
+			}
 		})
 	}
+}
+
+// findBreach returns a seed whose schedule has the wanted breach while a guard is off. It tries the known seed first.
+func findBreach(t *testing.T, off guards, want string, known uint64) uint64 {
+	for n := range uint64(1001) {
+		seed := cmp.Or(n, known)
+		if strings.Contains(strings.Join(run(t, seed, off, false).breaches, "\n"), want) {
+			return seed
+		}
+	}
+	t.Fatal("1000 schedules found nothing")
+	return 0
 }

@@ -255,7 +255,7 @@ func (c *Cloud) State() State {
 			Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 			GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
 			Blank: i.blank, CrashStopped: i.crashStopped && i.vmState == "stopped",
-			Unplugged: i.portOn != i.host || len(i.volumes()) > 0 && i.volumesOn != i.host,
+			Unplugged: i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
 		})
 	}
 	return s
