@@ -18,7 +18,9 @@ rm -rf "$RUN"; mkdir -p "$RUN"/{log,pid,etc,state,lock,rabbit}
 export XDG_CACHE_HOME="$RUN/cache"
 mkdir -p "$XDG_CACHE_HOME/python-entrypoints" && touch "$XDG_CACHE_HOME/python-entrypoints/.disable"
 SOCK=$RUN/mysql.sock
-FRESH=1; [ -d "$SEED/mysql" ] && FRESH=0 && touch "$SEED"
+# Of labs that start together, one makes the seed, and the others wait for it.
+exec 6>"$SEED.lock"; flock 6 || die "lock of the seed"
+FRESH=1; [ -d "$SEED/mysql" ] && FRESH=0 && touch "$SEED" && exec 6>&-
 find "$CACHE" -maxdepth 1 -name 'seed*' -mtime +1 -exec rm -rf {} +      # unused for two days
 
 # ---- configuration -------------------------------------------------------------------------
@@ -53,6 +55,10 @@ key_repository = $RUN/keystone/fernet
 key_repository = $RUN/keystone/credential
 [identity]
 password_hash_rounds = 4
+# Without a cache each token costs dozens of queries. This one is coherent in a single process only.
+[cache]
+enabled = true
+backend = dogpile.cache.memory_pickle
 E
 cat >"$RUN/etc/placement/placement.conf" <<E
 [DEFAULT]
@@ -220,7 +226,7 @@ fi
 # ---- keystone, placement: under uwsgi --------------------------------------------------------
 wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
     local name=$1 port=$2 app=$3; shift 3
-    start "$name" "$@" uwsgi_python3 --http-socket "0.0.0.0:$port" $app --master --processes 2 \
+    start "$name" "$@" uwsgi_python3 --http-socket "0.0.0.0:$port" $app --master \
         --enable-threads --lazy-apps --die-on-term --need-app --buffer-size 65535 \
         --hook-master-start "unix_signal:15 gracefully_kill_them_all" --listen 100 --disable-logging \
         --add-header "Connection: close" --socket-timeout 60
@@ -229,9 +235,10 @@ wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
 }
 # script FILE MODULE: Debian's own start script; since 2026 there is none, and its module does the same
 script() { if [ -e "/usr/bin/$1" ]; then echo "--wsgi-file /usr/bin/$1"; else echo "--module $2:application"; fi; }
-wsgi keystone "$P_KEYSTONE" "$(script keystone-wsgi-public keystone.wsgi.api)" \
+wsgi keystone "$P_KEYSTONE" "--threads 2 $(script keystone-wsgi-public keystone.wsgi.api)" \
     OS_KEYSTONE_CONFIG_DIR="$RUN/etc/keystone" OS_KEYSTONE_CONFIG_FILES=keystone.conf
-wsgi placement "$P_PLACEMENT" "$(script placement-api placement.wsgi.api)" OS_PLACEMENT_CONFIG_DIR="$RUN/etc/placement"
+wsgi placement "$P_PLACEMENT" "--threads 2 $(script placement-api placement.wsgi.api)" \
+    OS_PLACEMENT_CONFIG_DIR="$RUN/etc/placement"
 wait_http "$P_KEYSTONE" /v3 240 keystone || die keystone
 wait_http "$P_PLACEMENT" / 240 placement || die placement
 say "keystone and placement answer"
@@ -264,10 +271,10 @@ fi
 # ---- nova --------------------------------------------------------------------------------------
 mkdir -p "$RUN/state/controller"
 servers="conductor scheduler"
-if $PY -c 'import importlib.util as i, sys; sys.exit(not i.find_spec("nova.cmd.api_os_compute"))'; then
+if [ -e /usr/lib/python3/dist-packages/nova/cmd/api_os_compute.py ]; then
     servers+=" api"
 else                        # since Nova 34 its API has no server of its own
-    wsgi nova-api "$P_NOVA" "--threads 32 --wsgi-file $NOVA/py/launch.py" \
+    wsgi nova-api "$P_NOVA" "--processes 2 --threads 32 --wsgi-file $NOVA/py/launch.py" \
         LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-db.conf"
 fi
 for s in $servers; do
@@ -308,9 +315,8 @@ if [ $FRESH = 1 ]; then     # keep a clean copy: schemas, users, catalogue, flav
     "$NOVA/down.sh" --clean || die "could not end it"
     rm -rf "$SEED.$$"; mkdir -p "$SEED.$$"
     cp -a "$RUN/mysql" "$RUN/keystone" "$SEED.$$/" || die seed
-    # another lab may have been faster
-    [ ! -d "$SEED/mysql" ] && mv -T "$SEED.$$" "$SEED" || rm -rf "$SEED.$$"
+    mv -T "$SEED.$$" "$SEED" || die seed
     say "seed kept; starting again from it"
-    exec "$NOVA/up.sh"
+    exec "$NOVA/up.sh" 6>&-
 fi
 say "up: keystone at http://$CLOUD_IP:$P_KEYSTONE/v3 (admin/$ADMIN_PASS)"
