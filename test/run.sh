@@ -77,8 +77,11 @@ summary() {
     [ $failed = 0 ]
 }
 
+# Go's cache keeps packages apart by their flags. With those of `make build`, each is compiled once.
+own_flags=$(go env GOFLAGS)
+export GOFLAGS="$own_flags -trimpath"
 root=; [ "$(id -u)" != 0 ] || root=1
-e2e=(go test -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
+e2e=(go test -vet=off -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
 # What would hurt most if it broke, with the real Pacemaker and the real Nova: on fake hypervisors,
 # and with real guests.
 main='TestClusterWithRealNova/^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
@@ -100,14 +103,19 @@ fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
-race=(env CGO_ENABLED=1 go test -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
-plain=(go test -p 4 -parallel 8 -timeout 40m -exec "$mortal")
+race=(env CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
+plain=(go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
+# These would take half of the race detector's time. Only `all` runs them with it.
+long='^Test(NoOrderOfCommandsLosesAnInstance|MonitorSucceedsWhileAHundredHostsAreClaimed'
+long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBootsOnceMore)$'
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
+# Go commands that start together do not wait for each other: each would compile the same packages.
+part "compile" tended go list -export -test -f '{{""}}' ./...
 if [ -n "$root" ] && [ -n "$all" ]; then
     begin_tests TestClusterWithRealNova TestBadDays
 elif [ -n "$root" ]; then
@@ -119,23 +127,25 @@ if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc";
 if [ -n "$all" ]; then begin units "${race[@]}" $units
 else
     begin units "${plain[@]}" $(grep -vE "$meet" <<<"$units")
-    begin meet "${race[@]}" $(grep -E "$meet" <<<"$units")
+    begin meet "${race[@]}" -skip "$long" $(grep -E "$meet" <<<"$units")
 fi
 part "gofmt" formatted
 part "go.mod is tidy" tended go mod tidy -diff
 part "go vet" tended go vet ./...
-part "staticcheck" tended go tool staticcheck ./...
+part "staticcheck" tended go run honnef.co/go/tools/cmd/staticcheck ./...  # `go tool` ignores -trimpath
 if command -v shellcheck flake8 mypy | wc -l | grep -qx 3; then part "shell and Python files" tended test/lint.sh
 else leave "the shell and Python files: there is no shellcheck, flake8 or mypy"; fi
 if command -v readelf >/dev/null; then part "one static binary" static
 else leave "whether the binary is static: there is no readelf"; fi
-part "simulation" tended "${plain[@]}" ./test/chaos -seeds 100 -skip TestASeedReplaysExactly
+short=-short; [ -z "$all" ] || short=  # only `all` turns each guard off
+part "simulation" tended "${plain[@]}" $short ./test/chaos -seeds 100 -skip TestASeedReplaysExactly
 [ -z "$all" ] || part "schedules replay exactly" tended "${plain[@]}" ./test/chaos -seeds 50 -run TestASeedReplaysExactly
 part "demo" tended make --no-print-directory demo
 part "unit tests" outcome units
 
 if [ -z "$all" ]; then
     part "unit tests where goroutines meet, with the race detector" outcome meet
+    part "the long ones of them, without it" tended "${plain[@]}" -run "$long" $(grep -E "$meet" <<<"$units")
     if [ -n "$root" ]; then
         part "the main job with real guests" outcome libvirt
         part "the agents and a takeover with the real Pacemaker and the real Nova" outcome main
@@ -150,7 +160,8 @@ else
         leave "older versions beside this one: the repository does not have their commits, 'git fetch --unshallow' gets them"
     fi
     if command -v dpkg-deb rpm man | wc -l | grep -qx 3; then
-        part "packages" tended go test -exec "$mortal" -count=1 -timeout 40m -v ./test/packages
+        # The Makefile alone has to make the build reproducible.
+        part "packages" tended env GOFLAGS="$own_flags" go test -exec "$mortal" -count=1 -timeout 40m -v ./test/packages
         [ -n "$root" ] || leave "the packages in a clean Debian 12 and 13: they need root"
     else
         leave "the packages: there is no dpkg-deb, rpm or man"
