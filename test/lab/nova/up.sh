@@ -235,9 +235,9 @@ wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
 }
 # script FILE MODULE: Debian's own start script; since 2026 there is none, and its module does the same
 script() { if [ -e "/usr/bin/$1" ]; then echo "--wsgi-file /usr/bin/$1"; else echo "--module $2:application"; fi; }
-wsgi keystone "$P_KEYSTONE" "--threads 2 $(script keystone-wsgi-public keystone.wsgi.api)" \
+wsgi keystone "$P_KEYSTONE" "$(script keystone-wsgi-public keystone.wsgi.api)" \
     OS_KEYSTONE_CONFIG_DIR="$RUN/etc/keystone" OS_KEYSTONE_CONFIG_FILES=keystone.conf
-wsgi placement "$P_PLACEMENT" "--threads 2 $(script placement-api placement.wsgi.api)" \
+wsgi placement "$P_PLACEMENT" "--processes 2 $(script placement-api placement.wsgi.api)" \
     OS_PLACEMENT_CONFIG_DIR="$RUN/etc/placement"
 wait_http "$P_KEYSTONE" /v3 240 keystone || die keystone
 wait_http "$P_PLACEMENT" / 240 placement || die placement
