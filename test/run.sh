@@ -132,7 +132,8 @@ fi
 part "gofmt" formatted
 part "go.mod is tidy" tended go mod tidy -diff
 part "go vet" tended go vet ./...
-part "staticcheck" tended go run honnef.co/go/tools/cmd/staticcheck ./...  # `go tool` ignores -trimpath
+# `go tool` would ignore -trimpath. With the default GOGC, a third of the time goes to the collector.
+part "staticcheck" tended env GOGC=400 go run honnef.co/go/tools/cmd/staticcheck ./...
 if command -v shellcheck flake8 mypy | wc -l | grep -qx 3; then part "shell and Python files" tended test/lint.sh
 else leave "the shell and Python files: there is no shellcheck, flake8 or mypy"; fi
 if command -v readelf >/dev/null; then part "one static binary" static
