@@ -96,6 +96,11 @@ func (s *Supervisor) watchUnfenced(ctx context.Context) {
 // awaitWakeup waits for delay, or returns true as soon as a fencing ends. Any other change in the cluster only caps the
 // delay at busyPollInterval, because an evacuation changes the CIB every few seconds.
 func (w *lossWatch) awaitWakeup(ctx context.Context, delay time.Duration) (ended bool) {
+	select {
+	case <-w.s.fencingEnded: // first: if a change is pending too, select would choose at random, and no seed would replay
+		return true
+	default:
+	}
 	began, changes := w.s.Now(), w.s.clusterChanged
 	for {
 		select {
