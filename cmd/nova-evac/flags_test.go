@@ -87,7 +87,7 @@ func TestFormerOptionsLeaveTheOthersAsTheyAre(t *testing.T) {
 		"gate --domain example.org --host x":                   "gate --host x",
 		"gate --domain=example.org --host x":                   "gate --host x",
 		"gate --leave-error --host x -max-in-flight 4":         "gate --host x",
-		"admit a --leave-error --yes b --storm-share 60":       "admit --yes a b",
+		"forget a --leave-error --yes b --storm-share 60":      "forget --yes a b",
 		"hold --reason --state-dir a":                          "hold --reason --state-dir a",
 		"hold a --state-dir":                                   "hold a",
 		"admit --yes -- --leave-error":                         "admit --yes -- --leave-error",
