@@ -113,7 +113,7 @@ func (t *tree) undo(change *cibconfig.Element) error {
 		position, _ := strconv.Atoi(change.Attr("position"))
 		there.Children = slices.Insert(there.Children, min(position, len(there.Children)), whole)
 	case operation == "delete" && whole != nil:
-		if len(Patch{}.compare(path, there, whole)) > 0 {
+		if len(Patch{}.compare(path, withoutStartedRole(there), whole)) > 0 {
 			return fmt.Errorf("%s: %w", path, ErrChanged)
 		}
 		t.remove(parent, there)
@@ -129,6 +129,22 @@ func (t *tree) undo(change *cibconfig.Element) error {
 		return fmt.Errorf("%s: %q is not a valid operation in an undo file", path, operation)
 	}
 	return nil
+}
+
+// withoutStartedRole returns a copy of an element without target-role=Started. That is the default, which crmsh leaves
+// behind when it starts or restarts a resource, so it does not count as a change.
+func withoutStartedRole(e *cibconfig.Element) *cibconfig.Element {
+	isStartedRole := func(e *cibconfig.Element) bool {
+		return e.Attr("name") == "target-role" && strings.EqualFold(e.Attr("value"), "Started")
+	}
+	e = e.Clone()
+	e.Each(func(parent *cibconfig.Element) {
+		parent.Children = slices.DeleteFunc(parent.Children, func(child *cibconfig.Element) bool {
+			return isStartedRole(child) ||
+				child.Name() == "meta_attributes" && len(child.Children) == 1 && isStartedRole(child.Children[0])
+		})
+	})
+	return e
 }
 
 // What says in one line for each change, for people, what the patch does.

@@ -154,6 +154,11 @@ func TestAnUndoDoesNotUndoWhatCameLater(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const (
+		interleave     = `<nvpair id="nova-evacuate-clone-meta_attributes-interleave"`
+		hookParameters = `<instance_attributes id="fence-nova-instance_attributes"`
+	)
+	role := func(value string) string { return `<nvpair id="role" name="target-role" value="` + value + `"/>` }
 	for _, c := range []struct{ name, old, later, want string }{
 		{"a level has another device", `devices="ipmi-compute-1,fence-nova"`, `devices="ipmi-compute-1,pdu,fence-nova"`,
 			"devices is"},
@@ -161,10 +166,17 @@ func TestAnUndoDoesNotUndoWhatCameLater(t *testing.T) {
 			"fence-nova"},
 		{"something else was changed", `lanplus" value="1"`, `lanplus" value="0"`, ""},
 		{"a property was changed", `name="load-threshold" value="0%"`, `name="load-threshold" value="80%"`, "load-threshold"},
+		{"the supervisors were restarted", interleave, role("Started") + interleave, ""},
+		{"the hook was restarted", hookParameters,
+			`<meta_attributes id="meta">` + role("Started") + `</meta_attributes>` + hookParameters, ""},
+		{"the supervisors were stopped", interleave, role("Stopped") + interleave, "nova-evacuate-clone"},
 		{"a resource is gone", `id="nova-evacuate-clone"`, `id="another-clone"`, "no longer exists"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			later := strings.Replace(string(written(patch)), c.old, c.later, 1)
+			if later == string(written(patch)) {
+				t.Fatalf("the configuration has no %s", c.old)
+			}
 			_, err := Undo([]byte(patch.UndoText()), []byte(later))
 			if c.want == "" {
 				if err != nil {
