@@ -312,6 +312,7 @@ var (
 	controller = []string{
 		"drwx------ root root /etc/nova-evac",
 		"-rw-r--r-- root root /etc/logrotate.d/nova-evac",
+		"-rw-r--r-- root root /etc/needrestart/conf.d/nova-evac.conf",
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evacuate -> ../../../../sbin/nova-evac",
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_evac -> nova-evac",
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_patience -> nova-evac",
@@ -328,6 +329,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/kolla-build.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/template-override.j2",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/moving-over.crm",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-compute-gate.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-compute-gate.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-evac.crm",
@@ -345,6 +347,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/monitoring/nova-evac.rules.yml",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/moving-over.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/operating.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/patching.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patience.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/recovery.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/benchmarks.md",
@@ -413,8 +416,9 @@ func contents(t *testing.T, dir string) {
 		}, {
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac-compat/LICENSE",
 		}}, [4][]string{
-			{"Name        : nova-evac-common\n"},
-			{"Name        : nova-evac\n", "nova-evac-common = ", "\npacemaker\n", "\npacemaker-cli\n", "config: /etc/logrotate.d/nova-evac\n"},
+			{"Name        : nova-evac-common\n", "preuninstall scriptlet"},
+			{"Name        : nova-evac\n", "nova-evac-common = ", "\npacemaker\n", "\npacemaker-cli\n", "config: /etc/logrotate.d/nova-evac\n",
+				"preuninstall scriptlet"},
 			{"Name        : nova-evac-compute\n", "nova-evac-common = "},
 			{"Name        : nova-evac-compat\n", "nova-evac = "},
 		}},
@@ -452,7 +456,7 @@ func header(t *testing.T, path string) string {
 	if strings.HasSuffix(path, ".deb") {
 		return run(t, "", nil, "dpkg-deb", "--field", path)
 	}
-	return run(t, "", nil, "rpm", "--query", "--package", "--info", "--requires", path) +
+	return run(t, "", nil, "rpm", "--query", "--package", "--info", "--scripts", "--requires", path) +
 		"config: " + run(t, "", nil, "rpm", "--query", "--package", "--configfiles", path)
 }
 

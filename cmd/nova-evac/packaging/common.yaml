@@ -31,6 +31,7 @@ contents:
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-common/LICENSE, packager: rpm, file_info: {mode: 0o644}}
   - {src: "${PAGES}/README.md", dst: /usr/share/doc/nova-evac-common/README.md, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/changelog.gz", dst: /usr/share/doc/nova-evac-common/changelog.gz, expand: true, file_info: {mode: 0o644}}
+scripts: {preremove: refuse-removal.sh}
 overrides:
   # the cluster's tools; a machine without a cluster does with --records or with Nova
   deb: {recommends: [pacemaker-cli-utils], scripts: {postremove: forget-compiled.sh}}

@@ -22,7 +22,7 @@ contents:
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compat/LICENSE, packager: rpm, file_info: {mode: 0o644}}
 overrides:
   # Debian's fence-agents has some of these files, and a hundred agents that are needed.
-  deb: {depends: ["nova-evac (= ${PACKAGE_VERSION}-1)"], scripts: {preinstall: divert.sh, postremove: undivert.sh}}
+  deb: {depends: ["nova-evac (= ${PACKAGE_VERSION}-1)"], scripts: {preinstall: divert.sh, preremove: refuse-removal.sh, postremove: undivert.sh}}
   rpm: {depends: ["nova-evac = ${PACKAGE_VERSION}-1"], conflicts: [fence-agents-compute]}
 rpm: {buildhost: localhost, summary: "Evacuate the instances of fenced OpenStack compute hosts: drop-in names"}
 deb: {compression: xz}

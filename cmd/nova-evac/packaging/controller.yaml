@@ -20,6 +20,7 @@ contents:
   - {src: nova-evac, dst: /usr/sbin/fence_nova_patience, type: symlink, file_info: {mode: 0o777}}
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evacuate, type: symlink, file_info: {mode: 0o777}}
   - {src: logrotate, dst: /etc/logrotate.d/nova-evac, type: config|noreplace, file_info: {mode: 0o644}}
+  - {src: needrestart.conf, dst: /etc/needrestart/conf.d/nova-evac.conf, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: "nova-evac-check.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0o644}}
   # for the passwords' files that the configuration names
   - {dst: /etc/nova-evac, type: dir, file_info: {mode: 0o700}}
@@ -39,9 +40,10 @@ contents:
   - {src: ../../../crm-examples/ceph-locks.sh, dst: /usr/share/doc/nova-evac/examples/ceph-locks.sh, file_info: {mode: 0o755}}
   - {src: ../../../crm-examples/purge-queue.sh, dst: /usr/share/doc/nova-evac/examples/purge-queue.sh, file_info: {mode: 0o755}}
   - {src: ../../../crm-examples/moving-over.crm, dst: /usr/share/doc/nova-evac/examples/moving-over.crm, file_info: {mode: 0o644}}
+  - {src: ../../../crm-examples/needrestart-pacemaker-remote.conf, dst: /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/kolla/*", dst: /usr/share/doc/nova-evac/examples/kolla/, file_info: {mode: 0o644}}
-scripts: {postinstall: reload-units.sh, postremove: forget-controller.sh}
+scripts: {postinstall: reload-units.sh, preremove: refuse-removal.sh, postremove: forget-controller.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)", pacemaker, pacemaker-cli-utils], recommends: [logrotate]}
   rpm: {depends: ["nova-evac-common = ${PACKAGE_VERSION}-1", pacemaker, pacemaker-cli], recommends: [logrotate]}

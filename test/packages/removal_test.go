@@ -1,0 +1,47 @@
+package packages
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestRemovalIsRefusedWhileAResourceRuns runs the prerm script on recorded output of crm_mon. In it, each controller
+// runs a supervisor. The site's test runs the script under apt.
+func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
+	for _, tt := range []struct {
+		name, action, node, pkg string
+		pacemakerDown, refused  bool
+	}{
+		{name: "dpkg removes it", action: "remove", node: "ctl2", pkg: "nova-evac", refused: true},
+		{name: "rpm erases it", action: "0", node: "ctl2", refused: true},
+		{name: "dpkg upgrades it", action: "upgrade", node: "ctl2", pkg: "nova-evac"},
+		{name: "rpm upgrades it", action: "1", node: "ctl2"},
+		{name: "on a compute host", action: "remove", node: "compute-1", pkg: "nova-evac-common"},
+		{name: "the older names are not in use", action: "remove", node: "ctl2", pkg: "nova-evac-compat"},
+		{name: "Pacemaker is stopped", action: "remove", node: "ctl2", pkg: "nova-evac", pacemakerDown: true},
+	} {
+		for _, version := range []string{"2.1.5", "3.0.0"} {
+			t.Run(tt.name+"/"+version, func(t *testing.T) {
+				tools := map[string]string{"crm_node": "echo " + tt.node, "crm_mon": "cat ../recorded/" + version + "/healthy.xml"}
+				if tt.pacemakerDown {
+					tools["crm_mon"] = "exit 102"
+				}
+				dir := t.TempDir()
+				for name, script := range tools {
+					if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+						t.Fatal(err)
+					}
+				}
+				prerm := exec.CommandContext(t.Context(), filepath.Join(repository, "cmd/nova-evac/packaging/refuse-removal.sh"), tt.action)
+				prerm.Env = []string{"PATH=" + dir + ":/usr/bin:/bin", "DPKG_MAINTSCRIPT_PACKAGE=" + tt.pkg}
+				out, err := prerm.CombinedOutput()
+				if (err != nil) != tt.refused || strings.Contains(string(out), " nova-evacuate") != tt.refused {
+					t.Errorf("expected a refusal: %v; got %v: %s", tt.refused, err, out)
+				}
+			})
+		}
+	}
+}
