@@ -28,6 +28,7 @@ for ((i=0;i<10;i++)); do        # again: one of them may just have started anoth
     [ -n "$found" ] || break
     sleep 0.1
 done
+cgroup_remove "$CGROUP" || rc=1
 for n in $(nodes); do net_destroy "$n"; done
 for ns in /run/netns/"$LAB"-*; do
     [ ! -e "$ns" ] || ip netns del "${ns##*/}" || rc=1

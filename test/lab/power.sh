@@ -9,10 +9,11 @@ need "${2:?usage: power.sh on|off|reboot|status NODE}"
 off() { node_off "$1" 9>&- && cloud_power off "$1" 9>&-; }
 on() {
     node_pid "$1" >/dev/null && return
-    case $1 in
-    compute-*) node_on "$1" down 9>&- && detached /dev/null "$LABDIR/power.sh" plug "$1";;
-    *)         node_on "$1" 9>&-;;
-    esac && cloud_power on "$1" 9>&-
+    if [[ $1 = compute-* ]] && ! has_systemd; then
+        node_on "$1" down 9>&- && detached /dev/null "$LABDIR/power.sh" plug "$1"
+    else
+        node_on "$1" 9>&-
+    fi && cloud_power on "$1" 9>&-
 }
 case ${1:-} in
 on)     on "$2";;

@@ -1,5 +1,6 @@
 #!/bin/bash
 # up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--remotes N] [--ipmi] [--clock SECONDS] [--owner PID]
+# up.sh --systemd [--remotes N] [--ipmi] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up three controllers ctl1..3, N (three) remote nodes compute-1.. and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
@@ -7,14 +8,16 @@
 # from there. With --clock the real Nova's own clock is ahead by so much, or behind, with --owner the
 # lab goes down by itself when that process ends. A lab of the same name still up is taken down.
 # --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
+# With --systemd the nodes are Debian 13 machines that have no cluster software yet.
 . "$(dirname "$0")/cluster/lib.sh"
-n=$CTLS remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi=
+n=$CTLS remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= image=
 while [ $# -gt 0 ]; do case $1 in
     --cloud|--config|--remotes|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
+    --systemd) systemd=1; shift;;
     --cloud-only) alone=1; shift;;
-    *) sed -n '2,9s/^# //p' "$0" >&2; exit 2;;
+    *) sed -n '2,11s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
 [[ $remotes =~ ^[1-9][0-9]?$ ]] && { [ "$cloud" != nova ] || [ "$remotes" = 3 ]; } || die "--remotes $remotes: it can be 1 to 99, and with the real Nova 3"
@@ -26,9 +29,11 @@ case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, 
 [ -z "$example" ] || [ -z "$config" ] || die "--example is a configuration: leave out --config"
 [ -z "$example" ] || [ "$cloud" != none ] || die "--example needs a cloud: leave out --cloud none"
 [ -z "$alone" ] || { [ "$cloud" = nova ] && [ -z "$config$example" ]; } || die "--cloud-only is for the real Nova, and has no cluster that takes a configuration"
+[ -z "$systemd" ] || { [ "$cloud" = novasim ] && [ -z "$config$example" ]; } || die "--systemd needs novasim, and has no cluster that takes a configuration"
 [ -z "$alone" ] || n=0 remotes=0
 start=; [ -z "$owner" ] || { starttime "$owner" && start=$STARTED; } || die "--owner $owner: there is no such process"
 "$LABDIR/install.sh" || die "install failed"
+[ -z "$systemd" ] || image=$("$LABDIR/systemd/image.sh") || die "could not build the image"
 exec 7>"$DIR.lock"; flock -w 5 7 || die "another up.sh of lab $LAB is at work"
 if read -r p st 2>/dev/null <"$DIR/owner" && pid_alive "$DIR/owner" && [ "$p" != "${owner:-}" ]; then
     die "lab $LAB is in use by process $p; take another name (NOVA_EVAC_LAB), or end it with down.sh"
@@ -48,8 +53,6 @@ if [ -n "$example" ]; then
 fi
 pid_save "$DIR/up.pid" $$
 export NOVA_EVAC_LAB_PART=$DIR              # whatever we start can be told by it
-dd if=/dev/urandom of="$DIR/authkey" bs=256 count=1 status=none
-chgrp haclient "$DIR/authkey"; chmod 640 "$DIR/authkey"
 echo "$cloud" >"$DIR/cloud"
 echo "$clock" >"$DIR/clock"
 if [ -n "$owner" ]; then
@@ -59,71 +62,17 @@ if [ -n "$owner" ]; then
 fi
 hub_up || die "hub failed"
 
-# our agents and the lab's, as they appear in every node; copies, so that a build
-# does not change them under a running lab
-mkdir -p "$DIR/agents/sbin" "$DIR/agents/ocf/openstack"
-cp "$LABDIR"/cluster/agents/sbin/* "$CACHE/pacemaker-remoted" "$ROOT/bin/nova-evac" "$DIR/agents/sbin/" &&
-    cp "$LABDIR"/cluster/agents/ocf/* "$DIR/agents/ocf/openstack/" || die "no agents"
 [ "$cloud" != novasim ] || cp "$ROOT/bin/novasim" "$DIR/novasim" || exit 1
-for a in fence_nova_evac fence_nova_patience fence_compute fence_evacuate; do ln -s nova-evac "$DIR/agents/sbin/$a"; done
-for a in nova-evacuate nova-evac-gate NovaEvacuate; do ln -s /usr/sbin/nova-evac "$DIR/agents/ocf/openstack/$a"; done
-
 { echo "127.0.0.1 localhost"; echo "$BMC_IP bmc"; echo "$CLOUD_IP cloud"
   for ((i=1;i<=n;i++)); do echo "$NET.$((10+i)) ctl$i"; done
   for ((i=1;i<=remotes;i++)); do echo "$NET.$((100+i)) compute-$i"; done; } >"$DIR/hosts"
 
-nodelist=; for ((i=1;i<=n;i++)); do nodelist+="  node {
-    name: ctl$i
-    nodeid: $i
-    ring0_addr: $NET.$((10+i))
-  }
-"; done
-for ((i=1;i<=n;i++)); do
-    node_define ctl$i "$NET.$((10+i))" ctl
-    sed "s/@NODE@/ctl$i/" >"$DIR/nodes/ctl$i/disk/etc-corosync/corosync.conf" <<C
-totem {
-    version: 2
-    cluster_name: $LAB
-    transport: knet
-    crypto_cipher: none
-    crypto_hash: none
-    token: $TOKEN
-    token_coefficient: 0
-    knet_transport: udp
-}
-nodelist {
-$nodelist}
-quorum {
-    provider: corosync_votequorum
-    expected_votes: $n
-    two_node: $(( n == 2 ))
-    wait_for_all: 0
-}
-system {
-    # no real-time scheduling, no cgroup moves, no CAP_SYS_RESOURCE needed
-    sched_rr: no
-    move_to_root_cgroup: no
-    allow_knet_handle_fallback: yes
-}
-logging {
-    to_stderr: no
-    to_syslog: no
-    to_logfile: yes
-    logfile: /var/log/corosync/corosync.log
-    timestamp: on
-}
-C
-    # Seed the CIB: the default dc-deadtime of 20s would dominate the bring-up.
-    # Start from `cibadmin --empty`: a crm_feature_set newer than the installed
-    # pacemaker's makes every update be refused ("Protocol not supported").
-    f=$DIR/nodes/ctl$i/disk/var-lib-pacemaker/cib/cib.xml
-    cibadmin --empty | sed 's|<crm_config/>|<crm_config><cluster_property_set id="cib-bootstrap-options">\
-      <nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="2s"/>\
-      <nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>\
-      </cluster_property_set></crm_config>|' >"$f"
-    chown hacluster:haclient "$f"; chmod 600 "$f"
-done
-for ((i=1;i<=remotes;i++)); do node_define compute-$i "$NET.$((100+i))" remote; done
+if [ -n "$image" ]; then
+    ln -s "$image" "$DIR/image"; mkdir "$DIR/shared"
+    while read -r ip x; do machine_define "$x" "$ip"; done < <(grep -E ' (ctl|compute-)' "$DIR/hosts")
+else
+    "$LABDIR/cluster/define.sh" "$n" "$remotes" || die "could not define the nodes"
+fi
 
 # fake BMC: listens in the hub, powers nodes off/on for the fence agents
 detached "$DIR/bmc.log" nsenter --net="/run/netns/$HUB" \
@@ -143,6 +92,11 @@ if [ "$cloud" != none ]; then
     echo "$cloud answers after $(since)"
 fi
 for x in $(nodes); do node_on "$x" || die "node $x did not start"; done
+if [ -n "$systemd" ]; then
+    booted() { "$LABDIR/exec.sh" "$1" systemctl --quiet is-active multi-user.target 2>/dev/null || { nap 1; false; }; }
+    for x in $(nodes); do wait_for 300 booted "$x" || { tail "$DIR/nodes/$x/console.log" >&2; die "$x did not boot in 300 s"; }; done
+    n=0   # there is no cluster to wait for
+fi
 : >"$DIR/booted"
 ready() {   # every controller online, one DC, quorum: asked of every controller
     local i x; for ((i=1;i<=n;i++)); do
@@ -152,7 +106,7 @@ ready() {   # every controller online, one DC, quorum: asked of every controller
     done
 }
 wait_for 300 ready || { "$LABDIR/exec.sh" ctl1 timeout 10 crm_mon -1 >&2; die "the cluster did not form in 300 s"; }
-[ -n "$alone" ] || echo "quorate, with a DC after $(since)"
+[ "$n" = 0 ] || echo "quorate, with a DC after $(since)"
 if [ -n "$config" ]; then
     "$LABDIR/load.sh" "$config" 7>&- || die "the configuration did not come up"
     echo "configuration runs after $(since)"

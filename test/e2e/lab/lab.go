@@ -72,6 +72,10 @@ type Options struct {
 	OVN bool
 	// IPMI gives each node a BMC that the real fence_ipmilan can use: see [ExampleWithIPMI].
 	IPMI bool
+	// Systemd makes the nodes Debian 13 machines that boot with systemd, and have no cluster software yet.
+	Systemd bool
+	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
+	Keep bool
 }
 
 // Kind is what a lab with these options has after its name. Labs of different kinds can be up together.
@@ -121,7 +125,15 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 		Transport: &http.Transport{DialContext: l.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: 10 * time.Second},
 		Timeout:   2 * time.Minute,
 	}
-	args := []string{"--cloud", l.cloud, "--owner", strconv.Itoa(os.Getpid())}
+	args := []string{"--cloud", l.cloud}
+	if !o.Keep {
+		args = append(args, "--owner", strconv.Itoa(os.Getpid()))
+	} else if _, err := l.Nodes(); err == nil {
+		return l, nil
+	}
+	if o.Systemd {
+		args = append(args, "--systemd")
+	}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")
 	}
@@ -183,6 +195,12 @@ func (l *Lab) Exec(ctx context.Context, node string, args ...string) (string, er
 func (l *Lab) CIB(node string) string {
 	return filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "disk/var-lib-pacemaker/cib/cib.xml")
 }
+
+// Shared is the directory that each machine of a lab with [Options.Systemd] sees, read-only, as /mnt.
+func (l *Lab) Shared() string { return filepath.Join("/tmp/nova-evac-lab-"+l.name, "shared") }
+
+// Network is the first three numbers of the lab's addresses.
+func (l *Lab) Network() string { return l.net }
 
 // Power does what a node's BMC would: action is "on", "off", "reboot" or "status". nova-compute and the guests
 // of a compute host start and end with its power, before Power returns.

@@ -100,7 +100,8 @@ cloud_net() {
 cloud_power() {  # on|off NODE
     case $2 in compute-*) ;; *) return 0;; esac
     local out body="{\"power\":\"$1\"}" gated=
-    [ "$1" = on ] && [ -e "$DIR/gated" ] && gated=1 body='{"power":"on","compute":"held"}'
+    [ "$1" = on ] && [ -e "$DIR/gated" ] && gated=1
+    [ "$1" = on ] && { [ -n "$gated" ] || has_systemd; } && body='{"power":"on","compute":"held"}'
     case $(cloud) in
     novasim) out=$(in_cloud curl -sS --noproxy '*' -m 10 -f -X POST -H 'Content-Type: application/json' \
                  -d "$body" "http://$CLOUD_IP:5000/control/hosts/$2" 2>&1) ||
@@ -148,6 +149,20 @@ net_destroy() {
 }
 link_set() { ip -n "$HUB" link set "$(port "$1")" "$2"; }   # unplug/replug the cable
 
+# ---- machines: nodes that boot with systemd (up.sh --systemd) ---------------
+has_systemd() { [ -L "$DIR/image" ]; }
+CGROUP=/sys/fs/cgroup/unified               # cgroup v2, where v1 is mounted too
+[ -d $CGROUP ] || CGROUP=/sys/fs/cgroup
+CGROUP+=/nova-evac-lab-$LAB
+cgroup_remove() { [ ! -d "$1" ] || wait_for 60 find "$1" -type d -delete 2>/dev/null; }
+machine_define() {  # NAME IP: its disk is an overlay on the image
+    local d=$DIR/nodes/$1
+    mkdir -p "$d"/{disk/etc,work,root}
+    echo "$2" >"$d/ip"; echo "$1" >"$d/disk/etc/hostname"
+    cp "$DIR/hosts" "$d/disk/etc/hosts"
+    md5sum <<<"$1" | cut -c1-32 >"$d/disk/etc/machine-id"
+}
+
 # ---- node power ----------------------------------------------------------
 node_define() {  # NAME IP ROLE(ctl|remote): creates its "disk"
     local d=$DIR/nodes/$1
@@ -167,10 +182,12 @@ node_on() {  # NAME [down]: its cable, until somebody plugs it in
     [ -d "$d" ] || { echo "no such node $n" >&2; return 1; }
     node_pid "$n" >/dev/null && return 0
     rm -f "$d/pid"
-    net_create "$n" "${2:-up}" || return 1
+    local init=("$LABDIR/cluster/node-init" "$DIR") cable=${2:-up}
+    if has_systemd; then init=("$LABDIR/systemd/machine.sh") cable=down; fi   # it plugs itself in
+    net_create "$n" "$cable" || return 1
     detached "$d/console.log" nsenter --net="/run/netns/$LAB-$n" \
         unshare --mount --uts --ipc --pid --fork --kill-child=SIGKILL --propagation private \
-        "$LABDIR/cluster/node-init" "$DIR" "$n"
+        "${init[@]}" "$n"
     wait_for 120 test -s "$d/pid" || { echo "node $n did not start, see $d/console.log" >&2; return 1; }
 }
 node_kill() {  # abrupt: SIGKILL to pid 1 of the pid namespace kills all of it
