@@ -19,7 +19,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
-	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -186,8 +185,8 @@ func read(c *cluster, file string) string {
 	return strings.ReplaceAll(string(text), `"fence_apc"`, `"fence_ipmilan"`)
 }
 
-// TestSetup configures a real cluster that has never heard of nova-evac, has it evacuate a
-// host, and takes it all back.
+// TestSetup configures a real cluster that has never heard of nova-evac, in batches, and takes it all back. The
+// site's test evacuates hosts with such a configuration.
 func TestSetup(t *testing.T) {
 	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: withoutUs(t, 3)})
 	for _, node := range lab.Controllers {
@@ -234,28 +233,6 @@ func TestSetup(t *testing.T) {
 	if mode, err := c.Exec(t.Context(), "ctl1", "stat", "--format=%a", "/root/undo.xml"); err != nil || mode != "600\n" {
 		t.Errorf("%s, %v", mode, err)
 	}
-
-	// It works: a host that loses its power is evacuated, and comes back.
-	c.fresh(map[string]int{"compute-1": 5})
-	c.must(c.Kill(t.Context(), "compute-1", "power"))
-	c.until("compute-1", 2*time.Minute, "to have a record", func(status.Host) bool { return true })
-	if said, code := c.setup("", "--undo", "/root/undo.xml", "--yes"); code != 1 {
-		t.Errorf("it was undone while a host has a record: %d, %s", code, said)
-	}
-	h := c.evacuated("compute-1")
-	if h.Done != 5 || h.Failed+h.Skipped != 0 {
-		t.Errorf("%+v", h)
-	}
-	c.letIn("compute-1")
-	c.check(5)
-	c.must(c.WaitOnline(t.Context()))
-	// That write would interrupt the undo, as any concurrent change does.
-	c.must(lab.Wait(t.Context(), 2*time.Minute, "the verification to be deleted", func(context.Context) error {
-		if strings.Contains(c.cib(), `name="verify-`) {
-			return errors.New("it is still in the CIB")
-		}
-		return nil
-	}))
 
 	said, code := c.setup("", "--undo", "/root/undo.xml", "--yes", "--batch-size", "5")
 	if code != 0 || !strings.Contains(said, "batch 1 of ") || !strings.HasSuffix(said, "\nundone\n") {

@@ -1,0 +1,77 @@
+package site
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const repository = "../.."
+
+// manual holds the commands that the documentation prints. Each field is one code block.
+type manual struct {
+	// "No cluster yet"
+	installCluster, configureCluster, startCluster, showCluster string
+	addFenceDevice, installRemote, addRemoteNode                string
+	// The installation page
+	build, install, writePassword, propose, verify, drill, report string
+	protectHost, disconnectHost, stopServices, cleanUpHost        string
+	undo, unconfigure, purgeController, purgeCompute              string
+	// The README
+	quickStart string
+}
+
+// readManual fails if a page has a code block that the test does not know, so that no command goes untested.
+func readManual(t *testing.T) manual {
+	t.Helper()
+	var m manual
+	assign := func(page string, blocks []string, fields ...*string) {
+		if len(blocks) != len(fields) {
+			t.Fatalf("%s has %d code blocks, but the test runs %d: %q", page, len(blocks), len(fields), blocks)
+		}
+		for n, block := range blocks {
+			*fields[n] = block
+		}
+	}
+	_, section, _ := strings.Cut(readPage(t, "docs/deployments.md"), "\n## No cluster yet\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	assign("No cluster yet", codeBlocks(section), &m.installCluster, &m.configureCluster, &m.startCluster,
+		&m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode)
+	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.build, &m.install,
+		&m.writePassword, &m.propose, &m.verify, &m.drill, &m.report, &m.protectHost, &m.disconnectHost,
+		&m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
+
+	var setups []string
+	for _, block := range codeBlocks(readPage(t, "README.md")) {
+		if strings.Contains(block, "nova-evac setup") {
+			setups = append(setups, block)
+		}
+	}
+	assign("the README's setup", setups, &m.quickStart)
+	return m
+}
+
+var (
+	sampleOutput = regexp.MustCompile(`(?s)<!-- status:.*?<!-- end of status -->`)
+	indented     = regexp.MustCompile(`\n\n( {4,})(\S.*(?:\n {4,}\S.*)*)`)
+)
+
+func readPage(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(repository, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sampleOutput.ReplaceAllString(string(text), "")
+}
+
+// codeBlocks returns the indented blocks of a Markdown text, without their indentation.
+func codeBlocks(text string) []string {
+	var blocks []string
+	for _, match := range indented.FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, strings.ReplaceAll(match[2], "\n"+match[1], "\n"))
+	}
+	return blocks
+}

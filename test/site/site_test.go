@@ -1,0 +1,53 @@
+// Package site follows the manual as a new user would. Its machines boot Debian 13 with systemd, and get Pacemaker 3
+// and nova-evac from their packages. fence_ipmilan switches their power; the BMCs and the cloud are simulated.
+package site
+
+import (
+	"slices"
+	"testing"
+)
+
+// TestSite takes a site from bare machines to the removal of nova-evac. Each step builds on those before it.
+func TestSite(t *testing.T) {
+	booted := boot(t)
+	for _, step := range []struct {
+		name        string
+		run         func(*site)
+		mayBeFenced []string
+	}{
+		{"a cloud without a cluster", startCloud, nil},
+		{"no cluster yet", buildCluster, nil},
+		{"installation", install, nil},
+		{"setup", setUp, nil},
+		{"drill", drill, []string{"compute-1"}},
+		{"the gate is installed on running hosts", installGate, nil},
+		{"power cut", powerCut, []string{"compute-2"}},
+		{"the gate blocks a fenced host that boots early", earlyBoot, []string{"compute-3"}},
+		{"the gate does not hang dpkg", reinstallBehindGate, nil},
+		{"admit names all hosts of a storm", admit("compute-1 compute-2 compute-3"), computes},
+		{"admit --all", admit("--all"), computes},
+		{"adding a host", addHost, nil},
+		{"the gate says how to get past it", bootOutsideCluster, nil},
+		{"removing a host", removeHost, nil},
+		{"reinstallation", reinstall, nil},
+		{"removal is refused while the resource runs", removeTooEarly, nil},
+		{"setup --undo", undo, nil},
+		{"a manual configuration is removed", unconfigure, nil},
+		{"removal of the packages", purge, nil},
+	} {
+		passed := t.Run(step.name, func(t *testing.T) {
+			s := *booted
+			s.T = t
+			before := s.powerCuts()
+			step.run(&s)
+			for node, cuts := range s.powerCuts() {
+				if cuts > before[node] && !slices.Contains(step.mayBeFenced, node) {
+					t.Errorf("%s was healthy, and has been powered off", node)
+				}
+			}
+		})
+		if !passed {
+			return
+		}
+	}
+}
