@@ -122,7 +122,7 @@ func (g Gate) Wait(ctx context.Context) error {
 		}
 		if text := err.Error(); text != said && ctx.Err() == nil {
 			said = text
-			g.Say(text + ". " + g.advice(err, heldBy))
+			g.Say(strings.TrimSuffix(text, ".") + ". " + g.advice(err, heldBy))
 		}
 		last = err
 		select {
