@@ -734,6 +734,11 @@ func TestFindings(t *testing.T) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Aggregates.Err = &nova.Error{Kind: nova.ErrRefused, Code: 403}
 		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
+		{"without the aggregates an instance waits for a rule about them", nil, func(f *Facts) {
+			f.Cloud.boot("compute-1", "i", 1, 1)
+			f.Supervisor.Policy.Rules.Instances = rules.List{{Action: rules.Leave, What: "aggregate", Name: "pets"}}
+			f.Cloud.Aggregates.Err = &nova.Error{Kind: nova.ErrRefused, Code: 403}
+		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
 		{"a disk in a pool that hosts share is there", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Answer.Rooms["pool"] = nova.ProviderUsage{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}

@@ -83,10 +83,10 @@ func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []ti
 	for _, i := range foreseen {
 		p := Prospect{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule, Outcome: Skipped}
 		switch o := obstacleOf[i.ID]; {
-		case i.Turn == 0:
-			remaining = append(remaining, p)
-		case o.prevents():
+		case o.prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
 			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Cause
+			remaining = append(remaining, p)
+		case i.Turn == 0:
 			remaining = append(remaining, p)
 		default:
 			p.Turn, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]

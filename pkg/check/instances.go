@@ -56,7 +56,7 @@ func (ck *checker) instances(f Facts) {
 				if strings.HasPrefix(i.Name, amphora) {
 					amphorae = append(amphorae, name)
 				}
-				if has, _ := on.HasDiskOf(i); has && c.Aggregates.Err != nil {
+				if f.Supervisor.Policy.Rules.Missing(i, on) == rules.Aggregates {
 					undecided = true
 				} else if hasUndeclaredDisk(i, on, localDisks) {
 					losing = append(losing, name)
@@ -93,7 +93,8 @@ func (ck *checker) instances(f Facts) {
 		"would remain on their hosts to keep their disks (local_disks=leave)",
 		"if the hosts share their disks: "+declareShared)
 	if undecided {
-		ck.refused(c.Aggregates.Err, Broken, "Instances with a local disk would wait until the aggregates can be read",
+		ck.refused(c.Aggregates.Err, Broken,
+			"Instances with a local disk or a rule about aggregates would wait until the aggregates can be read",
 			"os_compute_api:os-aggregates:index")
 	}
 	if len(losing) > 0 {
@@ -136,17 +137,14 @@ func (c *Cloud) hostFacts() func(host string) rules.HostFacts {
 	for _, s := range slices.Backward(c.Services.Answer) { // the first service of a host wins
 		services[s.Host] = s
 	}
-	aggregates := map[string][]nova.Aggregate{}
-	for _, a := range c.Aggregates.Answer {
-		for _, host := range a.Hosts {
-			aggregates[host] = append(aggregates[host], a)
-		}
+	cloud := rules.CloudFacts{Images: c.Images.Answer, RootOnVolume: c.RootOnVolume.Answer, CanEvacuateStopped: c.StopsEvacuated}
+	if c.Aggregates.Err == nil {
+		cloud = cloud.WithAggregates(c.Aggregates.Answer)
 	}
 	return func(host string) rules.HostFacts {
-		on := rules.FactsOf(services[host], nil)
-		on.Aggregates = aggregates[host]
-		on.CanEvacuateStopped, on.Images, on.RootOnVolume = c.StopsEvacuated, c.Images.Answer, c.RootOnVolume.Answer
-		return on
+		service := services[host]
+		service.Host = host // even if Nova does not list its service
+		return cloud.Of(service)
 	}
 }
 

@@ -55,6 +55,17 @@ func planOf(quirks ...quirk) (Facts, Forecast) {
 	return *f, NewForecast(*f, "a", []evacuate.Prediction{foreseen("vm", "active", "evacuated", 1)}, nil)
 }
 
+// The engine skips such an instance, too. The plan still names the obstacle.
+func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
+	f, _ := planOf(func(c *Cloud, _ *nova.Server) { c.Placement.Answer.Hypervisors[0].Type = "zvm" })
+	skipped := foreseen("vm", "active", "it stays", 0)
+	skipped.Reason = evacuate.UnsupportedHypervisor
+	p := NewForecast(f, "a", []evacuate.Prediction{skipped}, nil).Instances[0]
+	if p.Outcome != Fails || p.Obstacle == nil || p.Obstacle.ID != "hypervisor" {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestObstacles(t *testing.T) {
 	tpm, deleted := specs{"hw_tpm_version": "2.0"}, withImage(nova.Image{Deleted: true})
 	var plain nova.VolumeSummary

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Nova is the part of the OpenStack API that an evacuation uses. *nova.Client implements it.
@@ -38,6 +39,7 @@ type Nova interface {
 	Stop(ctx context.Context, id string) error
 	AllocatedHosts(ctx context.Context, id string) ([]string, error)
 	RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error)
+	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	Image(ctx context.Context, id string) (nova.Image, error)
 	RootOnVolume(ctx context.Context, server nova.Server) (bool, error)
@@ -96,10 +98,9 @@ type Engine struct {
 	// Slots returns how many evacuations from the host may be in flight now, given the number of usable destinations.
 	// Lowering it cancels nothing. Policy.MaxInFlight is the upper limit, and the value if Slots is nil.
 	Slots func(destinations int) int
-	// FencedHosts returns the values of history.Snapshot's PoweredOn and MaybeRunning. If nil, both are empty.
-	FencedHosts func([]nova.Service) (poweredOn, maybeRunning map[string]bool)
-	// KeptOff and AbandonedUpTo return the values of history.Snapshot's fields. Both may be nil.
-	KeptOff       func([]nova.Service) map[string]bool
+	// FencedHosts returns what the cluster knows about fenced hosts. If nil, it knows nothing.
+	FencedHosts func([]nova.Service) FencedHosts
+	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
 	LostHosts func([]nova.Service) []string
@@ -107,9 +108,8 @@ type Engine struct {
 	CanReturn func() bool
 	// MachineOff reports whether the host's machine was probed and is unreachable. It is nil if it cannot be probed.
 	MachineOff func() bool
-	// AdmitRequested and UnsupportedHypervisor are as in Situation.
-	AdmitRequested        bool
-	UnsupportedHypervisor string
+	// AdmitRequested is as in Situation.
+	AdmitRequested bool
 	// OnProgress receives every progress report.
 	OnProgress func(Progress)
 	// MarkUnconfirmed is called if the Nova marker names a claim that the record has lost, whose owner may have
@@ -128,10 +128,9 @@ type Engine struct {
 	liveMigrations      map[string]string      // destinations, by instance; nil until fetched
 	events              map[int]fetchedEvents  // by the ids of evacuation records
 	queryFailures       map[query]queryFailure
-	aggregates          []nova.Aggregate      // of the host
-	aggregatesFetchedAt time.Time             // zero until the aggregates are fetched
-	images              map[string]nova.Image // the images that rules depend on, by id
-	rootOnVolume        map[string]bool       // by instance
+	cloud               rules.CloudFacts
+	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
+	hypervisor          nova.Hypervisor
 	usable              map[string]bool
 	capacitySince       time.Time // when Run began, or a compute host last became usable
 	forceDownSent       bool      // forced_down and our claim were written to Nova

@@ -3,7 +3,6 @@ package evacuate
 import (
 	"context"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -12,24 +11,51 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// hostFacts returns the facts about the host that the rules need. It fetches only those that affect an instance: the
-// aggregates periodically, and each image and root disk once.
-func (e *Engine) hostFacts(ctx context.Context, snapshot history.Snapshot) (rules.HostFacts, error) {
+// This file gathers the facts that Decide needs besides Nova's lists. The owner, an Observation and Predict all get
+// them here: a shared decision still gives different answers if each caller assembles its input.
+
+// FencedHosts is what the cluster knows about fenced hosts, and Nova does not. The fields are as in history.Snapshot.
+type FencedHosts struct {
+	PoweredOn, MaybeRunning, KeptOff map[string]bool
+}
+
+// addClusterFacts adds to a snapshot what the cluster and its records show.
+func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
+	if e.FencedHosts != nil {
+		hosts := e.FencedHosts(snapshot.Services)
+		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
+		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
+	}
+	if e.AbandonedUpTo != nil {
+		snapshot.AbandonedUpTo = e.AbandonedUpTo()
+	}
+}
+
+// addHostFacts adds to a situation the facts about the host and its instances. It fetches only those that affect an
+// instance: the aggregates periodically, and the hypervisor, each image and each root disk once.
+func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s *Situation) (err error) {
+	if e.cloud.CanEvacuateStopped, err = e.Nova.CanEvacuateStopped(ctx); err != nil {
+		return err
+	}
+	if e.cloud.Images == nil {
+		e.cloud.Images, e.cloud.RootOnVolume = map[string]nova.Image{}, map[string]bool{}
+		// The client has it cached since it listed the instances. Without an answer, the evacuation is attempted.
+		e.hypervisor, _ = e.Nova.Hypervisor(ctx, e.Host)
+	}
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
-	canStop, err := e.Nova.CanEvacuateStopped(ctx)
-	if err != nil {
-		return rules.HostFacts{}, err
-	}
-	if e.images == nil {
-		e.images, e.rootOnVolume = map[string]nova.Image{}, map[string]bool{}
-	}
-	facts := rules.HostFacts{Zone: service.Zone, Images: e.images, RootOnVolume: e.rootOnVolume, CanEvacuateStopped: canStop}
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		facts.Aggregates, facts.HasAggregates = e.hostAggregates(ctx, service, snapshot.Servers, facts)
-		e.fetchImages(ctx, snapshot.Servers, facts)
+		e.fetchAggregates(ctx, snapshot.Servers, e.cloud.WithoutAggregates().Of(service))
+		e.fetchImages(ctx, snapshot.Servers, e.cloud.Of(service))
 	}
-	e.fetchRootDisks(ctx, snapshot.Servers, facts)
-	return facts, nil
+	e.fetchRootDisks(ctx, snapshot.Servers, e.cloud.Of(service))
+
+	s.Facts = e.cloud.Of(service)
+	if !e.hypervisor.SupportsEvacuation() {
+		s.UnsupportedHypervisor = e.hypervisor.Type
+	}
+	s.NeverOff, s.AdmitRequested = snapshot.MaybeRunning[e.Host], e.AdmitRequested
+	s.CanReturn = e.CanReturn != nil && e.CanReturn()
+	return nil
 }
 
 // fetchImages fetches each image on which a rule's decision depends, once.
@@ -40,7 +66,7 @@ func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts r
 			e.runQuery(query{imageKey(s.Image), queryImage}, &unreachable, func() error {
 				image, err := e.Nova.Image(ctx, s.Image)
 				if err == nil {
-					e.images[s.Image] = image
+					e.cloud.Images[s.Image] = image
 				}
 				return err
 			})
@@ -51,30 +77,25 @@ func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts r
 // imageKey returns the key of an image in Situation.QueryErrors.
 func imageKey(id string) string { return "image " + id }
 
-// hostAggregates returns the aggregates of the host if a decision depends on them. known is false if none does, or if
-// the query failed.
-func (e *Engine) hostAggregates(ctx context.Context, service nova.Service, servers []nova.Server,
-	facts rules.HostFacts) (all []nova.Aggregate, known bool) {
-	facts.Aggregates, facts.HasAggregates = nil, false
+// fetchAggregates refreshes the aggregates if a decision depends on them. facts must lack them. They are unknown while
+// the query fails.
+func (e *Engine) fetchAggregates(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
 	undecided := func(s nova.Server) bool {
 		_, missing := facts.SharesDiskOf(s)
 		return missing == rules.Aggregates || e.Policy.Rules.Of(s, facts).Missing == rules.Aggregates
 	}
-	if !slices.ContainsFunc(servers, undecided) {
-		return nil, false
+	if e.Now().Sub(e.aggregatesFetchedAt) <= queryRetryInterval || !slices.ContainsFunc(servers, undecided) {
+		return
 	}
-	if e.Now().Sub(e.aggregatesFetchedAt) > queryRetryInterval {
-		e.aggregates, e.aggregatesFetchedAt = nil, time.Time{}
-		var unreachable error
-		e.runQuery(query{"", queryAggregates}, &unreachable, func() error {
-			all, err := e.Nova.Aggregates(ctx)
-			if err == nil {
-				e.aggregates, e.aggregatesFetchedAt = rules.FactsOf(service, all).Aggregates, e.Now()
-			}
-			return err
-		})
-	}
-	return e.aggregates, !e.aggregatesFetchedAt.IsZero()
+	e.cloud = e.cloud.WithoutAggregates()
+	var unreachable error
+	e.runQuery(query{"", queryAggregates}, &unreachable, func() error {
+		all, err := e.Nova.Aggregates(ctx)
+		if err == nil {
+			e.cloud, e.aggregatesFetchedAt = e.cloud.WithAggregates(all), e.Now()
+		}
+		return err
+	})
 }
 
 // rootDiskConcurrency limits the concurrent root disk queries.
@@ -99,7 +120,7 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 	_ = group.Wait() // errs has the errors
 	for n, s := range needed {
 		if e.recordResult(query{rootDiskKey(s.ID), queryRootDisk}, errs[n]); errs[n] == nil {
-			e.rootOnVolume[s.ID] = onVolume[n]
+			e.cloud.RootOnVolume[s.ID] = onVolume[n]
 		}
 	}
 }

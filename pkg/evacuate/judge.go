@@ -112,10 +112,9 @@ func mayForgetError(inst history.Instance, s Situation) bool {
 		})
 }
 
-// SkipReason returns why an instance would be skipped if its host died now, or NoReason if it would be evacuated. If
-// the host's aggregates are unknown, it counts as being in none.
+// SkipReason returns why an instance would be skipped if its host died now, or NoReason if it would be evacuated. An
+// instance whose rules need an unknown fact is not skipped: it waits for that fact.
 func SkipReason(server nova.Server, facts rules.HostFacts, p Policy) Reason {
-	facts.HasAggregates = true
 	if reason := skipReason(history.Instance{Server: server}, p); reason != NoReason {
 		return reason
 	}

@@ -19,7 +19,7 @@ type Observation struct {
 	Record record.Record
 	// Fenced and FencedHosts are as in Engine, and CanReturn as in Situation.
 	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
-	FencedHosts func([]nova.Service) (poweredOn, maybeRunning map[string]bool)
+	FencedHosts func([]nova.Service) FencedHosts
 	CanReturn   bool
 }
 
@@ -29,11 +29,35 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 	if err != nil {
 		return nil, nil, err
 	}
+	for n, i := range s.History.Instances {
+		// Only the owner knows since when it has waited for a booting host. A counted failure shows that it has stopped.
+		if o.Record.Failed > 0 && (i.Failed || s.Attempts[i.Server.ID].Refused) {
+			s.History.Instances[n].StaleRequestOn = ""
+		}
+	}
 	plan := Decide(s, p)
 	for n := range plan.Instances {
 		o.adjust(&plan.Instances[n])
 	}
 	return plan.Instances, instanceMessages(plan, s), nil
+}
+
+// HasWork reports whether a new owner would do more than skip the instances of a finished record. Like that owner, it
+// gives another chance to those that no host has accepted. A fact that cannot be fetched is no reason to revise a
+// verdict, so it counts only if there are more instances than the last owner has skipped.
+func (o Observation) HasWork(ctx context.Context, n Nova, p Policy, now func() time.Time) (bool, error) {
+	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
+	if err != nil {
+		return false, err
+	}
+	s.CapacitySince = s.Now
+	instances := Decide(s, p).Instances
+	return slices.ContainsFunc(instances, func(i Verdict) bool {
+		if i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == RuleInputMissing {
+			return len(instances) > o.Record.Skipped
+		}
+		return i.State != Skipped
+	}), nil
 }
 
 // Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
@@ -72,21 +96,19 @@ func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func()
 	narrow func(*history.Snapshot)) (Situation, error) {
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
-	e.Fenced = o.Fenced
+	e.Fenced, e.FencedHosts, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
+	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
+	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return Situation{}, err
 	}
 	narrow(&snapshot)
-	snapshot.AbandonedUpTo = r.AbandonedUpTo
-	if o.FencedHosts != nil {
-		snapshot.PoweredOn, snapshot.MaybeRunning = o.FencedHosts(snapshot.Services)
-	}
 	s, err := e.observed(ctx, snapshot)
 	if err != nil {
 		return Situation{}, err
 	}
-	s.CanReturn, s.AdmitRequested, s.Attempts = o.CanReturn, r.Request == record.RequestAdmit, map[string]Attempt{}
+	s.Attempts = map[string]Attempt{}
 	if r.Unconfirmed && r.Status.Reason == record.ReasonUnconfirmed {
 		s.InFlight.Since = s.Now
 	}

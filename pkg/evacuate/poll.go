@@ -26,16 +26,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 		return s, err
 	}
 	e.noteHeartbeats(service)
-	if e.FencedHosts != nil {
-		snapshot.PoweredOn, snapshot.MaybeRunning = e.FencedHosts(snapshot.Services)
-		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
-	}
-	if e.KeptOff != nil {
-		snapshot.KeptOff = e.KeptOff(snapshot.Services)
-	}
-	if e.AbandonedUpTo != nil {
-		snapshot.AbandonedUpTo = e.AbandonedUpTo()
-	}
+	e.addClusterFacts(&snapshot)
 	e.services = snapshot.Services
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
@@ -60,17 +51,16 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 		}
 	}
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
-	s.NeverOff, s.AdmitRequested = snapshot.MaybeRunning[e.Host], e.AdmitRequested
-	s.CapacitySince, s.UnsupportedHypervisor, s.CanReturn = e.capacitySince, e.UnsupportedHypervisor, e.CanReturn != nil && e.CanReturn()
+	s.CapacitySince = e.capacitySince
 	e.Ledger.attempts = maps.Clone(s.Attempts)
 	return e.runQueries(ctx, snapshot, s)
 }
 
 // runQueries runs the follow-up queries for a situation, and returns it updated with the results. A failed query blocks
 // only its own instance.
-func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (_ Situation, err error) {
+func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (Situation, error) {
 	// The order of submission depends on the facts, and the next queries follow that order.
-	if s.Facts, err = e.hostFacts(ctx, snapshot); err != nil {
+	if err := e.addHostFacts(ctx, snapshot, &s); err != nil {
 		return s, err
 	}
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()

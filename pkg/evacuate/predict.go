@@ -65,6 +65,7 @@ func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func
 
 // observed returns the situation for a snapshot, as seen by a process that has submitted nothing.
 func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
+	e.addClusterFacts(&snapshot)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
 	return e.runQueries(ctx, snapshot, Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot)})
 }

@@ -124,7 +124,8 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	on := rules.FactsOf(services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })], aggregates)
+	service := services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })]
+	on := rules.CloudFacts{}.WithAggregates(aggregates).Of(service)
 	on.Images, on.CanEvacuateStopped = map[string]novas.Image{}, nova.able
 	for _, s := range servers {
 		if on.Images[s.Image], err = nova.Image(t.Context(), s.Image); err != nil {

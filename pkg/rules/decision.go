@@ -5,7 +5,6 @@ package rules
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -61,15 +60,40 @@ type HostFacts struct {
 	CanEvacuateStopped bool
 }
 
-// FactsOf returns the facts of a host, given all aggregates of the cloud.
-func FactsOf(host nova.Service, aggregates []nova.Aggregate) HostFacts {
-	h := HostFacts{HasAggregates: true, Zone: host.Zone}
-	for _, a := range aggregates {
-		if slices.Contains(a.Hosts, host.Host) {
-			h.Aggregates = append(h.Aggregates, a)
+// CloudFacts holds what Nova and Glance have answered so far. It is the only source of HostFacts, so that a fact that
+// is unknown to its holder is unknown to the rules, too. In the zero value nothing is known.
+type CloudFacts struct {
+	// Images, RootOnVolume and CanEvacuateStopped are as in HostFacts.
+	Images             map[string]nova.Image
+	RootOnVolume       map[string]bool
+	CanEvacuateStopped bool
+
+	aggregates map[string][]nova.Aggregate // by host; nil if unknown
+}
+
+// WithAggregates returns c with all aggregates of the cloud.
+func (c CloudFacts) WithAggregates(all []nova.Aggregate) CloudFacts {
+	c.aggregates = map[string][]nova.Aggregate{}
+	for _, a := range all {
+		for _, host := range a.Hosts {
+			c.aggregates[host] = append(c.aggregates[host], a)
 		}
 	}
-	return h
+	return c
+}
+
+// WithoutAggregates returns c with the aggregates unknown.
+func (c CloudFacts) WithoutAggregates() CloudFacts {
+	c.aggregates = nil
+	return c
+}
+
+// Of returns the facts of one host. They share their maps with c.
+func (c CloudFacts) Of(host nova.Service) HostFacts {
+	return HostFacts{
+		HasAggregates: c.aggregates != nil, Aggregates: c.aggregates[host.Host], Zone: host.Zone,
+		Images: c.Images, RootOnVolume: c.RootOnVolume, CanEvacuateStopped: c.CanEvacuateStopped,
+	}
 }
 
 // SkipReason is why an instance is not evacuated.

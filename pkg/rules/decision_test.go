@@ -50,7 +50,7 @@ func TestHostsShareTheirDisksByTheWordOfAnAggregate(t *testing.T) {
 		{Name: "no", Hosts: []string{"two"}, Metadata: map[string]string{SharedDisks: "false"}},
 	}
 	for host, want := range map[string]bool{"one": true, "two": false, "three": false, "on": false} {
-		if got := FactsOf(nova.Service{Host: host}, aggregates); !got.HasAggregates || got.SharesDisks() != want {
+		if got := (CloudFacts{}).WithAggregates(aggregates).Of(nova.Service{Host: host}); !got.HasAggregates || got.SharesDisks() != want {
 			t.Errorf("%s: %+v", host, got)
 		}
 	}

@@ -104,15 +104,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 		return nil, nil
 	}
 	if r.Unfinished() || !m.Service.Up {
-		fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
-			return s.fencingTime(r, c, marker)
-		}
-		others := func(services []nova.Service) (poweredOn, maybeRunning map[string]bool) {
-			cloud := s.cloud(services)
-			return s.poweredOn(cloud), s.maybeRunning(cloud)
-		}
-		o := evacuate.Observation{Host: m.Service.Host, Record: r, Fenced: fenced, FencedHosts: others, CanReturn: s.canReturn(r.NodeName())}
-		instances, why, err := o.Run(ctx, s.Nova, s.Policy, s.Now)
+		instances, why, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.Policy, s.Now)
 		return listed(instances, why), err
 	}
 	down, err := s.stillDown(ctx, r, m.Service)
@@ -125,6 +117,17 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.why.String()})
 	}
 	return instances, err
+}
+
+// observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
+func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
+	return evacuate.Observation{
+		Host: host, Record: r, CanReturn: s.canReturn(r.NodeName()),
+		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
+			return s.fencingTime(r, c, marker)
+		},
+		FencedHosts: func(services []nova.Service) evacuate.FencedHosts { return s.fencedHosts(s.cloud(services)) },
+	}
 }
 
 // observeTimeout is the timeout for querying Nova about a host's instances.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -79,6 +80,13 @@ func (s *Supervisor) lostHosts(cloud hostname.Directory) []string {
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
+}
+
+// fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
+func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
+	return evacuate.FencedHosts{
+		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
+	}
 }
 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after

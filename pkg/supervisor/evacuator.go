@@ -91,9 +91,6 @@ func (e *evacuator) run() {
 	<-probed // until then the engine would submit nothing, and poll again only seconds later
 	background.Go(func() { e.enableReserve(working, host) })
 	engine := e.engine(host, ledger)
-	if h, err := e.s.Nova.Hypervisor(e.ctx, host); err == nil && !h.SupportsEvacuation() {
-		engine.UnsupportedHypervisor = h.Type
-	}
 	err := engine.Run(e.ctx)
 	e.s.ledgers.release(host)
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
@@ -129,7 +126,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			return e.s.slots(claimed.Host, destinations)
 		},
 		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.markUnconfirmed,
-		FencedHosts: func(services []nova.Service) (poweredOn, running map[string]bool) {
+		FencedHosts: func(services []nova.Service) evacuate.FencedHosts {
 			// The unconfirmed flag is deleted with the record, and the host may be recorded again immediately. So the
 			// in-flight window has to close first.
 			if forgets && engine.InFlightWindowClosed() {
@@ -137,11 +134,10 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			}
 			cloud := e.s.cloud(services)
 			e.mergeDuplicates(cloud, host)
-			poweredOn, running = e.s.poweredOn(cloud), e.s.maybeRunning(cloud)
-			running[host] = e.neverOff()
-			return poweredOn, running
+			hosts := e.s.fencedHosts(cloud)
+			hosts.MaybeRunning[host] = e.neverOff()
+			return hosts
 		},
-		KeptOff:       func(services []nova.Service) map[string]bool { return e.s.keptOffHosts(e.s.cloud(services)) },
 		LostHosts:     func(services []nova.Service) []string { return e.s.lostHosts(e.s.cloud(services)) },
 		AbandonedUpTo: func() int { return e.stored().AbandonedUpTo },
 		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,

@@ -12,11 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // inboundEvacuationTimeout is the longest that a host's return to service waits for an instance whose evacuation
@@ -37,7 +36,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 		res.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
 	case queryMovableInstances:
 		memory.movableCheckedAt = w.s.Now()
-		res.ok, err = w.hasMovableInstances(ctx, h.match.Service)
+		res.ok, err = w.s.hasMovableInstances(ctx, h.Record, name)
 	case queryQueuedRebuilds:
 		res.blocker, _, err = w.s.queuedRebuild(ctx, name, h.cloud)
 	case queryRetriedRebuilds:
@@ -91,11 +90,12 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 }
 
 // hasMovableInstances reports whether a powered-off host has instances that could be evacuated now.
-func (w *watch) hasMovableInstances(ctx context.Context, service nova.Service) (bool, error) {
-	servers, err := w.s.Nova.Servers(ctx, service.Host)
-	on := rules.HostFacts{Zone: service.Zone}
-	return slices.ContainsFunc(servers,
-		func(i nova.Server) bool { return evacuate.SkipReason(i, on, w.s.Policy) == evacuate.NoReason }), err
+func (s *Supervisor) hasMovableInstances(ctx context.Context, r record.Record, host string) (bool, error) {
+	// A host may be off for months, and usually has no instances.
+	if servers, err := s.Nova.Servers(ctx, host); err != nil || len(servers) == 0 {
+		return false, err
+	}
+	return s.observation(r, host).HasWork(ctx, s.Nova, s.Policy, s.Now)
 }
 
 // inboundMigration returns a blocker if an instance was being migrated to host when host died. The source waits a

@@ -37,7 +37,6 @@ type Nova interface {
 	Disown(ctx context.Context, service nova.Service) error
 	HoldInReserve(ctx context.Context, service nova.Service) error
 	MissingServices(ctx context.Context) ([]string, error)
-	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
 	IsGuestRunning(ctx context.Context, id string) (bool, error)
 	Reboot(ctx context.Context, id string) error
 	Server(ctx context.Context, id string) (nova.Server, error)
