@@ -262,9 +262,10 @@ func (c Config) Property(name string) string {
 // Option gives the name under which an option of the cluster is set, or has to be set. Since 3.0.2
 // Pacemaker calls all stonith- options fencing-, such as fencing-action. It still takes an old name,
 // with a warning, unless the new one is set as well (seen on 3.0.3, whose feature set is 3.20.5).
+// Older versions ignore the new names.
 func (c Config) Option(name string) string {
 	now := strings.Replace(name, "stonith-", "fencing-", 1)
-	if c.Properties[now] != "" || c.Properties[name] == "" && c.Since(3, 20, 5) {
+	if c.Since(3, 20, 5) && (c.Properties[now] != "" || c.Properties[name] == "") {
 		return now
 	}
 	return name

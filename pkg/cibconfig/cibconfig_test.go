@@ -191,6 +191,7 @@ func TestProperties(t *testing.T) {
 		{"one that is not there, where Pacemaker has another name for it", "3.20.5", ``, "fencing-action", "reboot"},
 		{"its name of before", "3.21.0", `<nvpair name="stonith-action" value="off"/>`, "stonith-action", "off"},
 		{"its name of today", "3.20.5", `<nvpair name="fencing-action" value="off"/>`, "fencing-action", "off"},
+		{"an older Pacemaker ignores the new name", "3.20.1", `<nvpair name="fencing-action" value="off"/>`, "stonith-action", "reboot"},
 		{"of both the one of today counts", "3.20.5",
 			`<nvpair name="fencing-action" value="off"/><nvpair name="stonith-action" value="on"/>`, "fencing-action", "off"},
 	} {
