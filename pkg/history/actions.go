@@ -46,11 +46,11 @@ var powerActions = map[string]PowerState{
 func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 	var p Power
 	evacuated := false
-	for _, a := range actions {
+	for n, a := range actions {
 		evacuated = evacuated || a.Name == "evacuate"
 		state, sets := powerActions[a.Name]
 		switch {
-		case !sets:
+		case !sets, a.Name == "rebuild" && rebuildsStopped(actions[n+1:]):
 		case state == Stopped && a.ByNova && fenced.FirstPossiblyBefore(Stamp(a.Started)):
 			p.StoppedByCrash = true
 		case evacuated || !fenced.proven || !fenced.CertainlyBefore(Stamp(a.Started)):
@@ -63,6 +63,21 @@ func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 		}
 	}
 	return p
+}
+
+// rebuildsStopped reports whether a rebuild that follows the earlier actions, newest first, finds the instance stopped.
+// Nova then leaves it stopped (nova/compute/manager.py, _do_rebuild_instance). An evacuation since the stop may have
+// put the instance in error, from which a rebuild starts it.
+func rebuildsStopped(earlier []nova.Action) bool {
+	for _, a := range earlier {
+		if a.Name == "evacuate" {
+			return false
+		}
+		if state, sets := powerActions[a.Name]; sets && a.Name != "rebuild" {
+			return state == Stopped
+		}
+	}
+	return false
 }
 
 // StoppedLast reports whether the latest action that sets the power state is a stop, whoever requested it. actions must
