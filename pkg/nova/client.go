@@ -18,6 +18,7 @@ import (
 	"net/url"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/singleflight"
@@ -37,6 +38,7 @@ type Client struct {
 	session  atomic.Pointer[session]
 	refusal  atomic.Pointer[refusal]
 	renewal  renewal
+	refresh  atomic.Pointer[time.Time] // before this time, refreshToken does not try again
 	throttle throttle
 	hedges   hedgeBudget
 	relogin  atomic.Int64 // when endpointChanged last reloaded the catalogue, in Unix nanoseconds

@@ -96,9 +96,10 @@ func (c *Client) doNova(ctx context.Context, r request) (*session, []byte, error
 	return s, respBody, err
 }
 
-// Ready logs in and negotiates the microversion if necessary, so that the next request is sent immediately. Its
-// errors are of kind ErrNotSent.
+// Ready logs in and negotiates the microversion if necessary, so that the next request is sent immediately. It
+// replaces a token that could expire during an evacuation. Its errors are of kind ErrNotSent.
 func (c *Client) Ready(ctx context.Context) error {
+	c.refreshToken(ctx)
 	_, _, err := c.ready(ctx, "prepare a request")
 	return err
 }

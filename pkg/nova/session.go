@@ -21,6 +21,8 @@ type session struct {
 	access   *access
 	// endpoints are the API addresses by service type. Nova's is always present; the others may be empty.
 	endpoints map[string]string
+	// halfLife is when half of the token's lifetime has passed, on the local clock. It is zero if that is unknown.
+	halfLife time.Time
 }
 
 // unpooled returns the session with a transport that opens a new connection for each request.
@@ -58,6 +60,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	}
 	keystone := &gophercloud.ServiceClient{ProviderClient: provider, Endpoint: c.identity, Type: "identity"}
 	auth := a.auth // a copy, because tokens.Create may write to it
+	requested := time.Now()
 	token := tokens.Create(ctx, keystone, &auth)
 	var refused gophercloud.ErrUnexpectedResponseCode
 	switch {
@@ -86,7 +89,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	if err != nil {
 		return fail("Keystone's response contains no catalogue: " + err.Error())
 	}
-	s := &session{provider: provider, access: a, endpoints: map[string]string{}}
+	s := &session{provider: provider, access: a, endpoints: map[string]string{}, halfLife: halfLife(token, requested)}
 	if c.options.ComputeEndpoint != "" {
 		s.endpoints[compute] = gophercloud.NormalizeURL(c.options.ComputeEndpoint)
 	} else if s.endpoints[compute], err = computeEndpoint(catalog, c.options.EndpointType, c.options.Region); err != nil {
