@@ -76,7 +76,7 @@ func (c *cluster) cephLocksCommand() string {
 		c.put(node, "/root/ceph-locks", string(script))
 		c.shell(node, "chmod 755 /root/ceph-locks")
 	}
-	return "/usr/bin/env CEPH_CONF=/root/ceph.conf /root/ceph-locks"
+	return "/usr/bin/env CEPH_CONF=/root/ceph.conf /root/ceph-locks --id nova-evac"
 }
 
 // ceph runs ceph or rbd as the administrator, and returns what that prints.

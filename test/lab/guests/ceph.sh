@@ -3,7 +3,7 @@
 # ceph.sh caps profile|old: give nova-compute "profile rbd", with which it can break a dead host's
 # lock, or the capabilities that guides had before Luminous, with which it cannot
 # ceph.sh key HOST add|remove: whether libvirt there has the key; without it no guest starts
-# ceph.sh client: print a ceph.conf with the administrator's key, for a node
+# ceph.sh client: print a ceph.conf with the key client.nova-evac, as the manual creates it, for a node
 # ceph.sh up | join: for up.sh, one monitor, manager and OSD, in memory; for host-init, a client
 . "$(dirname "$0")/env.sh"
 CEPH=$REAL/ceph
@@ -26,6 +26,12 @@ caps() {
     old)     ceph auth caps client.nova mon 'allow r' osd 'allow class-read object_prefix rbd_children, allow rwx pool=vms';;
     *)       usage;;
     esac
+}
+
+client() {
+    local key
+    key=$(ceph auth get-or-create-key client.nova-evac mon 'allow r, allow command "osd blocklist"' osd 'profile rbd pool=vms')
+    printf '[global]\nmon host = %s\n[client.nova-evac]\nkey = %s\n' "$CLOUD_IP" "$key"
 }
 
 up() {
@@ -94,7 +100,7 @@ case ${1:-} in
 run)       shift; exec "$@";;
 caps)      caps "${2:-}";;
 key)       key "${2:-}" "${3:-}";;
-client)    printf '[global]\nmon host = %s\n[client.admin]\nkey = %s\n' "$CLOUD_IP" "$(key_of admin)";;
+client)    client;;
 up | join) "$1";;
 *)         usage;;
 esac
