@@ -27,20 +27,29 @@ func (c *Client) RootOnVolume(ctx context.Context, s Server) (bool, error) {
 // rebuild binds them to the destination before it starts the guest, and does not revert that on failure
 // (nova/compute/manager.py, _do_rebuild_instance). A guest that is then started on its old host has no network (seen
 // with OVN).
-type StaleBindings struct{ Ports, Volumes []string }
+type StaleBindings struct {
+	Ports, Volumes []string
+	// SRIOV are those of Ports that have a PCI device. The rebuild has also written the address of the destination's
+	// device to their binding profiles (nova/network/neutron.py, _update_port_binding_for_instance).
+	SRIOV []string
+}
 
 // IsZero reports whether all ports and volumes are bound to the instance's host.
 func (m StaleBindings) IsZero() bool { return len(m.Ports)+len(m.Volumes) == 0 }
 
 // StaleBindings returns the ports and volumes of an instance that are not bound to its host.
 func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, err error) {
-	ports, err := c.Ports(ctx, []string{s.ID})
+	ports, err := c.instancePorts(ctx, []string{s.ID})
 	if err != nil {
 		return m, err
 	}
 	for _, p := range ports {
-		if !strings.EqualFold(p.Host, s.Host) {
-			m.Ports = append(m.Ports, p.ID)
+		if strings.EqualFold(p.Host.text, s.Host) {
+			continue
+		}
+		m.Ports = append(m.Ports, p.ID)
+		if IsSRIOV(p.VNICType) {
+			m.SRIOV = append(m.SRIOV, p.ID)
 		}
 	}
 	attachments, err := c.VolumeAttachments(ctx, s.Volumes)
@@ -60,54 +69,6 @@ func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, 
 
 // idsPerRequest keeps the query of a request below 4 kB, the smallest limit of common proxies.
 const idsPerRequest = 50
-
-// Port is a Neutron port of an instance.
-type Port struct {
-	ID, Instance string
-	// Host is the host that the port is assigned to. Unbound is true if no mechanism driver has bound it there.
-	Host    string
-	Unbound bool
-	// Down is true if the network backend has not wired the port up. Disabled is true if a user has shut it down.
-	Down, Disabled bool
-}
-
-// port is a port in Neutron's JSON.
-type port struct {
-	ID       string         `json:"id"`
-	Instance string         `json:"device_id"`
-	Host     optionalString `json:"binding:host_id"`
-	VIFType  string         `json:"binding:vif_type"`
-	Status   string         `json:"status"`
-	AdminUp  *bool          `json:"admin_state_up"`
-}
-
-func (p port) id() string { return p.ID }
-
-// Ports lists the ports of instances, with one request for every 50 instances.
-func (c *Client) Ports(ctx context.Context, instances []string) ([]Port, error) {
-	const op = "list the ports of instances"
-	var ports []Port
-	for batch := range slices.Chunk(instances, idsPerRequest) {
-		query := url.Values{"device_id": batch,
-			"fields": {"id", "device_id", "binding:host_id", "binding:vif_type", "status", "admin_state_up"}}
-		listed, err := list[port](ctx, c, request{op: op, service: network, path: "v2.0/ports", query: query}, "ports")
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range listed {
-			if !p.Host.present {
-				return nil, hidden(op, "to which host port "+p.ID+" is bound", "get_port:binding:host_id")
-			}
-			ports = append(ports, Port{
-				ID: p.ID, Instance: p.Instance, Host: p.Host.text,
-				Unbound:  p.VIFType == "unbound" || p.VIFType == "binding_failed",
-				Down:     p.Status == "DOWN" || p.Status == "BUILD" || p.Status == "ERROR", // some backends have only N/A
-				Disabled: p.AdminUp != nil && !*p.AdminUp,
-			})
-		}
-	}
-	return ports, nil
-}
 
 // VolumeAttachment is a Cinder attachment that a host has completed.
 type VolumeAttachment struct {

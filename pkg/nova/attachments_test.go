@@ -19,8 +19,9 @@ func TestRootOnVolume(t *testing.T) {
 func TestMisplaced(t *testing.T) {
 	const ports = "GET /network/v2.0/ports"
 	known := map[string]string{
-		ports: `{"ports": [{"id": "home", "binding:host_id": "One"}, {"id": "away", "binding:host_id": "two"},
-			{"id": "unbound", "binding:host_id": ""}]}`,
+		ports: `{"ports": [{"id": "home", "binding:host_id": "One", "binding:vnic_type": "direct"},
+			{"id": "away", "binding:host_id": "two", "binding:vnic_type": "direct"},
+			{"id": "unbound", "binding:host_id": "", "binding:vnic_type": "normal"}]}`,
 		// The list lacks two of the volumes, as if Cinder had ignored its filter.
 		"GET /volume/v3/volumes/detail": `{"volumes": [{"id": "other", "attachments": [{"server_id": "a", "host_name": "one"}]},
 			{"id": "home", "attachments": [{"server_id": "b", "host_name": "two"}, {"server_id": "a", "host_name": "one"}]}]}`,
@@ -30,25 +31,10 @@ func TestMisplaced(t *testing.T) {
 	}
 	server := Server{ID: "a", Host: "one", Volumes: []string{"home", "away", "half"}}
 	got, err := newCloud(t, answers(known)).client().StaleBindings(t.Context(), server)
-	if diff := cmp.Diff(StaleBindings{Ports: []string{"away", "unbound"}, Volumes: []string{"away", "half"}}, got); diff != "" || err != nil {
+	want := StaleBindings{Ports: []string{"away", "unbound"}, Volumes: []string{"away", "half"}, SRIOV: []string{"away"}}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 	_, err = newCloud(t, answers(map[string]string{ports: `{"ports": [{"id": "hidden"}]}`})).client().StaleBindings(t.Context(), server)
 	checkKind(t, err, ErrRefused)
-}
-
-func TestPorts(t *testing.T) {
-	client := newCloud(t, answers(map[string]string{"GET /network/v2.0/ports": `{"ports": [
-		{"id": "up", "device_id": "a", "binding:host_id": "one", "binding:vif_type": "ovs", "status": "ACTIVE", "admin_state_up": true},
-		{"id": "failed", "device_id": "a", "binding:host_id": "one", "binding:vif_type": "binding_failed", "status": "DOWN"},
-		{"id": "shut", "device_id": "b", "binding:host_id": "two", "status": "DOWN", "admin_state_up": false},
-		{"id": "unknown", "device_id": "b", "binding:host_id": "two", "status": "N/A"}]}`})).client()
-	got, err := client.Ports(t.Context(), []string{"a", "b"})
-	want := []Port{
-		{ID: "up", Instance: "a", Host: "one"}, {ID: "failed", Instance: "a", Host: "one", Unbound: true, Down: true},
-		{ID: "shut", Instance: "b", Host: "two", Down: true, Disabled: true}, {ID: "unknown", Instance: "b", Host: "two"},
-	}
-	if diff := cmp.Diff(want, got); diff != "" || err != nil {
-		t.Error(diff, err)
-	}
 }

@@ -84,7 +84,7 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 // negative if the assessment holds immediately.
 func (v Verifier) gracePeriod(a verify.Assessment) time.Duration {
 	switch {
-	case a.Cause == verify.PortDown:
+	case a.Cause == verify.PortDown, a.Cause == verify.SubportDown:
 		return min(verify.ConfirmTime, v.Timeout)
 	case a.Cause == verify.Busy, a.State == verify.NeedsLook && !a.Cause.Certain():
 		return v.Timeout

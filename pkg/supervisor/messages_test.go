@@ -85,6 +85,7 @@ func messages() []struct {
 		{"notInspected", notInspected(web, refused)},
 		{"bindingsUnknown", bindingsUnknown(web, errors.New("HTTP 503"))},
 		{"misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}}, false)},
+		{"misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af", "5e0c77d1"}, SRIOV: []string{"5e0c77d1"}}, false)},
 		{"misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c82c9"}}, true)},
 		{"misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false)},
 		{"manualAdmit", manualAdmit("compute-1")},

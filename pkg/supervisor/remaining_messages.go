@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -170,8 +171,15 @@ func bindingsUnknown(i nova.Server, err error) blocker {
 // attachments only of a stopped instance (since Nova 24).
 func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 	var steps []string
+	if len(m.SRIOV) > 0 {
+		steps = append(steps, fmt.Sprintf("For each SR-IOV port's PCI address, on %s: virsh dumpxml %s", i.Host, i.ID))
+	}
 	for _, port := range m.Ports {
-		steps = append(steps, fmt.Sprintf("Run: openstack port set --host %s %s", i.Host, port))
+		profile := ""
+		if slices.Contains(m.SRIOV, port) { // in the same command, because the binding lets the instance start
+			profile = "--binding-profile pci_slot=ADDRESS "
+		}
+		steps = append(steps, fmt.Sprintf("Run: openstack port set %s--host %s %s", profile, i.Host, port))
 	}
 	next := "nova-evac starts it when they are bound to its host."
 	if wasStopped {

@@ -75,7 +75,7 @@ func (e Evidence) Covers(c Cause) bool {
 		return false
 	case c == InError:
 		return true
-	case c == PortUnbound, c == PortDown:
+	case c == PortUnbound, c == PortDown, c == SubportDown:
 		return !e.portsUnknown()
 	case c == VolumeDetached, c == VolumeElsewhere:
 		return !e.volumesUnknown()
@@ -98,6 +98,8 @@ func (e Evidence) portFault() (Cause, string) {
 			return PortUnbound, p.ID
 		case p.Down:
 			return PortDown, p.ID
+		case p.DownSubport != "":
+			return SubportDown, p.DownSubport
 		}
 	}
 	return "", ""

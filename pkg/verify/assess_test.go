@@ -47,6 +47,8 @@ func TestAssess(t *testing.T) {
 		"binding failed":     {func(e *Evidence) { e.Ports[0].Unbound = true }, finding(PortUnbound, "p")},
 		"port down":          {func(e *Evidence) { e.Ports[0].Down, e.Guest.Writes = true, 0 }, finding(PortDown, "p")},
 		"port disabled":      {func(e *Evidence) { e.Ports[0].Down, e.Ports[0].Disabled = true, true; onlyAnnouncements(e) }, works},
+		"subport down":       {func(e *Evidence) { e.Ports[0].DownSubport = "s" }, finding(SubportDown, "s")},
+		"trunk disabled":     {func(e *Evidence) { e.Ports[0].DownSubport, e.Ports[0].Disabled = "s", true }, works},
 		"no ports":           {func(e *Evidence) { e.Ports, e.Guest.NICs = nil, nil }, works},
 		"no ports, Neutron":  {func(e *Evidence) { e.Ports, e.Guest.NICs, e.PortsErr = nil, nil, failing }, works},
 		"ports hidden":       {func(e *Evidence) { e.Ports = nil }, unverified(NoNeutron, false)},

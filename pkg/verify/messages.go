@@ -58,6 +58,10 @@ func (r Result) Explain() Explanation {
 		return Explanation{fmt.Sprintf("No network: port %s is down on %s.", subject, host),
 			"Likely cause: the host's network agent, such as ovn-controller, has not bound the port.",
 			[]string{agents, "To see the port: openstack port show " + subject}}
+	case SubportDown:
+		return Explanation{fmt.Sprintf("A VLAN is missing: trunk subport %s is down on %s.", subject, host),
+			"Likely cause: the host's network agent has wired up the trunk's parent port, but not its subports.",
+			[]string{agents, "To see the subport: openstack port show " + subject}}
 	case VolumeDetached:
 		return Explanation{fmt.Sprintf("No disk: Cinder does not have volume %s attached on %s.", subject, host),
 			"Likely cause: the evacuation did not complete the attachment.", []string{attachments, console}}

@@ -74,6 +74,14 @@ func TestTracker(t *testing.T) {
 		at   func(c *oneInstance, second int)
 		want []string
 	}{
+		"a subport is down, also while Neutron fails": {func(c *oneInstance, second int) {
+			switch {
+			case second < 100:
+				c.Evidence.Ports[0].DownSubport = "s"
+			case second < 1000:
+				c.Evidence.Ports, c.PortsErr = nil, forbidden
+			}
+		}, []string{"0s starting ", "1m0s needs_look subport_down", "16m50s working "}},
 		"a slow boot is no suspicion": {func(c *oneInstance, s int) {
 			if s < 175 {
 				c.Guest.Writes = 0

@@ -45,11 +45,12 @@ func (s State) progress() int {
 // Cause explains a State other than Starting and Working. Its values are a public interface, and never change.
 type Cause string
 
-// The causes of NeedsLook. The first five are certain, and the others are suspicions.
+// The causes of NeedsLook. The first six are certain, and the others are suspicions.
 const (
 	InError         Cause = "in_error"
 	PortUnbound     Cause = "port_unbound"
 	PortDown        Cause = "port_down"
+	SubportDown     Cause = "subport_down"
 	VolumeDetached  Cause = "volume_detached"
 	VolumeElsewhere Cause = "volume_elsewhere"
 
@@ -81,7 +82,7 @@ const (
 // Certain reports whether a cause is a fact in Nova, Neutron or Cinder. The other causes of NeedsLook rest on a guest's
 // counters, and a healthy guest may never write or send.
 func (c Cause) Certain() bool {
-	return slices.Contains([]Cause{InError, PortUnbound, PortDown, VolumeDetached, VolumeElsewhere}, c)
+	return slices.Contains([]Cause{InError, PortUnbound, PortDown, SubportDown, VolumeDetached, VolumeElsewhere}, c)
 }
 
 // Result is the verification of one instance after one evacuation.
