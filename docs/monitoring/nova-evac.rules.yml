@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "a record cannot be read, and its host is not evacuated"
           description: "`nova-evac status` shows the record and the parse error."
-      # An instance that is certainly broken pages through NovaEvacNeedsOperator.
+      # NovaEvacNeedsOperator pages if an instance is certainly broken, or if none of five or more guests has written.
       - alert: NovaEvacInstancesSuspect
         expr: max by (host) (nova_evac_host_arrivals{state="suspect"}) > 0
         labels:

@@ -58,6 +58,21 @@ func getMetrics(t *testing.T, m *Metrics, s Source, path string) (int, string) {
 	return answer.StatusCode, string(text)
 }
 
+func TestGuestsOfWhichNoneHasWrittenNeedAnOperator(t *testing.T) {
+	for _, phase := range []record.Phase{record.Evacuated, status.Verifying} {
+		s, m := fakeSupervisor{hosts: []status.Host{{Host: "compute-1", Phase: phase, Updated: time.Now(),
+			Arrivals: status.Arrivals{NeedsLook: 5, NoneHasWritten: true}}}}, New("0.1.0")
+		m.watch(s)
+		_, text := getMetrics(t, m, s, "/metrics")
+		for _, want := range []string{`nova_evac_host_needs_operator{host="compute-1"} 1`,
+			`nova_evac_host_reason{host="compute-1",reason="instance_suspect",urgency="action_required"} 1`} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: %s is missing", phase, want)
+			}
+		}
+	}
+}
+
 func TestEachNumberSaysWhatItIs(t *testing.T) {
 	m := New("0.1.0")
 	m.watch(threeHosts)

@@ -79,7 +79,7 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 		count[h.Phase]++
 		collectArrivals(gauge, h)
 		if h.Phase == status.Verifying { // it has no record
-			gauge(needsDesc, is[h.Arrivals.Certain > 0], h.Host)
+			gauge(needsDesc, is[h.Arrivals.NeedsOperator()], h.Host)
 			continue
 		}
 		if h.Phase == status.Unprotected {
@@ -121,7 +121,7 @@ func collectArrivals(gauge func(*prometheus.Desc, float64, ...string), h status.
 		gauge(arrivalsDesc, float64(n), h.Host, state)
 	}
 	switch {
-	case a.Certain > 0:
+	case a.NeedsOperator():
 		gauge(reasonDesc, 1, h.Host, string(a.Reason()), record.ActionRequired.String())
 	case a.NeedsLook+a.Starting > 0:
 		gauge(reasonDesc, 1, h.Host, string(a.Reason()), record.NoAction.String())

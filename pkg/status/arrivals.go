@@ -20,6 +20,8 @@ type Arrivals struct {
 	// NeedsLook is the number of Findings, and Certain how many of those are more than a suspicion.
 	NeedsLook int `json:"needs_look"`
 	Certain   int `json:"certain"`
+	// NoneHasWritten is true if several guests are suspects without a write, and no other one has written.
+	NoneHasWritten bool `json:"none_has_written,omitempty"`
 	// NotVerified lack evidence, for the reasons in Unavailable.
 	NotVerified int            `json:"not_verified"`
 	Unavailable []verify.Cause `json:"unavailable,omitempty"`
@@ -40,6 +42,7 @@ type Finding struct {
 
 func arrivalsOf(v verify.Verification) Arrivals {
 	a := Arrivals{Working: v.Count(verify.Working), Starting: v.Count(verify.Starting), NotVerified: v.Count(verify.Unverified)}
+	a.NoneHasWritten = v.NoneHasWritten()
 	for _, r := range v.Results {
 		if r.State == verify.Unverified && !slices.Contains(a.Unavailable, r.Cause) {
 			a.Unavailable = append(a.Unavailable, r.Cause)
@@ -56,6 +59,9 @@ func arrivalsOf(v verify.Verification) Arrivals {
 
 // IsZero reports whether no instance is being verified, or has been.
 func (a Arrivals) IsZero() bool { return a.Working+a.Starting+a.NeedsLook+a.NotVerified == 0 }
+
+// NeedsOperator reports whether the findings are more than a suspicion.
+func (a Arrivals) NeedsOperator() bool { return a.Certain > 0 || a.NoneHasWritten }
 
 // WithVerifications adds the verifications to their hosts. A host that is not listed, because it has returned to service,
 // is added as Verifying while any of its evacuated instances is open.
@@ -125,6 +131,9 @@ func (a Arrivals) String() string {
 // maxFindings is how many of a host's findings are shown unless its instances were requested.
 const maxFindings = 3
 
+const noneHasWritten = "None of these guests has written to a disk, so they probably share a cause. " +
+	"With Ceph, remove the dead host's locks, then hard-reboot the instances."
+
 // arrivals renders the verification of a host's evacuated instances.
 func arrivals(h Host, view Viewer) string {
 	findings := h.Arrivals.Findings
@@ -133,6 +142,9 @@ func arrivals(h Host, view Viewer) string {
 	}
 	var b strings.Builder
 	b.WriteString(screen.Indented(h.Arrivals.String(), screen.Plain, view.Terminal))
+	if h.Arrivals.NoneHasWritten {
+		b.WriteString(screen.Indented(noneHasWritten, screen.Red, view.Terminal))
+	}
 	for _, f := range findings {
 		b.WriteString(screen.Indented(f.headline(), f.style(), view.Terminal))
 		for _, line := range commandLines(append([]string{f.LikelyCause}, f.Commands...), view) {

@@ -74,6 +74,22 @@ func TestArrivalsInTheHeadline(t *testing.T) {
 	}
 }
 
+func TestArrivalsNeedAnOperatorIfNoneHasWritten(t *testing.T) {
+	var silent []verify.Result
+	for n := range 5 {
+		silent = append(silent, verify.Result{Evacuation: n + 1, State: verify.NeedsLook, Cause: verify.NoWrites})
+	}
+	for guests, want := range map[int]bool{4: false, 5: true} {
+		for _, recorded := range [][]Host{evacuatedHost(), nil} {
+			hosts := WithVerifications(recorded, verified(silent[:guests]...))
+			text := arrivals(hosts[0], Viewer{Now: now})
+			if hosts[0].NeedsOperator(now) != want || strings.Contains(text, "None of these guests") != want {
+				t.Errorf("%d guests: %+v\n%s", guests, hosts[0], text)
+			}
+		}
+	}
+}
+
 func TestArrivalsOfTheLocalSupervisorTakePrecedence(t *testing.T) {
 	known := WithVerifications(evacuatedHost(), verified(working))
 	if got := WithNewestVerifications(evacuatedHost(), verified(starting), known)[0].Arrivals; got.Working != 1 || got.Starting != 0 {

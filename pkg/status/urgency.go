@@ -47,10 +47,10 @@ func (h Host) overdue(now time.Time) time.Duration {
 	return limit
 }
 
-// UrgencyAt returns the host's urgency at a moment. A host that is overdue requires action, and so does one with
-// an evacuated instance that is certainly broken.
+// UrgencyAt returns the host's urgency at a moment. A host that is overdue requires action, and so does one whose
+// evacuated instances need an operator.
 func (h Host) UrgencyAt(now time.Time) record.Urgency {
-	if h.overdue(now) > 0 || h.Arrivals.Certain > 0 {
+	if h.overdue(now) > 0 || h.Arrivals.NeedsOperator() {
 		return record.ActionRequired
 	}
 	return h.withDefaultStatus().Urgency

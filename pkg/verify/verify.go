@@ -139,6 +139,24 @@ func (v Verification) Findings() []Result {
 	return append(certain, suspected...)
 }
 
+// minSilentGuests is how many guests without a write are more than a suspicion, if no other guest has written.
+const minSilentGuests = 5
+
+// NoneHasWritten reports whether minSilentGuests or more are suspects without a write, and no guest has been seen to
+// write. Some guests never write, but hardly all of a host. That is what the dead host's locks in Ceph look like.
+func (v Verification) NoneHasWritten() bool {
+	silent := 0
+	for _, r := range v.Results {
+		switch {
+		case r.State == Working, !r.AliveAt.IsZero():
+			return false
+		case r.State == NeedsLook && slices.Contains([]Cause{NoWrites, DiskErrors, NotRunning}, r.Cause):
+			silent++
+		}
+	}
+	return silent >= minSilentGuests
+}
+
 // Find returns the result for an evacuation, and whether there is one.
 func (v Verification) Find(evacuation int) (Result, bool) {
 	n, found := slices.BinarySearchFunc(v.Results, evacuation, func(r Result, id int) int { return r.Evacuation - id })
