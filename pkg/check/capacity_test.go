@@ -308,7 +308,7 @@ func TestWhichHostsHaveRoomForAnInstance(t *testing.T) {
 	f := cloudOf("a", "b", "c", "d")
 	f.Cloud.boot("a", "small", 1, 1000)
 	f.Cloud.boot("a", "large", 1, 3000)
-	f.Cloud.boot("a", "stays", 1, 1000)
+	f.Cloud.boot("a", "stays", 1, 96)
 	f.Cloud.boot("b", "there", 1, 2000)
 	f.Cloud.service("d").Zone = "two"
 	lost, hosts, told := Room(*f, "a", []string{"small", "large"})

@@ -22,7 +22,7 @@ func Caveats(f Facts, hosts ...string) (caveats []string) {
 			}
 			name := cmp.Or(i.Name, i.ID)
 			if o != nil {
-				uncertain[o] = append(uncertain[o], name)
+				uncertain.add(o, name)
 			}
 			if hasUndeclaredDisk(i, on, local) {
 				undeclared = append(undeclared, name)
@@ -78,7 +78,8 @@ func (c *Cloud) gaps() (gaps []gap) {
 		err             error
 	}{
 		{"images", "Deleted images and image properties", c.Images.Err},
-		{"volumes", "Volume states and the image metadata of boot volumes", c.Volumes.Err},
+		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
+		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
 		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
 		{"shares", "Manila shares", c.Shares.Err},
 	} {

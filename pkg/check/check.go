@@ -113,8 +113,8 @@ const (
 	// evacuated; unreadable records.
 	Down Topic = "down"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
-	// Nova refuses, that fail to rebuild, or whose result is unknown; the faults of failed evacuations; Octavia's
-	// amphorae.
+	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
+	// capacity in placement; the faults of failed evacuations; Octavia's amphorae.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
 	// their disks.
@@ -231,6 +231,8 @@ type Cloud struct {
 	Volumes Asked[map[string]nova.VolumeSummary]
 	VNICs   Asked[map[string][]string]
 	Shares  Asked[map[string]bool]
+	// Backends are Cinder's services. They are queried only if a volume names its own.
+	Backends Asked[[]nova.VolumeBackend]
 	// Aggregates and server Groups also say where instances fit.
 	Aggregates Asked[[]nova.Aggregate]
 	Groups     Asked[[]nova.Group]

@@ -85,6 +85,9 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	if hasVolumes {
 		cloud.Volumes = result(client.VolumeSummaries(ctx))
 	}
+	if cloud.showsBackends() {
+		cloud.Backends = result(client.VolumeBackends(ctx))
+	}
 }
 
 // queryInstances asks a question about each of some instances, which are by id. It omits those deleted meanwhile.

@@ -21,26 +21,27 @@ type demand struct {
 	// shared storage.
 	imageMissing bool
 	vnics        []string // the vNIC types of its ports, except "normal"
-	volumeFailed bool     // one of its volumes is in an error state
 	hasShares    bool
 	hypervisor   nova.Hypervisor
+	evidence     evidence // from Cinder and placement
 }
 
 // demands returns a lookup of the demand of an instance on a host.
 func (c *Cloud) demands() func(host string, i nova.Server) demand {
 	factsOf, pooled := c.hostFacts(), c.Placement.Answer.pooledDisks()
+	unclaimable := c.Placement.Answer.unclaimable()
 	hypervisors := map[string]nova.Hypervisor{}
 	for _, h := range c.Placement.Answer.Hypervisors {
 		hypervisors[h.Host] = h
 	}
 	return func(host string, i nova.Server) demand {
 		d := demand{Server: i, vnics: c.VNICs.Answer[i.ID], hasShares: c.Shares.Answer[i.ID], hypervisor: hypervisors[host]}
+		d.evidence = evidence{}
+		maps.Copy(d.evidence, unclaimable[i.ID])
+		c.examineVolumes(d.evidence, host, i)
 		d.imageUnknown = len(i.Volumes) > 0 // until its boot volume is found
 		for _, id := range i.Volumes {
-			v := c.Volumes.Answer[id]
-			// Cinder creates no attachment for such a volume (cinder/volume/api.py, attachment_create).
-			d.volumeFailed = d.volumeFailed || strings.Contains(v.Status, "error")
-			if v.IsRootOf(i) {
+			if v := c.Volumes.Answer[id]; v.IsRootOf(i) {
 				d.image, d.imageUnknown = v.ImageProperties, false
 			}
 		}

@@ -47,8 +47,8 @@ type Prospect struct {
 	Hosts []string `json:"hosts"`
 	// Rule says in words by which rule it is sent, or not.
 	Rule string `json:"rule"`
-	// Outcome is the expected result. Obstacle is its cause if it is Refused, Fails or Unknown; it is nil for an
-	// instance whose result is unknown only because placement did not answer.
+	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
+	// hosts lack capacity, and if the result is unknown only because placement did not answer.
 	Outcome  Outcome   `json:"outcome"`
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }
@@ -84,7 +84,7 @@ func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []ti
 		p := Prospect{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule, Outcome: Skipped}
 		switch o := obstacleOf[i.ID]; {
 		case o.prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
-			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Cause
+			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.explanation()
 			remaining = append(remaining, p)
 		case i.Turn == 0:
 			remaining = append(remaining, p)
@@ -110,6 +110,8 @@ func (p *Prospect) expect(room Loss, o *Obstacle) {
 	switch missing, homeless := room.homeless[p.ID]; {
 	case homeless:
 		p.Outcome, p.Rule = NoHost, "down until a host accepts it. Missing: "+listed(missing)
+	case o != nil && o.Outcome == Delayed:
+		p.Outcome, p.Obstacle, p.Rule = Delayed, o, "evacuated late: "+o.explanation()
 	case o != nil:
 		p.Outcome, p.Obstacle, p.Rule = Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
 	case p.Hosts == nil:

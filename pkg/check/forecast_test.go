@@ -23,7 +23,9 @@ func TestTextOnATerminal(t *testing.T) {
 	f.Cloud.boot("compute-1", "web-2", 1, 8704)
 	f.Cloud.boot("compute-1", "db-1", 1, 512)
 	f.Cloud.service("compute-4").Zone = "two"
-	f.Cloud.inventory("compute-4", "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
+	for _, host := range []string{"compute-1", "compute-4"} {
+		f.Cloud.inventory(host, "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
+	}
 	c := NewForecast(*f, "compute-1", []evacuate.Prediction{foreseen("web-1", "active", "active: will be evacuated and started", 1),
 		foreseen("web-2", "stopped", "stopped: evacuated, and stays stopped", 2),
 		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},

@@ -37,7 +37,7 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 		switch i.Outcome {
 		case Refused, Fails, NoHost:
 			style = screen.Red
-		case Unknown:
+		case Delayed, Unknown:
 			style = screen.Yellow
 		}
 		row := []string{turn, cmp.Or(i.Name, i.ID), i.fits(), i.Rule}
@@ -99,7 +99,7 @@ func (i Prospect) fits() string {
 		return "-"
 	case i.Outcome == NoHost:
 		return "no host"
-	case i.Outcome == Unknown:
+	case i.Outcome == Unknown, i.Outcome == Delayed && i.Hosts == nil:
 		return "unknown"
 	case i.To != "":
 		return i.To

@@ -48,7 +48,7 @@ func (ck *checker) instances(f Facts) {
 			default:
 				o := demandOf(host, i).obstacle()
 				if o != nil {
-					hindered[o] = append(hindered[o], name)
+					hindered.add(o, name)
 				}
 				if o.prevents() {
 					continue
@@ -71,7 +71,7 @@ func (ck *checker) instances(f Facts) {
 	}
 	hindered.each(func(o *Obstacle, sentence string) {
 		severity := Hint // an operator can do little about it, and check must be able to pass
-		if o.prevents() {
+		if o.Outcome != Unknown {
 			severity = Warning
 		}
 		ck.add(severity, Instances, o.ID, sentence, o.Remedy)

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -27,10 +28,29 @@ func withImage(image nova.Image) quirk {
 // withVolumes gives the instance a data volume and a boot volume.
 func withVolumes(data, root nova.VolumeSummary) quirk {
 	return func(c *Cloud, vm *nova.Server) {
-		data.Attachments = []nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vdb"}}
+		data := data
+		data.Attachments = append([]nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vdb"}}, data.Attachments...)
 		root.Attachments = []nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vda"}}
 		vm.Volumes, vm.RootDevice = []string{"data", "root"}, "/dev/vda"
 		c.Volumes.Answer = map[string]nova.VolumeSummary{"data": data, "root": root}
+	}
+}
+
+func withData(v nova.VolumeSummary) quirk { return withVolumes(v, nova.VolumeSummary{}) }
+
+// withBackends gives the instance a volume of the first service.
+func withBackends(backends ...nova.VolumeBackend) quirk {
+	return func(c *Cloud, vm *nova.Server) {
+		withData(nova.VolumeSummary{Pool: backends[0].Name + "#pool"})(c, vm)
+		c.Backends.Answer = backends
+	}
+}
+
+// withMemory gives the instance 4096 MB, all that its host has, and then changes the host's inventory.
+func withMemory(change func(*nova.Inventory)) quirk {
+	return func(c *Cloud, vm *nova.Server) {
+		c.Placement.Answer.Rooms["pa"].Allocations[vm.ID]["MEMORY_MB"] = 4096
+		c.inventory("a", "MEMORY_MB", change)
 	}
 }
 
@@ -69,6 +89,10 @@ func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
 func TestObstacles(t *testing.T) {
 	tpm, deleted := specs{"hw_tpm_version": "2.0"}, withImage(nova.Image{Deleted: true})
 	var plain nova.VolumeSummary
+	twice := []nova.VolumeDevice{{Server: "vm"}}
+	backend := func(name, cluster string, up bool) nova.VolumeBackend {
+		return nova.VolumeBackend{Name: name, Cluster: cluster, Up: up}
+	}
 	seen := map[string]bool{}
 	for _, test := range []struct {
 		name    string
@@ -91,6 +115,44 @@ func TestObstacles(t *testing.T) {
 			c.Placement.Answer.Hypervisors[0].Type = "VMware vCenter Server"
 		}}, "hypervisor", Fails},
 		{"volume in error", []quirk{withVolumes(nova.VolumeSummary{Status: "error_extending"}, plain)}, "volume-error", Fails},
+		{"volume in use", []quirk{withData(nova.VolumeSummary{Status: "in-use"})}, "", Recovered},
+		{"volume reserved", []quirk{withData(nova.VolumeSummary{Status: "reserved"})}, "", Recovered},
+		{"volume backing up", []quirk{withData(nova.VolumeSummary{Status: "backing-up"})}, "volume-busy", Delayed},
+		{"volume detaching", []quirk{withData(nova.VolumeSummary{Status: "detaching"})}, "volume-busy", Delayed},
+		{"volume in maintenance", []quirk{withData(nova.VolumeSummary{Status: "maintenance"})}, "volume-busy", Delayed},
+		{"a failure comes before a delay",
+			[]quirk{withData(nova.VolumeSummary{Status: "backing-up", Attachments: twice})}, "volume-attached-twice", Fails},
+		{"second attachment", []quirk{withData(nova.VolumeSummary{Attachments: twice})}, "volume-attached-twice", Fails},
+		{"only another instance's attachment", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) {
+			c.Volumes.Answer["data"].Attachments[0].Server = "other"
+		}}, "volume-attached-twice", Fails},
+		{"second attachment with multiattach", []quirk{withData(nova.VolumeSummary{Attachments: twice, Multiattach: true})}, "", Recovered},
+		{"second attachment during a migration", []quirk{withData(nova.VolumeSummary{Attachments: twice}),
+			func(_ *Cloud, vm *nova.Server) { vm.TaskState = "migrating" }}, "volume-migrating", Unknown},
+		{"encrypted volume", []quirk{withData(nova.VolumeSummary{Encrypted: true})}, "volume-encrypted", Unknown},
+		{"unlisted volume", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) { delete(c.Volumes.Answer, "data") }},
+			"volume-missing", Unknown},
+		{"cinder-volume elsewhere", []quirk{withBackends(backend("ctl@rbd", "", true))}, "", Recovered},
+		{"cinder-volume on the host", []quirk{withBackends(backend("a.example.org@lvm", "", true), backend("b@lvm", "", true))},
+			"volume-on-host", Fails},
+		{"cinder-volume has failed with the host", []quirk{withBackends(backend("a@lvm", "", false))}, "volume-on-host", Fails},
+		{"cinder-volume on the host, services unknown", []quirk{withData(nova.VolumeSummary{Pool: "a@lvm#lvm"})}, "volume-on-host", Fails},
+		{"cinder-volume in a cluster", []quirk{withBackends(backend("a@rbd", "ceph", true), backend("b@rbd", "ceph", true))}, "", Recovered},
+		{"the rest of its cluster is down", []quirk{withBackends(backend("a@rbd", "ceph", true), backend("b@rbd", "ceph", false))},
+			"volume-on-host", Fails},
+		{"cinder-volume down", []quirk{withBackends(backend("ctl@rbd", "", false), backend("b@rbd", "", true))},
+			"volume-service-down", Delayed},
+		{"cinder-volume down in a cluster", []quirk{withBackends(backend("ctl@rbd", "ceph", false), backend("b@rbd", "ceph", true))},
+			"", Recovered},
+		{"a full source", []quirk{withMemory(func(*nova.Inventory) {})}, "", Recovered},
+		{"a source over its capacity", []quirk{withMemory(func(i *nova.Inventory) { i.Reserved++ })}, "over-capacity", NoHost},
+		{"a child provider over its capacity", []quirk{func(c *Cloud, _ *nova.Server) {
+			c.part("a", "gpu", specs64{"VGPU": 1}, map[string]specs64{"vm": {"VGPU": 1}, "migration": {"VGPU": 1}})
+		}}, "over-capacity", NoHost},
+		{"over capacity in a class that it does not use", []quirk{func(c *Cloud, _ *nova.Server) {
+			c.part("a", "disk", specs64{"DISK_GB": 1}, map[string]specs64{"other": {"DISK_GB": 2}})
+		}}, "", Recovered},
+		{"an allocation above max_unit", []quirk{withMemory(func(i *nova.Inventory) { i.MaxUnit = 4095 })}, "allocation-size", NoHost},
 		{"deleted image", []quirk{deleted}, "image-deleted", Fails},
 		{"deleted image, shared disks", []quirk{deleted, withAggregate(specs{rules.SharedDisks: "true"}, "a", "b")},
 			"image-unknown", Unknown},
@@ -119,28 +181,34 @@ func TestObstacles(t *testing.T) {
 			if p.Obstacle != nil {
 				id = p.Obstacle.ID
 			}
-			stays := test.outcome == Refused || test.outcome == Fails
+			stays := test.outcome == Refused || test.outcome == Fails || test.outcome == NoHost
 			if id != test.id || p.Outcome != test.outcome || stays != (plan.Left == 1) || stays != (p.Turn == 0) {
 				t.Errorf("obstacle %q: %+v", id, plan)
 			}
 			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == Unknown) {
 				t.Errorf("notes: %q", plan.Notes)
 			}
+			if late := strings.Contains(strings.Join(plan.Notes, " "), "(vm) would be recovered late"); late != (test.outcome == Delayed) {
+				t.Errorf("notes: %q", plan.Notes)
+			}
+			if fits := NewScheduler(f).Fits("vm", "b", nil); fits == (test.outcome == NoHost) {
+				t.Errorf("fits in a rehearsal: %v", fits)
+			}
 			var got []string
 			for _, finding := range Findings(f) {
 				readable(t, finding)
 				got = append(got, brief(finding))
 			}
-			want := map[Outcome]string{Recovered: "fine n+1 ", Unknown: "hint instances " + id,
-				Refused: "warning instances " + id, Fails: "warning instances " + id}[test.outcome]
-			if !slices.Contains(got, want) || slices.Contains(got, "fine n+1 ") != (test.outcome == Recovered) {
+			want := cmp.Or(map[Outcome]string{Recovered: "fine n+1 ", Unknown: "hint instances " + id}[test.outcome],
+				"warning instances "+id)
+			if !slices.Contains(got, want) || slices.Contains(got, "fine n+1 ") != (test.outcome == Recovered || test.outcome == Delayed) {
 				t.Errorf("findings %q, want %q", got, want)
 			}
 		})
 	}
 	for _, o := range obstacles {
-		if !seen[o.ID] {
-			t.Errorf("no case has the obstacle %s", o.ID)
+		if !seen[o.id] {
+			t.Errorf("no case has the obstacle %s", o.id)
 		}
 	}
 }
@@ -161,6 +229,31 @@ func TestObstaclesThatPreventAnEvacuationFreeCapacity(t *testing.T) {
 	}
 }
 
+func TestObstaclesNameTheirEvidenceOnce(t *testing.T) {
+	f, plan := planOf(withMemory(func(*nova.Inventory) {}), func(c *Cloud, _ *nova.Server) {
+		c.Placement.Answer.Providers[0].Name = "a"
+		c.boot("a", "web", 1, 1024)
+	})
+	const fact = "a has 5120 of 4096 MEMORY_MB allocated"
+	finding := Findings(f)[0]
+	if !strings.HasPrefix(finding.Found, "2 instances (vm, web)") || strings.Count(finding.Found, fact) != 1 {
+		t.Errorf("%+v", finding)
+	}
+	if p := plan.Instances[0]; !slices.Equal(p.Obstacle.Evidence, []string{fact}) || !strings.Contains(p.Rule, fact) {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestADelayedInstanceNeedsCapacity(t *testing.T) {
+	busy := withData(nova.VolumeSummary{Status: "backing-up"})
+	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Instances[0].Outcome != NoHost {
+		t.Errorf("in a full cloud: %+v", plan)
+	}
+	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Room.Uncertain != 1 {
+		t.Errorf("with pinned CPUs: %+v", plan.Room)
+	}
+}
+
 func TestFailedQueriesAreNamed(t *testing.T) {
 	err := &nova.Error{Op: "ask", Kind: nova.ErrRefused, Code: 403, Message: "no"}
 	for _, test := range []struct {
@@ -170,6 +263,7 @@ func TestFailedQueriesAreNamed(t *testing.T) {
 	}{
 		{func(c *Cloud) { c.Images.Err = err }, "hint instances images", true},
 		{func(c *Cloud) { c.Volumes.Err = err }, "hint instances volumes", true},
+		{func(c *Cloud) { c.Backends.Err = err }, "hint instances volume-services", true},
 		{func(c *Cloud) { c.VNICs.Err = err }, "hint instances ports", true},
 		{func(c *Cloud) { c.Shares.Err = err }, "hint instances shares", true},
 		{func(c *Cloud) { c.Aggregates.Err = err }, "hint policy os_compute_api:os-aggregates:index", true},

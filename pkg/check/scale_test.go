@@ -111,7 +111,10 @@ func TestLossesDoNotAffectEachOther(t *testing.T) {
 		f := randomCloud(seed)
 		for _, got := range Losses(f) {
 			fresh, _ := newStock(f)
-			if want := fresh.lose(fresh.roomsOf[got.Host][0], fresh.guests[got.Host]); !reflect.DeepEqual(got, want) {
+			want := fresh.lose(fresh.roomsOf[got.Host][0], fresh.guests[got.Host])
+			want.Blocked = len(fresh.blocked[got.Host]) // some hosts are over their capacity
+			want.Instances += want.Blocked
+			if !reflect.DeepEqual(got, want) {
 				t.Fatalf("seed %d: %+v, but alone %+v", seed, got, want)
 			}
 		}

@@ -74,6 +74,8 @@ type stock struct {
 	guests map[string][]guest // by their host
 	// blocked has the ids of the instances that an obstacle keeps from being evacuated, by their host.
 	blocked map[string][]string
+	// unclaimable has those of them that placement would reject on every host.
+	unclaimable map[string]bool
 	// roomsOf has the rooms by host. A host has one for each of its hypervisors.
 	roomsOf map[string][]*room
 	// inZone and outsideZone cache the pools of destinations, by availability zone.
@@ -88,7 +90,7 @@ func newStock(f Facts) (s stock, told bool) {
 	}
 	p := f.Cloud.Placement.Answer
 	s.guests, s.roomsOf = map[string][]guest{}, map[string][]*room{}
-	s.blocked = map[string][]string{}
+	s.blocked, s.unclaimable = map[string][]string{}, map[string]bool{}
 	s.inZone, s.outsideZone = map[string]*pool{}, map[string]*pool{}
 	providers := map[string][]nova.Provider{} // by their root
 	for _, provider := range p.Providers {
@@ -140,13 +142,13 @@ func newStock(f Facts) (s stock, told bool) {
 				continue
 			}
 			d := demandOf(h.Host, i)
-			obstacle := d.obstacle()
-			if obstacle.prevents() {
+			if obstacle := d.obstacle(); obstacle.prevents() {
 				s.blocked[h.Host] = append(s.blocked[h.Host], i.ID)
+				s.unclaimable[i.ID] = obstacle.Outcome == NoHost
 				continue
 			}
 			g := newGuest(d, needs[i.ID], groups[i.ID], r.aggregates)
-			g.confined, g.uncertain = confined[i.Project], obstacle != nil
+			g.confined, g.uncertain = confined[i.Project], d.isUncertain()
 			if shared, _ := on.SharesDiskOf(i); shared {
 				g.peers, g.shape = peersOf[aggregates], g.shape+" of "+h.Host
 			}
@@ -318,6 +320,8 @@ type Scheduler struct {
 	rooms  map[string]*room
 	guests map[string]guest // by id
 	home   map[string]*room // the host that each instance was on, by id
+
+	unclaimable map[string]bool // as in stock
 }
 
 // NewScheduler makes a Scheduler of what placement tells. It returns nil if placement did not answer.
@@ -327,6 +331,7 @@ func NewScheduler(f Facts) *Scheduler {
 		return nil
 	}
 	s := &Scheduler{rooms: map[string]*room{}, guests: map[string]guest{}, home: map[string]*room{}}
+	s.unclaimable = stock.unclaimable
 	for _, r := range stock.rooms {
 		s.rooms[r.host] = r
 		for _, g := range stock.guests[r.host] {
@@ -342,7 +347,7 @@ func (s *Scheduler) Fits(instance, host string, others []string) bool {
 	g, known := s.guests[instance]
 	r := s.rooms[host]
 	if !known || r == nil {
-		return !known
+		return !known && !s.unclaimable[instance]
 	}
 	now := r.clone()
 	for _, id := range others {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/url"
 	"path"
+	"strings"
 )
 
 // The queries in this file find the devices that restrict the evacuation of an instance: special ports, volumes and
@@ -40,7 +41,12 @@ type VolumeSummary struct {
 	// ImageProperties are those of the image from which the volume was created. Nova applies them to an instance that
 	// boots from the volume (nova/block_device.py, get_bdm_image_metadata).
 	ImageProperties map[string]string `json:"volume_image_metadata"`
-	Attachments     []VolumeDevice    `json:"attachments"`
+	// Attachments are those that a host has completed.
+	Attachments []VolumeDevice `json:"attachments"`
+	Multiattach bool           `json:"multiattach"`
+	Encrypted   bool           `json:"encrypted"`
+	// Pool is HOST@BACKEND#POOL. It is empty unless the user is an administrator.
+	Pool string `json:"os-vol-host-attr:host"`
 }
 
 // VolumeDevice is the name that a volume has in an instance, such as /dev/vda.
@@ -50,6 +56,12 @@ type VolumeDevice struct {
 }
 
 func (v VolumeSummary) id() string { return v.ID }
+
+// Backend returns the name of the VolumeBackend that manages the volume, or "" if Cinder hides it.
+func (v VolumeSummary) Backend() string {
+	name, _, _ := strings.Cut(v.Pool, "#")
+	return name
+}
 
 // IsRootOf reports whether the volume is the root disk of an instance.
 func (v VolumeSummary) IsRootOf(s Server) bool {
@@ -72,6 +84,37 @@ func (c *Client) VolumeSummaries(ctx context.Context) (map[string]VolumeSummary,
 		volumes[v.ID] = v
 	}
 	return volumes, err
+}
+
+// VolumeBackend is a cinder-volume service. Cinder needs it to create or delete an attachment of one of its volumes.
+type VolumeBackend struct {
+	// Name is HOST@BACKEND.
+	Name string
+	// Cluster is equal for the services that manage the same volumes, active-active. It is empty for any other.
+	Cluster string
+	Up      bool
+}
+
+// Host returns the machine that runs the service, unless its operator has given it another name (backend_host).
+func (b VolumeBackend) Host() string {
+	host, _, _ := strings.Cut(b.Name, "@")
+	return host
+}
+
+// clustersVersion is Cinder's first microversion that shows the cluster of a service (Newton).
+const clustersVersion = "3.7"
+
+// VolumeBackends lists the cinder-volume services.
+func (c *Client) VolumeBackends(ctx context.Context) ([]VolumeBackend, error) {
+	type service struct{ Host, Cluster, State string }
+	r := request{op: "list Cinder's services", service: blockStorage, path: "os-services",
+		query: url.Values{"binary": {"cinder-volume"}}, serviceVersion: clustersVersion}
+	services, err := get[[]service](ctx, c, r, "services")
+	var backends []VolumeBackend
+	for _, s := range services {
+		backends = append(backends, VolumeBackend{Name: s.Host, Cluster: s.Cluster, Up: s.State == "up"})
+	}
+	return backends, err
 }
 
 // sharesVersion is the first microversion that attaches Manila shares to instances. It came with Nova 31.0 (2025.1).

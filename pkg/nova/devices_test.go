@@ -34,6 +34,29 @@ func TestSpecialVNICsOmitsNormalAndUnattachedPorts(t *testing.T) {
 	}
 }
 
+func TestVolumeSummaries(t *testing.T) {
+	cloud := newCloud(t, says(`{"volumes": [{"id": "v", "status": "backing-up", "multiattach": true, "encrypted": true,
+		"os-vol-host-attr:host": "one@lvm#pool"}, {"id": "w", "os-vol-host-attr:host": null}]}`))
+	got, err := cloud.client().VolumeSummaries(t.Context())
+	want := map[string]VolumeSummary{
+		"v": {ID: "v", Status: "backing-up", Multiattach: true, Encrypted: true, Pool: "one@lvm#pool"}, "w": {ID: "w"}}
+	if err != nil || !reflect.DeepEqual(got, want) || got["v"].Backend() != "one@lvm" {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+func TestVolumeBackends(t *testing.T) {
+	cloud := newCloud(t, says(`{"services": [{"host": "one@lvm", "cluster": null, "state": "down"},
+		{"host": "two@rbd", "cluster": "ceph@rbd", "state": "up"}]}`))
+	got, err := cloud.client().VolumeBackends(t.Context())
+	if want := []VolumeBackend{{"one@lvm", "", false}, {"two@rbd", "ceph@rbd", true}}; err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%v, %v", got, err)
+	}
+	if sent := cloud.sent()[0]; sent.version != "volume 3.7" || sent.query != "binary=cinder-volume" {
+		t.Errorf("%#v", sent)
+	}
+}
+
 func TestIsRootOf(t *testing.T) {
 	at := func(server, device string) VolumeSummary {
 		return VolumeSummary{ID: "v", Attachments: []VolumeDevice{{server, device}}}

@@ -46,6 +46,8 @@ type request struct {
 	maxVersion microversion // the highest that may be used; 0: any
 	exactly    microversion // the only one that may be used; 0: any
 	unhedged   bool         // a GET of which no copies may be sent
+
+	serviceVersion string // the microversion of a service other than Nova; empty: its default
 }
 
 // do sends a request and returns the response body. If Nova's endpoint seems to have changed, it reloads the
@@ -68,7 +70,7 @@ func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, notSent(r.op, err)
 	}
-	root, version := s.endpoints[r.service], ""
+	root, version := s.endpoints[r.service], r.serviceVersion
 	if root == "" {
 		return nil, &Error{Op: r.op, Kind: ErrNotSent, cause: errNoEndpoint,
 			Message: "the catalogue has no " + r.service + " endpoint of this type and region"}

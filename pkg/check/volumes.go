@@ -1,0 +1,97 @@
+package check
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// This file finds the volumes that cannot follow their instance. A rebuild creates a new attachment, deletes the old
+// one, and then connects the new one (nova/compute/manager.py, _do_rebuild_instance). Each step can be refused.
+
+// attachableStatuses are those in which Cinder creates another attachment for an instance (cinder/volume/api.py,
+// _attachment_reserve). It refuses all others, such as backing-up.
+var attachableStatuses = []string{"in-use", "reserved", "available", "downloading"}
+
+// examineVolumes adds the evidence about the volumes of an instance on a host.
+func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
+	for _, id := range i.Volumes {
+		v, listed := c.Volumes.Answer[id]
+		if !listed {
+			if c.Volumes.Err == nil {
+				e.add(volumeMissing, "volume "+id)
+			}
+			continue
+		}
+		switch {
+		case strings.Contains(v.Status, "error"): // Cinder's own test (cinder/volume/api.py, attachment_create)
+			e.add(volumeError, "volume "+id+" is "+v.Status)
+		case v.Status != "" && !slices.Contains(attachableStatuses, v.Status):
+			e.add(volumeBusy, "volume "+id+" is "+v.Status)
+		}
+		switch {
+		case !hasSurplusAttachment(v, i):
+		case i.TaskState != "" || i.VMState == "resized": // both attachments may be in use
+			e.add(volumeMigrating, "volume "+id)
+		default:
+			e.add(volumeAttachedTwice, "volume "+id)
+		}
+		switch up, down := c.backendsOf(v); {
+		case len(up) == 0 && len(down) > 0 && !allOn(host, down):
+			e.add(volumeServiceDown, v.Backend())
+		case len(up)+len(down) > 0 && allOn(host, up):
+			e.add(volumeOnHost, "volume "+id+" is on "+v.Backend())
+		}
+		if v.Encrypted {
+			e.add(volumeEncrypted, "volume "+id)
+		}
+	}
+}
+
+// hasSurplusAttachment reports whether a volume keeps an attachment after Nova has deleted that of the instance. Unless
+// the volume is multiattach, Cinder then refuses to connect the new one: "duplicate connectors detected"
+// (cinder/volume/api.py, attachment_update).
+func hasSurplusAttachment(v nova.VolumeSummary, i nova.Server) bool {
+	foreign := slices.ContainsFunc(v.Attachments, func(a nova.VolumeDevice) bool { return a.Server != i.ID })
+	return !v.Multiattach && (len(v.Attachments) > 1 || foreign)
+}
+
+// backendsOf returns the services that can attach a volume: its own, and the others of that one's cluster. If Cinder
+// has not listed the service, it counts as up and alone.
+func (c *Cloud) backendsOf(v nova.VolumeSummary) (up, down []nova.VolumeBackend) {
+	all, name := c.Backends.Answer, v.Backend()
+	if name == "" {
+		return nil, nil
+	}
+	at := slices.IndexFunc(all, func(b nova.VolumeBackend) bool { return b.Name == name })
+	if at < 0 {
+		return []nova.VolumeBackend{{Name: name}}, nil
+	}
+	for n, b := range all {
+		switch {
+		case n != at && (b.Cluster == "" || b.Cluster != all[at].Cluster):
+		case b.Up:
+			up = append(up, b)
+		default:
+			down = append(down, b)
+		}
+	}
+	return up, down
+}
+
+// allOn reports whether none of the services runs on a machine other than the compute host.
+func allOn(host string, backends []nova.VolumeBackend) bool {
+	return !slices.ContainsFunc(backends, func(b nova.VolumeBackend) bool { return !hostname.Matches(b.Host(), host) })
+}
+
+// showsBackends reports whether Cinder names the service of any volume.
+func (c *Cloud) showsBackends() bool {
+	for _, v := range c.Volumes.Answer {
+		if v.Backend() != "" {
+			return true
+		}
+	}
+	return false
+}
