@@ -83,10 +83,7 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	})
 	cloud.VNICs = result(client.SpecialVNICs(ctx))
 	if hasVolumes {
-		cloud.Volumes = result(client.VolumeSummaries(ctx))
-	}
-	if cloud.showsBackends() {
-		cloud.Backends = result(client.VolumeBackends(ctx))
+		cloud.queryVolumes(ctx, client)
 	}
 }
 

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -86,12 +87,19 @@ func allOn(host string, backends []nova.VolumeBackend) bool {
 	return !slices.ContainsFunc(backends, func(b nova.VolumeBackend) bool { return !hostname.Matches(b.Host(), host) })
 }
 
-// showsBackends reports whether Cinder names the service of any volume.
-func (c *Cloud) showsBackends() bool {
+// cinder is the part of *nova.Client that queryVolumes calls.
+type cinder interface {
+	VolumeSummaries(ctx context.Context) (map[string]nova.VolumeSummary, error)
+	VolumeBackends(ctx context.Context) ([]nova.VolumeBackend, error)
+}
+
+// queryVolumes fills in the volumes and, if Cinder shows which service manages them, the services.
+func (c *Cloud) queryVolumes(ctx context.Context, client cinder) {
+	c.Volumes = result(client.VolumeSummaries(ctx))
 	for _, v := range c.Volumes.Answer {
 		if v.Backend() != "" {
-			return true
+			c.Backends = result(client.VolumeBackends(ctx))
+			return
 		}
 	}
-	return false
 }
