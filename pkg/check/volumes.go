@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -11,10 +10,6 @@ import (
 
 // This file finds the volumes that cannot follow their instance. A rebuild creates a new attachment, deletes the old
 // one, and then connects the new one (nova/compute/manager.py, _do_rebuild_instance). Each step can be refused.
-
-// attachableStatuses are those in which Cinder creates another attachment for an instance (cinder/volume/api.py,
-// _attachment_reserve). It refuses all others, such as backing-up.
-var attachableStatuses = []string{"in-use", "reserved", "available", "downloading"}
 
 // examineVolumes adds the evidence about the volumes of an instance on a host.
 func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
@@ -26,10 +21,10 @@ func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
 			}
 			continue
 		}
-		switch {
-		case strings.Contains(v.Status, "error"): // Cinder's own test (cinder/volume/api.py, attachment_create)
+		switch status := nova.VolumeStatus(v.Status); {
+		case status.InError():
 			e.add(volumeError, "volume "+id+" is "+v.Status)
-		case v.Status != "" && !slices.Contains(attachableStatuses, v.Status):
+		case !status.Attachable():
 			e.add(volumeBusy, "volume "+id+" is "+v.Status)
 		}
 		switch {

@@ -74,6 +74,9 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.Settings, options.Observer = d.Config.Supervisor, events
 	options.LoginRefused = d.Nova.LoginRefused
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
+	if inCluster {
+		options.Versions = cluster.Versions
+	}
 	s = supervisor.New(options)
 
 	group, ctx := errgroup.WithContext(ctx)

@@ -30,8 +30,9 @@ type Attempt struct {
 	Finished bool
 	// Failures counts the finished attempts that failed.
 	Failures int
-	// NotBefore is the earliest time for a retry.
-	NotBefore time.Time
+	// FirstSent is when the first request was submitted. NotBefore is the earliest time for a retry. Cleared is when an
+	// obstacle ended after the last request, or zero.
+	FirstSent, NotBefore, Cleared time.Time
 	// Refused is true if the last request returned any error, and Err is Nova's message for it. Declined is true if
 	// Nova understood the request and rejected it.
 	Refused, Declined bool

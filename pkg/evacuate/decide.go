@@ -15,9 +15,10 @@ func Decide(s Situation, p Policy) Plan {
 	plan := Plan{Service: s.History.Service}
 	s.AdmitRequested = s.AdmitRequested || s.Source == SourceRuns && s.Heartbeat == history.Alive && keepsAll(s)
 	plan.OverdueAfter = s.History.OverdueAfter()
-	for _, i := range s.History.Instances {
-		verdict := judge(i, s, p)
-		verdict.Overdue = verdict.State == Rebuilding && !verdict.Began.IsZero() && s.History.Age(verdict.Began) > plan.OverdueAfter
+	verdicts := judgeAll(s, p)
+	giveUp(verdicts, s)
+	for n, i := range s.History.Instances {
+		verdict := verdicts[n]
 		if s.AdmitRequested && canRunOnSource(verdict, i, s) {
 			verdict.State, verdict.Reason = reasons[HostAdmitted], HostAdmitted
 		}

@@ -43,6 +43,9 @@ type Nova interface {
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	Image(ctx context.Context, id string) (nova.Image, error)
 	RootOnVolume(ctx context.Context, server nova.Server) (bool, error)
+	CheckPlacement(ctx context.Context) error
+	CheckNeutron(ctx context.Context) error
+	VolumeStatuses(ctx context.Context, volumes []string) (map[string]nova.VolumeStatus, error)
 	Skew() nova.Skew
 }
 
@@ -132,9 +135,12 @@ type Engine struct {
 	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
 	hypervisor          nova.Hypervisor
 	usable              map[string]bool
-	capacitySince       time.Time // when Run began, or a compute host last became usable
-	forceDownSent       bool      // forced_down and our claim were written to Nova
-	forcedDownConfirmed bool      // both were read back
+	capacitySince       time.Time           // when Run began, or a compute host last became usable
+	obstacles           map[string]Obstacle // by instance; nil before the first check
+	nextObstacleCheck   time.Time
+	placementFailedAt   time.Time
+	forceDownSent       bool // forced_down and our claim were written to Nova
+	forcedDownConfirmed bool // both were read back
 	heartbeats          history.Heartbeats
 	heartbeat           history.Liveness
 	tiersBegun          map[int]bool

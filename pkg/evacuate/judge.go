@@ -75,6 +75,8 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	}
 	i.Reason = lastFailure(inst, a)
 	switch {
+	case s.obstructed(i.ID) && guest.State != history.GuestHostUnusable:
+		return is(Obstructed)
 	case s.Now.Before(a.NotBefore):
 		i.State = Failed
 	case guest.State == history.GuestHostUnusable:
@@ -119,56 +121,6 @@ func SkipReason(server nova.Server, facts rules.HostFacts, p Policy) Reason {
 		return reason
 	}
 	return ruleSkipReasons[p.Rules.Of(server, facts).Skip]
-}
-
-// maxAttempts is the number of failed attempts after which no other host is assumed to accept an instance. With their
-// backoffs they take more than a minute.
-const maxAttempts = 4
-
-// peerTimeout is how long an instance with a shared disk waits for a peer, such as a reserved host, to become usable.
-const peerTimeout = time.Minute
-
-// waitsForOwnHost returns why an instance has to wait for its own host to return, or NoReason. Either Nova cannot
-// evacuate from the host's hypervisor type, or no other host accepts the instance and none has been added since.
-func waitsForOwnHost(i Verdict, inst history.Instance, s Situation) Reason {
-	a := s.Attempts[i.ID]
-	switch {
-	case s.UnsupportedHypervisor != "" && inst.Last == nil:
-		return UnsupportedHypervisor
-	case !s.CanReturn, !intact(inst, s):
-		return NoReason
-	case inst.NoValidHost() && inst.NoValidHostCount(s.CapacitySince) >= maxAttempts:
-		return NoCapacity
-	case i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
-		i.SharedDisk && s.peersFull(inst, s.CapacitySince) >= maxAttempts:
-		return NoCapacity
-	case a.Declined && a.Failures >= maxAttempts:
-		return AlwaysRefused
-	case failsEverywhere(i, inst, s):
-		return FailsEverywhere
-	}
-	return NoReason
-}
-
-// intact reports whether an instance can run on its host again: it has no guest elsewhere, and no evacuation that is
-// still queued or that makes the host's nova-compute destroy its disk at startup.
-func intact(inst history.Instance, s Situation) bool {
-	return s.guest(inst).State == history.NoGuest && !inst.DiskMayBeLost()
-}
-
-// failsEverywhere reports whether at least maxAttempts rebuilds of an instance have failed, either on that many
-// distinct hosts or on all possible destinations.
-func failsEverywhere(i Verdict, inst history.Instance, s Situation) bool {
-	failed := inst.FailedOn(s.CapacitySince)
-	if len(failed) < maxAttempts {
-		return false
-	}
-	hosts := s.peers()
-	if !i.SharedDisk {
-		hosts = s.inZoneOf(inst.Last.Dest, s.History.Destinations())
-	}
-	slices.Sort(failed)
-	return len(slices.Compact(failed)) >= maxAttempts || len(s.untried(inst, hosts)) == 0
 }
 
 // waitsForPeer reports whether an instance with a shared disk cannot be submitted now: no peer is usable, or all have

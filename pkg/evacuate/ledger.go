@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -134,7 +135,8 @@ func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
-		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest}
+		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest,
+		FirstSent: cmp.Or(a.FirstSent, now)}
 	l.slots[id], l.sent[id] = now, true
 	l.pending++
 }

@@ -30,7 +30,7 @@ func Messages(plan Plan, s Situation) []record.Message {
 	for _, state := range []State{Failed, Unconfirmed, Skipped} {
 		messages = append(messages, stateSummary(plan, s, state))
 	}
-	return append(messages, progressMessage(plan), tierMessage(plan))
+	return append(messages, stillDownMessage(plan, s), progressMessage(plan), tierMessage(plan))
 }
 
 // forceDownMessage explains why the host is not forced down in Nova. It returns the zero Message if it is.
@@ -239,16 +239,21 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 			m = one
 		}
 	}
-	if n == 1 {
-		return m
-	}
 	all := map[State]string{
 		Failed:      "could not be evacuated yet",
 		Unconfirmed: "may already be starting elsewhere",
 		Skipped:     "stay on " + s.History.Host,
 	}[state]
+	return oneOf(m, n, all, s.History.Host)
+}
+
+// oneOf turns the message about one instance into that about n instances of a host, of which all is true.
+func oneOf(m record.Message, n int, all, host string) record.Message {
+	if n == 1 {
+		return m
+	}
 	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
-	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", s.History.Host))
+	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", host))
 }
 
 // instanceMessages returns, by instance id, the message of each failed, unconfirmed or skipped instance.
@@ -273,7 +278,15 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		}
 		return m
 	}
+	failed := func(problem string, args ...any) record.Message {
+		if m := skipped(problem, args...); !s.CanReturn {
+			return m
+		}
+		return waitsAfterFailures(fmt.Sprintf(problem, args...), inst, host, s.failingFor(inst))
+	}
 	switch i.Reason {
+	case KeepsFailing, VolumeInError:
+		return failed("%s", notEvacuated(i, inst, s))
 	case ArrivedAfterFencing:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s arrived on %s after that host was fenced.", name, host),
@@ -295,15 +308,15 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case LocalDisk:
 		return skipped("%s has a local disk on %s, which an evacuation would lose (local_disks).", name, host)
 	case FailsEverywhere:
-		return skipped("%s cannot be rebuilt on other hosts (%s).", name,
+		return failed("%s cannot be rebuilt on other hosts (%s).", name,
 			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova gives no reason")))
 	case NoCapacity:
 		if i.SharedDisk {
-			return skipped("%s", noPeer(name, s))
+			return failed("%s", noPeer(name, s))
 		}
-		return skipped("No other host accepts %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
+		return failed("No other host accepts %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
 	case AlwaysRefused:
-		return skipped("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
+		return failed("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case UnsupportedHypervisor:
 		return skipped("%s stays: Nova cannot evacuate from a hypervisor of type %s.", name, s.UnsupportedHypervisor)
 	case HostAdmitted:
@@ -375,10 +388,16 @@ func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 func failureMessage(i Verdict, inst history.Instance, s Situation) record.Message {
 	name := displayName(i)
 	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s failed.", name), "nova-evac retries automatically.")
-	if max(s.Attempts[i.ID].Failures, inst.Failures()) >= maxAttempts {
+	if s.failingFor(inst) >= alertAfter || permanentFailure(i, inst, s) != NoReason && i.Reason != NoPeer {
 		m = m.Requiring("To find the cause: nova-evac check")
 	}
 	switch i.Reason {
+	case Obstructed:
+		o := s.Obstacles[i.ID]
+		m.Problem, m.Next = notEvacuated(i, inst, s), "nova-evac evacuates it as soon as that is over."
+		if m.NeedsOperator() {
+			m.Action = obstacleRemedy(o)
+		}
 	case RequestFailed:
 		m.Problem = fmt.Sprintf("Nova did not accept the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
@@ -388,7 +407,7 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		}
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
 			name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
-		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() {
+		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() && s.Obstacles[i.ID].Err == nil {
 			m.Action = "Add capacity: enable or add a host, or shelve instances. To see which resource is short: nova-evac check"
 			if inst.Guest.Host != "" {
 				m.Action = fmt.Sprintf("Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
@@ -445,7 +464,11 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m = m.Requiring(fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt))
 	}
 	if m.NeedsOperator() && intact(inst, s) {
-		m.Action = record.Steps(m.Action, fmt.Sprintf("To start it on %s instead: nova-evac admit %[1]s", s.History.Host))
+		purpose := "start it on %s instead"
+		if inst.RebuildStarted() {
+			purpose = "leave it on %s instead, where its ports and volumes may need repair"
+		}
+		m.Action = record.Steps(m.Action, fmt.Sprintf("To "+purpose+": nova-evac admit %[1]s", s.History.Host))
 	}
 	return m
 }

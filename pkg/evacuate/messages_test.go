@@ -32,11 +32,11 @@ func checkWords(t *testing.T, words []record.Message) {
 func TestEachReasonSaysWhatToDo(t *testing.T) {
 	refused := &nova.Error{Op: "evacuate instance 6f0c8a52", Kind: nova.ErrRefused, Code: 403,
 		Message: "Policy doesn't allow it to be performed."}
-	of := history.Instance{Server: nova.Server{VMState: "paused", Fault: "No valid host was found."},
+	of := history.Instance{Server: nova.Server{ID: "6f0c8a52", VMState: "paused", Fault: "No valid host was found."},
 		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
 			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
 		Guest: history.Guest{Host: "compute-2"}, StaleRequestOn: "compute-3"}
-	s := Situation{CanReturn: true, UnsupportedHypervisor: "ironic", InFlight: history.InFlightWindow{Until: t0.Add(time.Minute)},
+	s := Situation{Now: t0, CanReturn: true, UnsupportedHypervisor: "ironic", InFlight: history.InFlightWindow{Until: t0.Add(6 * time.Minute)},
 		Attempts:    map[string]Attempt{"6f0c8a52": {Err: refused.Message}},
 		QueryErrors: map[string]error{"6f0c8a52": refused, "": refused}}
 	s.History = history.Read(history.Snapshot{Host: "compute-1"})
@@ -48,10 +48,14 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		i := Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason,
 			Decision: rules.Decision{Rule: rules.Rule{Action: "leave", What: "metadata", Name: "ha", Value: "no"}}}
+		s := s
+		if status := map[Reason]nova.VolumeStatus{Obstructed: "backing-up", VolumeInError: "error"}[reason]; status != "" {
+			s.Obstacles = map[string]Obstacle{i.ID: {Volume: "3d1e", Status: status, Since: t0}}
+		}
 		says(string(reason), instanceMessage(i, of, s))
 		again := s
-		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: maxAttempts}}
-		again.CanReturn = false
+		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: maxAttempts, FirstSent: t0}}
+		again.Now, again.CanReturn = t0.Add(alertAfter), false
 		if other := instanceMessage(i, of, again); other != instanceMessage(i, of, s) {
 			says(string(reason)+", later", other)
 		}

@@ -29,6 +29,7 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 	if err != nil {
 		return nil, nil, err
 	}
+	observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
 	for n, i := range s.History.Instances {
 		// Only the owner knows since when it has waited for a booting host. A counted failure shows that it has stopped.
 		if o.Record.Failed > 0 && (i.Failed || s.Attempts[i.Server.ID].Refused) {
@@ -42,22 +43,30 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 	return plan.Instances, instanceMessages(plan, s), nil
 }
 
-// HasWork reports whether a new owner would do more than skip the instances of a finished record. Like that owner, it
-// gives another chance to those that no host has accepted. A fact that cannot be fetched is no reason to revise a
-// verdict, so it counts only if there are more instances than the last owner has skipped.
-func (o Observation) HasWork(ctx context.Context, n Nova, p Policy, now func() time.Time) (bool, error) {
+// Movable returns the number of instances on an evacuated host that a new owner would not skip, and a message about them.
+// Like that owner, it gives another chance to those that no host has accepted. A fact that cannot be fetched is no reason
+// to revise a verdict, so it counts only if there are more instances than the last owner has skipped.
+func (o Observation) Movable(ctx context.Context, n Nova, p Policy, now func() time.Time) (int, record.Message, error) {
+	o.CanReturn, o.Record.Request = false, ""
 	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
 	if err != nil {
-		return false, err
+		return 0, record.Message{}, err
 	}
-	s.CapacitySince = s.Now
-	instances := Decide(s, p).Instances
-	return slices.ContainsFunc(instances, func(i Verdict) bool {
-		if i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == RuleInputMissing {
-			return len(instances) > o.Record.Skipped
+	observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
+	var movable []int
+	all := Decide(s, p).Instances
+	for n, i := range all {
+		unknown := i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == RuleInputMissing
+		if i.State != Skipped && (!unknown || len(all) > o.Record.Skipped || s.History.Instances[n].Failures() > 0) {
+			movable = append(movable, n)
 		}
-		return i.State != Skipped
-	}), nil
+	}
+	if len(movable) == 0 {
+		return 0, record.Message{}, nil
+	}
+	i, inst := all[movable[0]], s.History.Instances[movable[0]]
+	m := waitsAfterFailures(notEvacuated(i, inst, s), inst, s.History.Host, s.Now.Sub(o.Record.Since))
+	return len(movable), oneOf(m, len(movable), "are down on "+s.History.Host, s.History.Host), nil
 }
 
 // Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
@@ -126,6 +135,8 @@ func (o Observation) adjust(i *Verdict) {
 	case i.State != Waiting && i.State != Failed:
 	case !o.Record.Unfinished() && i.Reason == RequestFailed:
 		i.State, i.Reason = Skipped, AlwaysRefused
+	case !o.Record.Unfinished() && i.Reason != NoReason && o.Record.Request == "":
+		i.State, i.Reason = Skipped, KeepsFailing
 	case !o.Record.Unfinished():
 		i.State, i.Reason = Skipped, HostAdmitted
 	case i.Reason != NoReason:

@@ -53,6 +53,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
 	s.CapacitySince = e.capacitySince
 	e.Ledger.attempts = maps.Clone(s.Attempts)
+	e.addObstacles(ctx, &s)
 	return e.runQueries(ctx, snapshot, s)
 }
 

@@ -21,9 +21,11 @@ type Queries struct {
 func PendingQueries(s Situation, p Policy) Queries {
 	var all Queries
 	waiting := 0
-	for _, inst := range s.History.Instances {
-		i, intent := judge(inst, s, p), history.Ignore
+	for n, i := range judgeAll(s, p) {
+		inst, intent := s.History.Instances[n], history.Ignore
 		switch {
+		case (i.State == Waiting || i.State == Failed) && s.CanReturn && s.failingFor(inst) >= giveUpAfter:
+			intent = history.Submit // it may wait for its host, which is safe only if it has no guest elsewhere
 		case i.State == Waiting:
 			if waiting++; waiting <= p.MaxInFlight || s.AdmitRequested {
 				intent = history.Submit

@@ -45,6 +45,10 @@ type Situation struct {
 	// failures since then count toward giving up on an instance.
 	CanReturn     bool
 	CapacitySince time.Time
+	// Obstacles holds, by instance, what shows that its next attempt would fail. PlacementFailedAt is when placement last
+	// failed to give allocation candidates, or zero.
+	Obstacles         map[string]Obstacle
+	PlacementFailedAt time.Time
 	// AdmitRequested is true if an operator wants the host returned to service with its remaining instances. Only those
 	// that cannot run there are evacuated.
 	AdmitRequested bool

@@ -57,6 +57,8 @@ const (
 	MessageLost Reason = "lost"
 	// NoResult: Nova shows no result for one of its evacuations, which may have left a guest behind.
 	NoResult Reason = "no end"
+	// Obstructed: one of its volumes or a service shows that an attempt would fail now.
+	Obstructed Reason = "obstructed"
 	// NoPeer: its disk is shared, and no host that shares it is usable or accepts the instance.
 	NoPeer Reason = "no peer"
 
@@ -87,7 +89,11 @@ const (
 	LocalDisk Reason = "local disk"
 	// NoCapacity: repeated attempts have found no host that accepts it.
 	NoCapacity Reason = "no room"
-	// FailsEverywhere: its rebuild fails on one host after the other.
+	// VolumeInError: Cinder attaches one of its volumes nowhere, because that is in an error state.
+	VolumeInError Reason = "volume in error"
+	// KeepsFailing: its evacuation has been failing for ten minutes, for a cause that may be temporary.
+	KeepsFailing Reason = "keeps failing"
+	// FailsEverywhere: its rebuild fails on one host after the other, for a permanent cause.
 	FailsEverywhere Reason = "fails everywhere"
 	// AlwaysRefused: Nova has repeatedly refused to evacuate it.
 	AlwaysRefused Reason = "refused for good"
@@ -106,9 +112,9 @@ const (
 var reasons = map[Reason]State{
 	// These instances are retried after their backoff.
 	RequestFailed: Failed, RebuildFailed: Failed, Abandoned: Failed, MessageLost: Failed, NoResult: Failed, NoPeer: Failed,
-	QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
+	Obstructed: Failed, QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
 	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed, StaleRequest: Unconfirmed,
 	ArrivedAfterFencing: Skipped, SkippedInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
 	NoCapacity: Skipped, AlwaysRefused: Skipped, UnsupportedHypervisor: Skipped, HostAdmitted: Skipped, SkippedByRule: Skipped,
-	CannotStop: Skipped, FailsEverywhere: Skipped,
+	CannotStop: Skipped, FailsEverywhere: Skipped, VolumeInError: Skipped, KeepsFailing: Skipped,
 }

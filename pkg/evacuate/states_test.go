@@ -72,6 +72,9 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 			s.Snapshot.Servers[0].FromImage = true
 			s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		},
+		Obstructed: func(s *scene, _ *Policy) {
+			s.Obstacles = map[string]Obstacle{"a": {Volume: "v", Status: "backing-up", Since: s.Now}}
+		},
 		AnswerLost:    func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		MayBeInFlight: func(s *scene, _ *Policy) { s.InFlight = late },
 		StaleRequest: func(s *scene, _ *Policy) {
@@ -98,8 +101,15 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusError, ""))
 			}
 		},
+		VolumeInError: func(s *scene, _ *Policy) {
+			s.CanReturn, s.Obstacles = true, map[string]Obstacle{"a": {Volume: "v", Status: "error", Since: s.Now}}
+		},
+		KeepsFailing: func(s *scene, _ *Policy) {
+			long := s.Now.Add(-giveUpAfter)
+			s.CanReturn, s.Attempts["a"] = true, Attempt{Finished: true, Refused: true, Failures: 1, FirstSent: long, Answered: long}
+		},
 		FailsEverywhere: func(s *scene, _ *Policy) {
-			s.CanReturn = true
+			s.CanReturn, s.Snapshot.Servers[0].Fault = true, "Image 6f0c could not be found."
 			for n := range maxAttempts {
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(n+1, "a", nova.StatusFailed, []string{"d1", "d2"}[n%2]))
 			}
@@ -151,7 +161,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		// Everything else in a situation passes by itself.
 		s.Situation = Situation{
 			Now: s.Now.Add(24 * time.Hour), ForcedDownConfirmed: true, Facts: s.Facts, Attempts: s.Attempts, CanReturn: s.CanReturn,
-			UnsupportedHypervisor: s.UnsupportedHypervisor, AdmitRequested: s.AdmitRequested,
+			UnsupportedHypervisor: s.UnsupportedHypervisor, AdmitRequested: s.AdmitRequested, Obstacles: s.Obstacles,
 		}
 		if s.Snapshot.Began = s.Now; reason != BeingDeleted {
 			s.Snapshot.Servers[0].TaskState = ""

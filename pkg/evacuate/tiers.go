@@ -12,7 +12,7 @@ const (
 	// tierFailureLimit is the number of failed evacuations after which an instance no longer blocks later tiers. It is
 	// still retried.
 	tierFailureLimit = 2
-	// queryTimeout is how long later tiers wait for an instance whose queries keep failing.
+	// queryTimeout is how long later tiers wait for an instance whose queries keep failing, or that waits for a service.
 	queryTimeout = 5 * time.Minute
 )
 
@@ -50,6 +50,9 @@ func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 	switch {
 	case !states[i.State].mustMove, max(s.Attempts[i.ID].Failures, inst.Failures()) >= tierFailureLimit:
 		return false
+	case i.Reason == Obstructed: // a backup may take hours, whereas a failing service would fail later tiers too
+		o := s.Obstacles[i.ID]
+		return o.Err != nil && s.Now.Sub(o.Since) < queryTimeout
 	case i.Reason == NotListed: // its tier is not known either
 		return false
 	case i.Reason == QueryFailed:

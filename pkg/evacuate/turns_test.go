@@ -9,14 +9,13 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// A database cannot come back, because Cinder does not release its volume. It holds up
+// A database cannot come back, because its rebuilds fail. It holds up
 // later tiers until it has failed twice. It is tried again, and comes back when it can.
 func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.change(dead, novasim.HostChange{Power: "on"})
-		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead, Name: "db", Metadata: map[string]string{"tier": "1"}})
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead, Name: "db", RebuildFault: "libvirtError", Metadata: map[string]string{"tier": "1"}})
 		w.must(err)
-		w.must(w.cloud.SetVolume(ids[0], "error"))
 		w.change(dead, novasim.HostChange{Power: "off"})
 		w.evac.Marker.Since = time.Now()
 		w.evac.Policy.Rules.Tiers, err = rules.ParseTiers("tier metadata:tier")
@@ -30,7 +29,7 @@ func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 			}
 			others = time.Since(began)
 			time.Sleep(10 * time.Minute)
-			w.must(w.cloud.SetVolume(ids[0], "in-use"))
+			w.must(w.cloud.MendInstance(ids[0]))
 		})
 		if !strings.Contains(*waits, "for tier 1 to be running: db-") {
 			t.Errorf("nothing says what they wait for: %s", *waits)

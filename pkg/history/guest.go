@@ -187,12 +187,6 @@ func isConnectionFault(fault string) bool {
 	return false
 }
 
-// isOutage reports whether a rebuild failed because a cloud service was unavailable, rather than because of the
-// instance (nova/exception.py, CinderConnectionFailed and GlanceConnectionFailed).
-func isOutage(fault string) bool {
-	return isDatabaseFault(fault) || isPlacementFault(fault) || strings.HasPrefix(fault, "Connection to ")
-}
-
 // leavesGuest reports whether a rebuild that failed with this fault may have left a guest behind. Nova does not destroy
 // the guest when a rebuild fails (nova/compute/manager.py, rebuild_instance).
 func leavesGuest(fault string) bool {

@@ -328,20 +328,6 @@ func (i Instance) NoValidHostCount(t time.Time) int {
 	return n
 }
 
-// FailedOn returns the destination of each rebuild that has failed since t (as in NoValidHostCount), excluding failures
-// caused by a cloud outage. It returns nil unless the last evacuation is such a failure.
-func (i Instance) FailedOn(t time.Time) (hosts []string) {
-	if i.Last == nil || i.Last.Status != nova.StatusFailed || isOutage(i.Server.Fault) {
-		return nil
-	}
-	for _, e := range i.Evacuations {
-		if i.reader.startedSince(e, t) && e.Status == nova.StatusFailed && !isOutage(e.Events.Failure) {
-			hosts = append(hosts, e.Dest)
-		}
-	}
-	return hosts
-}
-
 // Requests counts, by destination, the evacuations from the host since t (as in NoValidHostCount).
 func (i Instance) Requests(t time.Time) map[string]int {
 	to := map[string]int{}

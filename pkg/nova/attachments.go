@@ -81,24 +81,19 @@ type VolumeAttachment struct {
 // volume is a volume in Cinder's JSON.
 type volume struct {
 	ID          string
+	Status      VolumeStatus
 	Attachments []VolumeAttachment
 }
 
 func (v volume) id() string { return v.ID }
 
 // VolumeAttachments lists the attachments of volumes, with one request for every 50 volumes. A volume that Cinder
-// does not have, or hides, gets one attachment without an instance or a host.
-//
-// For an administrator, Cinder evaluates a filter's value as a Python literal, and a list matches any of its items
-// (cinder/volume/api.py, check_volume_filters; seen on Cinder 21). That is not documented, so only one page is read, and
-// each volume that it lacks is fetched by its ID.
+// does not have, or hides, gets one attachment without an instance or a host. Each volume that the list lacks is
+// fetched by its ID.
 func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]VolumeAttachment, error) {
 	var attachments []VolumeAttachment
 	for batch := range slices.Chunk(volumes, idsPerRequest) {
-		ids, _ := json.Marshal(batch) // strings cannot fail
-		r := request{op: "list volumes", service: blockStorage, path: "volumes/detail",
-			query: url.Values{"all_tenants": {"1"}, "id": {string(ids)}, "limit": {strconv.Itoa(len(batch))}}}
-		listed, err := listUntil(ctx, c, r, "volumes", func([]volume) bool { return true })
+		listed, err := c.listVolumes(ctx, batch)
 		if IsUnreachable(err) {
 			return nil, err
 		}
@@ -118,6 +113,16 @@ func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]Vol
 		}
 	}
 	return attachments, nil
+}
+
+// listVolumes lists the volumes with the given IDs. For an administrator, Cinder evaluates a filter's value as a Python
+// literal, and a list matches any of its items (cinder/volume/api.py, check_volume_filters; seen on Cinder 21). That is
+// not documented, so only one page is read, and the result may lack volumes.
+func (c *Client) listVolumes(ctx context.Context, volumes []string) ([]volume, error) {
+	ids, _ := json.Marshal(volumes) // strings cannot fail
+	r := request{op: "list volumes", service: blockStorage, path: "volumes/detail",
+		query: url.Values{"all_tenants": {"1"}, "id": {string(ids)}, "limit": {strconv.Itoa(len(volumes))}}}
+	return listUntil(ctx, c, r, "volumes", func([]volume) bool { return true })
 }
 
 func (c *Client) volume(ctx context.Context, id string) (volume, error) {

@@ -76,7 +76,7 @@ func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 			Message: "the catalogue has no " + r.service + " endpoint of this type and region"}
 	}
 	if r.service == placement {
-		version = "1.14" // Queens; the first with root_provider_uuid
+		version = "1.16" // Queens; it has root_provider_uuid, and a limit for allocation candidates
 	}
 	return c.exchange(ctx, s, root, version, r)
 }

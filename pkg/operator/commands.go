@@ -48,11 +48,17 @@ type Commands struct {
 	Finished func(host string, err error)
 }
 
-// Hold prevents a host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress. The
-// reason, which may be empty, appears in the host's record.
+// Hold prevents a host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress. For an
+// evacuated host on which instances wait, it prevents the power from being switched on or off. The reason, which may be
+// empty, appears in the host's record.
 func (o Commands) Hold(ctx context.Context, host, reason string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
-		if !r.Unfinished() {
+		switch {
+		case r.InstancesWait() && r.Status.Reason == record.ReasonQueuedRPC: // only that status shows that a purge is due
+			return r, fmt.Errorf("it already waits for an operator. %s", r.Status)
+		case r.InstancesWait():
+			return r.Held(record.HeldByOperator, record.Join(record.PowerHoldMessage(r, reason)), o.Now()), nil
+		case !r.Unfinished():
 			return r, fmt.Errorf("it is %s: there is nothing to hold", r.Phase)
 		}
 		if r.Hold == record.HeldByName { // an operator's hold would hide that the name is unresolved
@@ -88,8 +94,11 @@ func (o Commands) Resume(ctx context.Context, host string) error {
 			}
 			r.NameConfirmed = true
 		}
-		if held {
+		switch {
+		case held && r.Unfinished():
 			r = r.Held(record.Resumed, record.AwaitingOwner, o.Now())
+		case held:
+			r = r.Held("", record.AwaitingOwner, o.Now())
 		}
 		return r, nil
 	})

@@ -68,6 +68,13 @@ func OperatorHoldMessage(host, reason string) Message {
 	return m.WithCommand("continue", "nova-evac resume "+host)
 }
 
+// PowerHoldMessage is OperatorHoldMessage for an evacuated host on which instances wait.
+func PowerHoldMessage(r Record, reason string) Message {
+	m := OperatorHoldMessage(r.Host, reason)
+	m.Next = fmt.Sprintf("nova-evac does not switch the host on or off. Instances that are down until it returns: %d.", r.Skipped)
+	return m
+}
+
 // IsZero reports whether there is nothing to say.
 func (m Message) IsZero() bool { return m == Message{} }
 

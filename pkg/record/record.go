@@ -129,6 +129,9 @@ type Record struct {
 	// Refenced is the generation in which nova-evac decided to fence the host again, because it was powered on before
 	// its instances had moved. It is 0 if that never happened.
 	Refenced int
+	// PoweredOnIn is the generation in which nova-evac last powered the host on with instances on it. NoBoot is the one
+	// in which it decided to fence the host again, because that did not boot. Each is 0 if that never happened.
+	PoweredOnIn, NoBoot int
 	// Hold controls whether the evacuation may begin or continue.
 	Hold Hold
 	// Request is the pending operator request, if any.
@@ -184,6 +187,12 @@ func (r Record) Encode() string {
 	put("back", string(r.Power))
 	if r.Refenced > 0 {
 		put("refenced", strconv.Itoa(r.Refenced))
+	}
+	if r.PoweredOnIn > 0 {
+		put("powered", strconv.Itoa(r.PoweredOnIn))
+	}
+	if r.NoBoot > 0 {
+		put("noboot", strconv.Itoa(r.NoBoot))
 	}
 	put("hold", string(r.Hold))
 	if r.Request != "" {
@@ -302,6 +311,10 @@ func (r *Record) set(key, val string) (err error) {
 		r.Power = PowerSeen(val)
 	case "refenced":
 		r.Refenced, err = number(val)
+	case "powered":
+		r.PoweredOnIn, err = number(val)
+	case "noboot":
+		r.NoBoot, err = number(val)
 	case "hold":
 		r.Hold = Hold(val)
 	case "wish":

@@ -86,7 +86,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status,
-		Refenced: r.Refenced, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
+		Refenced: r.Refenced, NoBoot: r.NoBoot, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
@@ -147,6 +147,13 @@ func (r Record) Refencing(power PowerSeen, now time.Time) (Record, bool) {
 	return r, true
 }
 
+// FailedToBoot reports whether the host was fenced again because it did not boot. Instances that could move no longer
+// wait for it.
+func (r Record) FailedToBoot() bool { return r.NoBoot != 0 && r.NoBoot < r.Gen }
+
+// InstancesWait reports whether instances remain on an evacuated host that is not in service again yet.
+func (r Record) InstancesWait() bool { return !r.Unfinished() && r.Skipped > 0 && r.Failed == 0 }
+
 // Claimed returns the record with a new owner and claim. unconfirmed is true if the previous owner may have submitted
 // requests that Nova does not show.
 func (r Record) Claimed(owner string, unconfirmed bool, now time.Time) Record {
@@ -169,7 +176,7 @@ func (r Record) CorrectedFrom(found NovaMarker, now time.Time) Record {
 			r.Since = found.Since
 		}
 		if other { // the order of the two fencings is unknown
-			r.ID, r.Power, r.Refenced = found.ID, power, 0
+			r.ID, r.Power, r.Refenced, r.NoBoot = found.ID, power, 0, 0
 		}
 	}
 	r.Owner, r.Claim, r.Updated = "", found.Claim, now

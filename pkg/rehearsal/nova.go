@@ -114,6 +114,14 @@ func (c client) Server(_ context.Context, id string) (nova.Server, error) {
 	return instanceRequest(c, id, func(i *instance) nova.Server { return i.Server })
 }
 
+func (c client) CheckPlacement(context.Context) error { return nil }
+
+func (c client) CheckNeutron(context.Context) error { return nil }
+
+func (c client) VolumeStatuses(context.Context, []string) (map[string]nova.VolumeStatus, error) {
+	return nil, nil // the effect of a volume's status is among Facts.Faults
+}
+
 func (c client) AllocatedHosts(_ context.Context, id string) ([]string, error) {
 	return instanceRequest(c, id, func(*instance) []string {
 		return filterMap(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.allocated, id) })

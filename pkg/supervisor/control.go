@@ -122,7 +122,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
-		Host: host, Record: r, CanReturn: s.canReturn(r.NodeName()),
+		Host: host, Record: r, CanReturn: s.canReturn(r),
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.fencingTime(r, c, marker)
 		},

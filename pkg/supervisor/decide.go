@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -65,11 +66,14 @@ func (h *hostState) decide() step {
 		return withoutRequest(h.wait(notListed(h.Host)))
 	case h.duplicateOf != "":
 		return h.wait(sameHost(h.Host, h.duplicateOf))
-	case off && !h.admitRequested() && h.now.Sub(h.movableCheckedAt) >= skippedRecheckInterval && h.now.Sub(h.Updated) >= skippedRecheckInterval &&
-		h.resultOf(queryMovableInstances).ok:
+	case h.Hold == record.HeldByOperator && h.Request == "" && !h.computeAlive: // somebody works on the machine
+		return step{}
+	case off && !h.admitRequested() && h.recheckIsDue() && h.resultOf(queryMovableInstances).ok:
 		return step{next: h.Reopened(h.now)}
 	case off && h.options.Power != nil && h.isNode():
 		return h.planPowerOn()
+	case h.mayFenceForNoBoot() && h.resultOf(queryBootOverdue).ok:
+		return h.planNoBoot()
 	case h.powerOnFailed() && !h.fresh:
 		return step{query: queryCluster}
 	case h.powerOnFailed() && h.resultOf(queryForeignEvacuations).ok:
@@ -77,8 +81,20 @@ func (h *hostState) decide() step {
 	case h.powerOnFailed():
 		return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn,
 			log: "the host is recorded as on, but is unreachable: powering it on again"}
+	case h.mayFenceForNoBoot():
+		return h.wait(awaitsBoot(h.Record))
 	}
 	return h.planReturn()
+}
+
+// recheckIsDue reports whether the instances that remain on a host that is off have to be checked again. Each failed
+// attempt to power it on updates the record.
+func (h *hostState) recheckIsDue() bool {
+	idle := h.now.Sub(h.Updated)
+	if h.Status.Reason == record.ReasonPowerOn {
+		idle = h.now.Sub(h.fenced)
+	}
+	return min(idle, h.now.Sub(h.movableCheckedAt)) >= skippedRecheckInterval
 }
 
 // planEvacuation claims the host for its evacuation. If no owner has polled Nova yet, the action is begin, which
@@ -133,7 +149,11 @@ func (h *hostState) planPowerOn() step {
 	case h.mayHaveQueuedRPCs() && !h.resultOf(queryQueuedRPCs).blocker.IsZero():
 		return withoutRequest(h.wait(h.resultOf(queryQueuedRPCs).blocker))
 	}
-	return step{next: h.WithOwner(h.options.Owner, h.now), do: powerOn}
+	next := h.WithOwner(h.options.Owner, h.now)
+	if h.InstancesWait() {
+		next.PoweredOnIn = h.Gen
+	}
+	return step{next: next, do: powerOn}
 }
 
 // reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party
@@ -346,7 +366,7 @@ func held(r record.Record, by record.Hold, cause blocker, now time.Time) record.
 // waitQuietly is like wait, but keeps a status that explains why instances were skipped. That status is more useful
 // while the host is off or booting.
 func (h *hostState) waitQuietly(cause blocker) step {
-	if h.Skipped > 0 && !h.computeAlive && !h.longUnreachable() && h.Request == "" {
+	if h.Status.Reason == record.ReasonInstancesSkipped && h.Skipped > 0 && !h.computeAlive && !h.longUnreachable() && h.Request == "" {
 		return step{}
 	}
 	return h.wait(cause)
@@ -355,7 +375,7 @@ func (h *hostState) waitQuietly(cause blocker) step {
 // wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
 // the record to the phase returning.
 func (h *hostState) wait(cause blocker) step {
-	next, wait := h.Record, record.Join(cause)
+	next, wait := h.Record, record.Join(cause, h.instancesDown())
 	switch {
 	case h.computeAlive:
 		next = next.Returned("", h.now)
@@ -364,6 +384,17 @@ func (h *hostState) wait(cause blocker) step {
 	}
 	next.Status, next.Owner, next.Updated = wait, "", h.now
 	return step{next: next, turn: cause}
+}
+
+// instancesDown returns the message about the instances that wait for the host, so that no other status hides them.
+func (h *hostState) instancesDown() blocker {
+	switch {
+	case h.computeAlive || !h.InstancesWait():
+		return blocker{}
+	case h.Request != "" || h.match.State != hostname.Unique || h.duplicateOf != "":
+		return instancesWait(h.Record)
+	}
+	return cmp.Or(h.resultOf(queryStranded).blocker, instancesWait(h.Record))
 }
 
 // withoutRequest removes the operator request from a step's record, for a blocker that only the operator can remove.

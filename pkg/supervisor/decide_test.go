@@ -56,6 +56,16 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		return facts
 	}
 	free := stored(record.AwaitingOwner)
+	skipped := " skipped=2 waiting_for=" + stored(record.Join(record.NoActionNeeded(record.ReasonInstancesSkipped, "Two stay.", "")))
+	// It was powered on for its instances, and Nova hears only another host.
+	burnt := func(h *hostState) {
+		silent(time.Minute, -time.Second)(h)
+		h.computeSilent, h.match.Service.ForcedDown, h.cloud.Services = true, true, []nova.Service{{Host: "compute-2", Up: true}}
+	}
+	stranded := func(facts map[query]result) map[query]result {
+		facts[queryStranded] = result{count: 2}
+		return facts
+	}
 	purge := stored(record.Join(queuedUserRequest("compute-1", "compute-1", "web-1", "stop")))
 	const (
 		off = "phase=evacuated"
@@ -106,7 +116,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"the cluster is in maintenance mode", off, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, powerInMaintenance()},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *hostState) { h.options.KeepOff = true }, nil, "", write, manualPowerOn("compute-1", "compute-1")},
 		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(queryRetriedRebuilds), "", write, blocker{}},
-		{"the reason for what was left is worth more", off + " skipped=2", func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
+		{"the reason for what was left is worth more", off + skipped, func(h *hostState) { h.view.Maintenance = true }, nil, "", write, blocker{}},
 		{"a message waits that another host's evacuation has left", off, nil, because(queryQueuedRebuilds), "", write, cellDown("compute-1")},
 		{"it was tried a moment ago", off, func(h *hostState) { h.powerOnTried = h.now.Add(-powerOnRetryInterval / 2) }, nil, "", write, blocker{}},
 		{"another supervisor does it", off, nil, map[query]result{queryTurn: {}}, "", write, blocker{}},
@@ -141,8 +151,17 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it may still boot", on, silent(powerOnTimeout-time.Second, time.Second), nil, "", write, notMember("compute-1")},
 		{"it has answered, and somebody has switched it off", on, silent(powerOnTimeout, -time.Second), nil, "", write, notMember("compute-1")},
 		{"and an operator wants it back", on + wish, silent(2*powerOnTimeout, -time.Second), nil, on + " owner=ctl1" + wish, powerOn, blocker{}},
-		{"it boots, and its record says why instances stay", on + " skipped=2", silent(powerOnTimeout-time.Second, -time.Second), nil, "", write, blocker{}},
+		{"it boots, and its record says why instances stay", on + skipped, silent(powerOnTimeout-time.Second, -time.Second), nil, "", write, blocker{}},
 		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Second), nil, "", write, notMember("compute-1")},
+		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[query]result{}), "", write, awaitsBoot(record.Record{Host: "compute-1"})},
+		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(queryBootOverdue)), "", fenceAgain, blocker{}},
+		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,
+			stranded(map[query]result{queryBootOverdue: {ok: true}, queryNoBootBlocker: {blocker: cellDown("compute-1")}}),
+			on + " skipped=2 powered=1 waiting_for=" + stored(record.Join(cellDown("compute-1"), instancesWait(record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}))), write, blocker{}},
+		{"it has not booted, and somebody else had powered it on", on + " skipped=2", burnt, stranded(yes(queryBootOverdue)), "", write, notMember("compute-1")},
+		{"it has not booted, and its instances may not move", on + " skipped=2 powered=1", burnt, yes(queryBootOverdue), "", write, notMember("compute-1")},
+		{"it has not booted for the second time", on + " gen=2 skipped=2 powered=2 noboot=1", burnt, stranded(yes(queryBootOverdue)), "", write, notMember("compute-1")},
+		{"an operator holds it, and it is off", off + " skipped=2 hold=operator", nil, nil, "", write, blocker{}},
 		{"it was powered on again before", on, func(h *hostState) { silent(powerOnTimeout, time.Second)(h); h.retried = fencingOf(h.Record) }, nil, "", write, notMember("compute-1")},
 		{"it is silent, and an operator powers it on", on, func(h *hostState) { silent(powerOnTimeout, time.Second)(h); h.options.KeepOff = true }, nil, "", write, notMember("compute-1")},
 		{"it is silent during maintenance", on, func(h *hostState) { silent(powerOnTimeout, time.Second)(h); h.view.Maintenance = true }, nil, "", write, notMember("compute-1")},
@@ -227,7 +246,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 				_, given := c.facts[q]
 				tested[q] = tested[q] || given
 			}
-			if (s.do == powerOn || s.do == returnToService || s.do == clearForcedDown) && !slices.Contains(asked, queryCluster) {
+			if (s.do == powerOn || s.do == returnToService || s.do == clearForcedDown || s.do == fenceAgain) && !slices.Contains(asked, queryCluster) {
 				t.Error("what the cluster said before may be minutes old, and it is not asked again")
 			}
 			if waits, _ := s.turn.(blocker); waits != c.waits || s.do != c.do {
@@ -250,7 +269,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			if s.next.Updated = t0; c.next != "" && s.next != parse(c.next) {
 				t.Errorf("%s\nexpected %s", s.next.Encode(), parse(c.next).Encode())
 			}
-			if c.next == "" && c.waits.IsZero() && s.next != (record.Record{Updated: t0}) {
+			if c.next == "" && c.waits.IsZero() && c.do == write && s.next != (record.Record{Updated: t0}) {
 				t.Errorf("%s, and nothing was to be done", s.next.Encode())
 			}
 		})

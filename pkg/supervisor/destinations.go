@@ -96,7 +96,7 @@ func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
 	for host, records := range cloud.ByHost(s.cache.all()) {
 		kept[host] = !slices.ContainsFunc(records, func(r cib.Stored) bool {
 			poweringOn := r.Request != "" || !r.Unfinished() && r.Owner != ""
-			return poweringOn || !s.powerWasCut(r) || !s.canReturn(r.NodeName()) || !s.probes.justOff(r.Record, s.Now()) ||
+			return poweringOn || !s.powerWasCut(r) || !s.controlsPower(r.NodeName()) || !s.probes.justOff(r.Record, s.Now()) ||
 				!s.probes.isOff(r.NodeName(), s.Now())
 		})
 	}

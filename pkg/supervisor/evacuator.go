@@ -140,7 +140,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		},
 		LostHosts:     func(services []nova.Service) []string { return e.s.lostHosts(e.s.cloud(services)) },
 		AbandonedUpTo: func() int { return e.stored().AbandonedUpTo },
-		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.node()) }, MachineOff: e.machineOff,
+		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.stored().Record) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if before := e.s.Commands.Before; before != nil {
@@ -157,11 +157,16 @@ func (e *evacuator) neverOff() bool {
 	return e.canProbe() && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
 }
 
-// canReturn reports whether a node will be powered on and returned to service after its evacuation.
-func (s *Supervisor) canReturn(node string) bool {
+// controlsPower reports whether the supervisors power a node on after its evacuation.
+func (s *Supervisor) controlsPower(node string) bool {
 	view := s.cluster.last()
 	_, member := view.Nodes[node]
 	return member && s.Power != nil && !s.KeepOff && !view.Maintenance
+}
+
+// canReturn reports whether instances can expect r's host to return to service after its evacuation.
+func (s *Supervisor) canReturn(r record.Record) bool {
+	return s.controlsPower(r.NodeName()) && !r.FailedToBoot()
 }
 
 // fenced returns when the claimed host was fenced, by Nova's clock.
@@ -215,6 +220,9 @@ func (e *evacuator) report(p evacuate.Progress) {
 	}
 	if p.Held > 0 && e.power.neverOff {
 		p.Messages = append(p.Messages, neverOff(e.record.NodeName()))
+	}
+	if p.Failed > 0 && e.record.FailedToBoot() {
+		p.Messages = append(p.Messages, staysOff(e.record.Record))
 	}
 	e.progress, e.reported = p, true
 	if e.s.Observer != nil {

@@ -23,9 +23,11 @@ type hostState struct {
 	// claimed is true if this supervisor has a claim on the host. owner describes whether another one has.
 	claimed          bool
 	owner            ownership
-	computeAlive     bool      // its nova-compute runs
-	unreachableSince time.Time // zero if its machine is reachable, or is not being probed
-	fenced           time.Time // the earliest moment at which it can have been fenced
+	computeAlive     bool              // its nova-compute runs
+	computeSilent    bool              // Nova has received no heartbeat from it lately
+	disarmed         []record.Disarmed // the maintenance windows
+	unreachableSince time.Time         // zero if its machine is reachable, or is not being probed
+	fenced           time.Time         // the earliest moment at which it can have been fenced
 
 	results map[query]result
 	// pendingQuery is the first query whose result the decision needs and results lacks.
@@ -42,6 +44,10 @@ type hostMemory struct {
 	forcedUp time.Time
 	// movableCheckedAt is when queryMovableInstances last ran.
 	movableCheckedAt time.Time
+	// stranded is the result of queryStranded as of strandedCheckedAt, after the evacuation under strandedClaim.
+	stranded          result
+	strandedCheckedAt time.Time
+	strandedClaim     string
 	// since is when each query first ran, provided that every poll since has run it too; see pendingFor.
 	since map[query]time.Time
 	// down is the result of queryDownInstances as of downCheckedAt. startable identifies the instances that a
@@ -86,6 +92,9 @@ const (
 	queryDownInstances       query = "down instances"       // the instances that do not run although the host is in service
 	queryComputeSilent       query = "compute silent"       // whether nova-compute has no heartbeats long after admit
 	queryComputeOverdue      query = "compute overdue"      // the same, long after the host has joined the cluster
+	queryStranded            query = "stranded"             // the instances that wait for the host although they could move
+	queryBootOverdue         query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
+	queryNoBootBlocker       query = "no-boot blocker"      // why such a host must not be fenced again
 )
 
 // result is the result of a query. Each query sets only some of the fields; see watch.runQuery.
@@ -138,4 +147,5 @@ const (
 	returnToService
 	forget
 	clearForcedDown
+	fenceAgain
 )

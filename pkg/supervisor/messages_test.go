@@ -30,6 +30,7 @@ func messages() []struct {
 	busy := web
 	busy.TaskState = "shelving"
 	bmc := errors.New("the BMC does not answer")
+	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
 	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
 	return []struct {
 		name string
@@ -104,6 +105,12 @@ func messages() []struct {
 		{"neverOff", neverOff("compute-1")},
 		{"wasPoweredOn", wasPoweredOn("compute-1")},
 		{"powerOnError", powerOnError("compute-1", bmc)},
+		{"instancesWait", instancesWait(burnt)},
+		{"awaitsBoot", awaitsBoot(burnt)},
+		{"fencingForNoBoot", fencingForNoBoot("compute-1")},
+		{"notFencedForNoBoot", notFencedForNoBoot(burnt, "the supervisors run different versions", "Finish the upgrade.")},
+		{"noBootFencingFailed", noBootFencingFailed(burnt, bmc)},
+		{"staysOff", staysOff(burnt)},
 		{"notAdmitted", notAdmitted("compute-1", refused)},
 	}
 }
@@ -120,7 +127,7 @@ func TestEachMessageSaysWhatToDo(t *testing.T) {
 	golden.Compare(t, "testdata/messages.golden", all.String())
 
 	var declarations []ast.Decl
-	for _, name := range []string{"messages.go", "remaining_messages.go"} {
+	for _, name := range []string{"messages.go", "no_boot_messages.go", "remaining_messages.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)

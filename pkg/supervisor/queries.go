@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -83,6 +84,12 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 		}
 	case queryComputeOverdue:
 		res.ok = memory.pendingFor(q, w.s.Now()) >= computeStartTime
+	case queryStranded:
+		res, err = w.stranded(ctx, h)
+	case queryBootOverdue:
+		res.ok = memory.pendingFor(q, w.s.Now()) >= evacuate.BootTimeout
+	case queryNoBootBlocker:
+		res.blocker, err = w.s.noBootBlocker(ctx, h.Record, name, h.view)
 	default:
 		err = fmt.Errorf("no handler for the query %q", q)
 	}
@@ -95,7 +102,8 @@ func (s *Supervisor) hasMovableInstances(ctx context.Context, r record.Record, h
 	if servers, err := s.Nova.Servers(ctx, host); err != nil || len(servers) == 0 {
 		return false, err
 	}
-	return s.observation(r, host).HasWork(ctx, s.Nova, s.Policy, s.Now)
+	count, _, err := s.observation(r, host).Movable(ctx, s.Nova, s.Policy, s.Now)
+	return count > 0, err
 }
 
 // inboundMigration returns a blocker if an instance was being migrated to host when host died. The source waits a

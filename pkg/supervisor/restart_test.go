@@ -143,14 +143,15 @@ func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
 	})
 }
 
-// Cinder refuses before it moves the attachment, so only the port has to be bound again.
-func TestFailsEverywhereAndStartsAtHomeOnceItsPortIsBack(t *testing.T) {
-	powered(t, 2, func(w *world, h *hand) {
+// Neutron fails the binding before Cinder moves the attachment, so only the port has to be bound again.
+func TestKeepsFailingAndStartsAtHomeOnceItsPortIsBack(t *testing.T) {
+	powered(t, 0, func(w *world, h *hand) {
 		w.choice = rules.Set{LocalDisks: rules.Leave}
 		db, waiting := w.add(novasim.Batch{}), w.add(novasim.Batch{FromImage: true})
-		w.must(w.cloud.SetVolume(db, "error"))
+		w.cloud.SetOutage(novasim.Outage{Binding: true})
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
+		time.Sleep(10 * time.Minute)
 		w.named("openstack port set --host compute-1 port-" + db)
 		w.runsAtHome(waiting)
 		time.Sleep(time.Hour)
@@ -166,7 +167,7 @@ func TestFailsEverywhereAndStartsAtHomeOnceItsPortIsBack(t *testing.T) {
 // The operator has to stop the instance to refresh its volume. That stop does not end the record.
 func TestFailsEverywhereAndIsNamedUntilItsVolumeIsBack(t *testing.T) {
 	powered(t, 0, func(w *world, h *hand) {
-		id := w.add(novasim.Batch{RebuildFault: "libvirtError"})
+		id := w.add(novasim.Batch{RebuildFault: "Image 6f0c could not be found."})
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
 		w.named("Run: openstack server stop " + id)

@@ -180,7 +180,7 @@ func (c *claim) powerOn() {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if !again && (r.Skipped == 0 || err != nil) {
-			r.Status = record.Join(message)
+			r.Status = record.Join(message, instancesWait(*r))
 		}
 	})
 }

@@ -109,6 +109,8 @@ type Options struct {
 	Power Power
 	// Probe checks whether the machine at an address is powered on. Optional.
 	Probe func(ctx context.Context, address string) cluster.ProbeResult
+	// Versions returns the versions of the supervisors, by node. If it is nil, all run this one.
+	Versions func(ctx context.Context) (map[string]string, error)
 	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the supervisor to the records for which it returns true. Optional.

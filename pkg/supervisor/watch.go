@@ -204,6 +204,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 		unreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
 		owner:            w.s.ownership(r.Record, now.view),
 		fenced:           w.s.fencedAt(r.Record),
+		disarmed:         w.configuration.disarmed,
 		results:          map[query]result{},
 	}
 	other, waits := now.precedingRecord(r.Record, h.match.Service.Host)
@@ -214,6 +215,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
 		liveness := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
 		h.computeAlive = liveness == history.Alive || liveness == history.StampChanged && h.admitRequested()
+		h.computeSilent = liveness == history.Silent
 	}
 	return h
 }
@@ -255,6 +257,8 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
 		m := w.memoryOf(r.Host)
 		m.restarted, m.downCheckedAt = m.startable, time.Time{}
 		go c.perform(c.admit)
+	case s.do == fenceAgain:
+		go c.perform(c.fenceAgain)
 	case s.do == forget:
 		go c.perform(c.forget)
 	case s.do == clearForcedDown:

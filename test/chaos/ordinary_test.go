@@ -27,6 +27,8 @@ var ordinary = []*struct {
 	{"watchdogs", true, (*world).watchdogsFence},
 	{"racks", true, (*world).racksDie},
 	{"queue", true, (*world).destinationReboots},
+	{"outages", true, (*world).servicesFail},
+	{"burnt", true, (*world).hostBurns},
 	{"cib", true, (*world).olderCIB},
 	{"arrivals", true, func(*world, some) {}}, // see bootGuests and arrivalsFail
 	{"wrapper", true, func(*world, some) {}},  // it is part of the cloud: see wrapComputes

@@ -123,6 +123,9 @@ func (p *process) sendsOutOfTurn(id string) {
 			if w.around.wasHidden(i.ID) {
 				continue
 			}
+			if w.backedUp(i.ID) {
+				continue // no tier waits for a backup
+			}
 			if moving[i.ID] != "" {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}

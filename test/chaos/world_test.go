@@ -151,10 +151,12 @@ type world struct {
 	said    map[string]time.Time
 	waiting map[string]bool
 	// reserve is the aggregate of the hosts that stand by, empty in most worlds.
-	reserve string
-	stale   nova.Service // the service of an old host name, which nobody has deleted; zero: there is none
-	boots   sync.WaitGroup
-	over    atomic.Bool // the run has ended
+	reserve      string
+	stale        nova.Service // the service of an old host name, which nobody has deleted; zero: there is none
+	boots        sync.WaitGroup
+	over         atomic.Bool // the run has ended
+	firstIsBurnt atomic.Bool
+	backups      sync.Map // see backedUp
 	// operated is when an operator last did something, by what it was and to which host or instance.
 	operated map[string]time.Time
 	// unblocked is when an operator last fenced another host that a host's evacuation waited for, by the latter.
@@ -687,6 +689,19 @@ func (p *process) AllocatedHosts(ctx context.Context, id string) (hosts []string
 		hosts = nil
 	}
 	return hosts, err
+}
+
+func (p *process) CheckPlacement(ctx context.Context) error {
+	return p.ask(ctx, "candidates", "", func() error { return p.direct().CheckPlacement(ctx) })
+}
+
+func (p *process) CheckNeutron(ctx context.Context) error {
+	return p.ask(ctx, "neutron", "", func() error { return p.direct().CheckNeutron(ctx) })
+}
+
+func (p *process) VolumeStatuses(ctx context.Context, ids []string) (statuses map[string]nova.VolumeStatus, err error) {
+	err = p.ask(ctx, "volume statuses", "", func() (err error) { statuses, err = p.direct().VolumeStatuses(ctx, ids); return err })
+	return statuses, err
 }
 
 func (p *process) RebuildEvents(ctx context.Context, id string, created time.Time) (course nova.RebuildEvents, err error) {
@@ -1269,7 +1284,12 @@ func (w *world) switchOn(about, host string, level bool) {
 	m := w.machines[host]
 	m.busy <- struct{}{}
 	defer func() { <-m.busy }()
-	if !w.powered(host) {
+	switch {
+	case w.powered(host):
+	case w.burnt(host):
+		w.log("%s does not boot", host)
+		w.hangsNoMore(host)
+	default:
 		w.log("%s is on", host)
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"})
 		w.mu.Lock()

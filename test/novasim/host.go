@@ -40,6 +40,7 @@ type host struct {
 	fail                    string
 	failLeft                int // how many rebuilds are still to fail; negative: all
 	hang, cutOff, noUplink  bool
+	burnt                   bool
 	capacity                int
 	syncDelay               time.Duration
 	storage                 string
@@ -97,6 +98,8 @@ type HostChange struct {
 	// Power is on or off. Off kills nova-compute and all guests; their disks and domains stay. On
 	// starts nova-compute, unless Compute is held.
 	Power string `json:"power,omitempty"`
+	// Burnt is true while the machine stays off although it is powered on.
+	Burnt *bool `json:"burnt,omitempty"`
 	// Compute is start, stop (nova-compute finishes its rebuilds first, as after a
 	// SIGTERM), kill, or held.
 	Compute string `json:"compute,omitempty"`
@@ -162,6 +165,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	if change.ResumeGuests != nil {
 		h.resume = *change.ResumeGuests
 	}
+	if change.Burnt != nil {
+		h.burnt = *change.Burnt
+	}
 	if change.CutOff != nil {
 		h.cutOff = *change.CutOff
 	}
@@ -219,7 +225,7 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 			c.byID[id].down = c.now
 		}
 		h.guests = map[string]bool{}
-	case change.Power == "on" && !h.power:
+	case change.Power == "on" && !h.power && !h.burnt:
 		h.power = true
 		if change.Compute == "" {
 			c.startLater(h, c.cfg.BootTime)

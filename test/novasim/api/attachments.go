@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -75,5 +76,5 @@ func (s *Server) volume(id string) (object, error) {
 		status = "in-use"
 		list = append(list, object{"volume_id": id, "server_id": a.Instance, "host_name": a.Host, "device": a.Device})
 	}
-	return object{"id": id, "status": status, "attachments": list}, err
+	return object{"id": id, "status": cmp.Or(s.cloud.VolumeStatus(id), status), "attachments": list}, err
 }

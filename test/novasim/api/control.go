@@ -63,6 +63,10 @@ func (s *Server) controlRoutes() {
 		"POST /control/instances/{id}": reading(func(r *http.Request, change struct{ Defect novasim.Defect }) (any, error) {
 			return object{}, s.cloud.SetDefect(r.PathValue("id"), change.Defect)
 		}),
+		"POST /control/outage": reading(func(_ *http.Request, o novasim.Outage) (any, error) {
+			s.cloud.SetOutage(o)
+			return object{}, nil
+		}),
 		"POST /control/catalogue": reading(func(_ *http.Request, change struct{ Missing []string }) (any, error) {
 			s.SetMissing(change.Missing...)
 			return object{}, nil

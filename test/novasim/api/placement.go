@@ -21,6 +21,11 @@ func (s *Server) showAllocations(r *request) (any, error) {
 	return object{"allocations": allocations}, nil
 }
 
+// listCandidates finds none: only the status of this response is read.
+func (s *Server) listCandidates(*request) (any, error) {
+	return object{"allocation_requests": []any{}, "provider_summaries": object{}}, nil
+}
+
 func (s *Server) listProviders(r *request) (any, error) {
 	list := []any{}
 	for _, service := range s.cloud.Services() {
@@ -32,7 +37,7 @@ func (s *Server) listProviders(r *request) (any, error) {
 
 // provider answers a question about a resource provider, each of which is a host.
 func (s *Server) provider(handle func(*request, novasim.Service) (any, error)) handler {
-	return s.withToken(func(r *request) (any, error) {
+	return s.dependency(nova.Placement, func(r *request) (any, error) {
 		id := r.PathValue("id")
 		service, found := s.find(func(s novasim.Service) bool { return s.Hypervisor == id })
 		if !found {

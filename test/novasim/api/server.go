@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -119,9 +120,9 @@ func (s *Server) routes() {
 		"DELETE /v2.1/servers/{id}":                               {"delete", s.nova(s.deleteServer)},
 		"POST /v2.1/servers/{id}/action":                          {"action", s.nova(s.postAction)},
 		"GET /v2.1/servers/{id}/os-volume_attachments":            {"volumes", s.nova(s.listVolumes)},
-		"GET /volume/v3/{project}/volumes/{id}":                   {"volumes", s.withToken(s.showVolume)},
-		"GET /volume/v3/{project}/volumes/detail":                 {"volumes", s.withToken(s.listVolumeDetails)},
-		"GET /network/v2.0/ports":                                 {"ports", s.withToken(s.listPorts)},
+		"GET /volume/v3/{project}/volumes/{id}":                   {"volumes", s.dependency(nova.Cinder, s.showVolume)},
+		"GET /volume/v3/{project}/volumes/detail":                 {"volumes", s.dependency(nova.Cinder, s.listVolumeDetails)},
+		"GET /network/v2.0/ports":                                 {"ports", s.dependency(nova.Neutron, s.listPorts)},
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},
 		"GET /v2.1/os-migrations":                                 {"migrations", s.nova(s.listMigrations)},
@@ -138,8 +139,9 @@ func (s *Server) routes() {
 
 		"GET /placement":                                     {"version", s.placementVersion},
 		"GET /placement/{$}":                                 {"version", s.placementVersion},
-		"GET /placement/allocations/{id}":                    {"placement", s.withToken(s.showAllocations)},
-		"GET /placement/resource_providers":                  {"placement", s.withToken(s.listProviders)},
+		"GET /placement/allocation_candidates":               {"placement", s.dependency(nova.Placement, s.listCandidates)},
+		"GET /placement/allocations/{id}":                    {"placement", s.dependency(nova.Placement, s.showAllocations)},
+		"GET /placement/resource_providers":                  {"placement", s.dependency(nova.Placement, s.listProviders)},
 		"GET /placement/resource_providers/{id}":             {"placement", s.provider(s.showProvider)},
 		"GET /placement/resource_providers/{id}/inventories": {"placement", s.provider(s.showInventories)},
 		"GET /placement/resource_providers/{id}/traits":      {"placement", s.provider(s.showTraits)},
@@ -295,3 +297,13 @@ func (s *Server) base(r *http.Request) string {
 
 // sortedKeys sorts the keys, so that an error names the same wrong key each time.
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// dependency answers for a service that Nova depends on, unless that has an outage.
+func (s *Server) dependency(service nova.Dependency, handle handler) handler {
+	return s.withToken(func(r *request) (any, error) {
+		if err := s.cloud.Available(service); err != nil {
+			return nil, err
+		}
+		return handle(r)
+	})
+}

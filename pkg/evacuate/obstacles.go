@@ -1,0 +1,148 @@
+package evacuate
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// Obstacle is something that shows that an instance's next evacuation would fail. Such an attempt is not harmless: it
+// moves the instance's ports, and may leak a volume attachment.
+type Obstacle struct {
+	// Volume is one of the instance's volumes whose Status keeps another host from attaching it. If it is empty, Service
+	// has failed a query with Err.
+	Volume  string
+	Status  nova.VolumeStatus
+	Service nova.Dependency
+	Err     error
+	// Since is when the instance first had an obstacle, in an unbroken series of checks.
+	Since time.Time
+}
+
+// certain reports whether the obstacle is Nova's too. A service that this controller cannot reach may only be firewalled.
+func (o Obstacle) certain() bool { return o.Volume != "" || nova.IsServerError(o.Err) }
+
+const (
+	// obstacleCheckInterval is the least time between two checks. It equals the shortest default backoff, so that a check
+	// precedes every retry.
+	obstacleCheckInterval = 5 * time.Second
+	// obstacleQueryTimeout limits each query of a check, which delays all instances of the host. After a slow check, the
+	// interval is obstacleBackoffFactor times its duration.
+	obstacleQueryTimeout  = 3 * time.Second
+	obstacleBackoffFactor = 5
+	// maxObstacleWait is how long an obstacle delays an attempt. It may be an illusion, such as a broken endpoint that only
+	// nova-evac uses. It exceeds giveUpAfter, so that an instance that can start on its own host keeps its ports there.
+	maxObstacleWait = 15 * time.Minute
+)
+
+// obstacleCheck is the result of one round of queries to the services that Nova depends on.
+type obstacleCheck struct {
+	volumes map[string]nova.VolumeStatus
+	errs    map[nova.Dependency]error
+}
+
+// obstacleOf returns the obstacle that a check has found for an instance, if any. A failing service counts only for an
+// instance whose last failure it can explain, so that it never delays a first attempt.
+func (c obstacleCheck) obstacleOf(inst history.Instance) (Obstacle, bool) {
+	for _, id := range inst.Server.Volumes {
+		if status := c.volumes[id]; !status.Attachable() {
+			return Obstacle{Volume: id, Status: status}, true
+		}
+	}
+	for _, service := range suspects(inst) {
+		if err := c.errs[service]; err != nil && !nova.IsDenied(err) {
+			return Obstacle{Service: service, Err: err}, true
+		}
+	}
+	return Obstacle{}, false
+}
+
+// suspects returns the services whose outage could explain the failure of an instance's last evacuation.
+func suspects(inst history.Instance) []nova.Dependency {
+	switch {
+	case !inst.Failed:
+		return nil
+	case inst.NoValidHost(), inst.DestinationRejected():
+		return []nova.Dependency{nova.Placement}
+	case len(inst.Server.Volumes) == 0:
+		return []nova.Dependency{nova.Placement, nova.Neutron}
+	}
+	return []nova.Dependency{nova.Placement, nova.Neutron, nova.Cinder}
+}
+
+// addObstacles checks for obstacles if that is due, and adds them to s. An instance whose obstacle is gone is retried
+// without waiting for its backoff.
+func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
+	defer func() { s.Obstacles, s.PlacementFailedAt = e.obstacles, e.placementFailedAt }()
+	began, first := e.Now(), e.obstacles == nil
+	if began.Before(e.nextObstacleCheck) {
+		return
+	}
+	instances := slices.DeleteFunc(slices.Clone(s.History.Instances), func(inst history.Instance) bool {
+		_, obstructed := e.obstacles[inst.Server.ID]
+		return !first && !obstructed && !inst.Failed
+	})
+	check := e.checkObstacles(ctx, instances)
+	if check.errs[nova.Placement] != nil {
+		e.placementFailedAt = e.Now()
+	}
+	found := map[string]Obstacle{}
+	for _, inst := range instances {
+		id := inst.Server.ID
+		before, had := e.obstacles[id]
+		o, has := check.obstacleOf(inst)
+		switch a, tried := s.Attempts[id]; {
+		case has:
+			o.Since = cmp.Or(before.Since, began)
+			found[id] = o
+		case had && (inst.InProgress || before.Volume != "" && check.errs[nova.Cinder] != nil): // nothing new is known
+			found[id] = before
+		case had && tried && a.Finished:
+			a.NotBefore, a.Cleared = time.Time{}, began
+			s.Attempts[id], e.Ledger.attempts[id] = a, a
+		}
+	}
+	e.obstacles = found
+	if len(check.errs) > 0 && !first {
+		e.nextObstacleCheck = e.Now().Add(max(obstacleCheckInterval, obstacleBackoffFactor*e.Now().Sub(began)))
+	}
+}
+
+// checkObstacles queries the statuses of the instances' volumes, and each service that is a suspect for one of them.
+func (e *Engine) checkObstacles(ctx context.Context, instances []history.Instance) obstacleCheck {
+	check := obstacleCheck{errs: map[nova.Dependency]error{}}
+	var volumes []string
+	suspected := map[nova.Dependency]bool{}
+	for _, inst := range instances {
+		volumes = append(volumes, inst.Server.Volumes...)
+		for _, service := range suspects(inst) {
+			suspected[service] = true
+		}
+	}
+	ask := func(service nova.Dependency, needed bool, query func(context.Context) error) {
+		if needed {
+			ctx, cancel := context.WithTimeout(ctx, obstacleQueryTimeout)
+			defer cancel()
+			check.errs[service] = query(ctx)
+		}
+	}
+	ask(nova.Placement, suspected[nova.Placement], e.Nova.CheckPlacement)
+	ask(nova.Neutron, suspected[nova.Neutron], e.Nova.CheckNeutron)
+	ask(nova.Cinder, len(volumes) > 0, func(ctx context.Context) (err error) {
+		check.volumes, err = e.Nova.VolumeStatuses(ctx, volumes)
+		return err
+	})
+	return check
+}
+
+// obstructed reports whether an instance waits for an obstacle to end.
+func (s Situation) obstructed(id string) bool {
+	o, found := s.Obstacles[id]
+	return found && o.certain() && s.Now.Sub(latest(o.Since, s.Attempts[id].Answered)) < maxObstacleWait
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -1,0 +1,69 @@
+package history
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// FailingSince returns when the first evacuation since the fencing that has failed was requested, or zero if none has
+// failed.
+func (i Instance) FailingSince() (since Time) {
+	for _, e := range i.Evacuations {
+		if i.reader.sinceFencing(e) && e.unsuccessful() && (since.IsZero() || e.Created.Before(since)) {
+			since = e.Created
+		}
+	}
+	return since
+}
+
+// RebuildStarted reports whether a destination has started to rebuild the instance since the record's first fencing.
+// Its ports and volumes may then be bound to that host (see nova.StaleBindings).
+func (i Instance) RebuildStarted() bool {
+	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		recent := i.reader.sinceFencing(e) || e.Source == i.reader.Host && i.reader.fenced.FirstPossiblyBefore(e.Created)
+		return recent && e.Dest != "" && e.Status != nova.StatusError && e.Status != nova.StatusAccepted
+	})
+}
+
+// PermanentFailures returns the destination of each rebuild that has failed since t (as in NoValidHostCount). It
+// returns nil unless the last evacuation has failed for a cause that is known to be permanent.
+func (i Instance) PermanentFailures(t time.Time) (hosts []string) {
+	if i.Last == nil || i.Last.Status != nova.StatusFailed || !IsPermanent(i.Server.Fault) {
+		return nil
+	}
+	for _, e := range i.Evacuations {
+		if i.reader.startedSince(e, t) && e.Status == nova.StatusFailed {
+			hosts = append(hosts, e.Dest)
+		}
+	}
+	return hosts
+}
+
+// permanentFaults are the parts of a fault, in order, that show a cause which no retry removes. Any other fault is taken
+// for temporary: Nova's faults do not say whether a service is down, so an incomplete list must only cost time.
+var permanentFaults = [][]string{
+	{"Image ", "could not be found"},       // nova/exception.py, ImageNotFound
+	{"Image ", "is not active"},            // ImageNotActive
+	{"Image ", "is unacceptable"},          // ImageUnacceptable
+	{"Volume ", "could not be found"},      // VolumeNotFound
+	{"Unable to correlate PCI slot"},       // PortUpdateFailed
+	{"if the volume is in an error state"}, // cinder/volume/api.py, attachment_create
+	{"duplicate connectors detected"},      // cinder/volume/api.py, attachment_update
+	{"Instance evacuate is not supported"}, // InstanceEvacuateNotSupported
+}
+
+// IsPermanent reports whether the fault of a rebuild is known to recur on every host until somebody intervenes.
+func IsPermanent(fault string) bool {
+	return slices.ContainsFunc(permanentFaults, func(parts []string) bool {
+		rest, found := fault, true
+		for _, part := range parts {
+			if _, rest, found = strings.Cut(rest, part); !found {
+				break
+			}
+		}
+		return found
+	})
+}
