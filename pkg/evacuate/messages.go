@@ -593,6 +593,13 @@ func ErrorMessage(err error) record.Message {
 			Next:    "nova-evac keeps retrying.",
 			Action:  "To see what is missing: nova-evac check",
 		}
+	case strings.Contains(e.Message, "neutronclient."): // Nova asks Neutron for each instance's security groups
+		return record.Message{
+			Reason:  record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Nova returns an error, because Neutron fails (%s).", record.Foreign(e.Error())),
+			Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
+			Action:  "Check Neutron and its database.",
+		}
 	case e.Code != 0:
 		return record.Message{
 			Reason:  record.ReasonNovaUnavailable,

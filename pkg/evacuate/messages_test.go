@@ -68,6 +68,8 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 			Message: "connection refused"},
 		"Nova fails": &nova.Error{Op: "list compute services", Kind: nova.ErrAnswered, Code: 500,
 			Message: "Unexpected API Error."},
+		"Neutron fails": &nova.Error{Op: "list instances of compute-1", Kind: nova.ErrAnswered, Code: 500,
+			Message: "Unexpected API Error. <class 'neutronclient.common.exceptions.InternalServerError'>"},
 		"Nova refuses":    refused,
 		"a proxy refuses": &nova.Error{Op: "list compute services", Kind: nova.ErrNotSent, Code: 403, Proxy: "proxy:3128", Message: "Forbidden"},
 		"Keystone refuses": &nova.Error{Op: "list compute services", Kind: nova.ErrNotSent, Code: 401,

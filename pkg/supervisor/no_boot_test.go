@@ -89,7 +89,8 @@ func TestAnOutageStrandsNoInstance(t *testing.T) {
 					w.start("ctl2")
 					w.must(h.cut("compute-1"))
 					time.Sleep(2 * time.Minute)
-					if r := w.record(); r.Phase != record.Evacuating || status.OfRecord(r, nil).NeedsOperator(time.Now()) {
+					// Without Neutron, Nova lists no instances, and an error of Nova pages at once.
+					if r := w.record(); r.Phase != record.Evacuating || status.OfRecord(r, nil).NeedsOperator(time.Now()) != c.outage.Neutron {
 						w.Errorf("after two minutes: %s", r.Encode())
 					}
 					if lasts == time.Hour {

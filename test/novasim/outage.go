@@ -14,7 +14,8 @@ type Outage struct {
 	Placement bool `json:"placement,omitempty"`
 	// Cinder responds with 500. A rebuild fails after it has moved the instance's port.
 	Cinder bool `json:"cinder,omitempty"`
-	// Neutron responds with 500. A rebuild fails before it has moved anything.
+	// Neutron responds with 500, and so does Nova when it is to show an instance. A rebuild fails before it has moved
+	// anything.
 	Neutron bool `json:"neutron,omitempty"`
 	// Binding: Neutron's API works, but it binds no port, as when it takes all agents for dead.
 	Binding bool `json:"binding,omitempty"`
@@ -32,6 +33,15 @@ func (c *Cloud) Available(service nova.Dependency) error {
 	o := c.outage
 	if service == nova.Placement && o.Placement || service == nova.Cinder && o.Cinder || service == nova.Neutron && o.Neutron {
 		return Refuse(500, "The server has either erred or is incapable of performing the requested operation.")
+	}
+	return nil
+}
+
+// CanShowServers returns the refusal with which Nova responds to a request for the details of instances, or nil. It asks
+// Neutron for their security groups (nova/api/openstack/compute/views/servers.py, _add_security_grps; seen on Nova 26.2).
+func (c *Cloud) CanShowServers() error {
+	if c.Available(nova.Neutron) != nil {
+		return Refuse(500, "Unexpected API Error. <class 'neutronclient.common.exceptions.InternalServerError'>")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"regexp"
@@ -74,6 +75,9 @@ func (s *Server) listServers(r *request) (any, error) {
 	list := slices.DeleteFunc(s.cloud.Servers(q.Get("host")), func(i novasim.Server) bool {
 		return none || !name.MatchString(i.Name) || q.Has("status") && !strings.EqualFold(q.Get("status"), i.Status)
 	})
+	if err := s.cloud.CanShowServers(); err != nil && len(list) > 0 && strings.HasSuffix(r.URL.Path, "/detail") {
+		return nil, err
+	}
 	slices.Reverse(list)
 	id := func(i novasim.Server) string { return i.ID }
 	return page(s, r, "servers", list, id, serverBody, "marker [%s] not found")
@@ -81,7 +85,7 @@ func (s *Server) listServers(r *request) (any, error) {
 
 func (s *Server) showServer(r *request) (any, error) {
 	i, err := s.cloud.Server(r.PathValue("id"))
-	return object{"server": serverBody(r, i)}, err
+	return object{"server": serverBody(r, i)}, cmp.Or(err, s.cloud.CanShowServers())
 }
 
 // diagnose answers for a guest that runs. For any other guest, Nova refuses the request.
