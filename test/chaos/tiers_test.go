@@ -126,6 +126,9 @@ func (p *process) sendsOutOfTurn(id string) {
 			if w.backedUp(i.ID) {
 				continue // no tier waits for a backup
 			}
+			if len(asked) > 0 && w.longOutage.Load() {
+				continue // a tier waits five minutes for an instance that has failed once, and waits for a service
+			}
 			if moving[i.ID] != "" {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}

@@ -156,7 +156,8 @@ type world struct {
 	boots        sync.WaitGroup
 	over         atomic.Bool // the run has ended
 	firstIsBurnt atomic.Bool
-	backups      sync.Map // see backedUp
+	longOutage   atomic.Bool // a service has failed for five minutes
+	backups      sync.Map    // see backedUp
 	// operated is when an operator last did something, by what it was and to which host or instance.
 	operated map[string]time.Time
 	// unblocked is when an operator last fenced another host that a host's evacuation waited for, by the latter.
