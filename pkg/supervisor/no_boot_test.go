@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -107,6 +108,30 @@ func TestAnOutageStrandsNoInstance(t *testing.T) {
 			})
 		}
 	}
+}
+
+// refusingPlacement is a Nova whose placement refuses connections during its outage, so that nothing shows whether Nova
+// reaches it.
+type refusingPlacement struct{ supervisor.Nova }
+
+func (n refusingPlacement) CheckPlacement(ctx context.Context) error {
+	if n.Nova.CheckPlacement(ctx) != nil {
+		return &nova.Error{Op: "ask placement", Kind: nova.ErrNotSent, Message: "connection refused"}
+	}
+	return nil
+}
+
+func TestAnOutageOfPlacementIsNoLackOfCapacity(t *testing.T) {
+	burnt(t, 3, func(w *world, h *hand) {
+		w.options = func(o *supervisor.Options) { o.Nova = refusingPlacement{o.Nova} }
+		w.cloud.SetOutage(novasim.Outage{Placement: true})
+		w.start("ctl1")
+		w.must(h.cut("compute-1"))
+		time.Sleep(6 * time.Minute)
+		w.poweredOn(0)
+		w.cloud.SetOutage(novasim.Outage{})
+		w.moveWithin(30 * time.Second)
+	})
 }
 
 func TestAnInstanceWaitsForItsVolume(t *testing.T) {
