@@ -62,11 +62,11 @@ func (o Commands) request(ctx context.Context, request record.OperatorRequest, h
 	var stored []pending
 	storing := context.WithoutCancel(ctx) // Ctrl-C must not leave the requests half stored
 	for _, t := range targets {
-		r, written, err := o.store(storing, t, request)
+		r, waits, err := o.store(storing, t, request)
 		if err != nil {
 			storing = ctx // the CIB may be gone, and each further attempt would run into its timeout
 		}
-		if written {
+		if waits {
 			stored = append(stored, pending{t.name, r, r})
 		} else {
 			results.finish(t.name, err)
@@ -129,9 +129,9 @@ func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
 		"--fence %[1]s", host, id, migrations[id])
 }
 
-// store writes a request into all records of a host, and creates one if there is none. written is false, without an
+// store writes a request into all records of a host, and creates one if there is none. waits is false, without an
 // error, if nothing remains to be done.
-func (o Commands) store(ctx context.Context, t target, request record.OperatorRequest) (r cib.Stored, written bool, err error) {
+func (o Commands) store(ctx context.Context, t target, request record.OperatorRequest) (r cib.Stored, waits bool, err error) {
 	if !t.needed {
 		return r, false, nil
 	}
@@ -152,10 +152,14 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 		}
 	}
 	var refused error
-	r, written, err = cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
+	var repeated *cib.Stored
+	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		next := r.Record
 		switch refused = o.checkPurge(t.name, r, request); {
 		case refused != nil:
+			return next, false
+		case found && r.Err == nil && r.Request == request: // a write would restart the time after which the host is overdue
+			repeated = &r
 			return next, false
 		case !found && recorded:
 			return next, false // a supervisor has returned the host to service
@@ -166,6 +170,9 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 		}
 		return next.WithRequest(request, o.Now()), true
 	})
+	if repeated != nil {
+		return *repeated, true, nil
+	}
 	return r, written && err == nil, cmp.Or(err, refused)
 }
 

@@ -243,6 +243,19 @@ func TestAdmitPowersOnAHostThatDidNotBoot(t *testing.T) {
 	})
 }
 
+func TestRepeatingAdmitDoesNotHideThatAHostIsOverdue(t *testing.T) {
+	withoutCapacity(t, nil, func(w *world, _ *hand) {
+		for began := time.Now(); time.Since(began) < 40*time.Minute; {
+			if w.operator().Admit(w.Context(), "compute-1") == nil {
+				w.Fatal("a host that does not boot has returned")
+			}
+		}
+		if r := w.record(); !status.OfRecord(r, nil).NeedsOperator(time.Now()) {
+			w.Error(r.Encode())
+		}
+	})
+}
+
 func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 	answers := func(result cluster.ProbeResult) func(w *world, on bool) {
 		return func(w *world, on bool) {
