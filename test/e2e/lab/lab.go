@@ -267,8 +267,8 @@ func (l *Lab) RestartNovasim(ctx context.Context, args ...string) error {
 	return err
 }
 
-// Boot has the real Nova boot n servers on a host, or on any if host is "", every second one
-// from a volume, waits up to five minutes until all are ACTIVE, and returns their ids.
+// Boot has the real Nova boot n servers on a host, or on any if host is "", waits up to five minutes until all are ACTIVE,
+// and returns their ids. On a host with the knob volumes, every second one boots from a volume.
 func (l *Lab) Boot(ctx context.Context, n int, host string) ([]string, error) {
 	args := []string{strconv.Itoa(n)}
 	if host != "" {
@@ -331,9 +331,15 @@ func (l *Lab) fakeGuests(host string) (map[string]fakeGuest, error) {
 }
 
 // Requests is how many requests the real nova-api has answered since the lab came up.
-func (l *Lab) Requests() int {
+func (l *Lab) Requests() int { return l.answered("") }
+
+// Actions is how many of those requests were actions on a server, such as evacuations. Refused ones count, too.
+func (l *Lab) Actions(server string) int { return l.answered("/servers/" + server + "/action") }
+
+// answered counts the requests in nova-api's log whose URL ends in suffix.
+func (l *Lab) answered(suffix string) int {
 	out, _ := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/log/nova-api.log"))
-	return bytes.Count(out, []byte(" HTTP/1.1\" status: "))
+	return bytes.Count(out, []byte(suffix+" HTTP/1.1\" status: "))
 }
 
 // Started tells when the guests that run on a host of the real Nova were started, by Nova's clock,

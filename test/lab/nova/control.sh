@@ -2,6 +2,8 @@
 # control.sh freeze|thaw conductor|scheduler|api|database|writes|cinder: SIGSTOP and SIGCONT; the
 # database is the cell's, and away, as cinder is: connections to it are cut and refused. Frozen writes
 # wait, and reads go on, as while a backup has the lock of "mariadb-dump --lock-all-tables"
+# control.sh break|mend placement|cinder|neutron: it answers 500 at once. Placement loses a table;
+# the others have to be the stubs
 # control.sh volume SERVER STATUS: the status of the volume that a server was booted from, as
 # "openstack volume set --state" sets it
 # control.sh heard HOST: when Nova has heard from that host's nova-compute, in seconds since 1970;
@@ -18,6 +20,7 @@ inside "$0" "$@"
 backup() { sql -N -e "select id from information_schema.processlist where info like 'do sleep(%'"; }
 locked() { [ -n "$(backup)" ]; }
 tables() { sql -N -e "show tables from nova" | grep -vE '^(shadow_|services$)'; }
+outage() { curl --noproxy '*' -sSf -m 30 -X "$1" "http://127.0.0.1:$2/outage"; }
 case "${1:-} ${2:-}" in
 "lose instances" | "lose migrations")
     mkdir -p "$RUN/lose/$2" && cd "$RUN/lose/$2" && touch $(seq "${3:?how many}"); exit ;;
@@ -52,6 +55,12 @@ heard*)
     sql -N -e "set time_zone = '+00:00';
         select unix_timestamp(last_seen_up) from nova.services where host = '$2' and \`binary\` = 'nova-compute' and deleted = 0"
     exit ;;
+"break placement") sql -e "rename table placement.inventories to placement.lost"; exit ;;
+"mend placement")  sql -e "rename table placement.lost to placement.inventories"; exit ;;
+"break cinder")    outage PUT "$P_CINDER"; exit ;;
+"mend cinder")     outage DELETE "$P_CINDER"; exit ;;
+"break neutron")   outage PUT "$P_NEUTRON"; exit ;;
+"mend neutron")    outage DELETE "$P_NEUTRON"; exit ;;
 "freeze cinder") stop cinder KILL; exit ;;
 "thaw cinder")   start_cinder; wait_port "$P_CINDER" 30 cinder; exit ;;
 volume*)
@@ -66,5 +75,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,15s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,17s/^# //p' "$0"; exit 2 ;;
 esac
