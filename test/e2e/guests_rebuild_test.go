@@ -13,13 +13,13 @@ import (
 )
 
 // rebuildsFail: no other host can start a guest, and each attempt leaves the instance's ports and volumes
-// pointing to its destination. Started at home like that, a guest is ACTIVE without a network. nova-evac names
-// the commands that repair it, and an operator runs them verbatim.
+// pointing to its destination. That is retried until an operator disables those hosts. Started at home like that, a
+// guest is ACTIVE without a network. nova-evac names the commands that repair it, and the operator runs them verbatim.
 func rebuildsFail(c *cluster) {
 	const host = "compute-1"
-	guests := c.bootGuests(host, "image", "volume")
+	guests, others := c.bootGuests(host, "image", "volume"), []string{"compute-2", "compute-3"}
 	key := func(ctx context.Context, action string) {
-		for _, other := range []string{"compute-2", "compute-3"} {
+		for _, other := range others {
 			_, err := c.Ceph(ctx, "key", other, action)
 			c.must(err)
 		}
@@ -28,6 +28,11 @@ func rebuildsFail(c *cluster) {
 	c.Cleanup(func() { key(context.Background(), "add") })
 
 	c.cutPower(host)
+	for _, g := range guests {
+		c.statusIs(c.nova(), g, "ERROR", host)
+	}
+	c.setStatus("disabled", others...)
+	defer c.setStatus("enabled", others...) // a Cleanup has no context any more
 	advice := c.repairAdvice(host, guests)
 	for _, g := range guests {
 		c.staysOff(g, host)
