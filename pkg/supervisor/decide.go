@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -388,13 +389,19 @@ func (h *hostState) wait(cause blocker) step {
 
 // instancesDown returns the message about the instances that wait for the host, so that no other status hides them.
 func (h *hostState) instancesDown() blocker {
-	switch {
-	case h.computeAlive || !h.InstancesWait():
+	if h.computeAlive || !h.InstancesWait() {
 		return blocker{}
-	case h.Request != "" || h.match.State != hostname.Unique || h.duplicateOf != "":
-		return instancesWait(h.Record)
 	}
-	return cmp.Or(h.resultOf(queryStranded).blocker, instancesWait(h.Record))
+	down := instancesWait(h.Record)
+	if h.Request == "" && h.match.State == hostname.Unique && h.duplicateOf == "" {
+		down = cmp.Or(h.resultOf(queryStranded).blocker, down)
+	}
+	// Each attempt to power the host on updates the record, and so restarts the timeout of its status.
+	stalled := h.now.Sub(h.Updated) >= powerOnTimeout || h.Status.Urgency == record.ActionRequired && !h.Status.IsZero()
+	if stalled && h.longUnreachable() && h.now.Sub(h.fenced) >= evacuate.BootTimeout && !down.NeedsOperator() {
+		return down.Requiring("Check the console of " + h.Host + ", which does not respond.")
+	}
+	return down
 }
 
 // withoutRequest removes the operator request from a step's record, for a blocker that only the operator can remove.
