@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -24,6 +25,7 @@ func TestGuestsOnCeph(t *testing.T) {
 	c.scenario("our client finds root disks, ports and attachments", clientOnCinder)
 	c.scenario("ceph-locks.sh removes the locks that nova-compute may not break", cephLocks)
 	c.scenario("ceph-locks.sh ends the watches of a host", cephWatches)
+	c.scenario("a guest waits for the backup of its volume, and then runs", backingUp)
 	c.scenario("after failed rebuilds the commands of status bring a guest home", rebuildsFail)
 	c.scenario("the lab notices two writers", twoWriters)
 }
@@ -62,6 +64,29 @@ func clientOnCinder(c *cluster) {
 	if types, err := client.SpecialVNICs(c.Context()); err != nil || len(types) != 1 || !slices.Equal(types[device], []string{"direct"}) {
 		c.Errorf("the special ports are %v, %v", types, err)
 	}
+}
+
+// backingUp: the host dies for good during a backup, when Cinder lets no other host attach the volume. The lab has no
+// cinder-backup, so the status is set.
+func backingUp(c *cluster) {
+	const host = "compute-1"
+	guests := c.bootGuests(host, "image", "volume")
+	g := guests[1]
+	c.operate("cinder", "reset-state", "--state", "backing-up", g.Volume) // openstack does not offer this state
+	repair := c.burn(host)
+	c.until(host, 3*time.Minute, "to name the volume, when the other guest has moved", func(h status.Host) bool {
+		return h.Done == 1 && strings.Contains(h.WaitingFor, g.Volume+" is backing-up")
+	})
+	c.keepsEvacuating(host, 45*time.Second) // longer than four attempts take
+	c.is("requests during the backup", c.Actions(g.ID), 0)
+
+	c.operate("openstack", "volume", "set", "--state", "in-use", g.Volume)
+	ended := time.Now()
+	c.runsAgain(guests, "compute-2", "compute-3")
+	boots := c.writes(g).Boots
+	c.Logf("it writes %v after the end of the backup", boots[len(boots)-1].First.Sub(ended).Round(time.Second))
+	c.is("requests", c.Actions(g.ID), 1)
+	repair()
 }
 
 // cephLocksCommand installs the shipped script on the controllers, and returns the command that runs it there.
