@@ -16,7 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// doomed is the host that fails in TestPlanComesTrue.
+// doomed is the host that fails in TestPlanComesTrue and TestOutages.
 const doomed = "compute-1"
 
 // awkward is an instance of some kind, with the outcome that plan has to predict.
@@ -78,6 +78,11 @@ func TestPlanComesTrue(t *testing.T) {
 		}
 	}()
 	defer func() { stop(); <-ended }()
+	// nova-evac spends no attempt on a volume in error, so the test shows that one would fail.
+	untried := ids["volume-error"]
+	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(plan.Instances), func(p check.Prospect) bool { return p.ID == untried }))
+	c.is("requests for the instance whose volume is in error", c.Actions(untried), 0)
+	cloud.post(cloud.novaAPI, "/servers/"+untried+"/action", object{"evacuate": object{}})
 	happened := cloud.awaitOutcomes(plan.Instances)
 
 	c.is("instances in the plan", len(plan.Instances), len(kinds))
