@@ -171,7 +171,7 @@ fi
 if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
-    begin_tests TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
+    begin_tests TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
     lab site go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
