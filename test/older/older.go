@@ -17,6 +17,7 @@ var Peers = []string{
 	"71f15b9", // 0.1.0
 	"5cef7e9", // 0.2.0
 	"a915e18", // a development build between 0.2.0 and 0.2.1
+	"264234b", // 0.2.1
 }
 
 // Commits are all versions from which an upgrade is supported.
