@@ -84,7 +84,8 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
 	}
 	instances := slices.DeleteFunc(slices.Clone(s.History.Instances), func(inst history.Instance) bool {
 		_, obstructed := e.obstacles[inst.Server.ID]
-		return !first && !obstructed && !inst.Failed
+		// A rebuild that an earlier owner has requested makes its own volumes busy.
+		return !obstructed && !inst.Failed && (!first || inst.InProgress)
 	})
 	check := e.checkObstacles(ctx, instances)
 	if check.errs[nova.Placement] != nil {

@@ -149,6 +149,25 @@ func TestAnInstanceWaitsForItsVolume(t *testing.T) {
 			}
 		})
 	})
+	t.Run("a new owner does not take a rebuild's own attachment for an obstacle", func(t *testing.T) {
+		powered(t, 0, func(w *world, h *hand) {
+			id := w.add(novasim.Batch{})
+			w.start("ctl1")
+			w.must(h.cut("compute-1"))
+			w.firstRequest()
+			time.Sleep(10 * time.Second)
+			w.must(w.cloud.SetVolume(id, "attaching"))
+			w.dies("ctl1")
+			w.start("ctl2")
+			time.Sleep(3 * time.Minute)
+			w.must(w.cloud.SetVolume(id, "in-use"))
+			for range 30 {
+				if time.Sleep(10 * time.Second); strings.Contains(w.record().Status.String(), "attaching") {
+					w.Fatal(w.record().Encode())
+				}
+			}
+		}, func(c *novasim.Config) { c.RebuildTime = 10 * time.Minute })
+	})
 	for volume, limit := range map[string]time.Duration{"backing-up": 12 * time.Minute, "error_extending": 2 * time.Minute} {
 		t.Run("it starts on its own host while the volume is "+volume, func(t *testing.T) {
 			powered(t, 0, func(w *world, h *hand) {
