@@ -324,6 +324,9 @@ func novaAway(c *cluster) {
 	defer thaw()
 	c.must(c.Kill(c.Context(), host, "power"))
 	c.resumed(host, ids)
+	// The lab boots faster than any machine. Supervisors would fence a host again that cannot have booted.
+	c.until(host, 2*time.Minute, "to be on again for a while",
+		func(h status.Host) bool { return h.Power == "on" && time.Since(h.Since) > 45*time.Second })
 	before, err := c.Heard(c.Context(), host)
 	c.must(err)
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "Nova to hear from "+host, func(ctx context.Context) error {
