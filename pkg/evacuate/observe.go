@@ -25,11 +25,10 @@ type Observation struct {
 
 // Run returns a verdict on each instance, and by id a message for those that are not in progress. It changes nothing.
 func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.Time) ([]Verdict, map[string]record.Message, error) {
-	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
+	s, err := o.wholeSituation(ctx, n, p, now)
 	if err != nil {
 		return nil, nil, err
 	}
-	observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
 	for n, i := range s.History.Instances {
 		// Only the owner knows since when it has waited for a booting host. A counted failure shows that it has stopped.
 		if o.Record.Failed > 0 && (i.Failed || s.Attempts[i.Server.ID].Refused) {
@@ -48,11 +47,10 @@ func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.
 // to revise a verdict, so it counts only if there are more instances than the last owner has skipped.
 func (o Observation) Movable(ctx context.Context, n Nova, p Policy, now func() time.Time) (int, record.Message, error) {
 	o.CanReturn, o.Record.Request = false, ""
-	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
+	s, err := o.wholeSituation(ctx, n, p, now)
 	if err != nil {
 		return 0, record.Message{}, err
 	}
-	observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
 	var movable []int
 	all := Decide(s, p).Instances
 	for n, i := range all {
@@ -98,6 +96,15 @@ func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, 
 		}
 	}
 	return overdue, nil
+}
+
+// wholeSituation is situation for all instances, with their obstacles.
+func (o Observation) wholeSituation(ctx context.Context, n Nova, p Policy, now func() time.Time) (Situation, error) {
+	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
+	if err == nil {
+		observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
+	}
+	return s, err
 }
 
 // situation polls Nova, and adds what the record says. narrow may drop instances before the follow-up queries run.
