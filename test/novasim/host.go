@@ -36,6 +36,11 @@ type host struct {
 	unread        []letter  // messages that a nova-compute got while it was stopping
 	stopped       time.Time // when nova-compute was told to stop
 
+	queueDeleted   bool // casts vanish until nova-compute starts
+	deadConnection bool // the broker still delivers to a nova-compute that has lost its power
+	connections    int  // rises whenever a connection dies
+	unacknowledged int  // how many of the queue's first messages the dead connection holds
+
 	rebuildTime, claimDelay time.Duration
 	fail                    string
 	failLeft                int // how many rebuilds are still to fail; negative: all
@@ -178,7 +183,7 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 		h.setHang(*change.Hang)
 	}
 	if change.Queue != "" { // before nova-compute can read it
-		h.queue = lose(h.queue)
+		h.purge()
 	}
 	c.changePower(h, change)
 	c.changeCompute(h, change.Compute)
@@ -220,6 +225,9 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 	case change.Power == "off" && h.power:
 		h.power = false
 		h.cuts++
+		if h.compute {
+			c.keepConnection(h)
+		}
 		c.killCompute(h)
 		for id := range h.guests {
 			c.byID[id].down = c.now
@@ -303,6 +311,7 @@ func (c *Cloud) startCompute(h *host) {
 	// nova/service.py starts the heartbeats after init_host, five seconds later.
 	h.compute, h.firstBeat = true, c.now.Add(min(firstBeat, c.cfg.ReportInterval/2))
 	h.boot++
+	h.queueDeleted, h.deadConnection, h.unacknowledged = false, false, 0
 	c.initInstances(h, c.destroyEvacuated(h))
 	if h.resume {
 		c.resumeGuests(h)
@@ -399,10 +408,15 @@ func (h *host) cast(take, lost func()) {
 	switch {
 	case h.compute:
 		take()
+	case h.queueDeleted:
+		lose([]letter{{take, lost}})
 	case h.draining:
 		h.unread = append(h.unread, letter{take, lost})
 	default:
 		h.queue = append(h.queue, letter{take, lost})
+		if h.deadConnection {
+			h.unacknowledged = len(h.queue)
+		}
 	}
 }
 

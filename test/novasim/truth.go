@@ -26,6 +26,8 @@ const (
 	// Stopped: an old message has stopped a running instance. The message had waited for the host from which the
 	// instance was evacuated.
 	Stopped = "stopped"
+	// LiveQueueDeleted: the queue of a running nova-compute was deleted, which drops its users' requests.
+	LiveQueueDeleted = "live_queue_deleted"
 )
 
 // Breach is harm that must never happen.
