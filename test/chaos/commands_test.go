@@ -12,16 +12,16 @@ import (
 
 // ---- an operator's commands around an evacuation
 
-// errands are the hosts for which the operator's commands have succeeded since the process
+// commandRuns are the hosts for which the operator's commands have succeeded since the process
 // claimed them. claims has the record's name of the host by claim.
-type errands struct {
+type commandRuns struct {
 	before, after map[string]bool
 	claims        map[string]string
 }
 
 // commanding reports whether operators have commands in this world.
 func (w *world) commanding() bool {
-	return w.around != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.chance("commands") < 0.15)
+	return w.env != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.chance("commands") < 0.15)
 }
 
 // commands gives a process the operator's commands. They take their time, and fail now and then.
@@ -30,7 +30,7 @@ func (p *process) commands() (c supervisor.Commands) {
 	if !w.commanding() {
 		return c
 	}
-	p.errands = errands{map[string]bool{}, map[string]bool{}, map[string]string{}}
+	p.commandRuns = commandRuns{map[string]bool{}, map[string]bool{}, map[string]string{}}
 	command := func(name string, done map[string]bool) supervisor.Command {
 		return func(ctx context.Context, about supervisor.CommandHost) (lines []string, err error) {
 			w.count("an operator's command runs")
@@ -47,7 +47,7 @@ func (p *process) commands() (c supervisor.Commands) {
 			w.log("%s: the command %s succeeds for %s", p.id, name, about.Host)
 			purges := name == "after" && w.chance("purges") < 0.5 // other commands end locks, or the like
 			if purges {
-				w.purges(w.host(about.Host))
+				w.purgeQueue(w.host(about.Host))
 			}
 			if purges || w.guards.noPurgeProof {
 				lines = []string{supervisor.QueuePurged}
@@ -58,7 +58,7 @@ func (p *process) commands() (c supervisor.Commands) {
 			return lines, nil
 		}
 	}
-	c = supervisor.Commands{Before: command("before", p.errands.before), After: command("after", p.errands.after)}
+	c = supervisor.Commands{Before: command("before", p.commandRuns.before), After: command("after", p.commandRuns.after)}
 	if w.guards.noCommand {
 		return supervisor.Commands{}
 	}
@@ -69,19 +69,19 @@ func (p *process) commands() (c supervisor.Commands) {
 // host has a second record that the process claims, too, or if the process writes a claim again that the CIB has lost.
 func (p *process) claims(r record.Record) {
 	host := p.w.host(r.Host)
-	if !p.w.commanding() || p.errands.claims[r.Claim] != "" {
+	if !p.w.commanding() || p.commandRuns.claims[r.Claim] != "" {
 		return
 	}
-	p.errands.claims[r.Claim] = r.Host
+	p.commandRuns.claims[r.Claim] = r.Host
 	if !p.hasClaimed(host, func(name string) bool { return name != r.Host && p.owns(name) }) {
-		delete(p.errands.before, host)
-		delete(p.errands.after, host)
+		delete(p.commandRuns.before, host)
+		delete(p.commandRuns.after, host)
 	}
 }
 
 // hasClaimed reports whether a process has claimed a host under a name for which is returns true.
 func (p *process) hasClaimed(host string, is func(name string) bool) bool {
-	for _, name := range p.errands.claims {
+	for _, name := range p.commandRuns.claims {
 		if p.w.host(name) == host && is(name) {
 			return true
 		}
@@ -96,24 +96,24 @@ func (p *process) owns(name string) bool {
 	return found && r.Owner == p.node.name
 }
 
-// sendsTooEarly notes a breach if an instance is sent before the operator's command has succeeded.
-func (p *process) sendsTooEarly(id string) {
+// checkBeforeCommand notes a violation if an instance is sent before the operator's command has succeeded.
+func (p *process) checkBeforeCommand(id string) {
 	if !p.w.commanding() {
 		return
 	}
 	for _, i := range p.w.cloud.State().Instances {
 		p.w.mu.Lock()
-		early := i.ID == id && !p.errands.before[i.Host] &&
+		early := i.ID == id && !p.commandRuns.before[i.Host] &&
 			p.hasClaimed(i.Host, func(string) bool { return true }) // otherwise it has come to this host since
 		p.w.mu.Unlock()
 		if early {
-			p.w.refuse("%s evacuates %s before the operator's command for %s has succeeded", p.id, id[:8], i.Host)
+			p.w.violate("%s evacuates %s before the operator's command for %s has succeeded", p.id, id[:8], i.Host)
 		}
 	}
 }
 
-// endsTooEarly notes a breach if a record says that a host is evacuated before the operator's command has succeeded.
-func (p *process) endsTooEarly(old cib.Stored, next record.Record) {
+// checkAfterCommand notes a violation if a record says that a host is evacuated before the operator's command has succeeded.
+func (p *process) checkAfterCommand(old cib.Stored, next record.Record) {
 	if !p.w.commanding() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
 		return
 	}
@@ -122,9 +122,9 @@ func (p *process) endsTooEarly(old cib.Stored, next record.Record) {
 	}
 	host := p.w.host(next.Host)
 	p.w.mu.Lock()
-	early := !p.errands.after[host]
+	early := !p.commandRuns.after[host]
 	p.w.mu.Unlock()
 	if early {
-		p.w.refuse("%s has %s for evacuated before the operator's command has succeeded", p.id, host)
+		p.w.violate("%s has %s for evacuated before the operator's command has succeeded", p.id, host)
 	}
 }

@@ -14,11 +14,11 @@ import (
 
 // disarming reports whether operators disarm hosts in this world.
 func (w *world) disarming() bool {
-	return w.around != nil && w == w.first() && (w.guards.noWord || w.chance("disarming") < 0.2)
+	return w.env != nil && w == w.first() && (w.guards.noWord || w.chance("disarming") < 0.2)
 }
 
 // beginDisarming has operators disarm hosts, once before the first one dies.
-func (w *world) beginDisarming(strike func(about string, after time.Duration, do func())) {
+func (w *world) beginDisarming(schedule func(about string, after time.Duration, do func())) {
 	if !w.disarming() {
 		return
 	}
@@ -29,7 +29,7 @@ func (w *world) beginDisarming(strike func(about string, after time.Duration, do
 			after = time.Duration(w.chance("when "+about) * float64(chaosTime/2))
 			host = w.hosts[int(w.chance("host "+about)*float64(len(w.hosts)))]
 		}
-		strike(about, after, func() { w.disarm(about, host) })
+		schedule(about, after, func() { w.disarm(about, host) })
 	}
 }
 
@@ -53,7 +53,7 @@ func (w *world) disarm(about, host string) {
 	w.log("%s is disarmed for %v", d.Host, d.Until.Sub(d.At))
 	_ = w.records.Disarm(context.Background(), d)
 	w.mu.Lock()
-	w.said[about] = time.Now()
+	w.disarmedAt[about] = time.Now()
 	w.mu.Unlock()
 	if ends {
 		time.Sleep(lasts)
@@ -103,13 +103,13 @@ func (w *world) diesDisarmed(host string) {
 	}
 }
 
-// sendsDisarmed notes a breach if an instance is sent whose host has to wait.
-func (w *world) sendsDisarmed(by, source string) {
+// checkNotDisarmed notes a violation if an instance is sent whose host has to wait.
+func (w *world) checkNotDisarmed(by, source string) {
 	w.mu.Lock()
 	waits := w.waiting[source]
 	w.mu.Unlock()
 	if waits {
-		w.refuse("%s evacuates %s, which has died while it was disarmed", by, source)
+		w.violate("%s evacuates %s, which has died while it was disarmed", by, source)
 	}
 }
 
@@ -126,19 +126,19 @@ func (s disarmings) Disarmed(ctx context.Context) (all []record.Disarmed, err er
 
 func (s disarmings) Disarm(context.Context, record.Disarmed) error { panic("no supervisor disarms") }
 
-// Arm notes a breach if a supervisor arms a host before its time.
+// Arm notes a violation if a supervisor arms a host before its time.
 func (s disarmings) Arm(_ context.Context, d record.Disarmed) error {
 	w := s.p.w
 	return records(s).access("arm", d.Host, func(m *cib.Memory) error {
 		w.mu.Lock()
-		lasted, private := time.Since(w.said[d.Reason]), m != w.records
+		lasted, private := time.Since(w.disarmedAt[d.Reason]), m != w.records
 		w.mu.Unlock()
 		if private {
 			return nil
 		}
 		w.log("%s arms %s", s.p.id, d.Host)
 		if early := d.Until.Sub(d.At) - lasted; early > 2*time.Second {
-			w.refuse("%s arms %s %v too early", s.p.id, d.Host, early.Round(time.Second))
+			w.violate("%s arms %s %v too early", s.p.id, d.Host, early.Round(time.Second))
 		}
 		w.arm(d)
 		return nil

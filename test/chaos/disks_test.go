@@ -94,16 +94,16 @@ func (w *world) shareWithAll() {
 	w.declareShared()
 }
 
-// sendsShared notes a breach if an instance is sent where its disk cannot be reached. A neighbour's evacuation or a live
+// checkSharedDisk notes a violation if an instance is sent where its disk cannot be reached. A neighbour's evacuation or a live
 // migration may have left a guest there, whose host comes first.
-func (w *world) sendsShared(by, id, dest string) {
+func (w *world) checkSharedDisk(by, id, dest string) {
 	i := w.instance(id)
 	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
 		return
 	}
 	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })
 	if dest == "" || !been {
-		w.refuse("%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
+		w.violate("%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
 	}
 }
 
@@ -153,7 +153,7 @@ func (w *world) stayedLate(id string) bool {
 
 // lostByLimit reports whether an instance may be lost by a known limit (docs/limits.md).
 func (w *world) lostByLimit(id string) bool {
-	return w.stayedLate(id) || w.revertDropped(id) || w.around.lostByNeighbour(id) || w.lostUnseen(id) || w.around.wasRaced(id)
+	return w.stayedLate(id) || w.revertDropped(id) || w.env.lostByNeighbour(id) || w.lostUnseen(id) || w.env.wasRaced(id)
 }
 
 // deleteLost has users delete the instances that were lost by a known limit.
@@ -170,8 +170,8 @@ func (w *world) keeps(i novasim.InstanceState) bool {
 	return strings.HasPrefix(i.Name, onDisk) && w.disks.rules.LocalDisks == rules.Leave
 }
 
-// sendsDisk notes a breach if an instance is sent whose disk has to stay.
-func (w *world) sendsDisk(by, id string) {
+// checkDiskStays notes a violation if an instance is sent whose disk has to stay.
+func (w *world) checkDiskStays(by, id string) {
 	if i, err := (novasim.Direct{Cloud: w.cloud}).Server(w.t.Context(), id); err == nil && slices.Contains(i.Tags, stays) {
 		first := w.first()
 		first.mu.Lock()
@@ -187,22 +187,22 @@ func (w *world) sendsDisk(by, id string) {
 			w.disks.late[id] = true
 			w.mu.Unlock()
 		case i.Accepted == 0 && len(i.GuestsOn) == 0:
-			w.refuse("%s destroys the disk of %s", by, id[:8])
+			w.violate("%s destroys the disk of %s", by, id[:8])
 		}
 	}
 }
 
-// reboots notes a breach if a guest is rebooted that runs, or would have no network. Nova does not know of a guest
+// checkReboot notes a violation if a guest is rebooted that runs, or would have no network. Nova does not know of a guest
 // that a late message has started.
-func (w *world) reboots(by, id string) {
+func (w *world) checkReboot(by, id string) {
 	for _, i := range w.cloud.State().Instances {
 		// The cloud lists the guest of an instance that has arrived stopped, although Nova has powered it off.
 		off := i.CrashStopped && i.VMState == "stopped" && slices.Equal(i.GuestsOn, []string{i.Host})
-		if i.ID == id && len(i.GuestsOn) > 0 && !off && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.around.foundLate(i) {
-			w.refuse("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
+		if i.ID == id && len(i.GuestsOn) > 0 && !off && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.env.foundLate(i) {
+			w.violate("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
 		}
 		if i.ID == id && i.Unplugged && i.Host != "" { // Nova refuses to reboot one that its user has just shelved
-			w.refuse("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
+			w.violate("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
 		}
 	}
 }

@@ -21,7 +21,7 @@ const unnamedLimit = 7 * time.Minute
 // slowBoot names the runs in which a host hangs in its firmware while instances wait for it.
 const slowBoot = "slow boot"
 
-// watchHeadline reads the status twice a minute until the run is over, and notes a breach if it claims too much.
+// watchHeadline reads the status twice a minute until the run is over, and notes a violation if it claims too much.
 func (w *world) watchHeadline() {
 	// seen has the state of each host, and since when it is so. unnamed has since when status has missed an instance.
 	type stateSince struct {
@@ -49,9 +49,9 @@ func (w *world) watchHeadline() {
 			switch {
 			case len(down) == 0:
 			case time.Since(unnamed[host]) > unnamedLimit:
-				w.refuse("%s of %s is down, and status does not say so", down[0].ID[:8], host)
+				w.violate("%s of %s is down, and status does not say so", down[0].ID[:8], host)
 			case strings.HasPrefix(headline, "Nothing to do") && time.Since(seen[host].since) > w.overdueLimit():
-				w.refuse("%s of %s is overdue, and status says that there is nothing to do", down[0].ID[:8], host)
+				w.violate("%s of %s is overdue, and status says that there is nothing to do", down[0].ID[:8], host)
 			}
 		}
 	}
@@ -95,5 +95,5 @@ func (w *world) missedByUser(i novasim.InstanceState) bool {
 	w.mu.Lock()
 	ours := !w.fenced[i.Host].IsZero() && !w.forgotten[i.Host]
 	w.mu.Unlock()
-	return ours && !w.around.asked(i.ID) && !w.stranded(i) && !w.lostByLimit(i.ID)
+	return ours && !w.env.asked(i.ID) && !w.stranded(i) && !w.lostByLimit(i.ID)
 }

@@ -35,7 +35,7 @@ func (w *world) movesSome(cfg *novasim.Config) {
 // it is common that the source or the destination dies meanwhile.
 func (w *world) instancesMove(some some) {
 	some("move", 0.8, 1, 6, w.moves)
-	some("users decide", 0.5, 1, 4, func(about string) { w.decide(w.chance("reverts "+about) < 0.5) })
+	some("users decide", 0.5, 1, 4, func(about string) { w.endResizes(w.chance("reverts "+about) < 0.5) })
 }
 
 // moves has one instance moved, and now and then a host die in the middle.
@@ -92,9 +92,9 @@ func (w *world) moves(about string) {
 	w.hostDies(about, dies)
 }
 
-// decide has users confirm, or revert, all cold migrations for which Nova can do that now. If a destination has died,
+// endResizes has users confirm, or revert, all cold migrations for which Nova can do that now. If a destination has died,
 // the instance is in error on its old host, and its user starts it there.
-func (w *world) decide(revert bool) {
+func (w *world) endResizes(revert bool) {
 	for _, i := range w.cloud.State().Instances {
 		if i.VMState == "error" && i.TaskState == "" && i.Condition == "off" && w.up(i.Host) && w.stranded(i) &&
 			w.cloud.Reboot(i.ID, "req-user-"+i.ID) == nil {

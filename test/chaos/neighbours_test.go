@@ -18,10 +18,10 @@ import (
 
 // addCluster makes a second cluster: two compute hosts, two controllers, a CIB of its own.
 func (w *world) addCluster(cfg *novasim.Config) {
-	s := w.around
-	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, around: s, away: w.away, stale: w.stale,
+	s := w.env
+	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, env: s, away: w.away, stale: w.stale,
 		records: &cib.Memory{}, nodes: map[string]*node{}, counter: map[string]int{}, fenced: map[string]time.Time{},
-		operated: map[string]time.Time{}, insisted: map[string]bool{}, forgotten: map[string]bool{},
+		actedAt: map[string]time.Time{}, attended: map[string]bool{}, forgotten: map[string]bool{},
 		machines: map[string]*machine{}, names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{},
 		splitRecord: map[string]bool{}}
 	o := s.second
@@ -50,15 +50,15 @@ func (w *world) addCluster(cfg *novasim.Config) {
 	w.count("second cluster")
 }
 
-// live starts the second cluster, has its hosts die, and has trouble befall it.
-func (w *world) live(strike func(about string, after time.Duration, do func())) {
-	w.cloud = w.around.first.cloud
+// startSecondCluster starts the second cluster, has its hosts die, and has trouble befall it.
+func (w *world) startSecondCluster(schedule func(about string, after time.Duration, do func())) {
+	w.cloud = w.env.first.cloud
 	for _, name := range w.nodeNames()[:1+int(w.chance("supervisors")*2)] {
-		strike("second start "+name, time.Duration(w.chance("start "+name)*float64(time.Second)), func() { w.start(w.nodes[name]) })
+		schedule("second start "+name, time.Duration(w.chance("start "+name)*float64(time.Second)), func() { w.start(w.nodes[name]) })
 	}
 	for n, host := range w.hosts {
 		if about := fmt.Sprint("second dies ", n); n == 0 || w.chance(about) < 0.4 {
-			strike(about, time.Second+time.Duration(w.chance("when "+about)*float64(chaosTime/2)), func() {
+			schedule(about, time.Second+time.Duration(w.chance("when "+about)*float64(chaosTime/2)), func() {
 				w.count("host of the second cluster dies")
 				w.hostDies(about, host)
 			})
@@ -66,12 +66,12 @@ func (w *world) live(strike func(about string, after time.Duration, do func())) 
 	}
 	for n := range int(w.chance("troubles") * 5) {
 		about := fmt.Sprint("second trouble ", n)
-		strike(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.strike(about) })
+		schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.injectFault(about) })
 	}
-	strike("second history", 0, func() {
+	schedule("second history", 0, func() {
 		for time.Since(w.began) < chaosTime {
 			time.Sleep(time.Second + 31*time.Nanosecond)
-			w.remember()
+			w.snapshotCIB()
 		}
 	})
 }
@@ -86,20 +86,20 @@ func (w *world) nodeNames() []string {
 	return all
 }
 
-// checkOwn notes a breach if something is done to a host of another cluster.
+// checkOwn notes a violation if something is done to a host of another cluster.
 func (w *world) checkOwn(host, what string) {
 	if w.machines[host] == nil {
-		w.refuse("%s, which does not belong to the cluster, is %s", host, what)
+		w.violate("%s, which does not belong to the cluster, is %s", host, what)
 	}
 }
 
-// ForceUp notes a breach if the host is of another cluster.
+// ForceUp notes a violation if the host is of another cluster.
 func (d novaDirect) ForceUp(ctx context.Context, s nova.Service) error {
 	d.w.checkOwn(s.Host, "forced up")
 	return d.Direct.ForceUp(ctx, s)
 }
 
-// Enable notes a breach if the host is of another cluster.
+// Enable notes a violation if the host is of another cluster.
 func (d novaDirect) Enable(ctx context.Context, s nova.Service) error {
 	d.w.checkOwn(s.Host, "enabled")
 	return d.Direct.Enable(ctx, s)
@@ -107,7 +107,7 @@ func (d novaDirect) Enable(ctx context.Context, s nova.Service) error {
 
 // takeForOwn adds the hosts of the other cluster to a view, if the guard against that is off.
 func (w *world) takeForOwn(v cluster.View) {
-	for _, o := range []*world{w.around.first, w.around.second} {
+	for _, o := range []*world{w.env.first, w.env.second} {
 		if o == nil || o == w || !w.guards.noOwnWitness {
 			continue
 		}
@@ -122,24 +122,24 @@ func (w *world) takeForOwn(v cluster.View) {
 // foreign begins the ids of a neighbour's requests.
 const foreign = "req-neighbour-"
 
-// meddle has a neighbour send single instances of a dead host: some at random moments, and some
+// neighbourEvacuates has a neighbour send single instances of a dead host: some at random moments, and some
 // between our list of records and our list of instances.
-func (w *world) meddle(about string) {
-	w.around.mu.Lock()
-	w.around.meddling += 2
-	w.around.mu.Unlock()
+func (w *world) neighbourEvacuates(about string) {
+	w.env.mu.Lock()
+	w.env.neighbourBudget += 2
+	w.env.mu.Unlock()
 	for n := range 1 + int(w.chance("sends "+about)*4) {
 		w.sendForeign(fmt.Sprint(about, " ", n), w.hosts[0])
 		w.pause(fmt.Sprint("between ", about, " ", n), 50*time.Millisecond, 20*time.Second)
 	}
 }
 
-// meddleBetween has the neighbour send an instance after an evacuation has listed a host's evacuation records, and
+// neighbourEvacuatesBetweenLists has the neighbour send an instance after an evacuation has listed a host's evacuation records, and
 // before it lists the instances: as soon as it has the records, or as late as can be.
-func (p *process) meddleBetween(ctx context.Context, host, when string) {
-	w, s := p.w, p.w.around
+func (p *process) neighbourEvacuatesBetweenLists(ctx context.Context, host, when string) {
+	w, s := p.w, p.w.env
 	s.mu.Lock()
-	may := s.meddling > 0 && ctx.Value(watching{}) == nil
+	may := s.neighbourBudget > 0 && ctx.Value(watching{}) == nil
 	s.mu.Unlock()
 	if !may {
 		return
@@ -147,7 +147,7 @@ func (p *process) meddleBetween(ctx context.Context, host, when string) {
 	about := w.nth(p.id + " " + when + " between the lists of " + host)
 	if w.chance(about) < 0.05 && w.sendForeign(about, host) {
 		s.mu.Lock()
-		s.meddling--
+		s.neighbourBudget--
 		s.mu.Unlock()
 		w.count("neighbour evacuates between two lists")
 	}
@@ -183,7 +183,7 @@ func (w *world) sendOne(id, host string) bool {
 	w.mu.Lock()
 	delete(w.sentBy, id)
 	w.mu.Unlock()
-	s := w.around
+	s := w.env
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sends[id] = append(s.sends[id], time.Now())
@@ -238,7 +238,7 @@ type watching struct{}
 
 // servers returns a host's instances, as a process sees them.
 func (p *process) servers(ctx context.Context, host string) ([]nova.Server, error) {
-	p.meddleBetween(ctx, host, "late")
+	p.neighbourEvacuatesBetweenLists(ctx, host, "late")
 	p.listed(ctx, host)
 	servers, err := p.direct().Servers(ctx, host)
 	for n := range servers {
@@ -254,7 +254,7 @@ func (p *process) listed(ctx context.Context, host string) {
 	if ctx.Value(watching{}) != nil {
 		return
 	}
-	s := p.w.around
+	s := p.w.env
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lists[p.id+" "+host] = append(s.lists[p.id+" "+host], time.Now())
@@ -262,8 +262,8 @@ func (p *process) listed(ctx context.Context, host string) {
 
 // send has Nova accept an evacuation that a process has asked for.
 func (p *process) send(ctx context.Context, id, dest, source string, stopped bool) error {
-	w, s := p.w, p.w.around
-	w.strayed(id)
+	w, s := p.w, p.w.env
+	w.checkSourceFailed(id)
 	cloud := p.direct()
 	cloud.By = w.nth(p.id+" sends") + " "
 	w.cloud.AwaitWrites() // a neighbour may get ahead of a request that waits for the database
@@ -311,8 +311,8 @@ func (s *surroundings) lostByNeighbour(instance string) bool {
 	return len(s.sends[instance]) > 0 && looks
 }
 
-// strayed notes a breach if an instance is sent that never was on a host of this cluster that died.
-func (w *world) strayed(id string) {
+// checkSourceFailed notes a violation if an instance is sent that never was on a host of this cluster that died.
+func (w *world) checkSourceFailed(id string) {
 	for _, i := range w.cloud.State().Instances {
 		if i.ID != id {
 			continue
@@ -321,12 +321,12 @@ func (w *world) strayed(id string) {
 		dead := slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.fenced[host].IsZero() })
 		w.mu.Unlock()
 		if !dead {
-			w.refuse("%s was sent, which never was on a host of the cluster that died", id[:8])
+			w.violate("%s was sent, which never was on a host of the cluster that died", id[:8])
 		}
 	}
 }
 
-// notOurs reports whether a breach is a known limit, or the fault of a neighbour. The
+// notOurs reports whether a violation is a known limit, or the fault of a neighbour. The
 // neighbour sent an instance on top of us, or we sent it on top of the neighbour and could not
 // have seen that. Or both did, and none of our requests was wrong.
 func (s *surroundings) notOurs(b novasim.Breach, all []novasim.Breach) bool {

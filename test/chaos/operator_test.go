@@ -17,9 +17,9 @@ import (
 // ---- an operator who holds evacuations, and ends that in all of the ways there are
 
 const (
-	// insists is for how long an operator repeats a command that fails: longer than anything that goes wrong lasts.
+	// repeatLimit is for how long an operator repeats a command that fails: longer than anything that goes wrong lasts.
 	// Rebuilds that hang are named only after 20 minutes, and those of several hosts may wait for each other.
-	insists = 90 * time.Minute
+	repeatLimit = 90 * time.Minute
 	// again is the pause between two tries.
 	again = 15 * time.Second
 	// slowAnswer names the runs in which an operator takes minutes to answer the question that admit asks.
@@ -42,10 +42,10 @@ func (w *world) intervene(about string) {
 	if hasty {
 		host = w.hosts[0]
 	}
-	if !w.begins(host) {
+	if !w.attend(host) {
 		return // another operator is at work on it: they talk to each other
 	}
-	defer w.leaves(host)
+	defer w.stopAttending(host)
 	if hasty {
 		w.ownerDies(about, host)
 	}
@@ -62,7 +62,7 @@ func (w *world) intervene(about string) {
 	if kind := w.chance("ends " + about); hasty {
 		w.count("an operator admits a host at once whose owner has died")
 	} else if kind < 0.5 && !w.powered(host) {
-		w.insist(about, host, "resumes", func(o operator.Commands) error {
+		w.repeatCommand(about, host, "resumes", func(o operator.Commands) error {
 			if r, found := w.recordOf(host); !found || r.Hold != record.HeldByOperator {
 				return nil // the CIB has gone back, or another record was made
 			}
@@ -70,27 +70,27 @@ func (w *world) intervene(about string) {
 		})
 		return
 	} else if kind < 0.7 {
-		w.insist(about, host, "forgets", func(o operator.Commands) error { return w.forget(o, host) })
+		w.repeatCommand(about, host, "forgets", func(o operator.Commands) error { return w.forget(o, host) })
 		w.pause("forgotten "+about, time.Second, time.Minute)
 	}
-	w.insist(about, host, "admits", func(o operator.Commands) error { return w.admit(about, host, o) })
+	w.repeatCommand(about, host, "admits", func(o operator.Commands) error { return w.admit(about, host, o) })
 }
 
-// begins reports whether no other operator is at work on a host, and keeps others off. leaves has to follow.
-func (w *world) begins(host string) bool {
+// attend reports whether no other operator is at work on a host, and keeps others off. leaves has to follow.
+func (w *world) attend(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.insisted[host] {
+	if w.attended[host] {
 		return false
 	}
-	w.insisted[host] = true
+	w.attended[host] = true
 	return true
 }
 
-func (w *world) leaves(host string) {
+func (w *world) stopAttending(host string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.insisted, host)
+	delete(w.attended, host)
 }
 
 // forget has an operator have a host forgotten. The operator sees to its instances from then on.
@@ -108,14 +108,14 @@ func (w *world) forget(o operator.Commands, host string) error {
 func (w *world) forgetUnlisted(r cib.Stored) {
 	about := "unlisted " + r.Host
 	if strings.Contains(r.Status.String(), "removed permanently: nova-evac forget") && w.returned(w.host(r.Host)) &&
-		time.Since(w.operated[about]) > time.Minute {
-		w.operated[about] = time.Now()
+		time.Since(w.actedAt[about]) > time.Minute {
+		w.actedAt[about] = time.Now()
 		w.log("an operator forgets %s, as its record asks: %v", r.Host, w.shell(w.nth(about)).Forget(context.Background(), r.Host))
 	}
 }
 
-// says has an operator give one command about a host, whatever the host's state, and leave it at that.
-func (w *world) says(about string) {
+// givesAnyCommand has an operator give one command about a host, whatever the host's state, and leave it at that.
+func (w *world) givesAnyCommand(about string) {
 	host, o := w.hosts[int(w.chance("whom "+about)*2)], w.shell(about)
 	var err error
 	word := []string{"admits", "forgets", "holds", "resumes", "evacuates"}[int(w.chance("what "+about)*5)]
@@ -134,7 +134,7 @@ func (w *world) says(about string) {
 		}
 		err = w.resume(o, host)
 	default:
-		w.byHand(host)
+		w.evacuateManually(host)
 	}
 	w.count("an operator " + word + " a host, whatever its state")
 	w.log("an operator %s %s, whatever its state: %v", word, host, err)
@@ -158,7 +158,7 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	// The command shows the record before it asks for confirmation.
 	shown := w.stillSaysOf(host, record.PurgeCommand)
 	if shown {
-		w.purges(host)
+		w.purgeQueue(host)
 	}
 	if w.guards.against() == slowAnswer {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
@@ -186,11 +186,11 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		if w.powered(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)
 		}
-		w.byHand(host)
+		w.evacuateManually(host)
 	case purge.MatchString(err.Error()):
-		w.purges(host)
+		w.purgeQueue(host)
 	case strings.Contains(err.Error(), "its nova-compute is not running") && !w.powered(host):
-		w.purges(host)
+		w.purgeQueue(host)
 		w.switchOn(w.nth("refused "+about), host, false)
 	case strings.Contains(err.Error(), "Restart nova-compute on the host") && w.computeRuns(host):
 		w.log("an operator restarts nova-compute of %s", host)
@@ -239,7 +239,7 @@ func (w *world) evacuateAfterAll(about, host string, o operator.Commands) error 
 		switch {
 		case w.host(r.Host) != host || !r.OnHold():
 		case r.Hold == record.HeldByName: // to resume it would confirm the service of an old host name
-			w.byHand(host)
+			w.evacuateManually(host)
 			return nil
 		default:
 			return w.resume(o, r.Host)
@@ -263,8 +263,8 @@ func (w *world) ownerDies(about, host string) {
 	w.crash(about, n)
 }
 
-// insist has an operator repeat a command until it succeeds.
-func (w *world) insist(about, host, word string, say func(operator.Commands) error) {
+// repeatCommand has an operator repeat a command until it succeeds.
+func (w *world) repeatCommand(about, host, word string, say func(operator.Commands) error) {
 	w.count("an operator " + word + " a host")
 	for began := time.Now(); ; {
 		err := say(w.shell(about))
@@ -272,8 +272,8 @@ func (w *world) insist(about, host, word string, say func(operator.Commands) err
 		if err == nil {
 			return
 		}
-		if time.Since(began) > insists {
-			w.refuse("an operator %s %s in vain: %v", word, host, err)
+		if time.Since(began) > repeatLimit {
+			w.violate("an operator %s %s in vain: %v", word, host, err)
 			return
 		}
 		w.pause(w.nth(word+" again "+about), again, again+time.Second)
@@ -283,10 +283,10 @@ func (w *world) insist(about, host, word string, say func(operator.Commands) err
 // endHold has an operator end a hold once more. Another record of the host, which was made at the
 // moment of the first command, may have taken the hold over.
 func (w *world) endHold(r cib.Stored, host string) {
-	if r.Hold != record.HeldByOperator || time.Since(w.operated["hold "+host]) < time.Minute {
+	if r.Hold != record.HeldByOperator || time.Since(w.actedAt["hold "+host]) < time.Minute {
 		return
 	}
-	w.operated["hold "+host] = time.Now()
+	w.actedAt["hold "+host] = time.Now()
 	about, o := w.nth("hold "+host), w.shell(host)
 	if w.powered(host) {
 		err := w.admit(about, host, o)
@@ -327,16 +327,16 @@ func (w *world) computeRuns(host string) bool {
 // looksThere finds what an operator is to look after if a host takes too long to return.
 var looksThere = regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`)
 
-// powerSilent has an operator look after a host that does not return, and power it on if it is off.
-func (w *world) powerSilent(r cib.Stored, host string) {
+// powerOnSilentHost has an operator look after a host that does not return, and power it on if it is off.
+func (w *world) powerOnSilentHost(r cib.Stored, host string) {
 	about := "silent " + r.Host
-	switch since := w.operated[about]; {
+	switch since := w.actedAt[about]; {
 	case !looksThere.MatchString(r.Status.String()) || w.powered(host):
-		delete(w.operated, about)
+		delete(w.actedAt, about)
 	case since.IsZero():
-		w.operated[about] = time.Now()
+		w.actedAt[about] = time.Now()
 	case time.Since(since) > 15*time.Minute:
-		delete(w.operated, about)
+		delete(w.actedAt, about)
 		w.log("%s is off, and is powered on, for its record asks to look there", host)
 		w.carelessly(host) // nobody knows since when users' messages wait there
 		w.switchOn(w.nth(about), host, false)
@@ -349,21 +349,21 @@ var unusable = regexp.MustCompile(`Start nova-compute on (\S+), or power it off:
 // fenceUnusable has an operator fence such a host, if the record has asked for that for half an hour.
 func (w *world) fenceUnusable(r cib.Stored) {
 	about, found := "unusable "+r.Host, unusable.FindStringSubmatch(r.Status.String())
-	switch since := w.operated[about]; {
+	switch since := w.actedAt[about]; {
 	case found == nil || w.machines[found[1]] == nil:
-		delete(w.operated, about)
+		delete(w.actedAt, about)
 	case since.IsZero():
-		w.operated[about] = time.Now()
+		w.actedAt[about] = time.Now()
 	case time.Since(since) > 30*time.Minute:
-		delete(w.operated, about)
+		delete(w.actedAt, about)
 		w.log("%s is fenced, as the record of %s asks", found[1], r.Host)
 		w.unblocked.Store(r.Host, time.Now())
 		w.switchOff(w.nth(about), found[1])
 	}
 }
 
-// lookAfter has an operator bring back the hosts that operators had forgotten.
-func (w *world) lookAfter() {
+// recoverForgotten has an operator bring back the hosts that operators had forgotten.
+func (w *world) recoverForgotten() {
 	state := w.cloud.State()
 	for _, h := range state.Hosts {
 		w.mu.Lock()
@@ -379,13 +379,31 @@ func (w *world) lookAfter() {
 			_ = w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled})
 		}
 		down := h.ForcedDown && h.DisabledReason == nova.DisownedReason || his && h.Power == "off"
-		if !down || w.machines[h.Name] == nil || time.Since(w.operated["forgotten "+h.Name]) <= 5*time.Minute {
+		if !down || w.machines[h.Name] == nil || time.Since(w.actedAt["forgotten "+h.Name]) <= 5*time.Minute {
 			continue
 		}
 		if _, recorded := w.recordOf(h.Name); !recorded {
-			w.operated["forgotten "+h.Name] = time.Now()
+			w.actedAt["forgotten "+h.Name] = time.Now()
 			about := w.nth("forgotten " + h.Name)
 			w.log("an operator admits %s, which he had forgotten: %v", h.Name, w.admit(about, h.Name, w.shell(about)))
 		}
 	}
+}
+
+// evacuateManually has an operator run 'nova-evac host' with Nova's name of a host, if that is off.
+func (w *world) evacuateManually(host string) {
+	if w.powered(host) {
+		return
+	}
+	w.mu.Lock()
+	delete(w.waiting, host) // the operator's record may have another name than the disarmed one, and does not wait then
+	w.mu.Unlock()
+	at := w.controller(w.nth("by hand " + host))
+	byHand := operator.ManualEvacuation{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.machine(at),
+		PoweredOff: true, Node: w.nodeOf}
+	made, err := byHand.Record(context.Background(), host)
+	if err == nil {
+		w.noteSplitRecord(host, made.Record)
+	}
+	w.log("an operator has %s evacuated: %v", host, err)
 }

@@ -15,7 +15,7 @@ var ordinary = []*struct {
 	on    bool
 	begin func(w *world, some some)
 }{
-	{"lists", true, (*world).listsBlink},
+	{"lists", true, (*world).loseLists},
 	{"unreadable", true, (*world).instancesVanish},
 	{"moves", true, (*world).instancesMove},
 	{"users", true, (*world).usersAct},
@@ -35,7 +35,7 @@ var ordinary = []*struct {
 	{"nova", true, func(*world, some) {}},     // it has worlds of its own: see restoresNova
 }
 
-// some has a fault strike between least and most times in a share of the worlds.
+// some injects a fault between least and most times in a share of the worlds.
 type some func(about string, share float64, least, most int, do func(about string))
 
 func init() {
@@ -57,41 +57,6 @@ func init() {
 // has reports whether a kind of ordinary faults is on: in all runs, in this one, or since the guard against it is off.
 func (w *world) has(name string) bool {
 	return w.guards.against() == name || slices.Contains(strings.Split(ordinaries(), ","), name)
-}
-
-// against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
-func (g guards) against() string {
-	switch {
-	case g.noUnread, g.noPurgeProof:
-		return "users"
-	case g.noPurgeShown:
-		return slowAnswer
-	case g.noMoving, g.noPostCopy:
-		return "moves"
-	case g.noMachine:
-		return "fences"
-	case g.noHeartbeats:
-		return "watchdogs"
-	case g.noOverdue:
-		return slowBoot
-	case g.noDisconnect:
-		return "eager"
-	case g.noCutOff:
-		return "results"
-	case g.noLostHosts:
-		return "racks"
-	case g.noQueue:
-		return "queue"
-	case g.noStaysOff:
-		return slowReboot
-	case g.noEarlyForceUp:
-		return "wrapper"
-	case g.noStored, g.noQuorum, g.noBootTime, g.noARP:
-		return "arrivals"
-	case g.noPlacement:
-		return "nova"
-	}
-	return g.with
 }
 
 // ordinaries are the names of the faults that are on, as -ordinary takes them.

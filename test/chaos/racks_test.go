@@ -64,8 +64,8 @@ func (p *process) sawLost(v cluster.View) {
 	}
 }
 
-// sendsToLost notes a breach if a process lets the scheduler choose although it knows of a lost host that Nova has up.
-func (p *process) sendsToLost(ctx context.Context, id, dest string) {
+// checkDestinationNotLost notes a violation if a process lets the scheduler choose although it knows of a lost host that Nova has up.
+func (p *process) checkDestinationNotLost(ctx context.Context, id, dest string) {
 	deadline, _ := ctx.Deadline()
 	decided := deadline.Add(-apiTime)
 	for _, h := range p.w.cloud.State().Hosts {
@@ -75,12 +75,12 @@ func (p *process) sendsToLost(ctx context.Context, id, dest string) {
 		clear := p.w.stale.Host == "" && p.w.machines[h.Name] != nil && p.w.machines[h.Name].unclean
 		p.w.mu.Unlock()
 		if clear && !known.IsZero() && known.Before(decided) && h.Up && h.Status == "enabled" && (dest == "" || dest == h.Name) {
-			p.w.refuse("%s sends %s although it knows that %s is lost", p.id, id[:8], h.Name)
+			p.w.violate("%s sends %s although it knows that %s is lost", p.id, id[:8], h.Name)
 		}
 	}
 }
 
-// bootedByHand reports whether a breach is a known limit (docs/limits.md): somebody has switched on a host that
+// bootedByHand reports whether a violation is a known limit (docs/limits.md): somebody has switched on a host that
 // nova-evac kept off, after an instance in its queue was sent elsewhere, or too shortly before to be noticed.
 func (s *surroundings) bootedByHand(b novasim.Breach, all []novasim.Breach) bool {
 	return (b.Kind == novasim.DoubleSend || b.Kind == novasim.SplitBrain) && slices.ContainsFunc(all, func(cause novasim.Breach) bool {

@@ -16,7 +16,7 @@ import (
 const standby = "standby"
 
 // holdBack has, in some worlds, the last host stand by until the other hosts are full. These have little room.
-func (w *world) holdBack() {
+func (w *world) reserveLastHost() {
 	if w.chance("reserve") >= 0.15 {
 		return
 	}
@@ -44,13 +44,13 @@ func (w *world) standsBy(host string) bool {
 // makeRoom has an operator make room on all hosts, if a record has asked for that ten minutes ago. An
 // instance that may have a guest on one host cannot go to another one.
 func (w *world) makeRoom(r cib.Stored) {
-	switch since := w.operated["room "+r.Host]; {
+	switch since := w.actedAt["room "+r.Host]; {
 	case !strings.Contains(r.Status.String(), "Add capacity") && !strings.Contains(r.Status.String(), "Free capacity"):
 	case since.IsZero():
-		w.operated["room "+r.Host] = time.Now()
+		w.actedAt["room "+r.Host] = time.Now()
 	case time.Since(since) > 10*time.Minute:
 		w.log("an operator makes room on all hosts")
-		w.operated["room "+r.Host] = time.Now()
+		w.actedAt["room "+r.Host] = time.Now()
 		for _, host := range w.cloud.State().Hosts { // the record may name a host of another cluster
 			free := 0
 			_ = w.cloud.ChangeHost(host.Name, novasim.HostChange{Capacity: &free})

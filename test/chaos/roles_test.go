@@ -28,7 +28,7 @@ const (
 // hide has Nova hide something for some time.
 func (w *world) hide(about string) {
 	role := []role{noFilter, noHost, noSource}[int(w.chance("role "+about)*3)]
-	s := w.around
+	s := w.env
 	s.mu.Lock()
 	if s.role != "" { // no two policies at once
 		s.mu.Unlock()
@@ -56,7 +56,7 @@ type lists interface {
 // lists returns what answers these questions. While a role hides something, that is
 // nova.Client over HTTP, which notices it.
 func (d novaDirect) lists() lists {
-	s := d.w.around
+	s := d.w.env
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

@@ -22,7 +22,7 @@ func (w *world) startedForGood(i novasim.InstanceState) bool {
 	if !strings.HasPrefix(i.Name, shut) || i.Deleted || i.VMState != "active" || i.TaskState != "" {
 		return false
 	}
-	if w.around.asked(i.ID) || slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
+	if w.env.asked(i.ID) || slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
 		return m.Instance == i.ID && m.Kind == novasim.Resize // its user resized it while it ran for that moment
 	}) {
 		return false // its user has thought better of it
@@ -35,9 +35,9 @@ func (w *world) startedForGood(i novasim.InstanceState) bool {
 	w.mu.Lock()
 	forgotten := slices.ContainsFunc(i.RanOn, func(host string) bool { return w.forgotten[host] })
 	w.mu.Unlock()
-	w.around.mu.Lock()
-	defer w.around.mu.Unlock()
-	return len(w.around.sends[i.ID]) == 0 && !forgotten && w.around.counts["an operator forgets a host"] == 0
+	w.env.mu.Lock()
+	defer w.env.mu.Unlock()
+	return len(w.env.sends[i.ID]) == 0 && !forgotten && w.env.counts["an operator forgets a host"] == 0
 }
 
 // ---- instances that come back stopped
@@ -77,13 +77,13 @@ func (p *process) EvacuateStopped(ctx context.Context, id, dest string) error {
 	return p.evacuate(ctx, id, dest, true)
 }
 
-// sendsRunning notes a breach if an instance is to come back stopped, and is sent so that it runs. If
+// checkSentStopped notes a violation if an instance is to come back stopped, and is sent so that it runs. If
 // a neighbour has begun to evacuate the instance, it cannot wait for its host any more. With a
 // nova-api that is too old, it runs until a supervisor stops it.
-func (w *world) sendsRunning(by, id string) {
+func (w *world) checkSentStopped(by, id string) {
 	for _, i := range w.cloud.State().Instances {
 		if i.ID == id && w.cold(i) && i.VMState == "active" && (i.Accepted == 0 || !w.disks.oldAPIs) {
-			w.refuse("%s has %s started, which is to come back stopped", by, id[:8])
+			w.violate("%s has %s started, which is to come back stopped", by, id[:8])
 		}
 	}
 }

@@ -99,11 +99,11 @@ func (w *world) reorder(about string) {
 	}
 }
 
-// sendsOutOfTurn notes a breach if an instance is sent before all instances of an earlier tier are back,
+// checkTier notes a violation if an instance is sent before all instances of an earlier tier are back,
 // or have failed. An instance that was sent twice may have failed.
-func (p *process) sendsOutOfTurn(id string) {
+func (p *process) checkTier(id string) {
 	w, state, host := p.w, p.w.cloud.State().Instances, p.w.hostOf(id)
-	if w.wished(host) {
+	if w.hasOperatorRequest(host) {
 		return // an operator wants the host back: only what was on its way is sent again
 	}
 	moving, _ := novasim.Direct{Cloud: w.cloud}.LiveMigrations(context.Background(), host, time.Time{})
@@ -120,7 +120,7 @@ func (p *process) sendsOutOfTurn(id string) {
 			if len(asked) == 0 && i.Accepted > 0 {
 				continue // a neighbour has sent it, who knows when
 			}
-			if w.around.wasHidden(i.ID) {
+			if w.env.wasHidden(i.ID) {
 				continue
 			}
 			if w.backedUp(i.ID) {
@@ -133,7 +133,7 @@ func (p *process) sendsOutOfTurn(id string) {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}
 			if len(asked) < 2 && i.Accepted < 2 && (len(asked) == 0 || time.Since(asked[0]) < longWait) {
-				w.refused = append(w.refused,
+				w.violations = append(w.violations,
 					fmt.Sprintf("%s sends %s of tier %d while %s of tier %d has not come back", p.id, id[:8], tier,
 						i.ID[:8], w.tiers.of[i.ID]))
 			}
@@ -151,9 +151,9 @@ func (t *tiers) ask(id string) {
 	t.asked[id] = append(t.asked[id], time.Now())
 }
 
-// wished reports whether an operator wants a host back, or has wanted that within ten
+// hasOperatorRequest reports whether an operator wants a host back, or has wanted that within ten
 // seconds: the host's owner hears late of a change of mind.
-func (w *world) wished(host string) bool {
+func (w *world) hasOperatorRequest(host string) bool {
 	if r, _ := w.recordOf(host); r.Request != "" {
 		return true
 	}

@@ -45,7 +45,7 @@ func (w *world) acts(about string) {
 		for n := range acts {
 			act := acts[(first+n)%len(acts)]
 			if act.do(w.cloud, id, "req-user-"+about) == nil {
-				w.around.noteUser(id)
+				w.env.noteUser(id)
 				w.count("a user's " + act.name)
 				w.log("a user has %s: %s", id[:8], act.name)
 				return
@@ -80,13 +80,13 @@ func (s *surroundings) asked(id string) bool {
 // carelessly notes that a host is switched on, whatever messages wait for it. That is a
 // known limit (docs/limits.md), against which the gate helps.
 func (w *world) carelessly(host string) {
-	w.around.noteUser("")
-	w.around.mu.Lock()
-	defer w.around.mu.Unlock()
-	w.around.messages.careless[host] = time.Now()
+	w.env.noteUser("")
+	w.env.mu.Lock()
+	defer w.env.mu.Unlock()
+	w.env.messages.careless[host] = time.Now()
 }
 
-// byButton reports whether a breach came by an old message that a host found when it was switched on carelessly.
+// byButton reports whether a violation came by an old message that a host found when it was switched on carelessly.
 func (s *surroundings) byButton(b novasim.Breach) bool {
 	return (b.Kind == novasim.Stopped || b.Kind == novasim.SplitBrain) &&
 		slices.ContainsFunc(s.first.cloud.State().Instances, func(i novasim.InstanceState) bool {
@@ -115,15 +115,15 @@ func (w *world) reportedAsShelved(i novasim.InstanceState) bool {
 // purge finds the host whose queue a record asks to empty: messages wait for it, and it is off.
 var purge = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 
-// purges has an operator empty the queue of a host that is off, or whose nova-compute a wrapper holds back.
-func (w *world) purges(host string) {
+// purgeQueue has an operator empty the queue of a host that is off, or whose nova-compute a wrapper holds back.
+func (w *world) purgeQueue(host string) {
 	if (w.has("users") || w.has("moves")) && (!w.powered(host) || w.wrapped() && !w.computeRuns(host)) {
 		w.log("the queue of %s is emptied: %v", host, w.cloud.ChangeHost(host, novasim.HostChange{Queue: "purge"}))
 	}
 }
 
-// unshelve has operators start instances whose shelving does not end, since its message was dropped with the queue.
-func (w *world) unshelve() {
+// repairShelving has operators start instances whose shelving does not end, since its message was dropped with the queue.
+func (w *world) repairShelving() {
 	for _, i := range w.cloud.State().Instances {
 		if i.TaskState == "shelving" && !i.Deleted && w.up(i.Host) {
 			w.log("%s is started, whose shelving was dropped: %v", i.ID[:8], errors.Join(w.cloud.ResetState(i.ID, "active", ""), w.cloud.Reboot(i.ID, "")))

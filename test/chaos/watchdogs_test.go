@@ -37,7 +37,7 @@ func (w *world) watchdogsFence(some some) {
 
 func (w *world) watchdogFences(about string) {
 	host, found := w.livingHost(about, func(host string) bool {
-		return w.computeRuns(host) && w.cuts(host) && time.Since(w.fencedLast(host)) >= 2*time.Minute
+		return w.computeRuns(host) && w.deviceCutsPower(host) && time.Since(w.fencedLast(host)) >= 2*time.Minute
 	})
 	if !found {
 		return
@@ -71,7 +71,7 @@ func (w *world) watchdogFences(about string) {
 	if fails {
 		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
 		if r, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !w.cameBack(r) {
-			w.refuse("%s is recorded, although its watchdog has not reset it", host)
+			w.violate("%s is recorded, although its watchdog has not reset it", host)
 		}
 	} else {
 		w.awaitRecord(host)

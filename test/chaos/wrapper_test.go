@@ -34,13 +34,13 @@ func (w *world) helpWrapper() {
 		about, enabled := "wrapper "+h.Name, "enabled"
 		waits := strings.Contains(r.Status.String(), "start nova-compute on the host") ||
 			r.Phase == record.Returning && r.Status.Reason == record.ReasonInstancesSkipped && !w.computeRuns(h.Name)
-		switch since := w.operated[about]; {
+		switch since := w.actedAt[about]; {
 		case h.DisabledReason == reason && h.Up && !recorded:
 			w.log("an operator enables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled}))
 		case !h.ForcedDown || h.Status != enabled || !waits:
-			delete(w.operated, about)
+			delete(w.actedAt, about)
 		case since.IsZero():
-			w.operated[about] = time.Now()
+			w.actedAt[about] = time.Now()
 		case time.Since(since) > 20*time.Minute:
 			w.log("an operator disables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.Disabled(reason)))
 		}

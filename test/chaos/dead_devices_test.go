@@ -89,7 +89,7 @@ func (w *world) deviceDies(about string) {
 }
 
 // awaitRecord has an operator follow `status` until a host that is off is recorded. It is a
-// breach if status says nothing.
+// violation if status says nothing.
 func (w *world) awaitRecord(host string) {
 	for began, silent := time.Now(), time.Duration(0); ; {
 		time.Sleep(10*time.Second + 31*time.Nanosecond)
@@ -104,10 +104,10 @@ func (w *world) awaitRecord(host string) {
 		}
 		if strings.Contains(says, "nova-evac host --i-have-powered-it-off") {
 			w.log("%s is evacuated by hand, as status asks: %s", host, says)
-			w.byHand(host)
+			w.evacuateManually(host)
 		}
 		if silent > 10*time.Minute || time.Since(began) > time.Hour {
-			w.refuse("%s is off, was confirmed to be, and is not evacuated; status says: %q", host, says)
+			w.violate("%s is off, was confirmed to be, and is not evacuated; status says: %q", host, says)
 			return
 		}
 	}
@@ -230,7 +230,7 @@ func (w *world) hungSince(began time.Time, host string) bool {
 		return false
 	}
 	if time.Since(hung) > evacuate.BootTimeout {
-		w.refuse("%s was powered on in vain, and nobody has tried that again", host)
+		w.violate("%s was powered on in vain, and nobody has tried that again", host)
 		return false
 	}
 	return true

@@ -14,7 +14,7 @@ func (w *world) olderCIB(some some) {
 	some("older CIB", 0.8, 1, 2, func(about string) {
 		w.pause("older "+about, time.Minute, 3*time.Minute)
 		w.count("an older CIB is restored")
-		w.goBack(about, 20+int(w.chance("older "+about)*300), true)
+		w.rollBack(about, 20+int(w.chance("older "+about)*300), true)
 	})
 }
 
@@ -43,8 +43,8 @@ func (w *world) olderNova() {
 // well is how long a host has to be on to be healthy: its instances run, and nobody has to fence it again.
 const well = 2 * time.Minute
 
-// fencesHealthy notes a breach if a supervisor has a healthy host fenced.
-func (w *world) fencesHealthy(by, host string) {
+// checkFencing notes a violation if a supervisor has a healthy host fenced.
+func (w *world) checkFencing(by, host string) {
 	if !w.has("cib") {
 		return
 	}
@@ -56,7 +56,7 @@ func (w *world) fencesHealthy(by, host string) {
 	w.mu.Unlock()
 	for _, h := range w.cloud.State().Hosts {
 		if h.Name == host && h.Compute == "running" && len(h.Guests) > 0 && time.Since(since) > well {
-			w.refuse("%s fences %s, where %d instances have run for %v", by, host, len(h.Guests), time.Since(since).Round(time.Second))
+			w.violate("%s fences %s, where %d instances have run for %v", by, host, len(h.Guests), time.Since(since).Round(time.Second))
 		}
 	}
 }

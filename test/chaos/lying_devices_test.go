@@ -11,7 +11,7 @@ import (
 // another host, or of none, and reports success. The host map has a wrong port, or a power supply has two feeds.
 // A second cluster under the same Nova cannot ask such a host's machine: a known limit (docs/limits.md).
 func (w *world) fencesLie(some some) {
-	if w.around.second == nil {
+	if w.env.second == nil {
 		some("fence lies", 0.8, 1, 2, w.lie)
 	}
 }
@@ -54,16 +54,16 @@ func (w *world) livingHost(about string, fits func(host string) bool) (host stri
 	return alive[int(w.chance("whose "+about)*float64(len(alive)))], true
 }
 
-// cuts reports whether the fence device of a host cuts its power.
-func (w *world) cuts(host string) bool {
+// deviceCutsPower reports whether the fence device of a host cuts its power.
+func (w *world) deviceCutsPower(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return !w.lies[host]
 }
 
-// mends has an operator mend the fence device of a host.
-func (w *world) mends(host string) {
-	if w.cuts(host) {
+// repairDevice has an operator mend the fence device of a host.
+func (w *world) repairDevice(host string) {
+	if w.deviceCutsPower(host) {
 		return
 	}
 	w.log("the fence device of %s is mended", host)

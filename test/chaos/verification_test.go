@@ -60,16 +60,16 @@ func (a *arrivals) update(change func()) {
 func (a *arrivals) trouble() { a.update(func() { a.troubled = time.Now() }) }
 
 // verifies reports whether the supervisors verify instances.
-func (w *world) verifies() bool { return w.around.arrivals.on }
+func (w *world) verifies() bool { return w.env.arrivals.on }
 
 // bootGuests gives the guests a boot time, which is well within verify_timeout. It enables the verification in only
 // some worlds, to save CPU. The tests of other guards do without it, except one whose only known seed has it.
 func (w *world) bootGuests(cfg *novasim.Config) {
 	eligible := w.guards == guards{with: w.guards.with} || w.guards.noIDs
-	w.around.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" ||
+	w.env.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" ||
 		eligible && w.has("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
-	w.around.arrivals.bootTime = cfg.GuestBootTime
+	w.env.arrivals.bootTime = cfg.GuestBootTime
 }
 
 // verifyWith gives a supervisor its access to the verifications and to the evidence.
@@ -90,7 +90,7 @@ func (w *world) arrivalsFail(some some) {
 		return
 	}
 	w.count("evacuated instances are verified")
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	all := w.guards.against() == "arrivals"
 	var faulty []string
 	for _, s := range w.cloud.Servers("") {
@@ -129,7 +129,7 @@ func (w *world) arrivalsFail(some some) {
 
 // mend mends an instance's defect, or a host's uplink.
 func (w *world) mend(name string) {
-	a, connected := &w.around.arrivals, true
+	a, connected := &w.env.arrivals, true
 	w.log("%s is mended", name)
 	a.update(func() { a.mended[name] = time.Now() })
 	if w.machines[name] != nil {
@@ -195,7 +195,7 @@ func read[T any](ctx context.Context, p *process, kind, about string, request fu
 	default:
 		err = p.ask(ctx, kind, about, func() (err error) { result, err = request(p.direct()); return err })
 	}
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	if lasting := nova.IsDenied(err); err != nil || time.Since(began) > time.Second {
 		a.update(func() {
 			a.troubled, a.denied = time.Now(), a.denied || lasting
@@ -213,7 +213,7 @@ func read[T any](ctx context.Context, p *process, kind, about string, request fu
 
 func (e *evidence) Skew() nova.Skew { return e.p.Skew() }
 
-// Evacuations fails if a query is lost. It leaves the lost lists of listsBlink to the evacuations.
+// Evacuations fails if a query is lost. It leaves the lost lists of loseLists to the evacuations.
 func (e *evidence) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
 	return read(ctx, e.p, "migrations", host, func(d novaDirect) ([]nova.Migration, error) {
 		if err := d.one("arrivals of " + host); err != nil {
@@ -228,7 +228,7 @@ func (e *evidence) Server(ctx context.Context, id string) (nova.Server, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.active, id)
-	if a := &e.p.w.around.arrivals; err == nil && s.VMState == "active" && s.TaskState == "" {
+	if a := &e.p.w.env.arrivals; err == nil && s.VMState == "active" && s.TaskState == "" {
 		e.active[id] = s.Host
 	} else if err == nil {
 		a.update(func() { a.disturbed[id] = true })
@@ -236,7 +236,7 @@ func (e *evidence) Server(ctx context.Context, id string) (nova.Server, error) {
 	return s, err
 }
 
-// Diagnostics notes a breach if too many requests are in flight, or if the instance is not active: Nova would overwrite
+// Diagnostics notes a violation if too many requests are in flight, or if the instance is not active: Nova would overwrite
 // the fault of an instance in error.
 func (e *evidence) Diagnostics(ctx context.Context, id string) (nova.Diagnostics, error) {
 	w := e.p.w
@@ -248,9 +248,9 @@ func (e *evidence) Diagnostics(ctx context.Context, id string) (nova.Diagnostics
 	e.mu.Unlock()
 	switch {
 	case !active:
-		w.refuse("%s reads the diagnostics of %s, which is not active", e.p.id, id[:8])
+		w.violate("%s reads the diagnostics of %s, which is not active", e.p.id, id[:8])
 	case tooMany:
-		w.refuse("%s has too many diagnostics requests in flight", e.p.id)
+		w.violate("%s has too many diagnostics requests in flight", e.p.id)
 	}
 	guest, err := read(ctx, e.p, "diagnostics", id, func(d novaDirect) (nova.Diagnostics, error) { return d.Diagnostics(ctx, id) })
 	if w.guards.noARP && len(guest.NICs) > 0 {
@@ -268,7 +268,7 @@ func (e *evidence) Ports(ctx context.Context, instances []string) ([]nova.Port, 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, p := range ports {
-		if a := &e.p.w.around.arrivals; p.Host != e.active[p.Instance] {
+		if a := &e.p.w.env.arrivals; p.Host != e.active[p.Instance] {
 			a.update(func() { a.disturbed[p.Instance] = true })
 		}
 	}
@@ -285,7 +285,7 @@ type verifications struct{ p *process }
 func (s verifications) access(kind string, do func(*cib.Memory) error) error {
 	err := records(s).access(kind, "verifications", do)
 	if err != nil {
-		s.p.w.around.arrivals.trouble()
+		s.p.w.env.arrivals.trouble()
 	}
 	return err
 }
@@ -320,7 +320,7 @@ func (s verifications) DeleteVerification(ctx context.Context, host string) erro
 
 // noteSecondName restarts the time limit for verdicts if a host that was recorded under two names is verified again.
 func (w *world) noteSecondName(v verify.Verification) {
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	a.update(func() {
 		if names := a.verifiedAs[v.Source]; !slices.Contains(names, v.Host) {
 			if a.verifiedAs[v.Source] = append(names, v.Host); len(names) > 0 {
@@ -330,7 +330,7 @@ func (w *world) noteSecondName(v verify.Verification) {
 	})
 }
 
-// checkQuorum notes a breach if the process writes although it must know that it has no quorum.
+// checkQuorum notes a violation if the process writes although it must know that it has no quorum.
 func (s verifications) checkQuorum() {
 	p, w := s.p, s.p.w
 	lost := func(since time.Time) bool { return !since.IsZero() && time.Since(since) > quorumLag }
@@ -344,14 +344,14 @@ func (s verifications) checkQuorum() {
 	dead := p.dead
 	w.mu.Unlock()
 	if !dead && with <= controllers/2 {
-		w.refuse("%s writes a verification without quorum", p.id)
+		w.violate("%s writes a verification without quorum", p.id)
 	}
 }
 
 // undisturbed returns the instances that one evacuation has started, and that have run since, by their IDs. Only
 // they have a verdict that is known: any other may be a finding for a while.
 func (w *world) undisturbed() map[string]novasim.InstanceState {
-	a, calm := &w.around.arrivals, map[string]novasim.InstanceState{}
+	a, calm := &w.env.arrivals, map[string]novasim.InstanceState{}
 	for _, i := range w.cloud.State().Instances {
 		if len(i.RanOn) == 2 && i.Condition == "running" && i.VMState == "active" && i.TaskState == "" && !i.Unplugged && !i.Deleted &&
 			!w.first().restoresNova() {
@@ -378,7 +378,7 @@ var causesOf = map[novasim.Defect][]verify.Cause{
 // causes returns the causes that an instance may ever be a finding for, the one that it has to be a finding for now, and
 // when that last changed.
 func (w *world) causes(i novasim.InstanceState) (ever []verify.Cause, now verify.Cause, since time.Time) {
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	_, volumes, _ := w.cloud.Attachments(i.ID)
 	since = time.Now().Add(i.Up.Sub(w.cloud.Now()))
 	a.mu.Lock()
@@ -405,7 +405,7 @@ func (w *world) causes(i novasim.InstanceState) (ever []verify.Cause, now verify
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// checkFindings notes a breach for each finding whose instance has never had that fault.
+// checkFindings notes a violation for each finding whose instance has never had that fault.
 func (w *world) checkFindings(v verify.Verification) {
 	if v.Count(verify.NeedsLook) == 0 {
 		return
@@ -414,7 +414,7 @@ func (w *world) checkFindings(v verify.Verification) {
 	for _, r := range v.Findings() {
 		if i, known := calm[r.Instance]; known {
 			if ever, _, _ := w.causes(i); !slices.Contains(ever, r.Cause) {
-				w.refuse("%s is a finding for a fault that it never had: %s", i.ID[:8], r.Cause)
+				w.violate("%s is a finding for a fault that it never had: %s", i.ID[:8], r.Cause)
 			}
 		}
 	}
@@ -427,7 +427,7 @@ func (n *node) healthy() bool {
 
 // troubledLast returns when a fault last hit a supervisor, the CIB or a probe.
 func (w *world) troubledLast() (last time.Time) {
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	a.update(func() { last = a.troubled })
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -440,7 +440,7 @@ func (w *world) troubledLast() (last time.Time) {
 	return last
 }
 
-// checkVerdicts notes a breach for each instance whose stored result is still wrong after verdictLimit. It returns
+// checkVerdicts notes a violation for each instance whose stored result is still wrong after verdictLimit. It returns
 // whether a faulty instance has yet to reach that limit.
 func (w *world) checkVerdicts() (pending bool) {
 	if !w.verifies() {
@@ -491,21 +491,21 @@ func (w *world) checkVerdict(i novasim.InstanceState, want verify.Cause, results
 	switch {
 	case want == "":
 		if n := slices.IndexFunc(results, func(r verify.Result) bool { return r.State.Open() }); n >= 0 {
-			w.refuse("%s works, and is still stored as %s", i.ID[:8], results[n].State)
+			w.violate("%s works, and is still stored as %s", i.ID[:8], results[n].State)
 		}
 	case slices.ContainsFunc(results, func(r verify.Result) bool { return r.State == verify.NeedsLook && r.Cause == want }):
 		w.count("check: a faulty instance is a finding")
 		if headline := w.headlineWithArrivals(); strings.HasPrefix(headline, "Nothing to do") {
-			w.refuse("%s is a finding, and status says: %s", i.ID[:8], headline)
+			w.violate("%s is a finding, and status says: %s", i.ID[:8], headline)
 		}
 	case !w.mayBeUnverified(i) || slices.ContainsFunc(results, func(r verify.Result) bool { return r.State != verify.Unverified }):
-		w.refuse("%s is faulty, and is not a finding for %s", i.ID[:8], want)
+		w.violate("%s is faulty, and is not a finding for %s", i.ID[:8], want)
 	}
 }
 
 // mayBeUnverified reports whether evidence was denied, or still failed two timeouts after an instance had arrived.
 func (w *world) mayBeUnverified(i novasim.InstanceState) (may bool) {
-	a, arrived := &w.around.arrivals, time.Now().Add(i.Up.Sub(w.cloud.Now()))
+	a, arrived := &w.env.arrivals, time.Now().Add(i.Up.Sub(w.cloud.Now()))
 	a.update(func() { may = a.denied || a.failed.Sub(arrived) > 2*verify.DefaultTimeout-time.Minute })
 	return may
 }
@@ -556,7 +556,7 @@ func (w *world) endVerifications() string {
 }
 
 func (w *world) mendAll() {
-	a := &w.around.arrivals
+	a := &w.env.arrivals
 	names := slices.Clone(w.hosts)
 	for _, s := range w.cloud.Servers("") {
 		names = append(names, s.ID)
@@ -575,7 +575,7 @@ func (w *world) mendAll() {
 func (w *world) dismiss(stored []verify.Verification) {
 	works := map[string]bool{}
 	for _, i := range w.cloud.State().Instances {
-		works[i.ID] = i.Condition == "running" && i.VMState == "active" && i.TaskState == "" && !i.Unplugged && !w.around.isUnreadable(i.ID)
+		works[i.ID] = i.Condition == "running" && i.VMState == "active" && i.TaskState == "" && !i.Unplugged && !w.env.isUnreadable(i.ID)
 	}
 	for _, v := range stored {
 		if findings := v.Findings(); len(findings) > 0 && !slices.ContainsFunc(findings, func(r verify.Result) bool { return works[r.Instance] }) {
@@ -584,11 +584,4 @@ func (w *world) dismiss(stored []verify.Verification) {
 			w.log("an operator dismisses the findings of %s: %v", v.Host, err)
 		}
 	}
-}
-
-// remember adds the present CIB to its history.
-func (w *world) remember() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.history, w.verified = append(w.history, w.records.Copy()), append(w.verified, w.records.CopyVerifications())
 }

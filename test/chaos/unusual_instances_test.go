@@ -13,7 +13,7 @@ type odd struct{ unreadable, hidden map[string]time.Time }
 
 // addOdd adds soft-deleted instances in some worlds, and has Nova refuse instances with a task in others.
 func (w *world) addOdd(cfg *novasim.Config) {
-	w.around.odd = odd{map[string]time.Time{}, map[string]time.Time{}}
+	w.env.odd = odd{map[string]time.Time{}, map[string]time.Time{}}
 	if w.guards.noByID || w.chance("soft-deleted") < 0.3 {
 		w.count("soft-deleted instances")
 		for _, host := range w.hosts[:2] {
@@ -36,9 +36,9 @@ func (w *world) instancesVanish(some some) {
 		lasts := time.Duration(w.chance("lasts "+about) * float64(3*time.Minute))
 		w.count("Nova neither lists nor shows an instance")
 		w.log("Nova neither lists nor shows %s for %v", id[:8], lasts)
-		w.around.mu.Lock()
-		w.around.odd.unreadable[id] = time.Now().Add(lasts)
-		w.around.mu.Unlock()
+		w.env.mu.Lock()
+		w.env.odd.unreadable[id] = time.Now().Add(lasts)
+		w.env.mu.Unlock()
 		time.Sleep(lasts)
 	})
 }

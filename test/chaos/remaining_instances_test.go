@@ -37,8 +37,8 @@ func (w *world) mendBroken() {
 		return
 	}
 	for _, i := range w.cloud.State().Instances {
-		if strings.HasPrefix(i.Name, broken) && w.operated["mend "+i.ID].IsZero() {
-			w.operated["mend "+i.ID] = time.Now()
+		if strings.HasPrefix(i.Name, broken) && w.actedAt["mend "+i.ID].IsZero() {
+			w.actedAt["mend "+i.ID] = time.Now()
 			_ = w.cloud.MendInstance(i.ID)
 		}
 	}
@@ -54,7 +54,7 @@ func (w *world) lostUnseen(id string) bool {
 	overwritten := func(m novasim.Migration) bool {
 		return m.Instance == id && m.Status == "error" && !m.Succeeded.IsZero()
 	}
-	if all := w.cloud.Migrations(""); !w.around.occurred(switchedOnAndDies) && (w.keptOff || w.gated) || slices.ContainsFunc(all, completed) {
+	if all := w.cloud.Migrations(""); !w.env.occurred(switchedOnAndDies) && (w.keptOff || w.gated) || slices.ContainsFunc(all, completed) {
 		return false
 	} else if i := w.instance(id); !strings.HasPrefix(i.Name, broken) {
 		return slices.ContainsFunc(all, failed) && w.everAdmitted(i.Host) ||
@@ -81,17 +81,17 @@ func (w *world) everAdmitted(host string) bool {
 var advised = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
 	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
 
-// heed has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
-func (w *world) heed(r cib.Stored) {
+// repairInstances has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
+func (w *world) repairInstances(r cib.Stored) {
 	// The text may be a minute old, and Nova's state newer. So the operator gives it that long to change.
 	text, about := r.Status.String(), "read "+r.Host+r.Status.String()
-	if w.operated[about].IsZero() {
-		w.operated[about] = time.Now()
+	if w.actedAt[about].IsZero() {
+		w.actedAt[about] = time.Now()
 	}
-	if read := time.Since(w.operated[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.up(w.host(r.Host)) {
+	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.up(w.host(r.Host)) {
 		return
 	}
-	delete(w.operated, about)
+	delete(w.actedAt, about)
 	if strings.Contains(text, "To see the commands") {
 		text = w.instancesOf(r.Host)
 	}
@@ -158,12 +158,12 @@ var peerDisabled = regexp.MustCompile(`openstack compute service set --enable (\
 // and does so now. It may have said something else in between.
 func (w *world) admitPeer(r cib.Stored) {
 	peers, about := peerWanted.FindAllStringSubmatch(r.Status.String(), -1), "peer "+r.Host
-	switch since := w.operated[about]; {
+	switch since := w.actedAt[about]; {
 	case peers == nil:
 	case since.IsZero():
-		w.operated[about] = time.Now()
+		w.actedAt[about] = time.Now()
 	case time.Since(since) > 10*time.Minute:
-		delete(w.operated, about)
+		delete(w.actedAt, about)
 		for _, peer := range peers {
 			about := w.nth(about)
 			err := w.admit(about, peer[1], w.shell(about))
@@ -196,7 +196,7 @@ func (w *world) stoppedForGood(i novasim.InstanceState) bool {
 	w.mu.Lock()
 	untracked := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] || w.splitRecord[host] })
 	w.mu.Unlock()
-	return rebuilt || untracked || w.around.wasRaced(i.ID) || w.cold(i) || w.around.sentByNeighbour(i.ID)
+	return rebuilt || untracked || w.env.wasRaced(i.ID) || w.cold(i) || w.env.sentByNeighbour(i.ID)
 }
 
 // noteSplitRecord notes a host that has got a second record before it returned to service: under another name, or because

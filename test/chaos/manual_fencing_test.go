@@ -9,12 +9,12 @@ import (
 
 // operatorFences has an operator run 'nova-evac host --fence' for a host that lives.
 func (w *world) operatorFences(some some) {
-	if w.around.second == nil {
-		some("host --fence", 0.15, 1, 1, w.fenceByHand)
+	if w.env.second == nil {
+		some("host --fence", 0.15, 1, 1, w.fenceManually)
 	}
 }
 
-func (w *world) fenceByHand(about string) {
+func (w *world) fenceManually(about string) {
 	host, found := w.livingHost(about, func(host string) bool { return w.fencedLast(host).IsZero() })
 	if !found {
 		return

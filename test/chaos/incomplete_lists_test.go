@@ -21,8 +21,8 @@ type lost struct {
 	share float64 // of the queries until then
 }
 
-// listsBlink loses queries to the cell's database.
-func (w *world) listsBlink(some some) {
+// loseLists loses queries to the cell's database.
+func (w *world) loseLists(some some) {
 	some("one list is lost", 0.5, 1, 3, func(about string) {
 		w.lose("a list is lost", lost{kind: []string{"", "servers", "migrations"}[int(w.chance("kind "+about)*3)], lists: 1})
 	})
@@ -30,25 +30,25 @@ func (w *world) listsBlink(some some) {
 		lasts := time.Duration((0.1 + w.chance("lasts "+about)) * float64(20*time.Second))
 		w.lose("queries are lost for seconds", lost{until: time.Now().Add(lasts), share: 0.2 + 0.8*w.chance("share "+about)})
 	})
-	w.around.mu.Lock()
-	defer w.around.mu.Unlock()
-	w.around.losesFirst = w.chance("the first look is lost") < 0.4
+	w.env.mu.Lock()
+	defer w.env.mu.Unlock()
+	w.env.losesFirst = w.chance("the first look is lost") < 0.4
 }
 
 func (w *world) lose(what string, l lost) {
 	w.count(what)
-	s := w.around
+	s := w.env
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lost = append(s.lost, l)
 }
 
-// looksFirst loses the first lists that a new owner of a host asks for.
-func (p *process) looksFirst(host string) {
+// loseFirstLists loses the first lists that a new owner of a host asks for.
+func (p *process) loseFirstLists(host string) {
 	w := p.w
-	w.around.mu.Lock()
-	loses := w.around.losesFirst
-	w.around.mu.Unlock()
+	w.env.mu.Lock()
+	loses := w.env.losesFirst
+	w.env.mu.Unlock()
 	if about := w.nth("first look " + p.id + " " + host); loses && w.chance(about) < 0.3 {
 		w.lose("a new owner's first lists are lost", lost{at: p.node.name, lists: 1 + int(w.chance("lists "+about)*3)})
 	}
@@ -56,7 +56,7 @@ func (p *process) looksFirst(host string) {
 
 // loses reports whether the query of a request to Nova is lost.
 func (d novaDirect) loses(kind, about string) bool {
-	w, s := d.w, d.w.around
+	w, s := d.w, d.w.env
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n := range s.lost {
@@ -109,7 +109,7 @@ func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, er
 	servers, err := nova.ReconcileLists(ctx, host, d.listing, d.Server)
 	for _, i := range servers {
 		if i.Partial {
-			d.w.around.noteHidden(i.ID)
+			d.w.env.noteHidden(i.ID)
 		}
 	}
 	return servers, err
@@ -118,7 +118,7 @@ func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, er
 // listing returns Nova's two lists of a host's instances.
 func (d novaDirect) listing(ctx context.Context, host string) (l nova.Listing, err error) {
 	all, err := d.lists().Servers(ctx, host)
-	all = slices.DeleteFunc(all, func(i nova.Server) bool { return d.w.around.isUnreadable(i.ID) })
+	all = slices.DeleteFunc(all, func(i nova.Server) bool { return d.w.env.isUnreadable(i.ID) })
 	if l.Servers, err = whole(d, "servers", host, all, err); err != nil {
 		return l, err
 	}
@@ -163,7 +163,7 @@ func (d novaDirect) Server(ctx context.Context, id string) (nova.Server, error) 
 	if err := d.one(id); err != nil {
 		return nova.Server{}, err
 	}
-	if d.w.around.isUnreadable(id) {
+	if d.w.env.isUnreadable(id) {
 		return nova.Server{}, &nova.Error{Op: id, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 	}
 	return d.Direct.Server(ctx, id)

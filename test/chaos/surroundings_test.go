@@ -31,8 +31,8 @@ type surroundings struct {
 	served *http.Server
 	// passwords are those that Keystone refuses.
 	passwords []password
-	// meddling is how many instances a neighbour may still send between two questions of ours.
-	meddling int
+	// neighbourBudget is how many instances a neighbour may still send between two questions of ours.
+	neighbourBudget int
 	// sends is when neighbours sent each instance. lists is when a process listed a host's
 	// instances, by process and host.
 	sends, lists map[string][]time.Time
@@ -48,7 +48,7 @@ type surroundings struct {
 
 // surround puts a world into its surroundings. Each of them is there by chance.
 func (w *world) surround(cfg *novasim.Config) {
-	w.around = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
+	w.env = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
 		sends: map[string][]time.Time{}, lists: map[string][]time.Time{}, blind: map[string]bool{},
 		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{},
 			verifiedAs: map[string][]string{}}}
@@ -71,17 +71,17 @@ func (w *world) surround(cfg *novasim.Config) {
 
 // first returns the world that the surroundings were made for. Only a second cluster is another one.
 func (w *world) first() *world {
-	if w.around == nil {
+	if w.env == nil {
 		return w
 	}
-	return w.around.first
+	return w.env.first
 }
 
 // count counts a fault.
 func (w *world) count(fault string) {
-	w.around.mu.Lock()
-	defer w.around.mu.Unlock()
-	w.around.counts[fault]++
+	w.env.mu.Lock()
+	defer w.env.mu.Unlock()
+	w.env.counts[fault]++
 }
 
 // occurred reports whether a fault has been counted.
@@ -91,42 +91,24 @@ func (s *surroundings) occurred(fault string) bool {
 	return s.counts[fault] > 0
 }
 
-const switchedOnAndDies = "host is switched on and dies again"
-
-// strikes are the kinds of world.strike, in words.
-var strikes = []string{"process dies", "process dies", "power of a controller", "cable of a controller", "process is frozen", "stop and start",
-	"trouble with the API", "trouble with the API", "trouble with the API", "trouble with the CIB", "the CIB goes back",
-	"destination dies", "destination dies",
-	"rebuilds fail", "no valid host", switchedOnAndDies, "scheduler freezes", "conductor freezes",
-	"nova-compute restarts", "database is away"}
-
-// countStrike counts a strike of a kind.
-func (w *world) countStrike(kind int) {
-	name := fmt.Sprint("kind ", kind)
-	if kind < len(strikes) {
-		name = strikes[kind]
-	}
-	w.count(name)
-}
-
-// begin has the surroundings strike while the chaos lasts.
-func (s *surroundings) begin(strike func(about string, after time.Duration, do func())) {
+// begin injects the faults of the surroundings while the chaos lasts.
+func (s *surroundings) begin(schedule func(about string, after time.Duration, do func())) {
 	w := s.first
 	if w.restoresNova() {
-		strike("older Nova", 0, w.olderNova)
+		schedule("older Nova", 0, w.olderNova)
 		return
 	}
-	// some has a fault strike between least and most times in a share of the worlds.
+	// some injects a fault between least and most times in a share of the worlds.
 	some := func(about string, share float64, least, most int, do func(about string)) {
 		if w.chance("any "+about) >= share {
 			return
 		}
 		for n := range least + int(w.chance("how many "+about)*float64(most-least+1)) {
 			nth := fmt.Sprint(about, " ", n)
-			strike(nth, time.Duration(w.chance("when "+nth)*float64(chaosTime*2/3)), func() { do(nth) })
+			schedule(nth, time.Duration(w.chance("when "+nth)*float64(chaosTime*2/3)), func() { do(nth) })
 		}
 	}
-	some("neighbour", 0.25, 1, 4, w.meddle)
+	some("neighbour", 0.25, 1, 4, w.neighbourEvacuates)
 	takes := 0.1
 	if w.guards.noOthers { // the run looks for nothing else
 		takes = 1
@@ -153,21 +135,21 @@ func (s *surroundings) begin(strike func(about string, after time.Duration, do f
 	some("role", 0.15, 1, 2, w.hide)
 	some("password", 0.25, 1, 2, w.rotate)
 	some("operator", 0.25, 1, 3, w.intervene)
-	some("says", 0.3, 1, 5, w.says)
+	some("says", 0.3, 1, 5, w.givesAnyCommand)
 	some("aggregate", 1, 1, 4, w.changeAggregates)
 	some("tags", 1, 1, 4, w.retag)
 	some("tiers", 1, 1, 4, w.reorder)
 	if about := "dies sending"; w.chance("any "+about) < 0.4 {
-		strike(about, time.Duration(w.chance("when "+about)*float64(20*time.Second)), func() { w.dieSending(about) })
+		schedule(about, time.Duration(w.chance("when "+about)*float64(20*time.Second)), func() { w.dieSending(about) })
 	}
 	w.beginOrdinary(some)
 	w.arrivalsFail(some)
-	w.beginDisarming(strike)
+	w.beginDisarming(schedule)
 	if w.guards.noIDs {
-		strike("dies later", 0, func() { w.diesLater("dies later") })
+		schedule("dies later", 0, func() { w.diesLater("dies later") })
 	}
 	if s.second != nil {
-		s.second.live(strike)
+		s.second.startSecondCluster(schedule)
 	}
 }
 
@@ -188,11 +170,11 @@ func (s *surroundings) settled() string {
 	return strings.Join(missing, "\n")
 }
 
-// operate has the operators of all clusters do what the records ask.
-func (s *surroundings) operate() {
-	s.first.operate()
+// followAdvice has the operators of all clusters do what the records ask.
+func (s *surroundings) followAdvice() {
+	s.first.followAdvice()
 	if s.second != nil {
-		s.second.operate()
+		s.second.followAdvice()
 	}
 }
 
@@ -237,14 +219,14 @@ func (s *surroundings) end() {
 	}
 }
 
-// refusals returns the breaches that the cloud does not know of, and how often supervisors have crashed.
-func (s *surroundings) refusals() (refused []string, crashes int) {
+// violations returns the violations that the cloud does not know of, and how often supervisors have crashed.
+func (s *surroundings) violations() (refused []string, crashes int) {
 	for _, w := range []*world{s.first, s.second} {
 		if w == nil {
 			continue
 		}
 		w.mu.Lock()
-		refused, crashes = append(refused, w.refused...), crashes+w.crashes
+		refused, crashes = append(refused, w.violations...), crashes+w.crashes
 		w.mu.Unlock()
 	}
 	return refused, crashes
@@ -268,19 +250,19 @@ func (w *world) behindGate(host string) bool {
 	return w.gated && (!m.up || m.holds)
 }
 
-// refuse notes a breach that the cloud does not know of.
-func (w *world) refuse(format string, args ...any) {
+// violate notes a violation that the cloud does not know of.
+func (w *world) violate(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	w.log("BREACH: %s", text)
+	w.log("VIOLATION: %s", text)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.Contains(w.refused, text) {
-		w.refused = append(w.refused, text)
+	if !slices.Contains(w.violations, text) {
+		w.violations = append(w.violations, text)
 	}
 }
 
-// endsUnfinished notes a breach if a record says that a host is evacuated while instances still wait on it.
-func (w *world) endsUnfinished(old, next cib.Stored) {
+// checkEvacuated notes a violation if a record says that a host is evacuated while instances still wait on it.
+func (w *world) checkEvacuated(old, next cib.Stored) {
 	if !old.Unfinished() || next.Unfinished() || old.Gen != next.Gen || old.Owner == "" {
 		return
 	}
@@ -302,7 +284,7 @@ func (w *world) endsUnfinished(old, next cib.Stored) {
 		}
 	}
 	if left > next.Skipped {
-		w.refuse("%s is said to be evacuated, and %d instances wait on it", next.Host, left)
+		w.violate("%s is said to be evacuated, and %d instances wait on it", next.Host, left)
 	}
 }
 

@@ -1,0 +1,245 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// ---- the CIB, as a supervisor reaches it
+
+// records is the CIB, as a process reaches it.
+type records struct{ p *process }
+
+// store returns the CIB of the process's node: a copy of its own while the node is isolated.
+func (r records) store() *cib.Memory {
+	r.p.w.mu.Lock()
+	defer r.p.w.mu.Unlock()
+	if r.p.node.private != nil {
+		return r.p.node.private
+	}
+	return r.p.w.records
+}
+
+func (r records) access(kind, host string, do func(*cib.Memory) error) error {
+	p := r.p
+	id := p.w.nth(p.id + " cib " + kind + " " + host)
+	if err := p.ready(); err != nil {
+		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+	}
+	if kind != "query" {
+		p.w.awaitMembership()
+	}
+	p.w.pause(id, time.Millisecond, 30*time.Millisecond)
+	if err := p.ready(); err != nil {
+		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+	}
+	mode := p.w.trouble("cib", id)
+	if mode == "fail" {
+		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
+	}
+	err := do(r.store())
+	if mode == "unacknowledged" {
+		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
+	}
+	return err
+}
+
+// awaitMembership waits while Corosync has lost its token and has not formed a new membership. Corosync delivers no
+// write meanwhile; afterwards each part of the cluster has the write.
+func (w *world) awaitMembership() {
+	for {
+		w.mu.Lock()
+		left := time.Duration(0)
+		for _, n := range w.nodes {
+			for _, since := range []time.Time{n.isolated, n.gone} {
+				if !since.IsZero() {
+					left = max(left, tokenTime-time.Since(since))
+				}
+			}
+		}
+		w.mu.Unlock()
+		if left <= 0 {
+			return
+		}
+		time.Sleep(left)
+	}
+}
+
+// note puts a write into the trace, unless the process died before it could write.
+func (r records) note(err error, format string, args ...any) {
+	if !errors.Is(err, errDead) {
+		r.p.w.log(r.p.id+" "+format, args...)
+	}
+}
+
+func (r records) Query(ctx context.Context) (all []cib.Stored, err error) {
+	err = r.access("query", "", func(m *cib.Memory) (err error) { all, err = m.Query(ctx); return err })
+	for n := range all {
+		all[n] = r.read(all[n])
+		if r.p.w.guards.noTakeover && all[n].Owner != r.p.node.name {
+			all[n].Owner = ""
+		}
+	}
+	for n := range all {
+		if r.p.w.guards.noIDs {
+			all[n].ID = ""
+		}
+	}
+	if r.p.w.guards.noNames {
+		others := slices.Clone(all)
+		all = slices.DeleteFunc(all, func(s cib.Stored) bool {
+			return s.Owner != "" && s.Owner != r.p.node.name && slices.ContainsFunc(others, func(o cib.Stored) bool {
+				return o.Host != s.Host && r.p.w.host(o.Host) == r.p.w.host(s.Host)
+			})
+		})
+	}
+	return all, err
+}
+
+func (r records) Create(ctx context.Context, rec record.Record) (s cib.Stored, err error) {
+	err = r.access("create", rec.Host, func(m *cib.Memory) (err error) {
+		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Create(ctx, rec) })
+		return err
+	})
+	r.note(err, "creates %s %s: %v", rec.Host, rec.Encode(), err)
+	return s, err
+}
+
+func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record) (s cib.Stored, err error) {
+	err = r.access("replace", rec.Host, func(m *cib.Memory) (err error) {
+		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Replace(ctx, old, rec) })
+		return err
+	})
+	if err == nil && rec.Owner == r.p.node.name {
+		if rec.Claim != r.p.claimed {
+			r.p.loseFirstLists(rec.Host)
+		}
+		r.p.w.mu.Lock()
+		r.p.claims(rec)
+		r.p.claimed = rec.Claim
+		r.p.w.mu.Unlock()
+	}
+	r.note(err, "writes %s %s: %v", rec.Host, rec.Encode(), err)
+	return s, err
+}
+
+func (r records) Delete(ctx context.Context, old cib.Stored) error {
+	err := r.access("delete", old.Host, func(m *cib.Memory) error { return m.Delete(ctx, old) })
+	r.note(err, "deletes %s %s: %v", old.Host, old.Encode(), err)
+	return err
+}
+
+// Subscribe tells a supervisor that the CIB has changed: soon, late, twice or not at all. A look at the CIB's
+// file, every ten seconds, finds the changes that were not told. On some controllers the disk is full:
+// Pacemaker does not write the file any more, and the look finds nothing.
+func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
+	p, w := r.p, r.p.w
+	if w.chance("disk full "+p.id) < 0.05 {
+		w.count("the CIB's file is not written")
+		w.poll(ctx, p, func() { told(false) })
+		return
+	}
+	seen := -1
+	look := func() {
+		if p.ready() != nil {
+			return
+		}
+		w.mu.Lock()
+		changed := seen != w.records.Changes()
+		seen = w.records.Changes()
+		w.mu.Unlock()
+		told(changed)
+	}
+	w.boots.Go(func() {
+		last := time.Time{} // several writes at one moment are told once or more often, and count as one
+		w.records.Subscribe(ctx, func(changed bool) {
+			if now := time.Now(); changed && !now.Equal(last) {
+				last = now
+				w.boots.Go(func() { w.push(p.id+" change", look) })
+			}
+		})
+	})
+	w.poll(ctx, p, look)
+}
+
+// poll has a process call look every ten seconds.
+func (w *world) poll(ctx context.Context, p *process, look func()) {
+	for p.ready() == nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(10*time.Second + time.Duration(w.chance(w.nth(p.id+" stands"))*1e6)):
+			look()
+		}
+	}
+}
+
+// rollBackSeconds has the CIB lose its last writes, or all.
+func (w *world) rollBackSeconds(about string) {
+	w.rollBack(about, int(w.chance("back "+about)*20), false)
+}
+
+// rollBack has the CIB lose the writes of some seconds, or all. It loses no record of whose fencing
+// Nova has no witness: nobody could bring that back. With restored, an operator restores an older
+// CIB, which may have records of hosts that have returned since.
+func (w *world) rollBack(about string, back int, restored bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.history) == 0 {
+		return
+	}
+	then := max(len(w.history)-1-back, 0)
+	was, verified := w.history[then], w.verified[then]
+	if w.chance("all "+about) < 0.3 {
+		was, verified = nil, nil
+	}
+	known := map[string]record.NovaMarker{}
+	for _, h := range w.cloud.State().Hosts {
+		if found, ours := record.ParseMarker(h.DisabledReason); ours && h.ForcedDown {
+			known[h.Name] = found
+		}
+	}
+	all, _ := w.records.Query(context.Background())
+	for host := range was {
+		// The host has returned, and Nova has no trace of its fencing. So nobody could
+		// tell the record that comes back from a true one.
+		if _, there := cib.Find(all, host); !restored && !there && known[w.host(host)].Gen == 0 {
+			return
+		}
+	}
+	for _, r := range all {
+		if was[r.Host] != "" {
+			if old, err := record.Parse(r.Host, was[r.Host]); err == nil && old.ID == r.ID && old.Gen == r.Gen && old.Node == r.Node {
+				continue
+			}
+		}
+		if of := known[w.host(r.Host)]; of.Gen == 0 || r.NovaMarker().LaterThan(of) || r.Node != of.Node {
+			return
+		}
+	}
+	for _, r := range all {
+		if old, err := record.Parse(r.Host, was[r.Host]); err == nil && r.NovaMarker().OtherRecord(old.NovaMarker()) {
+			w.splitRecord[w.host(r.Host)] = true // the record of an earlier outage lacks this one's fencing
+		}
+	}
+	w.records.Restore(was)
+	w.records.RestoreVerifications(verified)
+	w.rewound, w.rewoundTo = time.Now(), was
+	e := event{time.Since(w.began), fmt.Sprintf("the CIB goes back %d s, or loses all: %v", back, was)}
+	if w.trace = append(w.trace, e); w.verbose {
+		fmt.Println(e)
+	}
+}
+
+// snapshotCIB adds the present CIB to its history.
+func (w *world) snapshotCIB() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.history, w.verified = append(w.history, w.records.Copy()), append(w.verified, w.records.CopyVerifications())
+}

@@ -1,0 +1,512 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- Nova, as a supervisor reaches it
+
+// ask sends one request to Nova. A request that is on its way can take effect after its process has died.
+func (p *process) ask(ctx context.Context, kind, about string, effect func() error) error {
+	w := p.w
+	id := w.nth(p.id + " " + kind + " " + about) // before any wait: several requests may go on at one moment
+	if err := p.ready(); err != nil {
+		return &nova.Error{Op: kind, Kind: nova.ErrNotSent, Message: err.Error()}
+	}
+	w.pause("way "+id, 5*time.Millisecond, 60*time.Millisecond)
+	mode := w.trouble(kind, id)
+	unknown := func(patience time.Duration) error {
+		w.pause("lost "+id, patience, patience+time.Second)
+		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrUnknownOutcome, Message: "the answer was lost"}
+	}
+	if w.hangs(kind, about, id, effect) {
+		defer w.env.arrivals.trouble() // the verification waits for the list of services, too
+		return unknown(apiTime)
+	}
+	if w.away.Load() {
+		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
+	}
+	if err := p.checkPassword(kind, about, id); err != nil {
+		if w.guards.noRefusal && kind == "servers" {
+			return nil
+		}
+		return err
+	}
+	switch mode {
+	case "refuse":
+		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrNotSent, Message: "connection refused"}
+	case "503":
+		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrAnswered, Code: 503, Message: "Service Unavailable"}
+	case "500 after":
+		_ = effect()
+		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
+	case "lost before":
+		return unknown(0)
+	case "lost after":
+		_ = effect()
+		return unknown(0)
+	case "late":
+		if kind != "evacuate" && kind != "service" {
+			return unknown(time.Second) // a late answer to a question reaches nobody
+		}
+		late := make(chan struct{})
+		go func() {
+			w.pause("late "+id, time.Second, apiTime-5*time.Second)
+			_ = effect()
+			close(late)
+		}()
+		return unknown(time.Second)
+	case "slow":
+		w.pause("slow "+id, time.Second, 40*time.Second)
+	}
+	if ctx.Err() != nil {
+		return &nova.Error{Op: kind, Kind: nova.ErrNotSent, Message: "interrupted"}
+	}
+	err := effect()
+	w.pause("back "+id, time.Millisecond, 30*time.Millisecond)
+	if dead := p.ready(); dead != nil {
+		return &nova.Error{Op: kind, Kind: nova.ErrUnknownOutcome, Message: dead.Error()}
+	}
+	return err
+}
+
+// trouble returns the fault that a request meets now; empty: none.
+func (w *world) trouble(kind, id string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now()
+	for n, f := range w.faults {
+		if (f.kind == kind || f.kind == "*") && !now.Before(f.from) && now.Before(f.until) && w.chance(fmt.Sprintf("fault %d %s", n, id)) < f.share {
+			return f.mode
+		}
+	}
+	return ""
+}
+
+// direct reaches Nova from the process's controller, without the faults of ask.
+func (p *process) direct() novaDirect { return p.w.nova(p.node.name) }
+
+func (p *process) Skew() nova.Skew { return p.w.skew(p.node.name, time.Since(p.began)) }
+
+// session is a process's login at Keystone. All requests of the process wait for one login.
+type session struct {
+	expires time.Time
+	done    chan struct{} // closed when the answer is there
+	err     error
+}
+
+// Ready logs in if the session has ended.
+func (p *process) Ready(ctx context.Context) error {
+	w := p.w
+	w.mu.Lock()
+	s := p.session
+	first := s == nil || time.Now().After(s.expires)
+	if first {
+		s = &session{done: make(chan struct{}), expires: time.Now().Add(time.Hour)}
+		p.session = s
+	}
+	w.mu.Unlock()
+	if first {
+		id := w.nth(p.id + " token")
+		err := p.ask(ctx, "login", id, func() error { return nil })
+		w.mu.Lock()
+		s.err, s.expires = err, time.Now()
+		if err == nil {
+			s.expires = s.expires.Add(time.Duration(w.chance(id) * float64(time.Minute)))
+		}
+		w.mu.Unlock()
+		close(s.done)
+	}
+	<-s.done
+	if s.err != nil {
+		return &nova.Error{Op: "log in", Kind: nova.ErrNotSent, Message: s.err.Error()}
+	}
+	return nil
+}
+
+func (p *process) Services(ctx context.Context) (services []nova.Service, err error) {
+	err = p.ask(ctx, "services", "", func() (err error) { services, err = p.direct().Services(ctx); return err })
+	if p.w.guards.noReadBack {
+		for n := range services {
+			if !services[n].Up || services[n].Host == p.w.hosts[0] {
+				services[n].ForcedDown, services[n].Enabled, services[n].DisabledReason = true, false, ""
+			}
+		}
+	}
+	for n, s := range services {
+		if told, ours := record.ParseMarker(s.DisabledReason); ours && p.w.guards.noIDs {
+			told.ID = ""
+			services[n].DisabledReason = told.DisabledReason()
+		}
+		if p.w.guards.noSource && s.ForcedDown {
+			services[n].Updated = p.w.novaBegan
+		}
+		if p.w.guards.noHeartbeats && p.w.isCutOff(s.Host) {
+			services[n].Up, services[n].Updated = false, p.w.novaBegan.Add(-time.Minute)
+		}
+		if p.w.guards.noWrites && !s.ForcedDown {
+			services[n].Updated = p.w.clock(novaClock)()
+		}
+		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && found.Claim != "" {
+			services[n].DisabledReason = ""
+		}
+	}
+	return services, err
+}
+
+func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) error {
+	return p.ask(ctx, "service", s.Host, func() error {
+		p.w.log("%s forces %s down: %s", p.id, s.Host, reason)
+		return p.direct().ForceDown(ctx, s, reason)
+	})
+}
+
+func (p *process) ForceUp(ctx context.Context, s nova.Service) error {
+	return p.ask(ctx, "service", s.Host, func() error {
+		if p.w.guards.noEarlyForceUp && !p.w.computeRuns(s.Host) {
+			return nil
+		}
+		err := p.direct().ForceUp(ctx, s)
+		p.w.log("%s forces %s up: %v", p.id, s.Host, err)
+		return err
+	})
+}
+
+func (p *process) HoldInReserve(ctx context.Context, s nova.Service) error {
+	return p.ask(ctx, "service", s.Host, func() error { return p.direct().HoldInReserve(ctx, s) })
+}
+
+func (p *process) Enable(ctx context.Context, s nova.Service) error {
+	if s.DisabledReason == nova.ReserveReason {
+		p.w.count("a host that stands by is enabled")
+	}
+	return p.ask(ctx, "service", s.Host, func() error { return p.direct().Enable(ctx, s) })
+}
+
+func (p *process) Disown(ctx context.Context, s nova.Service) error {
+	return p.ask(ctx, "service", s.Host, func() error { return p.direct().Disown(ctx, s) })
+}
+
+func (p *process) Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error) {
+	return p.direct().Hypervisor(ctx, host)
+}
+
+func (p *process) MissingServices(context.Context) ([]string, error) { return nil, nil }
+
+func (p *process) Servers(ctx context.Context, host string) (servers []nova.Server, err error) {
+	p.neighbourEvacuatesBetweenLists(ctx, host, "early")
+	err = p.ask(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
+	for n := range servers {
+		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
+		servers[n].Ephemeral = servers[n].Ephemeral && !p.w.guards.noEphemeral
+	}
+	if r, found := p.w.recordOf(host); p.w.guards.noOthers && found && !r.Unfinished() {
+		for n := range servers {
+			servers[n].TaskState = ""
+		}
+	}
+	return servers, err
+}
+
+func (p *process) Rebuilding(ctx context.Context, host string) (ids []string, err error) {
+	err = p.ask(ctx, "servers", host, func() (err error) { p.listed(ctx, host); ids, err = p.direct().Rebuilding(ctx, host); return err })
+	return ids, err
+}
+
+func (p *process) Evacuations(ctx context.Context, host string, since time.Time) (records []nova.Migration, err error) {
+	err = p.ask(ctx, "migrations", host, func() (err error) { records, err = p.direct().Evacuations(ctx, host, since); return err })
+	if r, found := p.w.recordOf(host); p.w.guards.noArrived && found && r.Request == record.RequestAdmit {
+		records = nil
+	}
+	return records, err
+}
+
+func (p *process) EvacuationsOf(ctx context.Context, id string) (records []nova.Migration, err error) {
+	err = p.ask(ctx, "migrations", id, func() (err error) { records, err = p.direct().EvacuationsOf(ctx, id); return err })
+	if p.w.guards.noElsewhere {
+		records = nil
+	}
+	return records, err
+}
+
+func (p *process) LiveMigrations(ctx context.Context, host string, since time.Time) (moving map[string]string, err error) {
+	err = p.ask(ctx, "migrations", host, func() (err error) { moving, err = p.direct().LiveMigrations(ctx, host, since); return err })
+	if p.w.guards.noMoving {
+		moving = map[string]string{}
+	}
+	for _, m := range p.w.cloud.Migrations(host) {
+		if p.w.guards.noPostCopy && m.Status == nova.StatusPostCopy {
+			delete(moving, m.Instance)
+		}
+	}
+	return moving, err
+}
+
+func (p *process) AllocatedHosts(ctx context.Context, id string) (hosts []string, err error) {
+	err = p.ask(ctx, "placement", id, func() (err error) { hosts, err = p.direct().AllocatedHosts(ctx, id); return err })
+	if p.w.guards.noPlacement {
+		hosts = nil
+	}
+	return hosts, err
+}
+
+func (p *process) CheckPlacement(ctx context.Context) error {
+	return p.ask(ctx, "candidates", "", func() error { return p.direct().CheckPlacement(ctx) })
+}
+
+func (p *process) CheckNeutron(ctx context.Context) error {
+	return p.ask(ctx, "neutron", "", func() error { return p.direct().CheckNeutron(ctx) })
+}
+
+func (p *process) VolumeStatuses(ctx context.Context, ids []string) (statuses map[string]nova.VolumeStatus, err error) {
+	err = p.ask(ctx, "volume statuses", "", func() (err error) { statuses, err = p.direct().VolumeStatuses(ctx, ids); return err })
+	return statuses, err
+}
+
+func (p *process) RebuildEvents(ctx context.Context, id string, created time.Time) (course nova.RebuildEvents, err error) {
+	err = p.ask(ctx, "course", id, func() (err error) { course, err = p.direct().RebuildEvents(ctx, id, created); return err })
+	if p.w.guards.noQueue && !course.Sent.IsZero() {
+		course.Sent = course.Sent.Add(-time.Hour)
+	}
+	course.Failure = p.w.guards.failure(course.Failure)
+	return course, err
+}
+
+func (p *process) Actions(ctx context.Context, id string) (actions []nova.Action, err error) {
+	err = p.ask(ctx, "actions", id, func() (err error) { actions, err = p.direct().Actions(ctx, id); return err })
+	if p.w.guards.noStopped {
+		actions = nil
+	}
+	for n := range actions {
+		actions[n].ByNova = actions[n].ByNova && !p.w.guards.noSync
+	}
+	return actions, err
+}
+
+func (p *process) RootOnVolume(ctx context.Context, s nova.Server) (onVolume bool, err error) {
+	err = p.ask(ctx, "server", s.ID, func() (err error) { onVolume, err = p.direct().RootOnVolume(ctx, s); return err })
+	return onVolume, err
+}
+
+func (p *process) StaleBindings(ctx context.Context, s nova.Server) (m nova.StaleBindings, err error) {
+	if p.w.guards.noBindings {
+		return m, nil
+	}
+	err = p.ask(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().StaleBindings(ctx, s); return err })
+	return m, err
+}
+
+func (p *process) Reset(ctx context.Context, id, vmState string) error {
+	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.up(i.Host) {
+		return nil
+	}
+	err := p.ask(ctx, "reset", id, func() error { return p.direct().Reset(ctx, id, vmState) })
+	if err != nil { // the evacuation that needed it has failed
+		p.w.mu.Lock()
+		p.w.tiers.ask(id)
+		p.w.mu.Unlock()
+	}
+	return err
+}
+
+func (p *process) Aggregates(ctx context.Context) (all []nova.Aggregate, err error) {
+	err = p.ask(ctx, "aggregates", "", func() (err error) { all, err = p.direct().Aggregates(ctx); return err })
+	for n := range all {
+		if p.w.guards.noPeers {
+			all[n].Hosts = p.w.hosts
+		}
+	}
+	return all, err
+}
+
+func (p *process) Image(ctx context.Context, id string) (nova.Image, error) {
+	return p.direct().Image(ctx, id)
+}
+
+func (p *process) IsGuestRunning(ctx context.Context, id string) (runs bool, err error) {
+	err = p.ask(ctx, "runs", id, func() (err error) { runs, err = p.direct().IsGuestRunning(ctx, id); return err })
+	return runs && !p.w.guards.noRuns, err
+}
+
+func (p *process) EvacuateActions(ctx context.Context, id string, since time.Time) (all []nova.EvacuateAction, err error) {
+	err = p.ask(ctx, "account", id, func() (err error) { all, err = p.direct().EvacuateActions(ctx, id, since); return err })
+	return all, err
+}
+
+func (p *process) Server(ctx context.Context, id string) (server nova.Server, err error) {
+	err = p.ask(ctx, "server", id, func() (err error) { server, err = p.direct().Server(ctx, id); return err })
+	return server, err
+}
+
+func (p *process) AllocationsOn(ctx context.Context, host string) (ids []string, err error) {
+	err = p.ask(ctx, "placement", host, func() (err error) { ids, err = p.direct().AllocationsOn(ctx, host); return err })
+	return ids, err
+}
+
+func (p *process) PendingActions(ctx context.Context, id, host string) (names []string, err error) {
+	if p.w.guards.noUnread {
+		return nil, nil
+	}
+	err = p.ask(ctx, "account", id, func() (err error) { names, err = p.direct().PendingActions(ctx, id, host); return err })
+	return names, err
+}
+
+func (p *process) Reboot(ctx context.Context, id string) error {
+	return p.ask(ctx, "reboot", id, func() error {
+		p.w.checkReboot(p.id, id)
+		err := p.direct().Reboot(ctx, id)
+		p.w.log("%s reboots %s: %v", p.id, id[:8], err)
+		return err
+	})
+}
+
+func (p *process) Stop(ctx context.Context, id string) error {
+	return p.ask(ctx, "stop", id, func() error { return p.direct().Stop(ctx, id) })
+}
+
+func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) error {
+	began := time.Now()
+	p.checkTier(id)
+	p.checkBeforeCommand(id)
+	p.checkDestinationNotLost(ctx, id, dest)
+	from := p.w.hostOf(id)
+	err := p.ask(ctx, "evacuate", id, func() error {
+		if p.w.outlived(id, began) {
+			p.w.log("the request for %s has outlived the boot of its host", id[:8])
+			p.w.mu.Lock()
+			p.w.raced[id] = true
+			p.w.mu.Unlock()
+		}
+		source, forced := "", false
+		state := p.w.cloud.State()
+		for _, i := range state.Instances {
+			if i.ID == id {
+				source = i.Host
+			}
+		}
+		for _, h := range state.Hosts {
+			forced = forced || h.Name == source && h.ForcedDown
+		}
+		p.w.checkDiskStays(p.id, id)
+		p.w.checkSharedDisk(p.id, id, dest)
+		p.w.checkNotDisarmed(p.id, source)
+		if !stopped {
+			p.w.checkSentStopped(p.id, id)
+		}
+		p.checkSlots(id, source, began)
+		err := p.send(ctx, id, dest, source, stopped)
+		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
+		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
+			p.w.mu.Lock()
+			p.w.violations = append(p.w.violations, fmt.Sprintf("%s was evacuated from %s, which was not forced down", id[:8], source))
+			p.w.mu.Unlock()
+		}
+		return err
+	})
+	if p.w.guards.noTaskReset && nova.IsConflict(err) {
+		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
+	}
+	if p.w.guards.noLook && errors.Is(err, nova.ErrUnknownOutcome) {
+		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
+	}
+	return err
+}
+
+// hostOf returns the host on which Nova has an instance.
+func (w *world) hostOf(id string) string {
+	for _, i := range w.cloud.State().Instances {
+		if i.ID == id {
+			return i.Host
+		}
+	}
+	return ""
+}
+
+// outlived reports whether an instance's host is on, and was switched on after began, or too shortly before to be
+// seen. Supervisors fence such a host again if they can. The rest is a known limit (docs/limits.md), against which the
+// gate helps. But a gate opens while the CIB has lost the host's record.
+func (w *world) outlived(id string, began time.Time) bool {
+	for _, i := range w.cloud.State().Instances {
+		if i.ID != id || !w.powered(i.Host) {
+			continue
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		m := w.machines[i.Host]
+		return m != nil && (m.since.Add(time.Second).After(began) || m.let.After(began))
+	}
+	return false
+}
+
+// novaDirect reaches Nova without the faults of process.ask. The shell and the hook use it as it is.
+type novaDirect struct {
+	novasim.Direct
+	w  *world
+	at string // the controller that asks
+}
+
+// nova reaches Nova from a controller.
+func (w *world) nova(from string) novaDirect {
+	return novaDirect{novasim.Direct{Cloud: w.cloud}, w, from}
+}
+
+// Skew is what a client knows that has run for an hour.
+func (d novaDirect) Skew() nova.Skew { return d.w.skew(d.at, time.Hour) }
+
+// Services returns the cloud's services, and the one of an old host name.
+func (d novaDirect) Services(ctx context.Context) ([]nova.Service, error) {
+	services, err := d.Direct.Services(ctx)
+	d.w.mu.Lock()
+	defer d.w.mu.Unlock()
+	if d.w.stale.Host != "" && err == nil {
+		services = append(services, d.w.stale)
+	}
+	return services, err
+}
+
+// ForceDown notes a violation if the service of an old host name is taken for a host.
+func (d novaDirect) ForceDown(ctx context.Context, s nova.Service, reason string) error {
+	if s.ID == "stale" {
+		d.w.mu.Lock()
+		defer d.w.mu.Unlock()
+		d.w.violations = append(d.w.violations, s.Host+", which is of before a renaming, is forced down")
+		return nil
+	}
+	d.w.checkOwn(s.Host, "forced down")
+	return d.Direct.ForceDown(ctx, s, reason)
+}
+
+// checkSlots notes a violation if a process has more instances of a host under way than it has slots for all hosts. Each
+// host has one slot at least. An instance that is being stopped again is rebuilt, and has no slot. Overdue
+// rebuilds double the limit. A request that hung in the API was sent when other slots were free.
+func (p *process) checkSlots(id, host string, sent time.Time) {
+	underWay, overdue := 0, false
+	for _, m := range p.w.cloud.Migrations(host) { // Nova's APIs may have other clocks than its database
+		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > 4*time.Minute-apis
+	}
+	for _, i := range p.w.cloud.State().Instances {
+		p.w.mu.Lock()
+		if i.ID != id && i.Host == host && i.Condition == "in_progress" && strings.HasPrefix(i.TaskState, "rebuild") && p.w.sentBy[i.ID] == p {
+			underWay++
+		}
+		p.w.mu.Unlock()
+	}
+	p.w.mu.Lock()
+	p.w.sentBy[id] = p
+	p.w.mu.Unlock()
+	limit := p.total
+	if overdue {
+		limit *= 2
+	}
+	if hung := time.Since(sent) > apiTime; p.total > 0 && underWay >= limit && !hung {
+		p.w.violate("%s evacuates %s while %d of %s are under way, and it has %d slots for all hosts", p.id, id[:8], underWay, host, p.total)
+	}
+}

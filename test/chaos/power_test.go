@@ -1,0 +1,420 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/agent"
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- the power of compute hosts
+
+// machine is a compute host, as Pacemaker and the network see it.
+type machine struct {
+	busy  chan struct{} // locks the machine's power. A mutex would stop the simulated clock for all who wait
+	boot  int           // rises whenever its power changes
+	since time.Time     // when the machine was last switched on
+	up    bool          // it has booted: pacemaker_remote runs
+	apart bool          // the cluster is kept from connecting to it
+	// The cluster is connected to it, or tries to connect, from linked on, until unlinked. Zero:
+	// it is not.
+	linked, unlinked time.Time
+	holds            bool      // its gate says that it holds nova-compute back
+	let              time.Time // when the gate let nova-compute start, if the CIB had just gone back
+	died             bool      // the machine has died, and the cluster has not fenced it yet
+	unclean          bool      // the cluster has noticed its death
+	cutOff           bool      // the machine runs and reaches Nova, but no controller reaches it
+	hung             time.Time // when the machine stayed off, although the cluster said that it had powered it on
+}
+
+// disconnects is how long the cluster takes to end its connection to a remote node.
+const disconnects = 2 * time.Second
+
+// connection has the cluster connect to a machine that has booted, and disconnect from
+// one that is kept apart. The caller has locked the world.
+func (m *machine) connection(now time.Time) {
+	switch {
+	case m.up && !m.apart && (m.linked.IsZero() || m.unlinked.After(m.linked)):
+		m.linked, m.unlinked = now, time.Time{}
+	case m.apart && !m.linked.IsZero() && m.unlinked.IsZero():
+		m.unlinked = now.Add(disconnects)
+	}
+}
+
+// connected reports whether the cluster is connected to the machine, or
+// tries to connect. The caller has locked the world.
+func (m *machine) connected(now time.Time) bool {
+	return !m.linked.IsZero() && (m.unlinked.IsZero() || now.Before(m.unlinked))
+}
+
+// On is stonith_admin --unfence. The cluster powers the host on even if the process dies meanwhile.
+func (p *process) On(ctx context.Context, node string) error {
+	return p.power(ctx, "on", node, func(about, host string) {
+		p.w.levelOn(about, host)
+	})
+}
+
+// Off is stonith_admin --fence.
+func (p *process) Off(ctx context.Context, node string) error {
+	p.w.boots.Add(1) // the run waits for the fencing, even if the process does not
+	defer p.w.boots.Done()
+	return p.power(ctx, "off", node, func(about, host string) {
+		p.w.checkFencing(p.id, host)
+		if broken := p.w.switchOff(about, host); broken {
+			p.w.boots.Go(func() { p.w.failed(about, host) })
+		}
+	})
+}
+
+func (p *process) power(_ context.Context, what, node string, do func(about, host string)) error {
+	if err := p.ready(); err != nil {
+		return err
+	}
+	w := p.w
+	host := w.ofNode(node)
+	if host == "" {
+		return fmt.Errorf("the cluster knows no node %s", node)
+	}
+	id := w.nth(p.id + " power " + what + " " + node)
+	w.pause(id, 100*time.Millisecond, 3*time.Second)
+	w.mu.Lock()
+	dead := w.devices.dead[host]
+	w.mu.Unlock()
+	if dead || w.chance("power fails "+id) < 0.1 {
+		w.hangsNoMore(host)
+		return errors.New("the BMC does not answer")
+	}
+	w.log("%s switches %s %s", p.id, node, what)
+	do(id, host)
+	return p.ready()
+}
+
+// ofNode returns Nova's name of a host, by its node's name; empty: no host has that node.
+func (w *world) ofNode(node string) string {
+	for _, host := range w.hosts {
+		if w.names[host].node == node {
+			return host
+		}
+	}
+	return ""
+}
+
+// Probe asks the machine over the network. Now and then the answer is lost.
+func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
+	if err := p.ready(); err != nil {
+		return cluster.Unreachable, err
+	}
+	w := p.w
+	id := w.nthMoment(p.id + " answer " + node)
+	w.pause(id, time.Millisecond, 20*time.Millisecond)
+	host := w.ofNode(node)
+	on := w.powered(host)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachine && w.lies[host] || w.chance("answer lost "+id) < 0.02:
+		return cluster.Unreachable, nil
+	case w.machines[host].up:
+		return cluster.Connectable, nil
+	}
+	return cluster.Reachable, nil
+}
+
+func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error) {
+	if err := p.ready(); err != nil {
+		return cluster.NoGate, err
+	}
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	if m := p.w.machines[p.w.ofNode(node)]; m != nil && m.holds && m.connected(time.Now()) {
+		return cluster.GateHolds, nil
+	}
+	return cluster.NoGate, nil
+}
+
+func (p *process) BanRemote(_ context.Context, node string) error   { return p.apart(node, true) }
+func (p *process) UnbanRemote(_ context.Context, node string) error { return p.apart(node, false) }
+
+func (p *process) apart(node string, apart bool) error {
+	if err := p.ready(); err != nil {
+		return err
+	}
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	if m := p.w.machines[p.w.ofNode(node)]; m != nil {
+		m.apart = apart
+		m.connection(time.Now())
+	}
+	return nil
+}
+
+func (p *process) BannedRemotes(context.Context) (nodes []string, err error) {
+	if err := p.ready(); err != nil {
+		return nil, err
+	}
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	for _, name := range p.w.hosts {
+		if p.w.machines[name].apart {
+			nodes = append(nodes, p.w.names[name].node)
+		}
+	}
+	return nodes, nil
+}
+
+// switchOn powers a compute host on: by its fencing level, whose hook records that, or by its button, of which the
+// cluster hears nothing. The host boots, and its nova-compute starts, in some worlds behind a gate.
+func (w *world) switchOn(about, host string, level bool) {
+	m := w.machines[host]
+	m.busy <- struct{}{}
+	defer func() { <-m.busy }()
+	switch {
+	case w.powered(host):
+	case w.burnt(host):
+		w.log("%s does not boot", host)
+		w.hangsNoMore(host)
+	default:
+		w.log("%s is on", host)
+		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"})
+		w.mu.Lock()
+		m.boot++
+		boot := m.boot
+		m.since = time.Now()
+		if w.guards.against() == "eager" && !m.apart { // the cluster tries to connect to a host as soon as it is on
+			m.linked, m.unlinked = m.since, time.Time{}
+		}
+		w.mu.Unlock()
+		w.boots.Go(func() { w.bootUp(about, host, boot) })
+	}
+	if level {
+		w.notesOn(about, host)
+	}
+}
+
+// notesOn has the hook record that a host is on.
+func (w *world) notesOn(about, host string) {
+	w.pause("hook on "+about, 10*time.Millisecond, 100*time.Millisecond)
+	plug, node := w.plug("on "+about, host)
+	now := w.clock(w.controller("on " + about))()
+	if _, _, err := cib.NotePowerOn(context.Background(), w.records, plug, node, now); err != nil {
+		w.t.Error(err)
+	}
+}
+
+// View is the cluster as a compute host sees it.
+func (w *world) View(context.Context) (cluster.View, error) {
+	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}}
+	for _, of := range w.names {
+		v.Nodes[of.node] = cluster.Node{Remote: true, Online: true}
+	}
+	return v, nil
+}
+
+// bootUp boots a host, unless its power changes meanwhile.
+func (w *world) bootUp(about, host string, boot int) {
+	m := w.machines[host]
+	w.pause("boot "+about, bootMin, bootMax)
+	if w.guards.against() == slowBoot && time.Since(w.began) < chaosTime {
+		time.Sleep(w.overdueLimit() + 2*time.Minute)
+	}
+	still := func(do func()) bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if m.boot == boot {
+			do()
+		}
+		return m.boot == boot
+	}
+	if !still(func() { m.up = true; m.connection(time.Now()) }) {
+		return
+	}
+	if w.gated {
+		ctx, off := context.WithCancel(context.Background())
+		defer off()
+		// The machine has the cluster's name, and a domain of its own.
+		gate := agent.Gate{Host: w.names[host].node + ".internal", Records: w.records, Members: w,
+			Poll: 2*time.Second + 23*time.Nanosecond, Say: func(string) { still(func() { m.holds = true }) },
+			Node: func(context.Context) string { // the gate asks at each look
+				if w.over.Load() || !still(func() {}) {
+					off()
+				}
+				return ""
+			}}
+		if gate.Wait(ctx) != nil {
+			return
+		}
+		still(func() { m.holds = false })
+	}
+	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
+	if still(func() {
+		if time.Since(w.rewound) < time.Minute {
+			m.let = time.Now()
+		}
+	}) {
+		w.log("nova-compute of %s starts", host)
+		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
+	}
+}
+
+// failed has the cluster notice that its connection to a host broke. It fences
+// the host, even if that was fenced a moment ago.
+func (w *world) failed(about, host string) {
+	w.pause("monitor "+about, time.Second, 13*time.Second)
+	w.log("the connection to %s has failed", host)
+	w.mu.Lock()
+	if time.Since(w.rewound) > time.Minute { // otherwise the CIB may have forgotten the host's fencing
+		w.violations = append(w.violations, host+" was fenced again while the cluster was connected to it, which fences it once more")
+	}
+	w.mu.Unlock()
+	w.fenceHost("failed "+about, host)
+}
+
+// fenceHost has the cluster fence a compute host, and power it on again unless fenced hosts stay off.
+func (w *world) fenceHost(about, host string) {
+	w.switchOff(about, host)
+	if !w.keptOff {
+		w.pause("remapped "+about, 50*time.Millisecond, 3*time.Second)
+		if w.guards.against() == slowReboot {
+			time.Sleep(20 * time.Second)
+		}
+		w.carelessly(host) // nobody checks which messages wait for the host
+		w.levelOn("remapped "+about, host)
+	}
+}
+
+// levelOn has the cluster power a compute host on by its fencing level: the power device, and then the hook.
+func (w *world) levelOn(about, host string) {
+	if w.deviceHangs(about, host) {
+		w.notesOn(about, host)
+	} else {
+		w.switchOn(about, host, true)
+	}
+}
+
+// noteAsBefore records a fencing as a hook of an older version does, which looks for no other record of the host.
+func noteAsBefore(ctx context.Context, records cib.Records, plug, node string, now record.Stamp) (cib.Stored, bool,
+	error) {
+	return cib.Modify(ctx, records, plug, func(r cib.Stored, found bool) (record.Record, bool) {
+		if !found || r.Err != nil {
+			return record.NewlyFenced(plug, node, now), true
+		}
+		return r.FencedAgain(node, now)
+	})
+}
+
+// switchOff has the fencing level power a compute host off, and the hook record that. It
+// returns whether this broke a connection of the cluster.
+func (w *world) switchOff(about, host string) (broken bool) {
+	m := w.machines[host]
+	m.busy <- struct{}{}
+	defer func() { <-m.busy }()
+	if w.deviceCutsPower(host) {
+		w.mu.Lock()
+		m.boot++
+		broken = m.connected(time.Now())
+		m.up, m.holds, m.died, m.linked, m.unlinked = false, false, false, time.Time{}, time.Time{}
+		w.mu.Unlock()
+		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+	}
+	w.mu.Lock()
+	m.unclean = false
+	w.mu.Unlock()
+	var s cib.Stored
+	plug, node := w.plug(about, host)
+	note := cib.NoteFenced
+	if w.many && w.chance("older hook "+about) < 0.3 {
+		w.count("a hook of an older version records a fencing")
+		note = noteAsBefore
+	}
+	var at string
+	for n := range 1 + int(w.chance("hooks "+about)*2.5) { // a fencing may be repeated
+		if again := fmt.Sprint(about, n); n == 0 || w.chance("elsewhere "+again) < 0.3 {
+			at = w.controller(again)
+		}
+		var err error
+		now := record.Stamp{At: w.clock(at)(), By: w.machine(at)}
+		if s, _, err = note(context.Background(), w.records, plug, node, now); err != nil {
+			w.t.Error(err)
+		}
+		w.pause("hook "+about, 10*time.Millisecond, 100*time.Millisecond)
+	}
+	w.log("the hook records %s %s", plug, s.Encode())
+	w.noteSplitRecord(host, s.Record)
+	if w.devices.dead != nil {
+		w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
+	}
+	w.mu.Lock()
+	if p := w.nodes[at].process; p != nil && p.told != nil {
+		w.boots.Go(func() { w.push(p.id+" hook", func() { p.told(false) }) })
+	}
+	w.mu.Unlock()
+	w.alert()
+	w.mu.Lock()
+	w.fenced[host] = time.Now()
+	m.apart = m.apart || w.chance("apart "+about) < 0.9 && w.guards.against() != "eager"
+	w.mu.Unlock()
+	if w.chance("told "+about) < 0.7 {
+		cloud := w.nova(at)
+		services, _ := cloud.Services(context.Background())
+		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {
+			told, _ := record.ParseMarker(m.Service.DisabledReason)
+			clock := history.ClockOf(cloud.Skew())
+			witness := clock.RecordedFencing(s.Record, told, w.machine(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())
+			if disable, needed := m.Service.HookUpdate(witness); needed {
+				tell := func() error { return cloud.ForceDown(context.Background(), m.Service, disable) }
+				if !w.locked("service", "of the hook for "+host, w.nth("hook "+about), tell) {
+					_ = tell()
+				}
+			}
+		}
+	}
+	return broken
+}
+
+func (w *world) up(host string) bool { return w.cloud.Up(host) }
+
+func (w *world) powered(host string) bool { return w.cloud.Powered(host) }
+
+// hostDies has a compute host die, and the cluster fence it.
+func (w *world) hostDies(about, host string) {
+	// No host boots, works and is fenced again within a minute.
+	for {
+		w.mu.Lock()
+		last := w.fenced[host]
+		if last.IsZero() || time.Since(last) > record.RepeatedFencingWindow {
+			w.fenced[host] = time.Now() // so that the host does not die again while it is being fenced
+			w.mu.Unlock()
+			break
+		}
+		w.mu.Unlock()
+		time.Sleep(record.RepeatedFencingWindow - time.Since(last) + time.Duration(1+w.chance("again "+about)*1e9))
+	}
+	w.cutPower(host)
+	if w.many && w.chance("quick "+about) < 0.5 { // an operator is quicker than Pacemaker
+		w.pause("quick "+about, time.Second, 15*time.Second)
+		w.evacuateManually(host)
+	}
+	w.pause("dead "+about, 2*time.Second, 15*time.Second)
+	w.fenceHost(about, host)
+}
+
+// cutPower has a compute host die. The cluster has not noticed it yet.
+func (w *world) cutPower(host string) {
+	w.log("%s dies", host)
+	w.diesDisarmed(host)
+	m := w.machines[host]
+	w.mu.Lock()
+	w.fenced[host] = time.Now()
+	m.boot++
+	m.up, m.holds, m.died, m.linked, m.unlinked = false, false, true, time.Time{}, time.Time{}
+	w.mu.Unlock()
+	_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+}
