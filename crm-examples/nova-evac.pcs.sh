@@ -50,6 +50,7 @@ pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 c
 # The supervisors run on controllers only, and are not probed elsewhere.
 pcs -f "$cib" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 \
     username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
+    transport_url_file=/etc/nova/nova.conf \
     op start timeout=20s op stop timeout=20s op monitor interval=10s timeout=20s
 # clone-max is the number of controllers: raise it when you add one.
 pcs -f "$cib" resource clone nova-evacuate meta interleave=true clone-max=3

@@ -392,7 +392,8 @@ func TestBadParametersAreErrConfigured(t *testing.T) {
 		switch {
 		case can && p.Name != "verbose": // no fencing must ever fail on that
 			values[p.Name] = value
-		case !can && p.Kind != config.Text && p.Kind != config.Password && p.Kind != config.File:
+		case !can && p.Kind != config.Text && p.Kind != config.Password && p.Kind != config.File &&
+			p.Kind != config.Files:
 			t.Errorf("%s: say here what is wrong for it", p.Name)
 		}
 	}

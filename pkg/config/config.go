@@ -69,6 +69,8 @@ type Config struct {
 	// CommandTimeout.
 	BeforeEvacuation, AfterEvacuation pacemaker.Line
 	CommandTimeout                    time.Duration
+	// TransportURLFiles have the addresses and credentials of the cells' RabbitMQ brokers.
+	TransportURLFiles []string
 
 	// Metrics, Webhook and WebhookSecretFile are empty for none.
 	Metrics, Webhook, WebhookSecretFile string
@@ -191,6 +193,9 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 			bad = safefile.Errorf("cloud %s: %w", above["cloud"], bad)
 		}
 		err = errors.Join(err, bad)
+	}
+	for i, path := range cfg.TransportURLFiles {
+		cfg.TransportURLFiles[i] = from.expand(path)
 	}
 	cfg.UnknownPolicy = settings.unknownPolicy()
 	cfg.Nova.Renew = func() (nova.Options, error) {

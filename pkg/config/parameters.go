@@ -372,6 +372,14 @@ func table(c *Config) []Parameter {
 				"the storage time to release the failed host's locks. Resuming a held host skips the delay.",
 		},
 		{
+			Name: "transport_url_file", Group: Evacuation, Kind: Files, Otherwise: "none", Value: "files",
+			into:  &c.TransportURLFiles,
+			Short: "files with Nova's transport_url, to delete a fenced host's RPC queues",
+			Long: "A file on every controller that has Nova's transport_url, such as /etc/nova/nova.conf. Name one " +
+				"file for each cell, separated by commas. nova-evac then deletes a fenced host's RPC queues in " +
+				"RabbitMQ, so that the host executes no stale request when it returns.",
+		},
+		{
 			Name: "before_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
 			into:  &c.BeforeEvacuation,
 			Short: "command that must succeed before a host is evacuated",

@@ -121,7 +121,7 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			}
 			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Loopback: new(string),
-				Web: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
+				Files: new([]string), Web: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
 			if reflect.TypeOf(p.into) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.into, want)
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 
+	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
@@ -36,6 +37,12 @@ func (c Config) FileWarnings() (warnings []string) {
 				err.Error()+"; hosts are evacuated, but no event is sent to the webhook until the file can be read")
 		} else if warning != "" {
 			warnings = append(warnings, warning)
+		}
+	}
+	for _, file := range c.TransportURLFiles {
+		if err := broker.CheckFile(file); err != nil {
+			warnings = append(warnings, "transport_url_file "+err.Error()+
+				"; hosts are evacuated, but no RPC queue is deleted on that broker until the file is corrected")
 		}
 	}
 	if filepath.IsAbs(c.Records) { // a relative path depends on the supervisor's working directory

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -26,6 +28,7 @@ const (
 	Loopback      // an address of the loopback with a port, as 127.0.0.1:9817
 	Web           // an address that begins with http:// or https://
 	File          // the path of a file; ~ is the user's home directory
+	Files         // paths of files, with spaces or commas between
 	Rules         // rules about instances, see rules.Parse
 	Tiers         // rules about their order, see rules.ParseTiers
 	Command       // a program and its arguments, see pacemaker.ParseLine
@@ -61,6 +64,10 @@ func (p Parameter) fill(text string) error {
 	case *time.Duration:
 		return read(into, text, p.duration)
 	case *[]string:
+		if p.Kind == Files {
+			*into = words(text)
+			return nil
+		}
 		return read(into, text, p.someOf)
 	case *rules.List:
 		return p.wrap(read(into, text, rules.Parse))
@@ -198,7 +205,7 @@ func (p Parameter) web(text string) error {
 
 func (p Parameter) someOf(text string) ([]string, error) {
 	var some []string
-	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || c == ',' }) {
+	for _, word := range words(text) {
 		value, err := p.oneOf(word)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %q: expected one or more of %s", p.Name, word, strings.Join(p.Values, ", "))
@@ -206,4 +213,9 @@ func (p Parameter) someOf(text string) ([]string, error) {
 		some = append(some, value)
 	}
 	return some, nil
+}
+
+// words splits a list at commas and white space. An empty list is nil.
+func words(text string) []string {
+	return slices.Collect(strings.FieldsFuncSeq(text, func(c rune) bool { return unicode.IsSpace(c) || c == ',' }))
 }

@@ -195,6 +195,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"before_evacuation":   {"--before-evacuation=/bin/true"},
 		"after_evacuation":    {"--after-evacuation=/bin/true"},
 		"command_timeout":     {"--before-evacuation=/bin/true", "--command-timeout=30"},
+		"transport_url_file":  {"--transport-url-file=" + secret}, // unusable, which must not stop the evacuation
 		"flapping":            {"--flapping=9"},
 		"flapping_time":       {"--flapping=9", "--flapping-time=1h"},
 		"healthy_delay":       {"--healthy-delay=1"},

@@ -28,6 +28,8 @@ func ExampleWithIPMI(text, cloud string, remotes int) string {
 
 // example does the work of [Example]. power has the patterns and replacements for the power devices.
 func example(text, cloud string, remotes int, power [][2]string) string {
+	// A lab's controllers have no nova.conf. Older examples lack this line.
+	text = regexp.MustCompile(` +transport_url_file=\S+ \\\n`).ReplaceAllString(text, "")
 	apiTimeout := "10"
 	if cloud == Nova {
 		// On a busy machine a request lives for close to a minute in Nova's API, for which eventlet has no limit.
