@@ -44,6 +44,15 @@ func TestPurgeQueue(t *testing.T) {
 		c.purge("a").expect(c, 0, false, "no such queue")
 		c.purge("a.example.or.").expect(c, 0, false, "no such queue")
 	})
+	run("Nova 33 has a second queue", func(c *cluster) {
+		c.enqueue(nova, "f", "classic")
+		c.mustBesideNova("env", "TOPIC=compute-alt", "/usr/bin/python3", "-c", publisher, nova, "f", "classic")
+		c.purge("f").expect(c, 0, true, "compute-alt.f in vhost")
+		if list := c.rabbitmqctl("list_queues", "--vhost", nova, "name", "messages"); !strings.Contains(list,
+			"compute-alt.f\t0") || !strings.Contains(list, "compute.f\t0") {
+			c.Errorf("the queues are:\n%s", list)
+		}
+	})
 	run("a quorum queue", func(c *cluster) {
 		c.enqueue(nova, "b", "quorum")
 		c.awaitQueued(nova, "b", 1)
@@ -95,8 +104,8 @@ func TestPurgeQueueFailures(t *testing.T) {
 	const stub = `#!/bin/sh
 case $* in
 *list_vhosts*) echo nova ;;
-*"name messages") printf 'compute.a\t%s\n' "$COUNT" ;;
-*list_queues*) echo compute.a ;;
+*"name messages") printf 'compute.a\t%s\ncompute-alt.a\t%s\n' "$COUNT" "${ALT_COUNT:-0}" ;;
+*list_queues*) echo compute.a; echo compute-alt.a ;;
 esac
 case $* in $FAILS) exit 75 ;; esac
 `
@@ -113,6 +122,8 @@ case $* in $FAILS) exit 75 ;; esac
 		{"listing vhosts", "FAILS=*list_vhosts*", "", 1, "cannot list the vhosts"},
 		{"listing queues", "FAILS=*list_queues*name", "", 1, "cannot list the queues"},
 		{"purging", "FAILS=*purge_queue*", "", 1, "cannot purge"},
+		{"purging the second queue", "FAILS=*purge_queue*compute-alt.a", "", 1, "compute-alt.a is not purged"},
+		{"messages remain in the second queue", "ALT_COUNT=1", "", 1, "compute-alt.a is not purged"},
 		{"counting", "FAILS=*messages", "", 1, "cannot count"},
 		{"the queue is down and has no count", "COUNT=", "", 1, "unknown"},
 		{"no host", "NOVA_EVAC_HOST=", "", 2, "usage"},
@@ -220,7 +231,7 @@ func (c *cluster) purgeWithRetries(host string) {
 const publisher = `
 import amqp, os, signal, sys
 vhost, host, kind, *consume = sys.argv[1:]
-queue = 'compute.' + host
+queue = os.environ.get('TOPIC', 'compute') + '.' + host
 with amqp.Connection('127.0.0.1:' + os.environ['RABBITMQ_NODE_PORT'], virtual_host=vhost, confirm_publish=True) as c:
     channel = c.channel()
     channel.queue_declare(queue, durable=kind == 'quorum', auto_delete=False, arguments={'x-queue-type': kind})
