@@ -32,7 +32,7 @@ func setupCommand() *cli.Command {
 			"without --apply, which needs neither crmsh nor pcs.\n" +
 			"Exit codes: 0 done, or nothing to do; 1 action required; 2 usage error; 3 with --diff, changes are needed;\n" +
 			"4 Nova is unreachable; 5 the CIB is unavailable, or was changed concurrently.",
-		Flags: append(parameterFlags(config.Login, "domain"),
+		Flags: append(parameterFlags(config.Login, "domain", setup.TransportParameter),
 			&cli.StringFlag{
 				Name: "for",
 				Usage: "output format for `TOOL`: crmsh, pcs or patch (default: crmsh or pcs if installed, " +
@@ -182,6 +182,13 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	}
 	in.Services = nova.WithoutIronic(in.Services, hypervisors)
 	in.Domain = cfg.Supervisor.Domain
+	var files []string
+	if in.BrokersNamed = s.IsSet("transport-url-file"); in.BrokersNamed {
+		files = cfg.TransportURLFiles
+	} else if setup.IsLive() && in.NeedsTransportFiles() { // a CIB in a file may be another cluster's
+		files = setup.FindTransportFiles()
+	}
+	in.Brokers = check.InspectQueues(s.ctx, files, in.Services).Brokers
 	var named []config.Named
 	named, in.Lacking = config.ForAgents(sources(s.Context))
 	if in.Lacking == nil && cfg.Cloud != "" {

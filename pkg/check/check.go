@@ -91,6 +91,10 @@ const (
 	// Gate: a missing gate where one is needed; a refence setting that conflicts with it. The check cannot see a
 	// systemd drop-in.
 	Gate Topic = "gate"
+	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or refuses
+	// the login or a deletion; a healthy host whose RPC queue is missing, unused, or on several brokers. The check
+	// deletes only queue names that no host has.
+	Queues Topic = "queues"
 	// Timeout: timeouts that are too short; monitors and reconnect_interval that detect a failed host late.
 	Timeout Topic = "timeout"
 	// Quorum: no quorum; no-quorum-policy=ignore.
@@ -131,8 +135,8 @@ const (
 // topics are all topics, in the order in which findings of one severity are shown.
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
-	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Clone, Reconnect, Patching, Masakari, Disarmed, Names,
-	Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
+	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
+	Names, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
 }
 
 // Finding is one thing that was found.
@@ -150,9 +154,10 @@ type Finding struct {
 type Facts struct {
 	// Now is the moment by this machine's clock.
 	Now time.Time
-	// Cluster and Cloud are nil if they were not asked, or did not answer.
+	// Cluster, Cloud and Queues are nil if they were not asked, or did not answer.
 	Cluster *Cluster
 	Cloud   *Cloud
+	Queues  *RPCQueues
 	// CIBErr is why the cluster or the records could not be read, or nil.
 	CIBErr  error
 	Records []cib.Stored
@@ -251,6 +256,7 @@ func Findings(f Facts) []Finding {
 	ck.disarmed(f)
 	ck.names(f, h)
 	ck.services(f)
+	ck.queues(f)
 	ck.masakari(f, h)
 	ck.instances(f)
 	losses := Losses(f)

@@ -208,6 +208,8 @@ func TestFindings(t *testing.T) {
 	}{
 		{"Pacemaker 2.1.5 fences a host whose pacemaker_remote restarts", edits{`"2.1.6"`, `"2.1.5-a3f44794f94"`},
 			nil, []string{"hint patching "}},
+		{"the supervisors have no access to RabbitMQ", nil, func(f *Facts) { f.Queues = &RPCQueues{} },
+			[]string{"hint queues "}},
 		// The death of a controller.
 		{"one supervisor of this version does not outlive its controller", nil, func(f *Facts) {
 			f.Cluster.Versions["ctl1"], f.Cluster.Versions["ctl2"] = "0.1.0", "0.1.0"

@@ -71,6 +71,8 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 		}
 	}
 	facts.Cloud = &cloud
+	hypervisors := nova.WithoutIronic(cloud.Services.Answer, cloud.Placement.Answer.Hypervisors)
+	facts.Queues = new(InspectQueues(ctx, c.Config.TransportURLFiles, hypervisors))
 	facts.CIBErr = cmp.Or(noRecords, noDisarmed, noCluster)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
 }

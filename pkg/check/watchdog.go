@@ -46,7 +46,8 @@ func (ck *checker) watchdogGate(c cibconfig.Config, nodes []node, refence bool) 
 		return false
 	case refence:
 		ck.add(Broken, Gate, about, reboots+". That needs the gate, and refence=no: a watchdog cannot keep a host off",
-			"install the gate (docs/configuring.md, \"The gate\"), then set refence=no on "+agents.Supervisor.Name)
+			"install the gate (docs/configuring.md, \"The gate\"), then set refence=no on "+agents.Supervisor.Name+
+				"; with transport_url_file, the gate needs no operator to purge RPC queues")
 	case len(gates) == 0:
 		ck.add(Warning, Gate, about, reboots+". That needs the gate, and the cluster has none",
 			"verify that each of these hosts has nova-compute-gate.conf (check cannot see it)")

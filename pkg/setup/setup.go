@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
@@ -29,6 +30,9 @@ type Input struct {
 	Lacking    error
 	// Patience asks for the device that asks silent hosts before their power is cut.
 	Patience bool
+	// Brokers are the trials of candidates for transport_url_file. BrokersNamed is true if an operator chose the files.
+	Brokers      []broker.Report
+	BrokersNamed bool
 }
 
 // Proposal is the configuration that the cluster needs.

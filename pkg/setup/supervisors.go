@@ -35,6 +35,10 @@ func (b *builder) supervisors() {
 			Operations: []Operation{{"start", "0", "20s"}, {"stop", "0", "20s"}, {"monitor", "10s", "20s"}},
 		},
 	}
+	files := b.transportFiles()
+	if files != "" {
+		clone.Primitive.Parameters = append(slices.Clone(b.Parameters), Pair{TransportParameter, files})
+	}
 	if len(existing) == 1 {
 		p := existing[0]
 		primitive := AddPrimitive{ID: p.ID, Class: p.Class, Provider: p.Provider, Type: p.ConfiguredType()}
@@ -57,6 +61,10 @@ func (b *builder) supervisors() {
 	if len(existing) == 1 {
 		around, _ := b.c.Clone(clone.ID)
 		b.keepsRunning(existing[0], around.Meta)
+		if files != "" {
+			b.parameter(existing[0], TransportParameter, files,
+				"delete a fenced host's RPC queues, so that it executes no stale request when it returns")
+		}
 		if limit := b.cloneMax(); b.c.NeedsCloneMax(around) {
 			b.step(Step{
 				Change: SetAttribute{Resource: clone.ID, Meta: true, Name: limit.Name, Value: limit.Value},

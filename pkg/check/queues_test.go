@@ -1,0 +1,64 @@
+package check
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/broker"
+)
+
+func TestQueues(t *testing.T) {
+	type consumers = map[string]int
+	both := broker.Report{ID: "1", Consumers: consumers{"a": 1, "b": 1}}
+	for _, c := range []struct {
+		name    string
+		brokers []broker.Report
+		want    []string
+		says    string
+	}{
+		{"no parameter", nil, []string{"hint queues "}, "stays off"},
+		{"one cell", []broker.Report{both}, []string{"fine queues "}, "2 hosts"},
+		{"two files for one cell", []broker.Report{both, both}, []string{"fine queues "}, "2 hosts"},
+		{"two cells", []broker.Report{{ID: "1", Consumers: consumers{"a": 1}}, {ID: "2", Consumers: consumers{"b": 1}}},
+			[]string{"fine queues "}, "2 hosts"},
+		{"a cell is not listed", []broker.Report{{ID: "1", Consumers: consumers{"a": 1}}},
+			[]string{"warning queues b", "fine queues "}, "No broker"},
+		{"only a leftover", []broker.Report{{ID: "1", Consumers: consumers{"a": 1, "b": 0}}},
+			[]string{"warning queues b", "fine queues "}, "Nothing listens"},
+		{"a leftover too", []broker.Report{both, {ID: "2", Consumers: consumers{"b": 0}}},
+			[]string{"warning queues b", "fine queues "}, "Several brokers"},
+		{"a bad file", []broker.Report{{Err: errors.New("/f: no such file")}}, []string{"broken queues "}, "/f: no such"},
+		{"refused", []broker.Report{{Err: broker.ErrRefused}}, []string{"broken queues "}, "refuses"},
+		{"unavailable", []broker.Report{{Err: broker.ErrUnavailable}}, []string{"warning queues "}, "unavailable"},
+		{"a node is down", []broker.Report{{ID: "1", Consumers: both.Consumers, NodeErr: broker.ErrUnavailable}},
+			[]string{"warning queues ", "fine queues "}, "Some nodes"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := sound(t, nil)
+			f.Queues = &RPCQueues{Hosts: []string{"a", "b"}, Brokers: c.brokers}
+			findings := queueFindings(f)
+			var got []string
+			for _, finding := range findings {
+				readable(t, finding)
+				got = append(got, brief(finding))
+			}
+			if !slices.Equal(got, c.want) || !strings.Contains(findings[0].Found, c.says) {
+				t.Errorf("got %+v, want %q and %q", findings, c.want, c.says)
+			}
+		})
+	}
+}
+
+func TestQueuesWithoutABrokerHoldAHostAtTheGate(t *testing.T) {
+	f := sound(t, nil)
+	f.Queues, f.Supervisor.Refence = &RPCQueues{}, false
+	if got := queueFindings(f); len(got) != 1 || got[0].Severity != Hint || !strings.Contains(got[0].Found, "the gate") {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func queueFindings(f Facts) []Finding {
+	return slices.DeleteFunc(Findings(f), func(f Finding) bool { return f.Topic != Queues })
+}
