@@ -15,4 +15,4 @@ on() {  # on NODE
 }
 off() { "$LABDIR/exec.sh" "$1" umount --lazy /usr/sbin /usr/lib/ocf/resource.d; }
 case ${1:-} in on|off) ;; *) die "usage: before.sh on|off";; esac
-for ((i=1;i<=CTLS;i++)); do "$1" ctl$i || die "$1 failed on ctl$i"; done
+for x in $(nodes | grep ^ctl); do "$1" "$x" || die "$1 failed on $x"; done

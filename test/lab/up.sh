@@ -1,8 +1,8 @@
 #!/bin/bash
-# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--remotes N] [--ipmi] [--clock SECONDS] [--owner PID]
+# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--clock SECONDS] [--owner PID]
 # up.sh --systemd [--remotes N] [--ipmi] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
-# bring up three controllers ctl1..3, N (three) remote nodes compute-1.. and, at NET.250, a
+# bring up controllers ctl1.. and remote nodes compute-1.. (three of each by default) and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
 # load.sh); --example takes the one that we ship, has instances on the hosts, and says how to go on
 # from there. With --clock the real Nova's own clock is ahead by so much, or behind, with --owner the
@@ -10,9 +10,9 @@
 # --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
 # With --systemd the nodes are Debian 13 machines that have no cluster software yet.
 . "$(dirname "$0")/cluster/lib.sh"
-n=$CTLS remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= image=
+controllers=3 remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= image=
 while [ $# -gt 0 ]; do case $1 in
-    --cloud|--config|--remotes|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
+    --cloud|--config|--controllers|--remotes|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
     --systemd) systemd=1; shift;;
@@ -20,6 +20,8 @@ while [ $# -gt 0 ]; do case $1 in
     *) sed -n '2,11s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
+[[ $controllers =~ ^[1-9]$ ]] && { [ -z "$example" ] || [ "$controllers" = 3 ]; } || die "--controllers $controllers: it can be 1 to 9, and with the example 3"
+n=$controllers
 [[ $remotes =~ ^[1-9][0-9]?$ ]] && { [ "$cloud" != nova ] || [ "$remotes" = 3 ]; } || die "--remotes $remotes: it can be 1 to 99, and with the real Nova 3"
 [[ $clock =~ ^-?[0-9]+$ ]] && { [ "$cloud" = nova ] || [ "$clock" = 0 ]; } || die "--clock $clock: it is a number of seconds, and the real Nova's"
 [ "$(id -u)" = 0 ] || die "must be root"

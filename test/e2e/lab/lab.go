@@ -56,6 +56,8 @@ const (
 type Options struct {
 	Cloud  string // Novasim if empty
 	Config string // path of a crmsh configuration to load; @NET@ and @AUTH_URL@ in it are replaced
+	// Controllers is how many controllers there are, 3 if 0. [Controllers] names only the first three.
+	Controllers int
 	// Remotes is how many remote nodes there are, 3 if 0. The cloud has one compute host more.
 	Remotes int
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
@@ -146,6 +148,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 			return nil, err
 		}
 		args = append(args, "--config", config)
+	}
+	if o.Controllers != 0 {
+		args = append(args, "--controllers", strconv.Itoa(o.Controllers))
 	}
 	if o.Remotes != 0 {
 		args = append(args, "--remotes", strconv.Itoa(o.Remotes))
