@@ -28,7 +28,8 @@ pcs -f "$cib" stonith create fence-nova fence_nova_evac auth_url=https://keyston
     pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" \
     pcmk_action_limit=-1 op monitor interval=60s timeout=20s
 
-# The compute hosts. Do not set reconnect_interval.
+# The compute hosts. Do not set reconnect_interval. With more than four controllers, raise
+# failure-timeout to 30 s for each: otherwise a host that dies with its controller may never be fenced.
 n=101
 for host in compute-1 compute-2 compute-3; do
     pcs -f "$cib" resource create "$host" ocf:pacemaker:remote server="192.0.2.$n" \

@@ -95,7 +95,7 @@ const (
 	// the login or a deletion; a healthy host whose RPC queue is missing, unused, or on several brokers. The check
 	// deletes only queue names that no host has.
 	Queues Topic = "queues"
-	// Timeout: timeouts that are too short; monitors and reconnect_interval that detect a failed host late.
+	// Timeout: timeouts that are too short; connection settings with which a failed host is fenced late or never.
 	Timeout Topic = "timeout"
 	// Quorum: no quorum; no-quorum-policy=ignore.
 	Quorum Topic = "quorum"

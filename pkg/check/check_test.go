@@ -522,6 +522,15 @@ func TestFindings(t *testing.T) {
 		{"a connection needs a failure-timeout",
 			edits{`name="failure-timeout" value="120s" id="compute-1`, `name="other" value="120s" id="compute-1`}, nil,
 			[]string{"hint timeout compute-1"}},
+		{"a failure-timeout that expires before each controller has tried",
+			edits{`value="120s" id="compute-1`, `value="80s" id="compute-1`}, nil, []string{"warning timeout compute-1"}},
+		{"failures that never expire", edits{`value="120s" id="compute-1`, `value="0" id="compute-1`}, nil, nil},
+		{"the start timeout of pcs outlasts the failure-timeout",
+			edits{`id="compute-1-monitor-3s"/>`, `id="m"/><op id="s" name="start" interval="0s" timeout="60s"/>`}, nil,
+			[]string{"warning timeout compute-1"}},
+		{"a long start timeout delays the fencing",
+			edits{`id="compute-1-monitor-3s"/>`, `id="m"/><op id="s" name="start" interval="0s" timeout="30s"/>`}, nil,
+			[]string{"hint timeout compute-1"}},
 
 		// The supervisors.
 		{"without the resource nobody evacuates", edits{`type="nova-evacuate"`, `type="Dummy"`}, nil,

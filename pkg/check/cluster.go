@@ -28,6 +28,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 		ck.levels(c, n)
 		ck.connection(c.Config, n.name)
 	}
+	ck.rounds(c.Config, h)
 	ck.patience(c, h)
 	ck.reconnect(c, h, f.Version)
 	ck.patching(c, h)
@@ -176,6 +177,6 @@ func (ck *checker) connection(c cibconfig.Config, name string) {
 	if connection.Meta["failure-timeout"] == "" && c.RscDefaults["failure-timeout"] == "" {
 		ck.add(Hint, Timeout, name,
 			"It has no failure-timeout: if it boots for longer than Pacemaker retries the connection, it stays offline until you clean up the resource",
-			"crm_resource --meta -r "+name+" -p failure-timeout -v 120s")
+			fmt.Sprintf("crm_resource --meta -r %s -p failure-timeout -v %.0fs", name, c.Round(connection).FailureTimeout().Seconds()))
 	}
 }

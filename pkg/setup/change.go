@@ -187,54 +187,55 @@ func (c Monitor) edit(t *tree) error {
 	return nil
 }
 
-// IgnoreFailure sets on-fail=ignore for an operation of a fence device.
-type IgnoreFailure struct {
-	Device string
+// SetOperation sets one option of a resource's operation, such as its timeout.
+type SetOperation struct {
+	Resource string
 	// Operation has no ID if it has to be added, as only start ever has. It then gets NewID.
-	Operation cibconfig.Operation
-	NewID     string
+	Operation   cibconfig.Operation
+	NewID       string
+	Name, Value string
 }
 
 // What says "ipmi-compute-1 with op monitor interval=60s on-fail=ignore".
-func (c IgnoreFailure) What() string {
-	return fmt.Sprintf("%s with op %s interval=%s on-fail=%s",
-		c.Device, c.Operation.Name, cmp.Or(c.Operation.Interval, "0"), cibconfig.Ignore)
+func (c SetOperation) What() string {
+	return fmt.Sprintf("%s with op %s interval=%s %s=%s",
+		c.Resource, c.Operation.Name, cmp.Or(c.Operation.Interval, "0"), c.Name, c.Value)
 }
 
-// added is the operation to add. It has no timeout, so that the cluster's default still applies.
-func (c IgnoreFailure) added() *cibconfig.Element {
-	return cibconfig.NewElement("op", "id", c.NewID, "name", c.Operation.Name, "interval", "0", "on-fail", cibconfig.Ignore)
+// added is the operation to add. It has no other option, so that the cluster's defaults still apply.
+func (c SetOperation) added() *cibconfig.Element {
+	return cibconfig.NewElement("op", "id", c.NewID, "name", c.Operation.Name, "interval", "0", c.Name, c.Value)
 }
 
 // crmsh can neither change an operation, nor add one other than a monitor.
-func (c IgnoreFailure) crmsh() (string, bool) {
+func (c SetOperation) crmsh() (string, bool) {
 	if c.Operation.ID != "" {
-		op := cibconfig.NewElement("op", "id", c.Operation.ID, "on-fail", cibconfig.Ignore)
+		op := cibconfig.NewElement("op", "id", c.Operation.ID, c.Name, c.Value)
 		return runCibadmin + "--modify --xml-text " + shell(oneLine(op)) + "\n", false
 	}
-	text := `<primitive id="` + cibconfig.Escape(c.Device) + `"><operations>` + oneLine(c.added()) + "</operations></primitive>"
+	text := `<primitive id="` + cibconfig.Escape(c.Resource) + `"><operations>` + oneLine(c.added()) + "</operations></primitive>"
 	return runCibadmin + "--modify --scope resources --xml-text " + shell(text) + "\n", false
 }
 
 // pcs would replace the whole operation, and drop all that the command does not repeat. It also refuses to update a
 // device that lacks a parameter which the agent's metadata requires (seen on 0.11.5). So cibadmin does it here, too.
-func (c IgnoreFailure) pcs() string {
+func (c SetOperation) pcs() string {
 	text, _ := c.crmsh()
 	return text
 }
 
-func (c IgnoreFailure) edit(t *tree) error {
-	device, err := t.resource(c.Device)
+func (c SetOperation) edit(t *tree) error {
+	resource, err := t.resource(c.Resource)
 	if err != nil {
 		return err
 	}
 	if op := t.byID[c.Operation.ID]; op != nil {
-		t.set(op, "on-fail", cibconfig.Ignore)
+		t.set(op, c.Name, c.Value)
 		return nil
 	}
-	operations := device.Child("operations")
+	operations := resource.Child("operations")
 	if operations == nil {
-		operations = t.add(device, cibconfig.NewElement("operations"))
+		operations = t.add(resource, cibconfig.NewElement("operations"))
 	}
 	t.add(operations, c.added())
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
 // slowest is the longest that Pacemaker may take to notice that a remote node is dead. Only the monitor
@@ -32,9 +33,13 @@ func (b *builder) connections() {
 					"because Pacemaker first tries to reconnect")
 		}
 	}
+	rounds := map[string]cibconfig.Round{}
+	for _, p := range connections {
+		rounds[p.ID] = b.shortenRound(p)
+	}
 	for _, p := range connections {
 		now := p.Meta["failure-timeout"]
-		timeout, why := b.failureTimeout(now)
+		timeout, why := b.failureTimeout(now, rounds[p.ID])
 		b.step(Step{
 			Change: SetAttribute{Resource: p.ID, Meta: true, Name: "failure-timeout", Value: timeout},
 			Was:    now,
@@ -42,6 +47,46 @@ func (b *builder) connections() {
 			Why:    why,
 		})
 	}
+}
+
+// shortenRound limits the start timeout of a connection, and returns the round that results.
+func (b *builder) shortenRound(p cibconfig.Primitive) cibconfig.Round {
+	round := b.c.Round(p)
+	op, configured := p.Operation("start")
+	// An operation that is added to a shared list would apply to the other resources, too.
+	if round.Start <= cibconfig.StartTimeout || p.SharesOperations && !configured {
+		return round
+	}
+	op.Name = "start"
+	b.step(Step{
+		Change: b.setOperation(p, op, "timeout", seconds(cibconfig.StartTimeout)),
+		Was:    "timeout=" + seconds(round.Start),
+		Why:    "Pacemaker may spend this timeout on each controller before it fences a host that is off",
+	})
+	round.Start = cibconfig.StartTimeout
+	return round
+}
+
+// failureTimeout returns the failure-timeout that a connection is to have, and why. It keeps today's value if that
+// will do.
+func (b *builder) failureTimeout(now string, round cibconfig.Round) (timeout, why string) {
+	why = "reconnect to a host that takes longer to boot than Pacemaker keeps trying"
+	want := round.FailureTimeout()
+	d, known := cibconfig.Duration(now)
+	enough := d >= round.Length()
+	if known && d > 0 && !enough {
+		why = "Pacemaker fences a host that is off only if it still remembers a failed connection from each controller"
+	}
+	if b.patienceID != "" {
+		why += "; until it expires, Pacemaker also remembers which hosts became unreachable together"
+		p, _ := b.c.Primitive(b.patienceID)
+		remembered := fence.Remembered(fence.PatienceOf(p))
+		want, enough = max(want, 5*time.Minute, remembered+fence.OffMargin), enough && d > remembered
+	}
+	if known && (d == 0 || enough) { // with 0, failures never expire
+		return now, why
+	}
+	return seconds(want), why
 }
 
 func (b *builder) monitor(p cibconfig.Primitive) {

@@ -32,11 +32,7 @@ func (b *builder) preventRestarts() {
 			continue
 		}
 		for _, o := range needs.Operations {
-			change := IgnoreFailure{Device: p.ID, Operation: o}
-			if o.ID == "" {
-				change.NewID = freeID(p.ID+"-"+o.Name+"-0", b.ids)
-				b.ids[change.NewID] = true
-			}
+			change := b.setOperation(p, o, "on-fail", cibconfig.Ignore)
 			b.step(Step{Change: change, There: o.OnFail == cibconfig.Ignore, Why: why})
 		}
 		if needs.NeedsStickiness {

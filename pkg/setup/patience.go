@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,19 +106,3 @@ func patienceLimits(asks time.Duration) []Pair {
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) }
-
-// failureTimeout gives the failure-timeout that a connection is to have, and why. It keeps today's value
-// if that will do.
-func (b *builder) failureTimeout(now string) (timeout, why string) {
-	why = "reconnect to a host that takes longer to boot than Pacemaker keeps trying"
-	if b.patienceID == "" {
-		return cmp.Or(now, "120s"), why
-	}
-	why += "; until it expires, Pacemaker also remembers which hosts became unreachable together"
-	p, _ := b.c.Primitive(b.patienceID)
-	least := fence.Remembered(fence.PatienceOf(p))
-	if d, known := cibconfig.Duration(now); known && (d == 0 || d > least) {
-		return now, why
-	}
-	return seconds(max(5*time.Minute, least+fence.OffMargin)), why
-}

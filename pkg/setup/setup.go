@@ -153,6 +153,16 @@ func (b *builder) parameter(p cibconfig.Primitive, name, value, why string) {
 	})
 }
 
+// setOperation returns the change that sets an option of an operation, and adds the operation if it has no ID.
+func (b *builder) setOperation(p cibconfig.Primitive, o cibconfig.Operation, name, value string) SetOperation {
+	change := SetOperation{Resource: p.ID, Operation: o, Name: name, Value: value}
+	if o.ID == "" {
+		change.NewID = freeID(p.ID+"-"+o.Name+"-0", b.ids)
+		b.ids[change.NewID] = true
+	}
+	return change
+}
+
 func (p *Proposal) problem(format string, args ...any) { p.addProblem(false, format, args...) }
 
 func (p *Proposal) block(format string, args ...any) { p.addProblem(true, format, args...) }

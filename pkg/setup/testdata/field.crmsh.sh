@@ -74,6 +74,12 @@ CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-1-monito
 # compute-2 with op monitor interval=3s timeout=10s; currently: interval=20s timeout=30s
 CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-2-monitor-20s" interval="3s" timeout="10s"/>'
 
+# Pacemaker may spend this timeout on each controller before it fences a host that is off
+# compute-1 with op start interval=0 timeout=20s; currently: timeout=600s
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="compute-1"><operations><op id="compute-1-start-0" name="start" interval="0" timeout="20s"/></operations></primitive>'
+# compute-2 with op start interval=0 timeout=20s; currently: timeout=600s
+CIB_file="$dir/after.xml" cibadmin --modify --scope resources --xml-text '<primitive id="compute-2"><operations><op id="compute-2-start-0" name="start" interval="0" timeout="20s"/></operations></primitive>'
+
 # reconnect to a host that takes longer to boot than Pacemaker keeps trying
 CIB_file="$dir/after.xml" crm resource meta compute-1 set failure-timeout 120s
 CIB_file="$dir/after.xml" crm resource meta compute-2 set failure-timeout 120s

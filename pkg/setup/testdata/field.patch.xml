@@ -101,6 +101,10 @@
       <op name="monitor" interval="3s" timeout="10s" id="compute-1-monitor-20s"/>
     </change-result>
   </change>
+  <!-- Pacemaker may spend this timeout on each controller before it fences a host that is off -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']/operations" position="1">
+    <op id="compute-1-start-0" name="start" interval="0" timeout="20s"/>
+  </change>
   <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']" position="2">
     <meta_attributes id="compute-1-meta_attributes">
@@ -116,6 +120,10 @@
     <change-result>
       <op name="monitor" interval="3s" timeout="10s" id="compute-2-monitor-20s"/>
     </change-result>
+  </change>
+  <!-- Pacemaker may spend this timeout on each controller before it fences a host that is off -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']/operations" position="1">
+    <op id="compute-2-start-0" name="start" interval="0" timeout="20s"/>
   </change>
   <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">

@@ -94,12 +94,22 @@ CIB_file="$dir/after.xml" crm configure monitor compute-2 3s:10s
 # already configured: rack-1 with op monitor interval=3s timeout=10s
 # already configured: rack-2 with op monitor interval=3s timeout=10s
 
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller
+# compute-1 with failure-timeout=120s; currently: 60s
+CIB_file="$dir/after.xml" crm resource meta compute-1 set failure-timeout 120s
+
 # reconnect to a host that takes longer to boot than Pacemaker keeps trying
-# already configured: compute-1 with failure-timeout=60s
 CIB_file="$dir/after.xml" crm resource meta compute-2 set failure-timeout 120s
-# already configured: compute-3 with failure-timeout=60s
-# already configured: rack-1 with failure-timeout=60s
-# already configured: rack-2 with failure-timeout=60s
+
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller
+# compute-3 with failure-timeout=120s; currently: 60s
+CIB_file="$dir/after.xml" crm resource meta compute-3 set failure-timeout 120s
+# rack-1 with failure-timeout=120s; currently: 60s
+CIB_file="$dir/after.xml" crm resource meta rack-1 set failure-timeout 120s
+# rack-2 with failure-timeout=120s; currently: 60s
+CIB_file="$dir/after.xml" crm resource meta rack-2 set failure-timeout 120s
 
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # run a supervisor on each controller; one evacuates a host, and another takes over if it fails

@@ -131,6 +131,15 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']" position="2">
     <nvpair id="evac-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
   </change>
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/meta_attributes[@id='compute-1-meta_attributes']/nvpair[@id='compute-1-meta_attributes-failure-timeout']">
+    <change-list>
+      <change-attr name="value" operation="set" value="120s" was="60s"/>
+    </change-list>
+    <change-result>
+      <nvpair name="failure-timeout" value="120s" id="compute-1-meta_attributes-failure-timeout"/>
+    </change-result>
+  </change>
   <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="1">
     <operations>
@@ -142,6 +151,33 @@
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
     </meta_attributes>
+  </change>
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-3']/meta_attributes[@id='compute-3-meta_attributes']/nvpair[@id='compute-3-meta_attributes-failure-timeout']">
+    <change-list>
+      <change-attr name="value" operation="set" value="120s" was="60s"/>
+    </change-list>
+    <change-result>
+      <nvpair name="failure-timeout" value="120s" id="compute-3-meta_attributes-failure-timeout"/>
+    </change-result>
+  </change>
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-1']/meta_attributes[@id='rack-1-meta_attributes']/nvpair[@id='rack-1-meta_attributes-failure-timeout']">
+    <change-list>
+      <change-attr name="value" operation="set" value="120s" was="60s"/>
+    </change-list>
+    <change-result>
+      <nvpair name="failure-timeout" value="120s" id="rack-1-meta_attributes-failure-timeout"/>
+    </change-result>
+  </change>
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-2']/meta_attributes[@id='rack-2-meta_attributes']/nvpair[@id='rack-2-meta_attributes-failure-timeout']">
+    <change-list>
+      <change-attr name="value" operation="set" value="120s" was="60s"/>
+    </change-list>
+    <change-result>
+      <nvpair name="failure-timeout" value="120s" id="rack-2-meta_attributes-failure-timeout"/>
+    </change-result>
   </change>
   <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
   <change operation="create" path="/cib/configuration/resources" position="11">

@@ -120,12 +120,22 @@ pcs -f "$dir/after.xml" resource update compute-2 op monitor interval=3s timeout
 # already configured: rack-1 with op monitor interval=3s timeout=10s
 # already configured: rack-2 with op monitor interval=3s timeout=10s
 
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller
+# compute-1 with failure-timeout=120s; currently: 60s
+pcs -f "$dir/after.xml" resource meta compute-1 failure-timeout=120s
+
 # reconnect to a host that takes longer to boot than Pacemaker keeps trying
-# already configured: compute-1 with failure-timeout=60s
 pcs -f "$dir/after.xml" resource meta compute-2 failure-timeout=120s
-# already configured: compute-3 with failure-timeout=60s
-# already configured: rack-1 with failure-timeout=60s
-# already configured: rack-2 with failure-timeout=60s
+
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller
+# compute-3 with failure-timeout=120s; currently: 60s
+pcs -f "$dir/after.xml" resource meta compute-3 failure-timeout=120s
+# rack-1 with failure-timeout=120s; currently: 60s
+pcs -f "$dir/after.xml" resource meta rack-1 failure-timeout=120s
+# rack-2 with failure-timeout=120s; currently: 60s
+pcs -f "$dir/after.xml" resource meta rack-2 failure-timeout=120s
 
 # run a supervisor on each controller; one evacuates a host, and another takes over if it fails
 pcs -f "$dir/after.xml" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \

@@ -104,11 +104,17 @@ CIB_file="$dir/after.xml" crm configure monitor compute-2 3s:10s
 # already configured: rack-1 with op monitor interval=3s timeout=10s
 # already configured: rack-2 with op monitor interval=3s timeout=10s
 
-# reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires,
-# Pacemaker also remembers which hosts became unreachable together
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller; until it expires, Pacemaker also remembers which hosts became unreachable together
 # compute-1 with failure-timeout=300s; currently: 60s
 CIB_file="$dir/after.xml" crm resource meta compute-1 set failure-timeout 300s
+
+# reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires,
+# Pacemaker also remembers which hosts became unreachable together
 CIB_file="$dir/after.xml" crm resource meta compute-2 set failure-timeout 300s
+
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller; until it expires, Pacemaker also remembers which hosts became unreachable together
 # compute-3 with failure-timeout=300s; currently: 60s
 CIB_file="$dir/after.xml" crm resource meta compute-3 set failure-timeout 300s
 # rack-1 with failure-timeout=300s; currently: 60s

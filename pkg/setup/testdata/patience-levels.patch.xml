@@ -131,7 +131,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='evac']/instance_attributes[@id='evac-instance_attributes']" position="2">
     <nvpair id="evac-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
   </change>
-  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/meta_attributes[@id='compute-1-meta_attributes']/nvpair[@id='compute-1-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -152,7 +152,7 @@
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="300s"/>
     </meta_attributes>
   </change>
-  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-3']/meta_attributes[@id='compute-3-meta_attributes']/nvpair[@id='compute-3-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -161,7 +161,7 @@
       <nvpair name="failure-timeout" value="300s" id="compute-3-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-1']/meta_attributes[@id='rack-1-meta_attributes']/nvpair[@id='rack-1-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>
@@ -170,7 +170,7 @@
       <nvpair name="failure-timeout" value="300s" id="rack-1-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
-  <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires, Pacemaker also remembers which hosts became unreachable together -->
+  <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-2']/meta_attributes[@id='rack-2-meta_attributes']/nvpair[@id='rack-2-meta_attributes-failure-timeout']">
     <change-list>
       <change-attr name="value" operation="set" value="300s" was="60s"/>

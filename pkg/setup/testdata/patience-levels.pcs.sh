@@ -133,11 +133,17 @@ pcs -f "$dir/after.xml" resource update compute-2 op monitor interval=3s timeout
 # already configured: rack-1 with op monitor interval=3s timeout=10s
 # already configured: rack-2 with op monitor interval=3s timeout=10s
 
-# reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires,
-# Pacemaker also remembers which hosts became unreachable together
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller; until it expires, Pacemaker also remembers which hosts became unreachable together
 # compute-1 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta compute-1 failure-timeout=300s
+
+# reconnect to a host that takes longer to boot than Pacemaker keeps trying; until it expires,
+# Pacemaker also remembers which hosts became unreachable together
 pcs -f "$dir/after.xml" resource meta compute-2 failure-timeout=300s
+
+# Pacemaker fences a host that is off only if it still remembers a failed connection from each
+# controller; until it expires, Pacemaker also remembers which hosts became unreachable together
 # compute-3 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta compute-3 failure-timeout=300s
 # rack-1 with failure-timeout=300s; currently: 60s

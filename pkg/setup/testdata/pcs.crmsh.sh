@@ -82,6 +82,12 @@ CIB_file="$dir/after.xml" crm resource param compute-1 delete reconnect_interval
 # compute-2 without reconnect_interval; currently: 60
 CIB_file="$dir/after.xml" crm resource param compute-2 delete reconnect_interval
 
+# Pacemaker may spend this timeout on each controller before it fences a host that is off
+# compute-1 with op start interval=0s timeout=20s; currently: timeout=60s
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-1-start-interval-0s" timeout="20s"/>'
+# compute-2 with op start interval=0s timeout=20s; currently: timeout=60s
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-2-start-interval-0s" timeout="20s"/>'
+
 # reconnect to a host that takes longer to boot than Pacemaker keeps trying
 CIB_file="$dir/after.xml" crm resource meta compute-1 set failure-timeout 120s
 CIB_file="$dir/after.xml" crm resource meta compute-2 set failure-timeout 120s

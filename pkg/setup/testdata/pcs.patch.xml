@@ -161,6 +161,15 @@
       <op name="monitor" interval="3s" id="compute-1-monitor-interval-20" timeout="10s"/>
     </change-result>
   </change>
+  <!-- Pacemaker may spend this timeout on each controller before it fences a host that is off -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-1']/operations/op[@id='compute-1-start-interval-0s']">
+    <change-list>
+      <change-attr name="timeout" operation="set" value="20s" was="60s"/>
+    </change-list>
+    <change-result>
+      <op name="start" interval="0s" timeout="20s" id="compute-1-start-interval-0s"/>
+    </change-result>
+  </change>
   <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']" position="2">
     <meta_attributes id="compute-1-meta_attributes">
@@ -179,6 +188,15 @@
     </change-list>
     <change-result>
       <op name="monitor" interval="3s" id="compute-2-monitor-interval-20" timeout="10s"/>
+    </change-result>
+  </change>
+  <!-- Pacemaker may spend this timeout on each controller before it fences a host that is off -->
+  <change operation="modify" path="/cib/configuration/resources/primitive[@id='compute-2']/operations/op[@id='compute-2-start-interval-0s']">
+    <change-list>
+      <change-attr name="timeout" operation="set" value="20s" was="60s"/>
+    </change-list>
+    <change-result>
+      <op name="start" interval="0s" timeout="20s" id="compute-2-start-interval-0s"/>
     </change-result>
   </change>
   <!-- reconnect to a host that takes longer to boot than Pacemaker keeps trying -->

@@ -101,6 +101,12 @@ pcs -f "$dir/after.xml" resource update compute-1 reconnect_interval=
 # compute-2 without reconnect_interval; currently: 60
 pcs -f "$dir/after.xml" resource update compute-2 reconnect_interval=
 
+# Pacemaker may spend this timeout on each controller before it fences a host that is off
+# compute-1 with op start interval=0s timeout=20s; currently: timeout=60s
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-1-start-interval-0s" timeout="20s"/>'
+# compute-2 with op start interval=0s timeout=20s; currently: timeout=60s
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-2-start-interval-0s" timeout="20s"/>'
+
 # reconnect to a host that takes longer to boot than Pacemaker keeps trying
 pcs -f "$dir/after.xml" resource meta compute-1 failure-timeout=120s
 pcs -f "$dir/after.xml" resource meta compute-2 failure-timeout=120s
