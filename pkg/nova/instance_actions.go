@@ -146,15 +146,35 @@ func (a ActionLog) Evacuations(since time.Time) ([]EvacuateAction, error) {
 	return all, nil
 }
 
-// toHost lists the actions that create, start or stop a guest on the instance's host, or on its host before a
-// resize. nova-api sends them to that host as RPC messages.
+// toHost lists the actions whose RPC message does harm if the host executes it after the instance has left. They
+// create, start, stop or move a guest, or delete the attachment that a volume has by then.
 var toHost = []string{
 	"start", "stop", "reboot", "rebuild", "pause", "unpause", "suspend", "resume", "rescue", "unrescue", "shelve",
-	"revertResize",
+	"migrate", "resize", "revertResize", "detach_volume",
+}
+
+// relayed lists the actions that the source and the destination pass to each other, with one message for each step.
+// The event of the last step begins with lastStepPrefix (nova/compute/manager.py, finish_resize and
+// finish_revert_resize).
+var relayed = []string{"migrate", "resize", "revertResize"}
+
+const lastStepPrefix = "compute_finish_"
+
+// byCompute reports whether the event is a step of a nova-compute.
+func (e ActionEvent) byCompute() bool { return strings.HasPrefix(e.Name, "compute_") }
+
+// awaitsCompute reports whether an action's next step is one that no nova-compute has begun.
+func awaitsCompute(name string, events []ActionEvent) bool {
+	return !slices.ContainsFunc(events, func(e ActionEvent) bool {
+		if slices.Contains(relayed, name) {
+			return e.failed() || e.byCompute() && e.Finished.IsZero() || strings.HasPrefix(e.Name, lastStepPrefix)
+		}
+		return e.byCompute() || strings.HasPrefix(e.Name, "api_") // nova-api detaches a shelved instance's volumes
+	})
 }
 
 // PendingActions returns the names of the actions whose RPC messages may still be queued for a host, newest first.
-// These are the actions that no nova-compute has begun, and that are newer than the last one the host began: it
+// These are the actions that await a nova-compute, and that are newer than the last other one that the host began: it
 // consumes its messages in order. When the host restarts, such a message stops the instance on its new host, or
 // starts a second guest for it (nova/compute/manager.py, stop_instance and start_instance).
 func (a ActionLog) PendingActions(host string) ([]string, error) {
@@ -164,15 +184,25 @@ func (a ActionLog) PendingActions(host string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		begun := slices.IndexFunc(events, func(e ActionEvent) bool { return strings.HasPrefix(e.Name, "compute_") })
 		switch {
-		case begun < 0 && slices.Contains(toHost, one.Name):
+		case slices.Contains(toHost, one.Name) && awaitsCompute(one.Name, events):
 			pending = append(pending, one.Name)
-		case begun >= 0 && events[begun].Host == host:
+		case slices.ContainsFunc(events, func(e ActionEvent) bool { return e.byCompute() && e.Host == host }):
 			return pending, nil
 		}
 	}
 	return pending, nil
+}
+
+// AwaitsCompute reports whether the newest action of a name waits for a nova-compute to begin its next step. Its RPC
+// message is then queued, or lost. An action that an evacuation has followed waits no longer.
+func (a ActionLog) AwaitsCompute(name string) (bool, error) {
+	n := slices.IndexFunc(a.Actions, func(one Action) bool { return one.Name == name || one.Name == "evacuate" })
+	if n < 0 || a.Actions[n].Name != name {
+		return false, nil
+	}
+	events, err := a.Events(n)
+	return err == nil && awaitsCompute(name, events), err
 }
 
 // action is an action in Nova's JSON. Events are included only when a single action is fetched.
@@ -257,4 +287,14 @@ func (c *Client) PendingActions(ctx context.Context, id, host string) ([]string,
 		return nil, err
 	}
 	return log.PendingActions(host)
+}
+
+// AwaitsCompute reports whether an instance's newest action of a name waits for a nova-compute; see
+// ActionLog.AwaitsCompute. It costs two requests.
+func (c *Client) AwaitsCompute(ctx context.Context, id, action string) (bool, error) {
+	log, err := c.actionLog(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	return log.AwaitsCompute(action)
 }

@@ -33,6 +33,14 @@ const (
 	// StatusPostCopy: a live migration has switched the guest over, and still copies the memory
 	// (nova/virt/libvirt/migration.py, trigger_postcopy_switch). Nova's filter by status is exact.
 	StatusPostCopy Status = "running (post-copy)"
+
+	// StatusConfirming: nova-api has asked the source to confirm a resize (nova/compute/api.py, confirm_resize).
+	StatusConfirming Status = "confirming"
+	// StatusReverting: nova-api has asked the destination to revert a resize (nova/compute/api.py, revert_resize).
+	StatusReverting Status = "reverting"
+	// StatusReverted: the destination has destroyed its guest, and asks the source to start one. The status remains
+	// when the source has done so (nova/compute/resource_tracker.py, drop_move_claim_at_dest).
+	StatusReverted Status = "reverted"
 )
 
 // Migration is a record of GET /os-migrations, usually of an evacuation.
@@ -58,6 +66,17 @@ func (m Migration) Open() bool {
 // its own guest of the instance.
 func (m Migration) AwaitsSource() bool {
 	return m.Status == StatusAccepted || m.Status == StatusPreMigrating || m.Status == StatusDone
+}
+
+// DecisionHost returns the host that was last asked to confirm or revert a resize, or "" if none was.
+func (m Migration) DecisionHost() string {
+	switch m.Status {
+	case StatusConfirming, StatusReverted:
+		return m.Source
+	case StatusReverting:
+		return m.Dest
+	}
+	return ""
 }
 
 // migration is a record in Nova's JSON.
@@ -149,6 +168,23 @@ func (c *Client) LiveMigrations(ctx context.Context, host string, died time.Time
 	return moving, nil
 }
 
+// DecidedResizes lists the resizes and cold migrations whose DecisionHost is host.
+func (c *Client) DecidedResizes(ctx context.Context, host string) ([]Migration, error) {
+	var decided []Migration
+	for _, status := range []Status{StatusConfirming, StatusReverting, StatusReverted} { // no other type has these
+		r := request{
+			op: "list resizes of " + host, maxVersion: noPages, // see evacuations
+			query: url.Values{"host": {host}, "status": {string(status)}},
+		}
+		records, _, err := c.migrations(ctx, r, time.Time{}, false)
+		if err != nil {
+			return nil, err
+		}
+		decided = append(decided, slices.DeleteFunc(records, func(m Migration) bool { return m.DecisionHost() != host })...)
+	}
+	return decided, nil
+}
+
 // noPages is the highest microversion at which Nova returns all migration records in one response.
 const noPages microversion = 58
 
@@ -166,7 +202,7 @@ func (c *Client) migrations(
 	})
 	for _, m := range all {
 		switch {
-		case m.Created.Before(since) || m.Type != r.query.Get("migration_type"):
+		case m.Created.Before(since) || r.query.Has("migration_type") && m.Type != r.query.Get("migration_type"):
 			continue
 		case m.Source == "":
 			return nil, false, hidden(r.op, "from which host instance "+m.Instance+" was moved",

@@ -204,6 +204,9 @@ func (client) RebuildEvents(context.Context, string, time.Time) (nova.RebuildEve
 	return nova.RebuildEvents{}, nil
 }
 
+func (client) AwaitsCompute(context.Context, string, string) (bool, error)      { return false, nil }
+func (client) DecidedResizes(context.Context, string) ([]nova.Migration, error) { return nil, nil }
+
 func (client) StaleBindings(context.Context, nova.Server) (nova.StaleBindings, error) {
 	return nova.StaleBindings{}, nil
 }

@@ -43,6 +43,8 @@ type Nova interface {
 	StaleBindings(ctx context.Context, server nova.Server) (nova.StaleBindings, error)
 	AllocationsOn(ctx context.Context, host string) ([]string, error)
 	PendingActions(ctx context.Context, id, host string) ([]string, error)
+	AwaitsCompute(ctx context.Context, id, action string) (bool, error)
+	DecidedResizes(ctx context.Context, host string) ([]nova.Migration, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 

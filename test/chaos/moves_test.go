@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -168,7 +169,7 @@ func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
 // migration while the old host was dead, and an operator emptied that host's queue.
 func (w *world) revertDropped(instance string) bool {
 	return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
-		return m.Instance == instance && m.Status == "reverting"
+		return m.Instance == instance && m.Status == nova.StatusReverted && w.instance(instance).TaskState == "resize_reverting"
 	})
 }
 

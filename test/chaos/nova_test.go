@@ -359,6 +359,16 @@ func (p *process) PendingActions(ctx context.Context, id, host string) (names []
 	return names, err
 }
 
+func (p *process) AwaitsCompute(ctx context.Context, id, action string) (waits bool, err error) {
+	err = p.ask(ctx, "account", id, func() (err error) { waits, err = p.direct().AwaitsCompute(ctx, id, action); return err })
+	return waits, err
+}
+
+func (p *process) DecidedResizes(ctx context.Context, host string) (all []nova.Migration, err error) {
+	err = p.ask(ctx, "migrations", host, func() (err error) { all, err = p.direct().DecidedResizes(ctx, host); return err })
+	return all, err
+}
+
 func (p *process) Reboot(ctx context.Context, id string) error {
 	return p.ask(ctx, "reboot", id, func() error {
 		p.w.checkReboot(p.id, id)

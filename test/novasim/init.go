@@ -1,14 +1,30 @@
 package novasim
 
+import "slices"
+
 // initInstances is what a nova-compute does at its start with the instances that Nova has on its host, except for
-// evacuated ones. It ends the tasks that the previous nova-compute had begun, and tasks whose messages still wait in
-// its queue (nova/compute/manager.py, _init_instance).
+// evacuated ones (nova/compute/manager.py, _init_instance). It ends some tasks, whether or not their messages still
+// wait in its queue. The others remain for ever if their messages are lost, such as shelving, suspending, reverting a
+// resize, and a reboot that no nova-compute has begun.
 func (c *Cloud) initInstances(h *host, evacuated map[string]*migration) {
 	for _, i := range c.instances {
-		if i.host == h.name && !i.deleted && i.vmState != "error" && evacuated[i.id] == nil {
+		skipped := i.vmState == "soft-delete" ||
+			i.vmState == "error" && i.taskState != "deleting" && i.taskState != "resize_migrating"
+		if i.host == h.name && !i.deleted && !skipped && evacuated[i.id] == nil {
 			c.initInstance(i, h)
 		}
 	}
+}
+
+// rebootBegun reports whether a nova-compute has begun the instance's last reboot. The real Nova shows that in the task
+// state, as reboot_started_hard.
+func (i *instance) rebootBegun() bool {
+	for _, a := range slices.Backward(i.actions) {
+		if a.Name == "reboot" {
+			return len(a.events) > 0
+		}
+	}
+	return false
 }
 
 func (c *Cloud) initInstance(i *instance, h *host) {
@@ -41,7 +57,16 @@ func (c *Cloud) initInstance(i *instance, h *host) {
 		return
 	case "powering-off":
 		i.vmState = "stopped"
-	case "powering-on", "rebooting_hard":
+	case "pausing":
+		if !h.guests[i.id] {
+			return
+		}
+	case "rebooting_hard":
+		if !i.rebootBegun() {
+			return
+		}
+		fallthrough
+	case "powering-on":
 		on()
 		i.vmState, i.crashStopped = "active", false
 	default:

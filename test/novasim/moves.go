@@ -12,8 +12,27 @@ import (
 type move struct {
 	*migration
 	from, to *host
-	vmState  string // of the instance before
-	running  bool   // its guest ran before
+	vmState  string  // of the instance before
+	running  bool    // its guest ran before
+	asked    *action // the user's latest request for it; nil if actions do not list it
+}
+
+// beginStep records that h begins a step of a move, and returns the function that ends the step. The step has failed if
+// the move has by then.
+func (c *Cloud) beginStep(m *move, name string, h *host) (end func()) {
+	asked := m.asked
+	if asked == nil {
+		return func() {}
+	}
+	e := c.begin(asked, "compute_"+name, h.name)
+	return func() { c.finish(asked, e, m.failure()) }
+}
+
+func (m *move) failure() string {
+	if m.Status == nova.StatusError {
+		return "MigrationError"
+	}
+	return ""
 }
 
 // destination gives the host to which an instance is to move: target or, if that is empty, the scheduler's choice. The
@@ -40,10 +59,13 @@ func (c *Cloud) destination(i *instance, what, target string, vmStates ...string
 // destination (nova/conductor/tasks/migrate.py, replace_allocation_with_migration).
 func (c *Cloud) move(kind Kind, i *instance, to *host, status nova.Status, then func(*move)) {
 	m := &move{migration: c.record(kind, i, to.name, status), from: c.host(i.host), to: to, vmState: i.vmState}
-	m.running = m.from.guests[i.id]
+	m.running, m.asked = m.from.guests[i.id], i.asked
 	c.conductor.through(func() {
 		if i.deleted || i.host != m.from.name {
 			c.set(m.migration, "error")
+			if m.asked != nil {
+				c.finish(m.asked, c.begin(m.asked, "conductor_migrate_server", ""), m.failure())
+			}
 			return
 		}
 		delete(m.from.allocated, i.id)
@@ -184,7 +206,10 @@ func (c *Cloud) moveCold(kind Kind, what, id, target, request string) error {
 		}
 		i.taskState, i.updated = "resize_prep", c.now
 		c.move(kind, i, to, nova.StatusPreMigrating, func(m *move) {
-			m.to.cast(func() { m.from.cast(func() { c.copyDisk(m) }, nil) }, nil) // prep_resize, resize_instance
+			m.to.cast(func() {
+				c.beginStep(m, "prep_resize", m.to)()
+				m.from.cast(func() { c.copyDisk(m) }, nil)
+			}, nil)
 		})
 		return nil
 	})
@@ -209,15 +234,17 @@ func (c *Cloud) turnTo(m *move, expected, next string) bool {
 // copyDisk is _resize_instance, on the source: it shuts the guest down and copies its disk to the destination. The
 // destination becomes the instance's host before the guest runs there.
 func (c *Cloud) copyDisk(m *move) {
-	i := m.of
+	i, end := m.of, c.beginStep(m, "resize_instance", m.from)
 	c.set(m.migration, "migrating")
 	if !c.turnTo(m, "resize_prep", "resize_migrating") {
+		end()
 		return
 	}
 	if delete(m.from.guests, i.id); m.running {
 		i.down = c.now
 	}
 	c.next(m.from, c.cfg.MoveTime, func() {
+		defer end()
 		if !m.to.power { // the copy fails, and the guest stays off
 			c.giveBack(m)
 			c.set(m.migration, "error")
@@ -235,11 +262,13 @@ func (c *Cloud) copyDisk(m *move) {
 
 // finishMove is _finish_resize, on the destination.
 func (c *Cloud) finishMove(m *move) {
-	i := m.of
+	i, end := m.of, c.beginStep(m, "finish_resize", m.to)
 	if !c.turnTo(m, "resize_migrated", "resize_finish") {
+		end()
 		return
 	}
 	c.next(m.to, c.cfg.LandTime, func() {
+		defer end()
 		if i.taskState != "resize_finish" || i.deleted {
 			return
 		}
@@ -259,8 +288,10 @@ func (c *Cloud) ConfirmResize(id, request string) error {
 		if !c.up(m.from) {
 			return Refuse(409, "The service is unavailable at this time.")
 		}
-		c.set(m.migration, "confirming")
+		m.asked = i.asked
+		c.set(m.migration, nova.StatusConfirming)
 		m.from.cast(func() {
+			defer c.beginStep(m, "confirm_resize", m.from)()
 			if i.deleted || i.moved != m {
 				return
 			}
@@ -281,15 +312,18 @@ func (c *Cloud) ConfirmResize(id, request string) error {
 // starts its own (nova/compute/manager.py, revert_resize and finish_revert_resize).
 func (c *Cloud) RevertResize(id, request string) error {
 	return c.endMove(id, request, "revertResize", func(i *instance, m *move) error {
-		i.taskState, i.updated = "resize_reverting", c.now
-		c.set(m.migration, "reverting")
+		i.taskState, i.updated, m.asked = "resize_reverting", c.now, i.asked
+		c.set(m.migration, nova.StatusReverting)
 		m.to.cast(func() {
+			defer c.beginStep(m, "revert_resize", m.to)()
 			if i.deleted {
 				return
 			}
 			delete(m.to.guests, i.id)
 			delete(m.to.disks, i.id)
+			c.set(m.migration, nova.StatusReverted)
 			m.from.cast(func() {
+				defer c.beginStep(m, "finish_revert_resize", m.from)()
 				if i.deleted {
 					return
 				}
@@ -299,7 +333,6 @@ func (c *Cloud) RevertResize(id, request string) error {
 				}
 				if c.turnTo(m, "resize_reverting", "") {
 					i.vmState, i.moved = m.vmState, nil
-					c.set(m.migration, "reverted")
 				}
 			}, nil)
 		}, nil)
@@ -312,9 +345,21 @@ func (c *Cloud) endMove(id, request, what string, do func(*instance, *move) erro
 		if err := wrongState(i, what, []string{"resized"}, true); err != nil {
 			return err
 		}
-		if i.moved == nil { // AddInstances has made it as resized
+		if i.moved == nil || i.moved.Status != "finished" { // AddInstances has made it as resized, or it is decided
 			return Refuse(400, "Instance has not been resized.")
 		}
 		return do(i, i.moved)
+	})
+}
+
+// ReopenResize is an operator's update of the cell's database after a request to confirm or revert a resize was lost.
+// Nova then accepts either request again.
+func (c *Cloud) ReopenResize(id string) error {
+	return c.ask(id, "", "", func(i *instance) error {
+		if i.moved == nil {
+			return fmt.Errorf("instance %s is not resized", id)
+		}
+		i.moved.Status, i.taskState = "finished", ""
+		return nil
 	})
 }
