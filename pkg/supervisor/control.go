@@ -111,7 +111,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 	var instances []status.Instance
 	for _, i := range down {
 		state := evacuate.Skipped
-		if i.remedy == byOperator {
+		if i.remedy.manual() {
 			state = evacuate.Failed
 		}
 		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.why.String()})

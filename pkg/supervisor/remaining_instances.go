@@ -17,7 +17,8 @@ import (
 // nothing; restart.go does. Nova starts their guests only with resume_guests_state_on_host_boot, which is off by
 // default. Otherwise its first power sync stops them (see history.Power).
 
-// downInstance is an instance on a returned host that does not run, and whose user has not stopped it.
+// downInstance is an instance on a returned host that does not run, and whose user has not stopped it. It may also be
+// one that is stuck because the host lost a request (see lost_requests.go), or that may have two guests.
 type downInstance struct {
 	nova.Server
 	remedy remedy
@@ -29,15 +30,20 @@ type downInstance struct {
 type remedy int
 
 const (
-	byOperator remedy = iota + 1
-	byReboot          // a supervisor reboots it hard
-	byStop            // it was stopped before a failed evacuation left it in error: a supervisor stops it again
-	byWaiting         // a task of Nova's is in progress
-	byUser            // it is suspended, as it was before
+	byDismissal remedy = iota + 1 // it may have a guest elsewhere, and only an operator can tell when that has ended
+	byOperator
+	byReboot  // a supervisor reboots it hard
+	byStop    // it is to be stopped, but is in error or has a lost request: a supervisor stops it
+	byReset   // its guest runs: a supervisor resets the task of a lost request
+	byWaiting // a task of Nova's is in progress
+	byUser    // it is suspended as it was before, or runs with an unconfirmed resize
 )
 
 // automatic reports whether a supervisor carries the remedy out.
-func (r remedy) automatic() bool { return r == byReboot || r == byStop }
+func (r remedy) automatic() bool { return r == byReboot || r == byStop || r == byReset }
+
+// manual reports whether an operator has to carry the remedy out.
+func (r remedy) manual() bool { return r == byDismissal || r == byOperator }
 
 // inspection examines the instances of a returned host.
 type inspection struct {
@@ -46,18 +52,32 @@ type inspection struct {
 	fencing history.FencingTime
 	// first is true if no down instances have been reported to an operator yet.
 	first bool
+	now   func() history.Time
 
 	evacuations map[string][]nova.Migration // from the host, by instance
 	moving      map[string]string           // the destinations of live migrations that the host's death interrupted
+}
+
+// inspect returns an inspection of a host whose nova-compute runs.
+func (s *Supervisor) inspect(host string, fencing history.FencingTime, first bool) inspection {
+	now := func() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
+	return inspection{nova: s.Nova, host: host, fencing: fencing, first: first, now: now}
 }
 
 // down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
 // each that needs no remedy. An error about one instance makes that a downInstance; down fails only if Nova is
 // unreachable or a query about the host fails.
 func (in inspection) down(ctx context.Context, healthy map[string]bool) ([]downInstance, error) {
-	servers, err := in.nova.Servers(ctx, in.host)
-	if err != nil || len(servers) == 0 {
+	down, err := in.lostDecisions(ctx)
+	if err != nil {
 		return nil, err
+	}
+	servers, err := in.nova.Servers(ctx, in.host)
+	if err != nil {
+		return nil, err
+	}
+	if len(servers) == 0 {
+		return byUrgency(down), nil
 	}
 	evacuations, err := in.nova.Evacuations(ctx, in.host, time.Time{})
 	if err != nil {
@@ -77,9 +97,8 @@ func (in inspection) down(ctx context.Context, healthy map[string]bool) ([]downI
 		// itself down while the record exists would be restarted.
 		in.fencing = in.fencing.Assumed()
 	}
-	var down []downInstance
 	for _, i := range servers {
-		if healthy[i.ID] {
+		if healthy[i.ID] || has(down, i.ID) {
 			continue
 		}
 		remedy, why, err := in.instance(ctx, i)
@@ -112,9 +131,20 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 		return 0, blocker{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
 		return 0, blocker{}, nil
-	case movedTo != "" && in.first: // Nova may have started a second guest here
-		return byOperator, mayRunOn(i, movedTo, false), nil
-	case i.VMState == "stopped" && movedTo == "" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
+	case movedTo != "": // whatever its state here: a guest that runs here may be the second one
+		return byDismissal, mayHaveMigrated(i, movedTo, in.host), nil
+	}
+	delivery, runs, err := in.delivery(ctx, i)
+	switch {
+	case err != nil:
+		return 0, blocker{}, err
+	case delivery == inTransit:
+		return byWaiting, requestInTransit(i, requests[i.TaskState].action, in.host), nil
+	case delivery == lost && runs:
+		remedy, why := lostRemedy(i, true, false)
+		return remedy, why, nil
+	case delivery == lost:
+	case i.VMState == "stopped" && !in.fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		return 0, blocker{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// Query the hypervisor first, because a reboot harms a running guest.
@@ -122,15 +152,13 @@ func (in inspection) instance(ctx context.Context, i nova.Server) (remedy, block
 			return 0, blocker{}, err
 		}
 	}
-	if movedTo != "" { // its user may have stopped it, and its guest on the other host runs on
-		return byOperator, mayRunOn(i, movedTo, false), nil
-	}
 	actions, err := in.nova.Actions(ctx, i.ID)
 	if err != nil {
 		return 0, blocker{}, err
 	}
 	off := offInstance{Server: i, power: history.ReadPower(actions, in.fencing), retried: startedSinceEvacuation(actions)}
 	off.requested, off.open, off.started = in.evacuationsOf(i)
+	off.requestLost = delivery == lost
 	if remedy, _ := off.remedy(); remedy == 0 && !off.started {
 		return 0, blocker{}, nil
 	}
@@ -186,6 +214,8 @@ type offInstance struct {
 	// requested is true if an evacuation was requested since the fencing. open is true if one of those has not failed,
 	// and started if a destination may have started one. retried is true if a start was attempted after the last one.
 	requested, open, started, retried bool
+	// requestLost is true if its task belongs to a request that the host never received.
+	requestLost bool
 	// guestOn is another host on which a guest of the instance may run, or empty.
 	guestOn string
 	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
@@ -197,11 +227,11 @@ type offInstance struct {
 func (i offInstance) remedy() (remedy, blocker) {
 	// These tasks never finish: the message was dropped, or nova-compute ignores it.
 	rebuilding := strings.HasPrefix(i.TaskState, "rebuild")
-	idle := i.TaskState == "" || rebuilding && i.requested || !rebuilding && i.VMState == "error"
+	idle := i.TaskState == "" || i.requestLost || rebuilding && i.requested || !rebuilding && i.VMState == "error"
 	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
-	case asWanted && !i.Starting() && i.misplaced.IsZero():
+	case asWanted && !i.Starting() && !i.requestLost && i.misplaced.IsZero():
 		return 0, blocker{}
 	case !idle:
 		return byWaiting, inTask(i.Server, i.power.StaysStopped() && !i.Starting())
@@ -211,10 +241,14 @@ func (i offInstance) remedy() (remedy, blocker) {
 		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
 	case !i.misplaced.IsZero():
 		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
-	case i.Starting(): // it stays in error until the reboot has ended
+	case i.Starting() && !i.requestLost: // it stays in error until the reboot has ended
 		return byWaiting, inTask(i.Server, false)
 	case i.open:
 		return byOperator, neverArrived(i.Server, i.power.StaysStopped())
+	case i.requestLost:
+		return lostRemedy(i.Server, false, i.power.StoppedByCrash)
+	case i.TaskState == "powering-off" && i.power.SinceFencing: // it stays in error until it has stopped
+		return byWaiting, inTask(i.Server, true)
 	case i.VMState == "error" && (!i.requested || i.retried):
 		return byOperator, inError(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && i.power.StaysStopped():

@@ -242,27 +242,6 @@ func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 	}
 }
 
-// An operator has emptied the host's queue, as he was asked to. The message for the instance's task was in it.
-func TestWhatHangsInATaskIsNamedWithWhatToDo(t *testing.T) {
-	simulate(t, 1, func(w *world) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
-		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
-		w.must(err)
-		w.start("ctl1")
-		w.fence()
-		w.must(w.cloud.Shelve(left[0], "req-user"))
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
-		w.power()
-		says := "unless that takes more than 5 minutes: openstack server set --state active " + left[0]
-		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), says) })
-		w.must(w.operator().Forget(w.Context(), "compute-1"))
-		if s := w.service(); !s.Up || !s.Enabled || w.record().Host != "" {
-			w.Errorf("%+v, %s", s, w.record().Encode())
-		}
-	})
-}
-
 // Somebody has sent the instance to another host while its own was off, and the request got lost there.
 func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {

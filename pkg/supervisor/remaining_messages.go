@@ -29,20 +29,32 @@ func instancesOff(host string, down []downInstance) blocker {
 		names = append(names, nameOf(i.Server))
 	}
 	m := down[0].why
-	m.Next = fmt.Sprintf("%s is in service, but instances there are not running: %d (%s).",
-		host, len(down), hostname.Abridged(names, maxNamed))
+	state := "there are not running"
+	if slices.ContainsFunc(down, downInstance.mayRun) {
+		state = "need attention"
+	}
+	m.Next = fmt.Sprintf("%s is in service, but instances %s: %d (%s).",
+		host, state, len(down), hostname.Abridged(names, maxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > maxActionLength {
 		return m.Requiring("To see the commands: " + list)
 	}
 	more := "To leave it down: nova-evac forget " + host
-	if len(down) > 1 {
+	switch {
+	case len(down) > 1:
 		more = "To see all: " + list
+	case down[0].remedy == byDismissal: // its own commands end with forget
+		return m
 	}
 	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= maxActionLength {
 		m.Action = all
 	}
 	return m
+}
+
+// mayRun reports whether the instance is reported for another cause than a guest that is off on the host.
+func (i downInstance) mayRun() bool {
+	return i.remedy == byDismissal || i.TaskState != "" || i.VMState == "resized"
 }
 
 func nameOf(i nova.Server) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
@@ -136,6 +148,64 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
 			"Then "+restoreCommand(i, wasStopped)),
 	}
+}
+
+// mayHaveMigrated reports an instance whose live migration from host to dest was interrupted. Nova never learns whether
+// a guest runs on dest, so nothing but an operator's forget ends this message.
+func mayHaveMigrated(i nova.Server, dest, host string) blocker {
+	m := mayRunOn(i, dest, false)
+	m.Action = record.Steps(m.Action, "Then end this warning: nova-evac forget "+host)
+	return m
+}
+
+// transitTime is an upper estimate of how long it takes to establish that a request is lost, and to repair that.
+const transitTime = 10 * time.Minute
+
+func requestInTransit(i nova.Server, action, host string) blocker {
+	return record.NoActionNeeded(record.ReasonInstancesDown,
+		fmt.Sprintf("A user's '%s' of %s has not reached %s yet.", action, nameOf(i), host),
+		"nova-evac waits until it arrives or is lost.",
+	).Unless(transitTime, "check nova-compute on the host, and RabbitMQ.")
+}
+
+func lostProblem(i nova.Server, action string) string {
+	return fmt.Sprintf("A user's '%s' of %s was lost while a host was down.", action, nameOf(i))
+}
+
+func beingRepaired(i nova.Server, action, command string) blocker {
+	return record.NoActionNeeded(record.ReasonInstancesDown, lostProblem(i, action), "nova-evac resets its task.").
+		Unless(startTime, command)
+}
+
+// requestLost reports a lost request that a supervisor cannot undo. A reset forgets that the instance was paused,
+// suspended or rescued, and Nova has recorded the image of a rebuild as the instance's.
+func requestLost(i nova.Server, action string) blocker {
+	m := blocker{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, action), Next: notStartedByUs,
+		Action: "To boot it from its own disk: " + serverCommand(i, hardReboot)}
+	if action == "rebuild" {
+		m.Action = record.Steps(m.Action, "Its user can then repeat the rebuild.")
+	}
+	return m
+}
+
+// repeatDecision returns the steps that confirm or revert a resize again (seen on Nova 26.2).
+func repeatDecision(i nova.Server, m nova.Migration, decision string) string {
+	return record.Steps(
+		fmt.Sprintf("in the database of its cell: UPDATE migrations SET status='finished' WHERE id=%d; "+
+			"UPDATE instances SET task_state=NULL WHERE uuid='%s';", m.ID, i.ID),
+		fmt.Sprintf("Then: openstack server resize %s %s", decision, i.ID))
+}
+
+func confirmationLost(i nova.Server, m nova.Migration) blocker {
+	b := record.AsConfigured(record.ReasonInstancesDown, lostProblem(i, "confirmResize"), "It stays in VERIFY_RESIZE.")
+	b.Action = "to repeat the request, run " + repeatDecision(i, m, "confirm")
+	return b
+}
+
+// revertLost does not advise a reboot: the destination may have deleted its copy of the disk.
+func revertLost(i nova.Server, m nova.Migration) blocker {
+	return blocker{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, "revertResize"), Next: notStartedByUs,
+		Action: "To repeat the request, run " + repeatDecision(i, m, "revert")}
 }
 
 func offAgain(i nova.Server) blocker {

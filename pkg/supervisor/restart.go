@@ -21,7 +21,7 @@ const (
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
-	in := inspection{nova: c.s.Nova, host: host, fencing: fencing, first: c.stored().Failed == 0}
+	in := c.s.inspect(host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	end := c.s.Now().Add(restartWait)
 	for range every(c.ctx, restartPoll, immediately) {
@@ -62,13 +62,21 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 func (c *claim) apply(i downInstance) error {
 	ctx := context.WithoutCancel(c.ctx)
 	if i.TaskState != "" {
-		if err := c.s.Nova.Reset(ctx, i.ID, "error"); err != nil {
+		state := "error" // if this process dies now, the next inspection reports the instance
+		if i.remedy == byReset {
+			state = "active"
+		}
+		if err := c.s.Nova.Reset(ctx, i.ID, state); err != nil {
 			return err
 		}
+		c.log.WithField("instance", i.ID).Infof("its task '%s' would never have ended, and is reset", i.TaskState)
+	}
+	if i.remedy == byReset {
+		return nil
 	}
 	request, became := c.s.Nova.Reboot, "is being started there"
 	if i.remedy == byStop {
-		request, became = c.s.Nova.Stop, "is stopped there, as it was when the host failed"
+		request, became = c.s.Nova.Stop, "is stopped there, as its user wants"
 	}
 	err := request(ctx, i.ID)
 	if err == nil {
@@ -81,7 +89,7 @@ func (c *claim) apply(i downInstance) error {
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
 	marker, _ := record.ParseMarker(service.DisabledReason)
 	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
-	return inspection{nova: s.Nova, host: service.Host, fencing: fencing}.down(ctx, map[string]bool{})
+	return s.inspect(service.Host, fencing, false).down(ctx, map[string]bool{})
 }
 
 // downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start

@@ -88,13 +88,17 @@ func (w *world) repairInstances(r cib.Stored) {
 	if w.actedAt[about].IsZero() {
 		w.actedAt[about] = time.Now()
 	}
+	if time.Since(w.actedAt[about]) >= time.Minute { // a lost confirmation pages nobody
+		w.repeatDecision(text)
+	}
 	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.up(w.host(r.Host)) {
 		return
 	}
 	delete(w.actedAt, about)
-	if strings.Contains(text, "To see the commands") {
+	if strings.Contains(text, "To see the commands") || strings.Contains(text, dismissal) && r.Failed > 1 {
 		text = w.instancesOf(r.Host)
 	}
+	defer w.dismissWarnings(r, text)
 	for _, m := range advised.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
 		i := w.instance(id)

@@ -1,0 +1,159 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// This file finds the users' requests that a returned host never received. nova-api records a task and casts a message.
+// If the queue is then deleted or purged, or the broker restarts, the task remains for ever, and Nova refuses most other
+// requests. A starting nova-compute ends only some tasks (nova/compute/manager.py, _init_instance).
+//
+// One rule covers all causes: a request is lost if its action shows that no nova-compute has begun it, although the host
+// reads its queue and the message can no longer be in transit. A task that a nova-compute has begun is never lost.
+
+// request is a kind of user's request.
+type request struct {
+	// action is its name among the instance's actions.
+	action string
+	// repair is what a supervisor does once it is lost.
+	repair repair
+}
+
+type repair int
+
+const (
+	// nameIt: Nova's API cannot restore the state before the request.
+	nameIt repair = iota
+	// cancelIt: the instance returns to the state before the request, if that was active or stopped.
+	cancelIt
+	// startIt and stopIt: the request is repeated, as a starting nova-compute would.
+	startIt
+	stopIt
+)
+
+// requests has the request for each task state that nova-api sets before it casts to the instance's host
+// (nova/compute/api.py). Reverting a resize involves two hosts: see lostDecisions.
+var requests = map[string]request{
+	"powering-on":    {"start", startIt},
+	"rebooting":      {"reboot", startIt},
+	"rebooting_hard": {"reboot", startIt},
+	"powering-off":   {"stop", stopIt},
+	"pausing":        {"pause", cancelIt},
+	"suspending":     {"suspend", cancelIt},
+	"shelving":       {"shelve", cancelIt},
+	"rescuing":       {"rescue", cancelIt},
+	"image_backup":   {"createBackup", cancelIt},
+	"unpausing":      {"unpause", nameIt},
+	"resuming":       {"resume", nameIt},
+	"unrescuing":     {"unrescue", nameIt},
+	"rebuilding":     {"rebuild", nameIt},
+}
+
+// delivery is the state of the request behind an instance's task.
+type delivery int
+
+const (
+	delivered delivery = iota // or the instance has no such task
+	inTransit
+	lost
+)
+
+// delivery returns the state of the request behind the task of an instance on the host. runs is whether its guest runs,
+// and is valid only for a lost request.
+func (in inspection) delivery(ctx context.Context, i nova.Server) (state delivery, runs bool, err error) {
+	r, known := requests[i.TaskState]
+	if !known {
+		return delivered, false, nil
+	}
+	if waits, err := in.nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
+		return delivered, false, err
+	}
+	if history.MayBeInTransit(i.Updated, in.now()) {
+		return inTransit, false, nil
+	}
+	// This call passes through the host's queue. Its response proves that the host has read all earlier messages.
+	if runs, err = in.nova.IsGuestRunning(ctx, i.ID); err != nil {
+		return delivered, false, err
+	}
+	if waits, err := in.nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
+		return inTransit, false, err // i is out of date, and the next poll decides
+	}
+	return lost, runs, nil
+}
+
+// lostRemedy returns the remedy for an instance whose request is lost. If its guest is off, the caller has verified
+// that it may start on the host.
+func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (remedy, blocker) {
+	r := requests[i.TaskState]
+	ran := i.VMState == "active" || i.VMState == "stopped" && stoppedByCrash
+	start := r.repair == startIt || r.repair == cancelIt && ran
+	switch {
+	case start && runs:
+		return byReset, beingRepaired(i, r.action, "openstack server set --state active "+i.ID)
+	case start:
+		return byReboot, beingRepaired(i, r.action, serverCommand(i, hardReboot))
+	case r.repair == stopIt, r.repair == cancelIt && i.VMState == "stopped":
+		return byStop, beingRepaired(i, r.action, serverCommand(i, "stop"))
+	}
+	return byOperator, requestLost(i, r.action)
+}
+
+// failureDetectionTime is an upper estimate of the time from a host's failure to its fencing.
+const failureDetectionTime = time.Hour
+
+// lostDecisions returns the instances whose resize the host was asked to confirm or revert, and has not. They may be on
+// another host. Nova accepts neither request a second time, and only an update of its database helps.
+func (in inspection) lostDecisions(ctx context.Context) ([]downInstance, error) {
+	resizes, err := in.nova.DecidedResizes(ctx, in.host)
+	if err != nil {
+		return nil, err
+	}
+	var stuck []downInstance
+	for _, m := range resizes {
+		if !in.fencing.FirstPossiblyBefore(history.Stamp(m.Updated).Add(failureDetectionTime)) || has(stuck, m.Instance) {
+			continue
+		}
+		i, err := in.lostDecision(ctx, m)
+		switch {
+		case errors.Is(err, nova.ErrNotFound): // it was deleted
+		case err != nil:
+			return nil, err
+		case i.remedy != 0:
+			stuck = append(stuck, i)
+		}
+	}
+	return stuck, nil
+}
+
+// lostDecision returns the instance of one such resize. Its remedy is 0 if the host has begun its part.
+func (in inspection) lostDecision(ctx context.Context, m nova.Migration) (downInstance, error) {
+	action, task := "revertResize", "resize_reverting"
+	if m.Status == nova.StatusConfirming {
+		action, task = "confirmResize", ""
+	}
+	i, err := in.nova.Server(ctx, m.Instance)
+	if err != nil || i.VMState != "resized" || i.TaskState != task || i.Host != m.Dest || i.Launched.After(m.Updated) {
+		return downInstance{}, err // the resize is over, and the instance may have been resized again
+	}
+	waits, err := in.nova.AwaitsCompute(ctx, i.ID, action)
+	switch {
+	case !waits:
+		return downInstance{}, err
+	case history.MayBeInTransit(m.Updated, in.now()):
+		return downInstance{i, byWaiting, requestInTransit(i, action, in.host)}, nil
+	case m.Status == nova.StatusConfirming:
+		return downInstance{i, byUser, confirmationLost(i, m)}, nil
+	}
+	return downInstance{i, byOperator, revertLost(i, m)}, nil
+}
+
+// has reports whether an instance is among those that are down.
+func has(down []downInstance, id string) bool {
+	return slices.ContainsFunc(down, func(i downInstance) bool { return i.ID == id })
+}

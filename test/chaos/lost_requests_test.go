@@ -1,0 +1,37 @@
+package chaos
+
+import (
+	"context"
+	"regexp"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+)
+
+// lostDecision finds the commands that repeat a lost request to confirm or revert a resize.
+var lostDecision = regexp.MustCompile(
+	`UPDATE instances [^|]*\| Then: openstack server resize (confirm|revert) ([0-9a-f-]{36})`)
+
+// repeatDecision has an operator run those commands, if a record's text has them.
+func (w *world) repeatDecision(text string) {
+	m := lostDecision.FindStringSubmatch(text)
+	if m == nil || w.cloud.ReopenResize(m[2]) != nil {
+		return
+	}
+	decide := w.cloud.ConfirmResize
+	if m[1] == "revert" {
+		decide = w.cloud.RevertResize
+	}
+	w.log("an operator has Nova %s the resize of %s again: %v", m[1], m[2][:8], decide(m[2], "req-operator-"+m[2]))
+}
+
+// dismissal is the last step for an instance whose live migration was interrupted.
+const dismissal = "end this warning: nova-evac forget"
+
+// dismissWarnings has an operator take that step once the record reports nothing else.
+func (w *world) dismissWarnings(r cib.Stored, text string) {
+	if warnings := strings.Count(text, dismissal); warnings > 0 && warnings >= r.Failed {
+		err := w.shell(w.nth("dismiss "+r.Host)).Forget(context.Background(), r.Host)
+		w.log("an operator ends the warnings of %s: %v", r.Host, err)
+	}
+}
