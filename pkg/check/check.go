@@ -126,6 +126,9 @@ const (
 	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
 	// groups and aggregates; what is missing; how many hosts can fail in succession, the fullest first.
 	NPlusOne Topic = "n+1"
+	// Allocations: allocations in placement that an instance has on another host than its own, usually because that
+	// host failed while the instance was being evacuated to it.
+	Allocations Topic = "allocations"
 	// Masakari: hosts that are in one of Masakari's failover segments, or that it has reported or disabled.
 	Masakari Topic = "masakari"
 	// Disarmed: hosts whose evacuation an operator has disabled for maintenance.
@@ -136,7 +139,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
-	Names, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Disks, Password,
+	Names, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
 // Finding is one thing that was found.
@@ -263,6 +266,7 @@ func Findings(f Facts) []Finding {
 	ck.nPlusOne(f, losses)
 	if f.Cloud != nil {
 		ck.failedEvacuations(f.Cloud, losses)
+		ck.leakedAllocations(f.Cloud)
 	}
 	slices.SortStableFunc(ck.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity),

@@ -604,6 +604,7 @@ func TestFindings(t *testing.T) {
 			f.Cloud.service("compute-1").Host = "compute-1.example.org"
 			f.Cloud.Placement.Answer.Hypervisors[0].Host = "compute-1.example.org"
 			f.Cloud.Instances["compute-1.example.org"] = f.Cloud.Instances["compute-1"]
+			f.Cloud.Instances["compute-1"].Answer[0].Host = "compute-1.example.org"
 		}, nil},
 		{"a name that fits two hosts is ambiguous", edits{"compute-1:compute-1;", "compute-1:compute-9;"}, func(f *Facts) {
 			for _, name := range []string{"compute-9.a.org", "compute-9.b.org"} {
@@ -759,8 +760,11 @@ func TestFindings(t *testing.T) {
 		{"a host whose instances find no room is named", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "big", 1, 3072)
 			f.Cloud.boot("compute-2", "small", 1, 1)
-			f.Cloud.boot("compute-3", "small", 1, 1)
+			f.Cloud.boot("compute-3", "tiny", 1, 1)
 		}, []string{"warning n+1 compute-1", "hint n+1 "}},
+		{"an allocation on another host is a hint", nil, func(f *Facts) {
+			f.Cloud.Placement.Answer.Rooms["pcompute-2"].Allocations["vm-compute-1"] = map[string]int64{"VCPU": 1}
+		}, []string{"hint allocations compute-2"}},
 		{"a host that stands by has room", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "big", 1, 2048)
 			f.Cloud.boot("compute-2", "big2", 1, 2048)

@@ -118,6 +118,13 @@ func (c *Client) AllocationsOn(ctx context.Context, host string) ([]string, erro
 	return slices.Sorted(maps.Keys(all)), err
 }
 
+// UnsetAllocationCommand returns the command that frees an instance's allocation on one resource provider, and keeps its
+// others. It needs the client's plugin osc-placement.
+func UnsetAllocationCommand(provider, instance string) string {
+	return "openstack --os-placement-api-version 1.12 resource provider allocation unset --provider " + provider + " " +
+		instance
+}
+
 // AllocatedHosts returns the sorted names of the hosts on which an instance has allocations. During an evacuation
 // these are the source and, as soon as the scheduler has chosen it, the destination; the evacuation record shows the
 // destination only later. It costs one request, plus one per resource provider not yet cached.

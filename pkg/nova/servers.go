@@ -60,6 +60,12 @@ func (s Server) Evacuable() bool {
 	return s.VMState == "active" || s.VMState == "stopped" || s.VMState == "error"
 }
 
+// Settled reports whether the instance is on a host, and no move of it is in progress or has failed. It then needs no
+// allocation on any other host.
+func (s Server) Settled() bool {
+	return s.Host != "" && s.TaskState == "" && s.VMState != "error" && s.VMState != "resized"
+}
+
 // Starting reports whether a start or a reboot of the instance is in progress.
 func (s Server) Starting() bool {
 	return s.TaskState == "powering-on" || strings.HasPrefix(s.TaskState, "reboot")

@@ -221,7 +221,7 @@ func (h *hostState) planReturn() step {
 	case h.Failed > 0 && !h.match.Service.ForcedDown: // the host is in service, with instances that are off
 		return h.planRestart()
 	case len(h.openEvacuations()) > 0:
-		return withoutRequest(h.waitQuietly(evacuationsOpen(name, h.Power, h.openEvacuations())))
+		return withoutRequest(h.waitQuietly(h.restartRequest()))
 	case !h.resultOf(queryInboundEvacuations).blocker.IsZero() && (h.resultOf(queryInboundEvacuations).ok || !h.admitRequested()):
 		return h.waitQuietly(h.resultOf(queryInboundEvacuations).blocker)
 	case h.powerOnTried.Before(h.fenced) && !h.inboundMigration().IsZero(): // otherwise planPowerOn has waited for that

@@ -208,6 +208,9 @@ func TestQueuedColdMigrationKeepsTheHostOff(t *testing.T) {
 				w.must(h.cut("compute-1"))
 				time.Sleep(time.Hour)
 				r := w.record()
+				if strings.Contains(r.Status.String(), "purge_queue compute-alt.compute-1") != queued {
+					w.Errorf("%s", r.Encode())
+				}
 				if (r.Status.Reason == record.ReasonQueuedRPC) != queued || w.cloud.Powered("compute-1") == queued {
 					w.Errorf("%s", r.Encode())
 				}

@@ -183,7 +183,8 @@ func queuedUserRequest(recorded, host, instance, action string) blocker {
 		Next:    "The host stays off: it would execute the message, although the instance now runs elsewhere.",
 		Action: record.Steps(
 			"Purge the queue, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
-			"When 'rabbitmqctl list_queues' shows it empty or gone: nova-evac admit "+recorded,
+			"Since Nova 33, also: "+record.PurgeCommand+" compute-alt."+host,
+			"When 'rabbitmqctl list_queues' shows them empty or gone: nova-evac admit "+recorded,
 		)}
 }
 
@@ -244,6 +245,15 @@ func evacuationsOpen(host string, power record.PowerSeen, instances []string) bl
 			host, hostname.Abridged(instances, maxNamed))
 		m.Next = "nova-compute destroys the stale guests on this host when it starts."
 	}
+	return m
+}
+
+// evacuationsRepeated is evacuationsOpen for records that nova-compute passed over, because it completed a newer one of
+// the same instance (nova/compute/manager.py, _destroy_evacuated_instances).
+func evacuationsRepeated(host string, instances []string) blocker {
+	m := evacuationsOpen(host, record.PowerOn, instances)
+	m.Problem = fmt.Sprintf("Instances were evacuated from %s more than once, and each start of its nova-compute "+
+		"closes only one evacuation per instance. Still open: %d.", host, len(instances))
 	return m
 }
 

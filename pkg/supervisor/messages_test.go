@@ -63,6 +63,7 @@ func messages() []struct {
 		{"notStarted", notStarted("compute-1")},
 		{"evacuationsOpen", evacuationsOpen("compute-1", record.PowerOn, []string{"a", "b", "c"})},
 		{"evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"})},
+		{"evacuationsRepeated", evacuationsRepeated("compute-1", []string{"a", "b"})},
 		{"evacuationTargetsHost", evacuationTargetsHost("web-1", "compute-2")},
 		{"stalledEvacuationTargetsHost", stalledEvacuationTargetsHost("web-1", "compute-2", "compute-1")},
 		{"queryFailed", queryFailed("list evacuations", "HTTP 503")},

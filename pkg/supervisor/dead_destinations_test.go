@@ -1,0 +1,62 @@
+package supervisor_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// evacuateTwice has an instance evacuated from source to dest, which dies in mid-rebuild, and then to compute-3.
+func (w *world) evacuateTwice(id, source, dest string) {
+	w.Helper()
+	for _, step := range [][2]string{{source, dest}, {dest, "compute-3"}} {
+		w.must(w.cloud.ChangeHost(step[0], novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.SetService(step[0], nova.Down("")))
+		w.must(w.cloud.ResetState(id, "error", ""))
+		w.must(w.cloud.Evacuate(id, step[1], false, "req-"+step[1]))
+		time.Sleep(3 * time.Second)
+	}
+	time.Sleep(time.Minute)
+	_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+	w.must(err)
+	w.guard.Share = 100
+	w.start("ctl1")
+	w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	w.power()
+}
+
+func TestDeadDestinationReturnsAndItsAllocationIsLogged(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+		w.must(err)
+		w.evacuateTwice(ids[0], "compute-2", "compute-1")
+		w.until("deleted", func(r record.Record) bool { return r.Host == "" })
+		var logged []string
+		for _, e := range w.log.AllEntries() {
+			if _, command, found := strings.Cut(e.Message, "allocation unset "); found {
+				logged = append(logged, command)
+			}
+		}
+		if !slices.Equal(logged, []string{"--provider compute-1 " + ids[0]}) {
+			w.Errorf("%q", logged)
+		}
+	})
+}
+
+func TestDeadDestinationIsWhyTheSourceNeedsARestart(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.evacuateTwice(w.add(novasim.Batch{}), "compute-1", "compute-2")
+		r := w.until("asking for a restart", func(r record.Record) bool {
+			return r.Status.Reason == record.ReasonEvacuationsOpen
+		})
+		if !strings.Contains(r.Status.String(), "more than once") {
+			w.Errorf("%s", r.Encode())
+		}
+	})
+}
