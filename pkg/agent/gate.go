@@ -325,7 +325,7 @@ func (g Gate) sameInNova(ctx context.Context, names []string, records []cib.Stor
 }
 
 // fenced reports whether nova-evac has told Nova that a host is fenced.
-func fenced(service nova.Service) bool { return service.ForcedDown && service.DisabledByUs() }
+func fenced(service nova.Service) bool { return service.ForcedDown && service.Marked() }
 
 // nova asks Nova why nova-compute may not start: if nova-evac has
 // forced the host down, some instances may still have to leave it.

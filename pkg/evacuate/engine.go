@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -96,7 +97,7 @@ type Engine struct {
 	// BeforeFirstRequest, if not nil, is called once before the first instance is submitted. It may take a long time.
 	BeforeFirstRequest func()
 	// Source returns the host's power state, given the liveness of its nova-compute. It is called at every poll and
-	// before every request, so it must not block. If nil, the state is derived from heartbeats alone.
+	// before every request, concurrently, and must not block. If nil, the state is derived from heartbeats alone.
 	Source func(history.Liveness) SourceState
 	// Slots returns how many evacuations from the host may be in flight now, given the number of usable destinations.
 	// Lowering it cancels nothing. Policy.MaxInFlight is the upper limit, and the value if Slots is nil.
@@ -143,6 +144,7 @@ type Engine struct {
 	forcedDownConfirmed bool // both were read back
 	heartbeats          history.Heartbeats
 	heartbeat           history.Liveness
+	sharedHeartbeat     atomic.Int32 // a copy of heartbeat for the goroutines of requests
 	tiersBegun          map[int]bool
 	closeUntil          time.Time // deadline for Nova to mark all evacuations done
 	heardUntil          time.Time // until then the host's next heartbeat may still come; zero before the first poll

@@ -37,7 +37,7 @@ type Verdict struct {
 type Plan struct {
 	// ForceDown is true if forced_down must be set in Nova first. Nothing is submitted until it has been read back.
 	ForceDown bool
-	// Disable is the disabled_reason to set with it. It is empty if an operator has disabled the service.
+	// Disable is the disabled_reason to set with it. It is empty if the service has it already.
 	Disable string
 	// Service is the host's nova-compute, as read.
 	Service nova.Service

@@ -115,6 +115,7 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 	if e.Now().Before(e.powerUnknownUntil) {
 		e.heartbeat = max(e.heartbeat, history.StampChanged)
 	}
+	e.sharedHeartbeat.Store(int32(e.heartbeat))
 }
 
 // notePoweredOn returns since when each of the fenced hosts that are powered on has been so at every poll.
@@ -127,14 +128,15 @@ func (e *Engine) notePoweredOn(hosts map[string]bool) map[string]time.Time {
 	return since
 }
 
-// source returns what is known of the host's power now.
+// source returns what is known of the host's power now. The goroutines of requests call it, too.
 func (e *Engine) source() SourceState {
+	heartbeat := history.Liveness(e.sharedHeartbeat.Load())
 	switch {
 	case e.Source != nil:
-		return e.Source(e.heartbeat)
-	case e.heartbeat == history.Alive:
+		return e.Source(heartbeat)
+	case heartbeat == history.Alive:
 		return SourceRuns
-	case e.heartbeat == history.StampChanged:
+	case heartbeat == history.StampChanged:
 		return SourceUnknown
 	}
 	return SourceOff
@@ -148,14 +150,26 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 	if superseded {
 		return &SupersededError{e.Host, found}
 	}
-	if lost {
-		if err := e.MarkUnconfirmed(ctx); err != nil {
-			return err
-		}
-		e.Log.Warnf("the record has lost an earlier owner's claim (%s), which Nova still shows: that owner may have requested evacuations", found.Claim)
-		e.Unconfirmed, e.inFlight = true, history.InFlightWindow{Since: e.Now()}
+	var err error
+	switch {
+	case lost:
+		err = e.openInFlightWindow(ctx, "the record has lost an earlier owner's claim ("+found.Claim+"), which Nova "+
+			"still shows: that owner may have requested evacuations")
+	case !e.compared && !e.Unconfirmed && !service.CanStore(e.fencing.AddTo(e.Marker).DisabledReason()):
+		err = e.openInFlightWindow(ctx, "the operator's disabled_reason is too long to append a claim to it, so Nova "+
+			"would not show an earlier owner's: waiting as after a failover")
 	}
-	e.compared = true
+	e.compared = e.compared || err == nil
+	return err
+}
+
+// openInFlightWindow makes the engine wait for the requests of an earlier owner of which the record does not know.
+func (e *Engine) openInFlightWindow(ctx context.Context, why string) error {
+	if err := e.MarkUnconfirmed(ctx); err != nil {
+		return err
+	}
+	e.Log.Warn(why)
+	e.Unconfirmed, e.inFlight = true, history.InFlightWindow{Since: e.Now()}
 	return nil
 }
 
@@ -164,8 +178,7 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 func (e *Engine) compareClaim(marker record.NovaMarker) (superseded, lost bool) {
 	another := marker.Claim != "" && marker.Claim != e.Marker.Claim
 	switch {
-	case e.Marker.LaterThan(marker):
-		return false, false
+	case e.Marker.LaterThan(marker): // the hook of the later fencing has kept a claim that the record lacks
 	case marker.LaterThan(e.Marker), another && e.forcedDownConfirmed: // Nova has named our claim before
 		return true, false
 	}

@@ -94,24 +94,40 @@ func (e *Engine) previousDestination(ctx context.Context, send Send) string {
 }
 
 // post makes the API requests for one instance, and stores Nova's id of the evacuation request in *request. A login or
-// a reset takes time, so it checks quorum again right before the evacuation.
+// a reset takes time, so each request is preceded by a recheck.
 func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
 	if send.Reset != "" {
+		if err := e.recheck(ctx, send.ID); err != nil {
+			return err
+		}
 		if err := e.Nova.Reset(ctx, send.ID, send.Reset); err != nil {
 			return err
 		}
 	}
-	if err := cmp.Or(ctx.Err(), e.CheckQuorum()); err != nil {
-		return &nova.Error{Op: "evacuate instance " + send.ID, Kind: nova.ErrNotSent, Message: err.Error()}
+	if err := e.recheck(ctx, send.ID); err != nil {
+		return err
 	}
 	ctx = nova.WithRequestID(ctx, request)
 	if send.Stopped {
 		return e.Nova.EvacuateStopped(ctx, send.ID, send.Dest)
 	}
 	return e.Nova.Evacuate(ctx, send.ID, send.Dest)
+}
+
+// recheck returns an error of kind nova.ErrNotSent if a request for an instance is no longer allowed: its time is up,
+// quorum is lost, or a guest may be running on the host.
+func (e *Engine) recheck(ctx context.Context, id string) error {
+	err := cmp.Or(ctx.Err(), e.CheckQuorum())
+	if err == nil && !e.source().Safe() {
+		err = errors.New("its host may be on again")
+	}
+	if err != nil {
+		return &nova.Error{Op: "evacuate instance " + id, Kind: nova.ErrNotSent, Message: err.Error()}
+	}
+	return nil
 }
 
 const (

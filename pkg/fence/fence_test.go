@@ -297,9 +297,10 @@ func TestOffFailsWhenNothingIsRecorded(t *testing.T) {
 	}
 }
 
-func TestAServiceThatIsDownAndDisabledIsLeftAlone(t *testing.T) {
+func TestOffKeepsAnOperatorsReason(t *testing.T) {
 	n := &cloud{services: []nova.Service{{Host: "compute-1", ForcedDown: true, DisabledReason: "disk being replaced"}}}
-	if r := hook(t, t.TempDir(), n, "action=off\nplug=compute-1\n"+cloudParams); r.code != 0 || n.forced != nil {
+	if r := hook(t, t.TempDir(), n, "action=off\nplug=compute-1\n"+cloudParams); r.code != 0 || len(n.forced) != 1 ||
+		!strings.HasPrefix(n.forced[0], "compute-1: disk being replaced [nova-evac gen=1 ") {
 		t.Errorf("%+v %v", r, n.forced)
 	}
 }

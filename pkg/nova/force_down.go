@@ -2,14 +2,53 @@ package nova
 
 import "github.com/nova-evac/nova-evac/pkg/record"
 
-// ForceDownUpdate computes the arguments of Client.ForceDown for a fenced host. disable is the disabled_reason to
-// set, or "" to keep the current one, as for a service that an operator disabled. needed is false if the service is
-// already in the desired state.
-func (s Service) ForceDownUpdate(reason string) (disable string, needed bool) {
-	if s.Enabled || s.DisabledByUs() && s.DisabledReason != reason {
+// ForceDownUpdate computes the arguments of Client.ForceDown for a fenced host. marker is the disabled_reason that
+// encodes its marker; if an operator has disabled the service, it is appended to the operator's reason. disable is the
+// disabled_reason to set, or "" to keep the current one. needed is false if the service is already in the desired state.
+func (s Service) ForceDownUpdate(marker string) (disable string, needed bool) {
+	if reason, _ := s.reasonWith(marker); s.Enabled || s.DisabledReason != reason {
 		disable = reason
 	}
 	return disable, !s.ForcedDown || disable != ""
+}
+
+// CanStore reports whether the service's disabled_reason has room for a marker besides an operator's reason.
+func (s Service) CanStore(marker string) bool {
+	_, fits := s.reasonWith(marker)
+	return fits
+}
+
+func (s Service) reasonWith(marker string) (reason string, fits bool) {
+	if s.Enabled || s.DisabledByUs() {
+		return marker, true
+	}
+	return record.AppendMarker(s.OperatorReason(), marker)
+}
+
+// OperatorReason returns the service's disabled_reason without a marker that is appended to it.
+func (s Service) OperatorReason() string {
+	reason, _, _ := record.CutMarker(s.DisabledReason)
+	return reason
+}
+
+// Marked reports whether the service is disabled with a trace of a fencing: nova-evac has disabled it, or has appended
+// a marker to an operator's reason.
+func (s Service) Marked() bool {
+	_, _, appended := record.CutMarker(s.DisabledReason)
+	return !s.Enabled && (s.DisabledByUs() || appended)
+}
+
+// Disowned returns the change that removes the marker from a service, which remains disabled. An operator's reason is
+// restored.
+func (s Service) Disowned() ServiceChange {
+	if s.DisabledByUs() {
+		return Disabled(DisownedReason)
+	}
+	change := Disabled(s.OperatorReason())
+	if s.OperatorReason() == "" { // Nova refuses an empty reason
+		change.DisabledReason = nil
+	}
+	return change
 }
 
 // HookUpdate is ForceDownUpdate for the fence hook. It does not overwrite a Nova marker whose claim differs from the

@@ -18,10 +18,11 @@ func TestNovaIsToldNothingThatTakesAnOperatorsDisableAway(t *testing.T) {
 		{"one that was forced down and enabled is disabled", Service{Enabled: true, ForcedDown: true}, reason, true},
 		{"a reason of ours is renewed", Service{DisabledReason: "nova-evac gen=1", ForcedDown: true}, reason, true},
 		{"a reason of ours stays that is right, where forced_down was cleared", Service{DisabledReason: reason}, "", true},
-		{"an operator's disable stays", Service{DisabledReason: "bad DIMM"}, "", true},
-		{"a disable without a reason stays", Service{}, "", true},
+		{"an operator's disable stays", Service{DisabledReason: "bad DIMM"}, "bad DIMM [nova-evac gen=2]", true},
+		{"a disable without a reason stays", Service{}, "[nova-evac gen=2]", true},
+		{"an appended marker is renewed", Service{DisabledReason: "x [nova-evac gen=1]"}, "x [nova-evac gen=2]", true},
 		{"Nova knows it all", Service{DisabledReason: reason, ForcedDown: true}, "", false},
-		{"Nova knows it, and the disable is an operator's", Service{DisabledReason: "bad DIMM", ForcedDown: true}, "", false},
+		{"Nova knows it, and the disable is an operator's", Service{DisabledReason: "bad DIMM [nova-evac gen=2]", ForcedDown: true}, "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if disable, needed := c.service.ForceDownUpdate(reason); disable != c.disable || needed != c.needed {
@@ -48,7 +49,7 @@ func TestTheHookLeavesAClaimInNovaThatTheRecordHasLost(t *testing.T) {
 		{"the record has lost it, and forced_down was cleared", "nova-evac gen=1 id=old claim=ctl1/1", false, fenced, "", true},
 		{"the record has it", "nova-evac gen=1 id=old claim=ctl1/1", true, claimed, claimed.DisabledReason(), true},
 		{"nobody had claimed the host", "nova-evac gen=1 id=old", true, fenced, fenced.DisabledReason(), true},
-		{"an operator's disable stays", "bad DIMM", false, fenced, "", true},
+		{"an operator's disable stays", "bad DIMM", false, fenced, "bad DIMM [nova-evac gen=1 id=new since=0001-01-01T00:00:00Z]", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			disable, needed := Service{DisabledReason: c.told, ForcedDown: c.down}.HookUpdate(c.record)

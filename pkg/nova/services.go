@@ -180,10 +180,10 @@ func (c *Client) HoldInReserve(ctx context.Context, svc Service) error {
 	return c.update(ctx, "hold "+svc.Host+" in reserve", svc, Disabled(ReserveReason))
 }
 
-// Disown hands a disabled host over to the operator, by changing the reason so that Service.DisabledByUs is false.
-// The host remains disabled and forced down.
+// Disown hands a disabled host over to the operator, by changing the reason so that Service.Marked is false. The host
+// remains disabled, and forced_down does not change.
 func (c *Client) Disown(ctx context.Context, svc Service) error {
-	return c.update(ctx, "disown "+svc.Host, svc, Disabled(DisownedReason))
+	return c.update(ctx, "disown "+svc.Host, svc, svc.Disowned())
 }
 
 func (c *Client) update(ctx context.Context, op string, svc Service, change ServiceChange) error {

@@ -94,7 +94,7 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 			"'nova-evac forget %[1]s' deletes its record", host)
 	case f.record != nil:
 		err = o.checkPurge(host, *f.record, record.RequestAdmit)
-	case service.Up && !service.ForcedDown && (service.Enabled || !service.DisabledByUs()):
+	case service.Up && !service.ForcedDown && !service.Marked():
 		t.needed = false
 	case !service.Up && !service.ForcedDown: // otherwise the supervisors check its instances
 		err = o.checkLiveMigrations(ctx, service.Host)
@@ -104,7 +104,7 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 
 func checkForget(_ context.Context, host string, f lookupResult) (target, error) {
 	service, err := f.service(host)
-	return target{host, f, service, f.record != nil || !service.Enabled && service.DisabledByUs()}, err
+	return target{host, f, service, f.record != nil || service.Marked()}, err
 }
 
 // checkPurge returns an error if r asks for a purge that the operator has not confirmed. The supervisors take an admit

@@ -5,9 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
-// ReasonPrefix begins every disabled_reason that nova-evac writes, to distinguish it from an operator's.
+// ReasonPrefix begins a marker. A disabled_reason that begins with it is nova-evac's, and not an operator's.
 const ReasonPrefix = "nova-evac"
 
 // NovaMarker is the part of a record that is also stored in Nova, as the disabled_reason of the host's service. The CIB
@@ -74,18 +75,46 @@ func (m NovaMarker) DisabledReason() string {
 	if m.Claim != "" {
 		text += " claim=" + m.Claim
 	}
-	const end = ": fenced; 'nova-evac status' says more"
-	if node := " node=" + m.Node; m.Node != "" && len(text+node+end) <= maxReason {
+	if node := " node=" + m.Node; m.Node != "" && len(text+node+explanation) <= maxReason {
 		text += node
 	}
-	return text + end
+	return text + explanation
+}
+
+// explanation ends a disabled_reason that is nova-evac's own.
+const explanation = ": fenced; 'nova-evac status' says more"
+
+// AppendMarker returns the disabled_reason of a fenced host that an operator had disabled: the operator's reason, and
+// then the marker in brackets. marker is a result of NovaMarker.DisabledReason. If both do not fit, AppendMarker returns
+// the operator's reason alone, and false.
+func AppendMarker(operators, marker string) (reason string, fits bool) {
+	reason = "[" + strings.TrimSuffix(marker, explanation) + "]"
+	if operators != "" {
+		reason = operators + " " + reason
+	}
+	if utf8.RuneCountInString(reason) > maxReason {
+		return operators, false
+	}
+	return reason, true
+}
+
+// CutMarker splits a result of AppendMarker. For any other disabled_reason it returns that reason, "" and false.
+func CutMarker(reason string) (operators, marker string, found bool) {
+	at := strings.LastIndex(reason, "["+ReasonPrefix+" gen=")
+	if at < 0 || !strings.HasSuffix(reason, "]") {
+		return reason, "", false
+	}
+	return strings.TrimSuffix(reason[:at], " "), reason[at+1 : len(reason)-1], true
 }
 
 // maxReason is the maximum length of a disabled_reason in Nova.
 const maxReason = 255
 
-// ParseMarker parses a marker from a disabled_reason. ours is false if nova-evac did not write that reason.
+// ParseMarker parses a marker from a disabled_reason. ours is false if that has none.
 func ParseMarker(reason string) (m NovaMarker, ours bool) {
+	if _, appended, found := CutMarker(reason); found {
+		reason = appended
+	}
 	text, ours := strings.CutPrefix(reason, ReasonPrefix)
 	if !ours {
 		return m, false

@@ -14,7 +14,7 @@ import (
 // IsReserved reports whether a host is disabled with a disabled_reason that contains "reserve", in any case.
 // nova-evac does not enable a host that an operator disabled for another reason.
 func IsReserved(s nova.Service) bool {
-	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.DisabledReason), "reserve")
+	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.OperatorReason()), "reserve")
 }
 
 // InReserve reports whether a host is reserved and belongs to the named aggregate.

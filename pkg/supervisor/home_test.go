@@ -178,7 +178,7 @@ func TestAServiceThatSomebodyDisablesIsNoSignOfLife(t *testing.T) {
 				w.must(w.cloud.SetService("compute-1", nova.ServiceChange{Status: &disabled, DisabledReason: &reason}))
 				time.Sleep(15 * time.Minute)
 				w.evacuated(4)
-				if s := w.service(); !s.ForcedDown || s.DisabledReason != reason {
+				if s := w.service(); !s.ForcedDown || s.OperatorReason() != reason {
 					w.Errorf("%+v", s)
 				}
 			})

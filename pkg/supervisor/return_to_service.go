@@ -56,10 +56,14 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	disabled := !service.Enabled
-	if disabled && service.DisabledByUs() {
-		if err := c.enable(service); err != nil {
-			return err
-		}
+	switch {
+	case disabled && service.DisabledByUs():
+		err = c.enable(service)
+	case service.Marked():
+		err = c.disown(service)
+	}
+	if err != nil {
+		return err
 	}
 	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), marker)
 	if err := c.clearReplayed(service.Host, fencing); err != nil {
@@ -86,7 +90,7 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	if disabled && !service.DisabledByUs() {
-		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.DisabledReason)
+		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
 	} else {
 		c.log.Info("the host is back in service")
 	}
@@ -102,6 +106,14 @@ func (c *claim) enable(service nova.Service) error {
 	}
 	_, err := c.awaitService("is not enabled", func(s nova.Service) bool { return s.Enabled })
 	return err
+}
+
+// disown removes the marker from a host that stays disabled.
+func (c *claim) disown(service nova.Service) error {
+	if err := c.s.CheckQuorum(); err != nil {
+		return err
+	}
+	return c.s.Nova.Disown(context.WithoutCancel(c.ctx), service)
 }
 
 // forceUp clears forced_down. If the response is lost, it waits until the request can no longer take effect: a late one
@@ -205,11 +217,8 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	if m := c.s.cloud(services).Of(c.stored().Record); m.State == hostname.Unique && !m.Service.Enabled && m.Service.DisabledByUs() {
-		if err := c.s.CheckQuorum(); err != nil {
-			return err
-		}
-		if err := c.s.Nova.Disown(context.WithoutCancel(c.ctx), m.Service); err != nil {
+	if m := c.s.cloud(services).Of(c.stored().Record); m.State == hostname.Unique && m.Service.Marked() {
+		if err := c.disown(m.Service); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,85 @@
+package evacuate_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// deadService returns the service of the host that is evacuated.
+func (w *world) deadService() nova.Service {
+	w.Helper()
+	services, err := w.nova.Services(w.Context())
+	w.must(err)
+	service, _ := history.ServiceOf(services, dead)
+	return service
+}
+
+// An owner dies with a request in flight, and the CIB loses its claim. The next owner must wait for that request.
+func TestLostClaim(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		gen      int    // of the next owner's record
+		disabled string // an operator's reason
+	}{
+		{name: "same fencing", gen: 1},
+		{name: "after another fencing", gen: 2},
+		{name: "disabled by an operator", gen: 1, disabled: "draining"},
+		{name: "no room for a marker", gen: 1, disabled: strings.Repeat("draining ", 25)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, 1, func(w *world) {
+				if c.disabled != "" {
+					w.must(w.nova.ForceDown(w.Context(), w.deadService(), c.disabled))
+				}
+				w.evac.Marker.ID = "first"
+				disable, _ := w.deadService().ForceDownUpdate(w.evac.Marker.DisabledReason())
+				w.must(w.nova.ForceDown(w.Context(), w.deadService(), disable))
+
+				w.evac.Marker.Gen, w.evac.Marker.Claim = c.gen, "next/1"
+				w.evac.MarkUnconfirmed = func(context.Context) error { return nil }
+				id := w.cloud.Servers(dead)[0].ID
+				w.run(func() {
+					time.Sleep(4 * time.Second)
+					w.must(w.cloud.Evacuate(id, "", false, "req-of-the-dead-owner"))
+				})
+				w.unharmed(1, 1)
+				if got := w.deadService().OperatorReason(); c.disabled != "" && got != c.disabled {
+					w.Errorf("the operator's reason is now %q", got)
+				}
+			})
+		})
+	}
+}
+
+// The host boots and starts its guest while a slow login delays the request.
+func TestPowerIsCheckedAfterALogin(t *testing.T) {
+	simulateCloud(t, novasim.Config{Instances: []novasim.Batch{{Host: dead}}, ResumeGuests: true}, func(w *world) {
+		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Minute)
+		defer cancel()
+		w.evac.Nova = loginHook{w.nova, func() {
+			w.change(dead, novasim.HostChange{Power: "on"})
+			time.Sleep(50 * time.Second) // within api_timeout; the engine sees the host's heartbeats meanwhile
+		}}
+		_ = w.evac.Run(ctx)
+		if moved := 1 - len(w.cloud.Servers(dead)); moved > 0 {
+			w.Error("the instance was evacuated from a running host")
+		}
+	})
+}
+
+// loginHook is a cloud that calls during in each login.
+type loginHook struct {
+	*nova.Client
+	during func()
+}
+
+func (n loginHook) Ready(ctx context.Context) error {
+	n.during()
+	return n.Client.Ready(ctx)
+}
