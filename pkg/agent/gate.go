@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ import (
 
 // Errors of Wait when its context ends.
 var (
-	// ErrHeld: instances have not left the host yet.
+	// ErrHeld: instances have not left the host yet, or no supervisor has released it.
 	ErrHeld = errors.New("the host is still being evacuated")
 	// ErrUnknown: neither the records nor Nova could be asked, or they do not know the host.
 	ErrUnknown = errors.New("cannot determine whether the host is being evacuated")
@@ -30,10 +31,11 @@ type suspicion struct{ error }
 
 func (s suspicion) Unwrap() error { return s.error }
 
-// Gate keeps nova-compute from starting on a fenced host until the host's instances have left
-// it. When nova-compute starts, it destroys the guests and the disks of all instances whose
-// evacuation has begun, even of those that are not elsewhere yet (nova/compute/manager.py,
-// _destroy_evacuated_instances). The gate asks the records or, if they cannot be reached, Nova.
+// Gate keeps nova-compute from starting on a fenced host until the host's instances have left it, and a supervisor has
+// released it. When nova-compute starts, it destroys the guests and the disks of all instances whose evacuation has
+// begun, even of those that are not elsewhere yet (nova/compute/manager.py, _destroy_evacuated_instances). Then it
+// executes the requests in its RPC queue. The gate reads the records. If they are unreachable it queries Nova, which
+// shows the instances but not the release.
 type Gate struct {
 	// Host is any name of the host: Nova's, the cluster's, or the machine's own.
 	Host string
@@ -71,11 +73,16 @@ type Gate struct {
 // forgotten, or the CIB has lost the record. Supervisors look for lost records every 30 s, and write them again.
 const lostTime = time.Minute
 
+// joinTime is how long the gate of a fenced host waits for the cluster before it opens on Nova's word alone. A booting
+// node reaches Nova before a controller has connected to it.
+const joinTime = 2 * time.Minute
+
 // Wait returns nil when nova-compute may start.
 func (g Gate) Wait(ctx context.Context) error {
 	tick := time.NewTicker(g.Poll)
 	defer tick.Stop()
 	said, began := "", time.Now()
+	joinDeadline := began.Add(joinTime)
 	untold := ""
 	var last error
 	var heldBy *cib.Stored // the record that has held the gate last, at heldAt
@@ -88,6 +95,9 @@ func (g Gate) Wait(ctx context.Context) error {
 			heldBy, heldAt = found.record, time.Now()
 		} else if err == nil && held == "" && time.Since(heldAt) < lostTime && g.lost(ctx, heldBy) {
 			held = "its record has disappeared, and may be restored within a minute"
+		} else if found.unreleased && time.Now().Before(joinDeadline) {
+			held = "Nova has the host as fenced, and only the cluster knows whether it is released; the gate waits up to " +
+				"two minutes for the cluster"
 		}
 		blocked := held != "" || errors.As(err, new(suspicion))
 		if blocked && !stampRevoked {
@@ -165,6 +175,9 @@ func (g Gate) advice(err error, heldBy *cib.Stored) string {
 		host = heldBy.Host
 	}
 	switch {
+	case errors.Is(err, ErrHeld) && heldBy != nil && heldBy.Err == nil && !heldBy.Unfinished():
+		return fmt.Sprintf("nova-compute waits until a supervisor has checked that its start is harmless. If none runs, "+
+			"run 'nova-evac admit %s' on a controller.", host)
 	case errors.Is(err, ErrHeld):
 		return fmt.Sprintf("nova-compute waits until the instances have moved. To return the host to service with "+
 			"those that remain, run 'nova-evac admit %s' on a controller.", host)
@@ -207,6 +220,8 @@ func (g Gate) Look(ctx context.Context) (held string, err error) {
 type closure struct {
 	why    string
 	record *cib.Stored // nil if Nova has told why
+	// unreleased is true if Nova would open the gate of a fenced host, whose cluster may yet become reachable.
+	unreleased bool
 }
 
 func (g Gate) look(ctx context.Context) (closure, error) {
@@ -214,11 +229,12 @@ func (g Gate) look(ctx context.Context) (closure, error) {
 	if err == nil || g.Nova == nil {
 		return found, err
 	}
-	why, other := g.nova(ctx)
+	found, other := g.nova(ctx)
 	if other != nil {
 		return closure{}, errors.Join(err, other)
 	}
-	return closure{why: why}, nil
+	found.unreleased = found.unreleased && !errors.Is(err, exec.ErrNotFound) // without Pacemaker there is no cluster
+	return found, nil
 }
 
 func (g Gate) records(ctx context.Context) (closure, error) {
@@ -250,7 +266,8 @@ func (g Gate) staleRecordsSuggestFencing(ctx context.Context, view cluster.View)
 	return err != nil || found.why != ""
 }
 
-// match finds this host's unfinished record. It returns a suspicion if a record may or may not be this host's.
+// match finds the record that holds this host's gate. It returns a suspicion if an unfinished record may or may not be
+// this host's. A finished one must be attributable: it can be months old, and of a host that is gone.
 func (g Gate) match(ctx context.Context, view cluster.View, all []cib.Stored) (closure, error) {
 	names, nodes := []string{g.Host}, slices.Collect(maps.Keys(view.Nodes))
 	if g.Node != nil {
@@ -261,14 +278,16 @@ func (g Gate) match(ctx context.Context, view cluster.View, all []cib.Stored) (c
 	node, elsewhere := hostname.NodeOf(nodes, names...), true
 	var unfinished []cib.Stored
 	for _, r := range all {
-		if r.Err == nil && !r.Unfinished() {
+		if r.Err == nil && !r.HoldsGate() {
 			continue
 		}
 		on := hostname.NodeOf(nodes, r.NodeName())
 		if slices.ContainsFunc(names, hostname.Of(r.Record).Matches) || node != "" && on == node {
 			return holds(r), nil
 		}
-		unfinished, elsewhere = append(unfinished, r), elsewhere && on != ""
+		if r.Err != nil || r.Unfinished() {
+			unfinished, elsewhere = append(unfinished, r), elsewhere && on != ""
+		}
 	}
 	if len(unfinished) == 0 {
 		return closure{}, nil // there is no record that could be this host's
@@ -290,10 +309,10 @@ func (g Gate) match(ctx context.Context, view cluster.View, all []cib.Stored) (c
 // holds says why a record keeps nova-compute from starting.
 func holds(r cib.Stored) closure {
 	if r.Err != nil {
-		return closure{r.Err.Error(), &r}
+		return closure{why: r.Err.Error(), record: &r}
 	}
-	return closure{fmt.Sprintf("%d of %d instances have moved from %s; %s", r.Done, r.Total, r.Host,
-		cmp.Or(r.Status.String(), "its record is "+string(r.Phase))), &r}
+	return closure{record: &r, why: fmt.Sprintf("%d of %d instances have moved from %s; %s", r.Done, r.Total, r.Host,
+		cmp.Or(r.Status.String(), "its record is "+string(r.Phase)))}
 }
 
 // sameInNova asks Nova whether one of the records is of this host. known
@@ -329,28 +348,28 @@ func fenced(service nova.Service) bool { return service.ForcedDown && service.Ma
 
 // nova asks Nova why nova-compute may not start: if nova-evac has
 // forced the host down, some instances may still have to leave it.
-func (g Gate) nova(ctx context.Context) (string, error) {
+func (g Gate) nova(ctx context.Context) (closure, error) {
 	services, err := g.Nova.Services(ctx)
 	if err != nil {
-		return "", err
+		return closure{}, err
 	}
 	m := hostname.NewDirectory(services, "", history.Clock{}).Named(g.Host)
 	service := m.Service
 	switch {
 	case m.State != hostname.Unique && slices.ContainsFunc(services, fenced):
-		return "", suspicion{fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: set the gate's host "+
+		return closure{}, suspicion{fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: set the gate's host "+
 			"parameter to this host's name in Nova", m.Err())}
 	case m.State != hostname.Unique:
-		return "", nil // a host that Nova does not know has no instances
+		return closure{}, nil // a host that Nova does not know has no instances
 	case service.Partial:
-		return "", fmt.Errorf("the cell of %s is down, so Nova has no data about the host", service.Host)
+		return closure{}, fmt.Errorf("the cell of %s is down, so Nova has no data about the host", service.Host)
 	}
 	if !fenced(service) {
-		return "", nil
+		return closure{}, nil
 	}
 	servers, err := g.Nova.Servers(ctx, service.Host)
 	if err != nil {
-		return "", suspicion{fmt.Errorf("%s is marked as fenced in Nova, and its instances cannot be listed: %w",
+		return closure{}, suspicion{fmt.Errorf("%s is marked as fenced in Nova, and its instances cannot be listed: %w",
 			service.Host, err)}
 	}
 	left := 0
@@ -360,7 +379,7 @@ func (g Gate) nova(ctx context.Context) (string, error) {
 		}
 	}
 	if left > 0 {
-		return fmt.Sprintf("Nova has %d instances on %s that still have to move", left, service.Host), nil
+		return closure{why: fmt.Sprintf("Nova has %d instances on %s that still have to move", left, service.Host)}, nil
 	}
-	return "", nil
+	return closure{unreleased: true}, nil
 }

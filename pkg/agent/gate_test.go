@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -35,6 +37,13 @@ var joined = view{quorum: true}
 
 // nodes is a cluster of the nodes with these names.
 func nodes(names string) view { return view{quorum: true, nodes: names} }
+
+// released returns r once its host is evacuated and released.
+func released(r record.Record, now time.Time) record.Record {
+	r = r.Finished(now)
+	r.Unreleased = false
+	return r
+}
 
 func TestLook(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -90,8 +99,13 @@ func TestLook(t *testing.T) {
 			records: map[string]string{"compute-1.example.org": fenced.Encode()}, held: "its record is fenced"},
 		{name: "Nova tells that two names are two hosts", members: joined, nova: true, host: "compute-2",
 			records: map[string]string{"compute-1.example.org": fenced.Encode()}},
-		{name: "once evacuated it is open", members: joined, host: "compute-1",
-			records: map[string]string{"compute-1": fenced.Finished(now).Encode()}},
+		{name: "once evacuated it waits for its release", members: joined, host: "compute-1",
+			records: map[string]string{"compute-1": fenced.Finished(now).Encode()}, held: "its record is evacuated"},
+		{name: "once released it is open", members: joined, host: "compute-1",
+			records: map[string]string{"compute-1": released(fenced, now).Encode()}},
+		{name: "an older supervisor's write releases it", members: joined, host: "compute-1",
+			records: map[string]string{"compute-1": strings.Replace(fenced.Finished(now).Encode(),
+				"updated=2026-03-01T03:00:00Z", "updated=2026-03-01T03:00:05Z", 1)}},
 		{name: "a record that nobody can read keeps it closed", members: joined, host: "compute-1",
 			records: map[string]string{"compute-1": "phase=dancing"}, held: "malformed"},
 		{name: "a node that has not joined the cluster may have records of the past", host: "compute-1", unknown: true},
@@ -198,7 +212,7 @@ func (g *ticket) passes(t *testing.T, steps ...func()) error {
 
 func (g *ticket) evacuated() {
 	_, _, _ = cib.Modify(context.Background(), g.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-		return r.Finished(time.Now()), true
+		return released(r.Record, time.Now()), true
 	})
 }
 
@@ -380,5 +394,38 @@ func TestTheAgentAttestsOnlyAfterALook(t *testing.T) {
 		if step.trouble != nil && !strings.Contains(stderr.String(), "WARNING: "+step.trouble.Error()) {
 			t.Errorf("step %d: it says %q", n, &stderr)
 		}
+	}
+}
+
+// A booting node reaches Nova before a controller has connected to it, and Nova does not show the release.
+func TestGateWaitsForTheCluster(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		cluster error
+		fenced  bool
+		want    time.Duration
+	}{
+		{"a fenced node", cluster.ErrUnavailable, true, joinTime},
+		{"a node that is not fenced", cluster.ErrUnavailable, false, 0},
+		{"a fenced host without Pacemaker", exec.ErrNotFound, true, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cloud := novasim.New(novasim.Config{Hosts: []string{"compute-1"}, Now: time.Now})
+				if c.fenced {
+					marker := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}).NovaMarker()
+					reason, _ := record.AppendMarker("an operator's reason", marker.DisabledReason())
+					if err := cloud.SetService("compute-1", nova.Down(reason)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				g := Gate{Host: "compute-1", Records: &cib.Memory{}, Members: view{err: c.cluster},
+					Nova: novasim.Direct{Cloud: cloud}, Poll: time.Second, Say: func(string) {}}
+				began := time.Now()
+				if err := g.Wait(t.Context()); err != nil || time.Since(began) != c.want {
+					t.Errorf("Wait() = %v after %v, want nil after %v", err, time.Since(began), c.want)
+				}
+			})
+		})
 	}
 }

@@ -116,7 +116,7 @@ func TestGateWithStamp(t *testing.T) {
 		{name: "unreachable cluster and Nova open", stamped: true, members: unreachable,
 			nova: &fakeNova{servicesErr: down}, wantStamp: true},
 		{name: "finished record without quorum opens", stamped: true,
-			records: map[string]string{"compute-1": fencing.Finished(now).Encode()}, wantStamp: true},
+			records: map[string]string{"compute-1": released(fencing, now).Encode()}, wantStamp: true},
 		{name: "another node's record without quorum opens", stamped: true, members: view{nodes: "compute-1 compute-9"},
 			records: ambiguous, wantStamp: true},
 

@@ -45,7 +45,13 @@ const (
 	GateHeard
 	// GateHolds: a gate is running and renewing its lease.
 	GateHolds
+	// OlderGateHolds: like GateHolds, but the gate is of a version that opens as soon as the evacuation is finished,
+	// without waiting for its release.
+	OlderGateHolds
 )
+
+// Holds reports whether a gate of any version is blocking nova-compute.
+func (g GateState) Holds() bool { return g == GateHolds || g == OlderGateHolds }
 
 const (
 	// probeTimeout limits a probe; a response takes a millisecond within one network. It delays evacuations, as none
@@ -65,6 +71,9 @@ const (
 // leaseAttribute is the node attribute by which a gate attests that it is blocking nova-compute. Its value keeps
 // changing while the gate runs. It is private, so the changes start no transition.
 const leaseAttribute Attribute = "nova-evac-gate-holds"
+
+// awaitsRelease ends the lease of a gate that waits for a supervisor's release. Older supervisors only compare leases.
+const awaitsRelease = "r"
 
 // Power powers compute hosts on and off through the cluster's fence devices, and probes whether they are on. Use
 // NewPower to create one. It is safe for concurrent use.
@@ -280,6 +289,8 @@ func (p *Power) Gate(ctx context.Context, node string) (GateState, error) {
 		return NoGate, nil
 	case !l.renewed:
 		return GateHeard, nil
+	case !strings.HasSuffix(l.value, awaitsRelease):
+		return OlderGateHolds, nil
 	}
 	return GateHolds, nil
 }
@@ -316,7 +327,7 @@ func parseAttributes(out []byte) map[string]string {
 func AttestGate(ctx context.Context, holds bool, now time.Time) error {
 	args := []string{"--name", string(leaseAttribute), "--delete"}
 	if holds {
-		args = append(args[:2], "--update", fmt.Sprint(now.UnixMilli()), "--private", "--delay", "0")
+		args = append(args[:2], "--update", fmt.Sprint(now.UnixMilli(), awaitsRelease), "--private", "--delay", "0")
 	}
 	_, _, err := run(ctx, 0, "attrd_updater", args...)
 	return err

@@ -233,17 +233,18 @@ func TestAGateIsBelievedThatHasSaidTwoThings(t *testing.T) {
 		want  GateState
 	}{
 		{0, "", NoGate},
-		{time.Second, "1795571643", GateHeard},      // the gate that has set it may be gone
-		{10 * time.Second, "1795571643", GateHeard}, // an old value proves nothing, however often it is read
-		{10 * time.Second, "1795571653", GateHolds}, // a new value: the gate lives
-		{29 * time.Second, "1795571653", GateHolds}, // a monitor or two may be late
-		{time.Second, "1795571653", NoGate},         // three may not
-		{time.Second, "1795571693", GateHolds},      // a new value again
-		{time.Second, "", NoGate},                   // the gate has opened
-		{time.Second, "1795571703", GateHeard},      // a new gate, or a leftover of the first one
-		{29 * time.Second, "1795571703", GateHeard},
-		{time.Second, "1795571703", NoGate}, // it was a leftover
-		{time.Second, "1795571763", GateHolds},
+		{time.Second, "1795571643r", GateHeard},      // the gate that has set it may be gone
+		{10 * time.Second, "1795571643r", GateHeard}, // an old value proves nothing, however often it is read
+		{10 * time.Second, "1795571653r", GateHolds}, // a new value: the gate lives
+		{29 * time.Second, "1795571653r", GateHolds}, // a monitor or two may be late
+		{time.Second, "1795571653r", NoGate},         // three may not
+		{time.Second, "1795571693r", GateHolds},      // a new value again
+		{time.Second, "", NoGate},                    // the gate has opened
+		{time.Second, "1795571703r", GateHeard},      // a new gate, or a leftover of the first one
+		{29 * time.Second, "1795571703r", GateHeard},
+		{time.Second, "1795571703r", NoGate}, // it was a leftover
+		{time.Second, "1795571763r", GateHolds},
+		{time.Second, "1795571773", OlderGateHolds},
 	} {
 		clock.at = clock.at.Add(step.after)
 		if step.value == "" {
@@ -403,7 +404,7 @@ func TestAGateAttests(t *testing.T) {
 		}
 		clock.at = clock.at.Add(10 * time.Second)
 	}
-	update := "attrd_updater --name nova-evac-gate-holds --update %d --private --delay 0"
+	update := "attrd_updater --name nova-evac-gate-holds --update %dr --private --delay 0"
 	want := []string{fmt.Sprintf(update, at.UnixMilli()), fmt.Sprintf(update, at.UnixMilli()+10_000),
 		"attrd_updater --name nova-evac-gate-holds --delete"}
 	if diff := cmp.Diff(want, tool.called()); diff != "" {

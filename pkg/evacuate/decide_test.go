@@ -79,7 +79,7 @@ func at(change func(*scene)) scene {
 	s := scene{
 		Situation: Situation{Now: t0.Add(time.Minute), Attempts: map[string]Attempt{}, DisabledReason: "nova-evac"}, Since: t0,
 		Snapshot: history.Snapshot{
-			Began:    t0.Add(time.Minute),
+			Began: t0.Add(time.Minute),
 			Services: []nova.Service{{Host: "src", ForcedDown: true, DisabledReason: "nova-evac"},
 				{Host: "d1", Up: true, Enabled: true}, {Host: "d2", Up: true, Enabled: true}},
 		},

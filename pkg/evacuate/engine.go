@@ -85,7 +85,9 @@ type Engine struct {
 	// Fenced is nil, Marker.Since must be a time of this machine.
 	Fenced func(clock history.Clock, marker record.NovaMarker) history.FencingTime
 
-	Nova   Nova
+	Nova Nova
+	// Queues deletes RPC queues. If it is nil, none is deleted.
+	Queues Queues
 	Policy Policy
 	// PollInterval returns the minimum interval between polls while evacuations are in progress. Run calls it before
 	// each wait, so that a supervisor that evacuates many hosts can poll less often.
@@ -144,7 +146,6 @@ type Engine struct {
 	forcedDownConfirmed bool // both were read back
 	heartbeats          history.Heartbeats
 	heartbeat           history.Liveness
-	sharedHeartbeat     atomic.Int32 // a copy of heartbeat for the goroutines of requests
 	tiersBegun          map[int]bool
 	closeUntil          time.Time // deadline for Nova to mark all evacuations done
 	heardUntil          time.Time // until then the host's next heartbeat may still come; zero before the first poll
@@ -154,8 +155,15 @@ type Engine struct {
 	lastError           string    // the last message about failing polls
 	last                Progress
 	// sending is the context of the requests in flight. It outlives Run's context, and is canceled by abandon.
-	sending     context.Context
-	abandon     context.CancelFunc
+	sending context.Context
+	abandon context.CancelFunc
+	// sharedHeartbeat is a copy of heartbeat for the goroutines of those requests.
+	sharedHeartbeat *atomic.Int32
+	// deleting is the context of the deletions of queues, which end with Run. deletions has the last one, by host.
+	deleting  context.Context
+	deletions map[string]*deletion
+	dropped   map[history.QueuedRebuild]bool
+
 	arrived     map[string]bool  // moved instances that must be stopped
 	stopKnown   map[string]bool  // instances moved by other processes whose wanted power state is known
 	stopUnknown int              // number of those whose wanted power state is not known yet
@@ -252,6 +260,8 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.Ledger.begin()
 	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
 	defer e.abandon()
+	e.sharedHeartbeat = new(atomic.Int32)
+	defer e.beginDeletions(ctx)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
 	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
@@ -307,6 +317,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 		e.BeforeFirstRequest = nil
 		return 0, false, nil // the callback may have taken long, so the plan is stale
 	}
+	e.deleteQueues(ctx, plan, s.History)
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}

@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -16,7 +17,7 @@ import (
 
 // FencedHosts is what the cluster knows about fenced hosts, and Nova does not. The fields are as in history.Snapshot.
 type FencedHosts struct {
-	PoweredOn, MaybeRunning, KeptOff map[string]bool
+	PoweredOn, MaybeRunning, KeptOff, QueueDeletable map[string]bool
 }
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
@@ -24,6 +25,8 @@ func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
 	if e.FencedHosts != nil {
 		hosts := e.FencedHosts(snapshot.Services)
 		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
+		e.noteDropped()
+		snapshot.QueueDeletable, snapshot.Dropped = hosts.QueueDeletable, maps.Clone(e.dropped)
 		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
 	}
 	if e.AbandonedUpTo != nil {

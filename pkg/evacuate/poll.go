@@ -26,6 +26,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 		return s, err
 	}
 	e.noteHeartbeats(service)
+	e.sharedHeartbeat.Store(int32(e.heartbeat))
 	e.addClusterFacts(&snapshot)
 	e.services = snapshot.Services
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
@@ -115,7 +116,6 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 	if e.Now().Before(e.powerUnknownUntil) {
 		e.heartbeat = max(e.heartbeat, history.StampChanged)
 	}
-	e.sharedHeartbeat.Store(int32(e.heartbeat))
 }
 
 // notePoweredOn returns since when each of the fenced hosts that are powered on has been so at every poll.

@@ -36,9 +36,13 @@ type Snapshot struct {
 	PoweredOnSince map[string]time.Time
 	// MaybeRunning holds the hosts that may have kept running despite their fencing, so that their rebuilds continue.
 	MaybeRunning map[string]bool
-	// KeptOff holds the hosts whose power a fence device has cut, and that nova-evac powers on only after the instances
-	// in their RPC queues have moved.
+	// KeptOff holds the hosts whose nova-compute nova-evac lets start only after the instances in their RPC queues have
+	// moved: a fence device has cut their power, or their gate holds. They are not in PoweredOn.
 	KeptOff map[string]bool
+	// QueueDeletable holds the fenced hosts whose RPC queues can be deleted now, and Dropped the requests that such a
+	// deletion has dropped (see History.DroppableRebuilds).
+	QueueDeletable map[string]bool
+	Dropped        map[QueuedRebuild]bool
 	// AbandonedUpTo is as in record.Record.
 	AbandonedUpTo int
 	// Tier returns the tier of an instance; the lowest tier is evacuated first. If nil, there is only one tier.

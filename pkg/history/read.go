@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -346,48 +345,6 @@ func (r *reader) outcomeWithoutDestination(e Evacuation, i nova.Server) Outcome 
 	return WithConductor
 }
 
-// queued reports whether an evacuation that no destination has started may still succeed although its destination is
-// dead: the conductor still has it, or its message is queued and has not timed out.
-func (r *reader) queued(e Evacuation) bool {
-	switch {
-	case !e.Events.Fetched:
-		return true
-	case e.Events.Err == "" && e.Events.Sent.IsZero():
-		return r.age(e) < conductorTimeout
-	}
-	timeout := time.Duration(0)
-	for _, host := range append(slices.Clone(r.Allocations[e.Instance]), e.Dest) {
-		if host != "" && host != r.Host {
-			timeout = max(timeout, r.queueTimeout(host))
-		}
-	}
-	return r.now.Sub(e.Events.Sent) < cmp.Or(timeout, redeliveryTimeout)
-}
-
-// diedSince reports whether a host that is kept off may be the destination of e, which no destination has claimed.
-func (r *reader) diedSince(e Evacuation) bool {
-	for host, kept := range r.KeptOff {
-		fenced, known := r.Clock.fencedBy(r.services[host].DisabledReason)
-		if kept && host != r.Host && cmp.Or(e.Dest, host) == host && !(known && fenced.CertainlyBefore(e.Created)) {
-			return true
-		}
-	}
-	return false
-}
-
-// queueTimeout returns how long after it was sent a host may still take a message from its queue.
-func (r *reader) queueTimeout(host string) time.Duration {
-	switch {
-	case r.KeptOff[host] && r.dead(host):
-		return keptOffTimeout
-	case r.PoweredOn[host]:
-		return bootTimeout
-	case r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host):
-		return bootTimeout // for a host of another cluster, only its heartbeats show whether it is powered on
-	}
-	return redeliveryTimeout
-}
-
 // startedAfterFencing reports whether a forced-down destination started an evacuation after its own fencing. It was
 // powered on, and its nova-compute found the queued message and is processing it (seen on Nova 26.2).
 func (r *reader) startedAfterFencing(e Evacuation) bool {
@@ -500,59 +457,6 @@ func (r *reader) leavingSince(arrival Evacuation, evacuations []Evacuation) bool
 	return slices.ContainsFunc(evacuations, func(e Evacuation) bool {
 		return e.Source == r.Host && e.ID > arrival.ID && e.Open() && (e.Status != nova.StatusCompleted || undated)
 	})
-}
-
-// bootingTarget returns the destination of a request that is still queued, if that host is booting. The wait counts from
-// the power-on: an operator may admit the host long after the request has been given up.
-func (r *reader) bootingTarget(i Instance) string {
-	for _, e := range i.Evacuations {
-		since, on := r.PoweredOnSince[e.Target]
-		queued := e.Source == r.Host && e.Status == nova.StatusAccepted && !e.begun()
-		if queued && on && r.Now.Sub(since) < bootTimeout && r.services[e.Target].OutOfService() {
-			return e.Target
-		}
-	}
-	return ""
-}
-
-// staleRequestOn returns a booting host that may have one of several requests for the instance. A request that was
-// repeated leaves one record pending, until its destination has claimed it and checked the task. Records cross, so it
-// does not show which host that is. A single request from the host has nothing to cross with: see bootingTarget.
-func (r *reader) staleRequestOn(i Instance) string {
-	requests, oldest := 0, time.Duration(0)
-	for _, e := range i.Evacuations {
-		if e.Source == r.Host && r.fenced.recent(e) {
-			requests, oldest = requests+1, max(oldest, r.age(e))
-		}
-	}
-	// The wait counts from the first request. If each retry renewed it, an instance that keeps failing would wait for as
-	// long as any host stays out of service, and its failures would never reach an operator.
-	repeated := requests > 1 && oldest < bootTimeout
-	pending, recent, source := false, false, ""
-	for _, e := range i.Evacuations {
-		if e.Source == r.Host && !repeated {
-			continue
-		}
-		recent = recent || r.age(e) < bootTimeout
-		if r.fenced.recent(e) && (e.Status == nova.StatusAccepted || e.unclaimed() && e.Dest == "" || r.justClaimed(e)) {
-			pending, source = true, e.Source
-		}
-	}
-	if !pending || !recent {
-		return ""
-	}
-	return r.bootingHost(source)
-}
-
-// bootingHost returns a fenced host that is powered on and not yet in service, other than the host and except. It
-// returns "" if there is none.
-func (r *reader) bootingHost(except string) string {
-	for _, host := range slices.Sorted(maps.Keys(r.PoweredOn)) {
-		if r.PoweredOn[host] && r.services[host].OutOfService() && host != r.Host && host != except {
-			return host
-		}
-	}
-	return ""
 }
 
 // age returns how old a record is.

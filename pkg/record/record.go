@@ -136,8 +136,14 @@ type Record struct {
 	Hold Hold
 	// Request is the pending operator request, if any.
 	Request OperatorRequest
-	// PurgedUnder is the claim under which an operator's command has reported that it purged the host's RPC queue.
+	// PurgedUnder is the claim under which the host's RPC queue was deleted, or an operator's command has purged it.
 	PurgedUnder string
+	// Broker identifies the message broker on which the host's RPC queue was found, or is empty. Once the queue is
+	// deleted, nothing else shows that a later deletion reaches the right broker.
+	Broker string
+	// Unreleased is true from the end of the evacuation until a supervisor has found that the host's nova-compute may
+	// start. An older version never does, so its write of the record counts as the release; see HoldsGate.
+	Unreleased bool
 	// AbandonedUpTo is the id of the newest of Nova's evacuation records that an operator has declared dead, with
 	// 'nova-evac retry'. Up to this id, an evacuation is over if its instance is in error.
 	AbandonedUpTo int
@@ -201,6 +207,10 @@ func (r Record) Encode() string {
 	if r.QueuePurged() {
 		put("purged", r.PurgedUnder)
 	}
+	put("broker", r.Broker)
+	if r.Unreleased && !r.Unfinished() {
+		put(unreleasedKey, r.Updated.UTC().Format(timeFormat))
+	}
 	if r.AbandonedUpTo > 0 {
 		put("abandoned", strconv.Itoa(r.AbandonedUpTo))
 	}
@@ -231,6 +241,10 @@ const (
 	unreleased = allInstances - 1
 )
 
+// unreleasedKey stores Record.Unreleased. Its value repeats that of updated. Older versions change updated and preserve
+// this key, so the two differ after any write of theirs.
+const unreleasedKey = "gate_closed"
+
 // forOlder is a key that release 0.1.0 wrote. The fields after it, except waiting_for, are false values of owner and
 // hold that kept be46dcd away from the host. Parse skips them.
 const forOlder = "for_older"
@@ -246,6 +260,7 @@ func Parse(host, value string) (Record, error) {
 	var bad error
 	skipping := false
 	var status storedStatus
+	unreleasedAt := ""
 	for rest := strings.TrimSpace(value); rest != ""; {
 		var field string
 		if field, rest = rest, ""; !strings.HasPrefix(field, "waiting_for=") {
@@ -261,12 +276,15 @@ func Parse(host, value string) (Record, error) {
 			err = fmt.Errorf("%q is not key=value", field)
 		} else if status.set(key, val) {
 			continue
+		} else if key == unreleasedKey {
+			unreleasedAt = val
 		} else if err = r.set(key, val); err != nil {
 			err = fmt.Errorf("%s=%s: %w", key, val, err)
 		}
 		bad = cmp.Or(bad, err)
 	}
 	r.Since, r.Updated, r.Status = r.Since.UTC(), r.Updated.UTC(), status.of(r)
+	r.Unreleased = unreleasedAt == r.Updated.Format(timeFormat) && !r.Unfinished()
 	request, gen, _ := strings.Cut(string(r.Request), "/")
 	if r.Request = OperatorRequest(request); gen != strconv.Itoa(r.Gen) { // an older version kept an earlier generation's request
 		r.Request = ""
@@ -321,6 +339,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.Request = OperatorRequest(val)
 	case "abandoned":
 		r.AbandonedUpTo, err = number(val)
+	case "broker":
+		r.Broker = val
 	case "purged":
 		r.PurgedUnder = val
 	default:

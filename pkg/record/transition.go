@@ -86,7 +86,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status,
-		Refenced: r.Refenced, NoBoot: r.NoBoot, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
+		Broker: r.Broker, Refenced: r.Refenced, NoBoot: r.NoBoot, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
@@ -220,10 +220,10 @@ func (r Record) Disowned(now time.Time) Record {
 	return r
 }
 
-// Finished returns the record once nothing remains to be evacuated.
+// Finished returns the record once nothing remains to be evacuated. The host's gate stays closed.
 func (r Record) Finished(now time.Time) Record {
 	r = r.WithPhase(Evacuated)
-	r.Owner, r.Unconfirmed, r.Updated = "", false, now
+	r.Owner, r.Unconfirmed, r.Unreleased, r.Updated = "", false, true, now
 	if r.Hold != Resumed { // an operator request may have ended the evacuation despite a hold
 		r.Hold = ""
 	}
@@ -233,7 +233,7 @@ func (r Record) Finished(now time.Time) Record {
 // Reopened returns the record of an evacuated host from which more instances have to be moved.
 func (r Record) Reopened(now time.Time) Record {
 	r = r.WithPhase(Evacuating)
-	r.Updated, r.Status = now, AwaitingOwner
+	r.Updated, r.Status, r.Unreleased = now, AwaitingOwner, false
 	return r
 }
 
@@ -300,6 +300,10 @@ func (r Record) QueuePurged() bool { return r.PurgedUnder != "" && r.PurgedUnder
 
 // Unfinished reports whether there may still be something to evacuate.
 func (r Record) Unfinished() bool { return r.Phase == Fenced || r.Phase == Evacuating }
+
+// HoldsGate reports whether the host's gate must keep nova-compute from starting: instances may still have to move, or
+// no supervisor has released the host since.
+func (r Record) HoldsGate() bool { return r.Unfinished() || r.Unreleased }
 
 // NodeName returns the host's name in the cluster.
 func (r Record) NodeName() string { return cmp.Or(r.Node, r.Host) }

@@ -13,7 +13,7 @@ import (
 // This file decides the next step for a host, from its fencing until its return to service: the evacuation is held or
 // starts, the host is powered on, and it returns to service. decide does no I/O and changes nothing. It returns one
 // step or one query. The caller carries out the step, or runs the query and calls decide again. Its input and output
-// types are in host_state.go.
+// types are in host_state.go, and the conditions for starting its nova-compute in release.go.
 
 const (
 	// powerOnRetryInterval is the interval between attempts to power a host on.
@@ -67,6 +67,8 @@ func (h *hostState) decide() step {
 		return withoutRequest(h.wait(notListed(h.Host)))
 	case h.duplicateOf != "":
 		return h.wait(sameHost(h.Host, h.duplicateOf))
+	case h.awaitsRelease():
+		return h.planRelease()
 	case h.Hold == record.HeldByOperator && h.Request == "" && !h.computeAlive: // somebody works on the machine
 		return step{}
 	case off && !h.admitRequested() && h.recheckIsDue() && h.resultOf(queryMovableInstances).ok:
@@ -89,10 +91,10 @@ func (h *hostState) decide() step {
 }
 
 // recheckIsDue reports whether the instances that remain on a host that is off have to be checked again. Each failed
-// attempt to power it on updates the record.
+// attempt to power it on, or to delete its queue, updates the record.
 func (h *hostState) recheckIsDue() bool {
 	idle := h.now.Sub(h.Updated)
-	if h.Status.Reason == record.ReasonPowerOn {
+	if h.Status.Reason == record.ReasonPowerOn || h.Status.Reason == record.ReasonQueuedRPC {
 		idle = h.now.Sub(h.fenced)
 	}
 	return min(idle, h.now.Sub(h.movableCheckedAt)) >= skippedRecheckInterval
@@ -110,51 +112,6 @@ func (h *hostState) planEvacuation() step {
 	}
 	s.next = h.Claimed(h.options.Owner, h.owner.unconfirmed, h.now)
 	return s
-}
-
-// planPowerOn powers on an evacuated host. A starting nova-compute executes every RPC message in its queue, even
-// outdated ones, so the host remains off while one of them would do harm.
-func (h *hostState) planPowerOn() step {
-	switch {
-	case h.admitRequested() && !h.resultOf(queryRetriedRebuilds).blocker.IsZero():
-		if h.requiresPurge() {
-			return step{} // another status would undo the operator's confirmation of the purge
-		}
-		return h.wait(h.resultOf(queryRetriedRebuilds).blocker)
-	case h.admitRequested(): // the operator overrules what follows
-	case h.options.KeepOff:
-		return h.wait(manualPowerOn(h.Host, h.NodeName()))
-	case h.view.Maintenance:
-		return h.waitQuietly(powerInMaintenance())
-	case !h.resultOf(queryQueuedRebuilds).blocker.IsZero():
-		return h.waitQuietly(h.resultOf(queryQueuedRebuilds).blocker)
-	}
-	switch {
-	case h.now.Sub(h.powerOnTried) < powerOnRetryInterval, !h.resultOf(queryTurn).ok:
-		return step{}
-	case !h.fresh:
-		return step{query: queryCluster}
-	case h.Phase == record.Returning: // an operator admits a host that was never evacuated
-		if on := h.resultOf(queryOutboundEvacuations).blocker; !on.IsZero() {
-			return h.wait(on)
-		}
-	case h.resultOf(queryForeignEvacuations).ok:
-		return h.reopenForOthers()
-	case h.resultOf(queryLateArrivals).ok:
-		return step{next: h.Reopened(h.now), warn: true,
-			log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}
-	}
-	switch {
-	case !h.inboundMigration().IsZero():
-		return h.wait(h.inboundMigration())
-	case h.mayHaveQueuedRPCs() && !h.resultOf(queryQueuedRPCs).blocker.IsZero():
-		return withoutRequest(h.wait(h.resultOf(queryQueuedRPCs).blocker))
-	}
-	next := h.WithOwner(h.options.Owner, h.now)
-	if h.InstancesWait() {
-		next.PoweredOnIn = h.Gen
-	}
-	return step{next: next, do: powerOn}
 }
 
 // reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party
@@ -184,21 +141,6 @@ func (h *hostState) powerOnFailed() bool {
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
 func (h *hostState) longUnreachable() bool {
 	return h.Power == record.PowerOn && !h.computeAlive && !h.unreachableSince.IsZero() && h.now.Sub(h.unreachableSince) >= powerOnTimeout
-}
-
-// mayHaveQueuedRPCs reports whether a user's RPC message may be queued for the host. The queue counts as empty if the
-// after_evacuation command purged it, or if an operator admits the host after the record required a purge.
-func (h *hostState) mayHaveQueuedRPCs() bool {
-	if h.admitRequested() {
-		return !h.requiresPurge()
-	}
-	return !h.QueuePurged()
-}
-
-// requiresPurge reports whether the record instructs an operator to purge the host's RPC queue. The record keeps that
-// status while the host is off, whatever else blocks the host.
-func (h *hostState) requiresPurge() bool {
-	return h.Power == record.PowerOff && h.Status.Reason == record.ReasonQueuedRPC
 }
 
 // planReturn returns the host to service if it is powered on and nothing blocks it. A host that was powered on before
@@ -297,7 +239,15 @@ func (h *hostState) returnStep() step {
 	case !h.fresh:
 		return step{query: queryCluster}
 	}
-	return step{next: h.Returned(h.options.Owner, h.now), do: returnToService}
+	return step{next: h.returned(h.options.Owner), do: returnToService}
+}
+
+// returned returns the record of a host whose nova-compute is alive. Once that is proven, the gate has nothing left to
+// prevent, and must not delay a restart.
+func (h *hostState) returned(owner string) record.Record {
+	next := h.Returned(owner, h.now)
+	next.Unreleased = h.Unreleased && !h.computeProven
+	return next
 }
 
 // planForget deletes the record of a host that is not being evacuated. During an evacuation, the owner does that.
@@ -379,7 +329,7 @@ func (h *hostState) wait(cause blocker) step {
 	next, wait := h.Record, record.Join(cause, h.instancesDown())
 	switch {
 	case h.computeAlive:
-		next = next.Returned("", h.now)
+		next = h.returned("")
 	case h.requiresPurge() && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
 		return step{}
 	}

@@ -33,8 +33,10 @@ func (s *Supervisor) watchDestinations(ctx context.Context) {
 			continue
 		}
 		_, _ = s.view(ctx, s.cluster.affordable(destinationViewMaxAge))
+		s.observeGates(ctx)
 		unseen := slices.DeleteFunc(slices.Clone(s.cache.all()), func(r cib.Stored) bool {
-			return !s.powerWasCut(r) || s.probes.wasOff(r.Record) || s.claims.of(r.Host) != nil
+			off := s.powerWasCut(r) || s.Broker != nil && r.Err == nil && r.Power == record.PowerOff
+			return !off || s.probes.wasOff(r.Record) || s.claims.of(r.Host) != nil
 		})
 		nodes := map[string]string{}
 		for _, r := range unseen {
@@ -86,6 +88,7 @@ func (s *Supervisor) lostHosts(cloud hostname.Directory) []string {
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
 		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
+		QueueDeletable: s.deletableQueues(cloud),
 	}
 }
 
@@ -95,13 +98,20 @@ func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
 	kept := map[string]bool{}
 	for host, records := range cloud.ByHost(s.cache.all()) {
 		kept[host] = !slices.ContainsFunc(records, func(r cib.Stored) bool {
-			poweringOn := r.Request != "" || !r.Unfinished() && r.Owner != ""
-			return poweringOn || !s.powerWasCut(r) || !s.controlsPower(r.NodeName()) || !s.probes.justOff(r.Record, s.Now()) ||
-				!s.probes.isOff(r.NodeName(), s.Now())
+			return !s.isKeptByPower(r) && !s.isKeptByGate(r)
 		})
 	}
 	return kept
 }
+
+// isKeptByPower reports whether a host is off, and only a supervisor will power it on.
+func (s *Supervisor) isKeptByPower(r cib.Stored) bool {
+	return !mayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.NodeName()) &&
+		s.probes.justOff(r.Record, s.Now()) && s.probes.isOff(r.NodeName(), s.Now())
+}
+
+// mayStartSoon reports whether a supervisor may be about to power a host on or to release it.
+func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinished() && r.Owner != "" }
 
 // powerWasCut reports whether a fence device has cut the power of a record's host, which has been off since. A host that
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.

@@ -1,13 +1,13 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -18,11 +18,12 @@ import (
 // evacuator evacuates one claimed host, and writes its record.
 type evacuator struct {
 	*claim
-	fresh   bool             // the evacuation has not started before, so the guard is consulted
-	claimed record.Record    // the record as it was claimed
-	warned  record.PowerSeen // the power state that was last logged
-	latency *latency         // the time until the first evacuation request
-	purged  bool             // the after_evacuation command has purged the host's RPC queue
+	fresh   bool              // the evacuation has not started before, so the guard is consulted
+	claimed record.Record     // the record as it was claimed
+	warned  record.PowerSeen  // the power state that was last logged
+	latency *latency          // the time until the first evacuation request
+	purged  bool              // the host's RPC queue was deleted, or after_evacuation has purged it
+	queues  *evacuationQueues // nil without a broker
 
 	firstProbes <-chan probeRound // see startProbes
 
@@ -100,6 +101,8 @@ func (e *evacuator) run() {
 			err, returned = e.ctx.Err(), false
 		}
 	}
+	// Only a nova-compute declares a deleted queue again.
+	e.purged = e.purged || engine.QueueDeleted() && e.isComputeStopped()
 	cause := context.Cause(e.ctx)
 	done()
 	background.Wait()
@@ -143,6 +146,10 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.stored().Record) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
+	if e.s.Broker != nil {
+		e.queues = &evacuationQueues{e: e, host: host, failures: map[string]*failureLog{}}
+		engine.Queues = e.queues
+	}
 	if before := e.s.Commands.Before; before != nil {
 		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) } // the engine notices a canceled claim
 	}
@@ -154,7 +161,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.canProbe() && e.power.gate != cluster.GateHolds && e.s.probes.neverOff(e.record.Record)
+	return e.canProbe() && !e.power.gate.Holds() && e.s.probes.neverOff(e.record.Record)
 }
 
 // controlsPower reports whether the supervisors power a node on after its evacuation.
@@ -278,6 +285,7 @@ func (e *evacuator) finish() {
 		err := e.update(sameGeneration, func(r *record.Record) {
 			r.Counts, r.Status = final.Counts, final.Status
 			*r, _ = r.WithPowerSeen(final.Power, e.s.Now())
+			r.Broker = cmp.Or(e.queues.ownBroker(), r.Broker)
 			if e.purged {
 				r.PurgedUnder = r.Claim
 			}

@@ -93,6 +93,13 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	return state
 }
 
+// isComputeStopped reports whether the host is off or gated. An operator's resume of a host that is on does not count.
+func (e *evacuator) isComputeStopped() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return !e.record.PowerOverridden() && e.power.source(e.record.Record, e.canProbe()).Safe()
+}
+
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.
 func (e *evacuator) canProbe() bool { return e.s.Power != nil || e.hasAddress }
 
@@ -120,7 +127,7 @@ func (p sourcePower) source(r record.Record, canProbe bool) evacuate.SourceState
 		return evacuate.SourceRuns
 	case p.liveness == history.StampChanged, p.liveness == history.RecentlyUp && p.unprobeable:
 		return evacuate.SourceUnknown
-	case power == record.PowerOn && p.gate == cluster.GateHolds:
+	case power == record.PowerOn && p.gate.Holds():
 		return evacuate.SourceGated
 	case power == record.PowerOn && canProbe && (!p.gateQueried || p.gate == cluster.GateHeard):
 		return evacuate.SourceUnknown
@@ -396,11 +403,12 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 	return disconnected, power.Off(ctx, node)
 }
 
-// poweredOn returns the fenced hosts that are recorded as powered on, by their names in Nova.
+// poweredOn returns the fenced hosts that are recorded as powered on, by their names in Nova. It omits those whose
+// nova-compute waits for a supervisor.
 func (s *Supervisor) poweredOn(cloud hostname.Directory) map[string]bool {
 	on := map[string]bool{}
 	for _, r := range s.cache.all() {
-		if r.Err != nil || r.Power == record.PowerOff {
+		if r.Err != nil || r.Power == record.PowerOff || s.isKeptByGate(r) {
 			continue
 		}
 		for _, service := range servicesOf(cloud, r.Record) {

@@ -24,6 +24,7 @@ type hostState struct {
 	claimed          bool
 	owner            ownership
 	computeAlive     bool              // its nova-compute runs
+	computeProven    bool              // the same, by several heartbeats; under admit, one suffices for computeAlive
 	computeSilent    bool              // Nova has received no heartbeat from it lately
 	disarmed         []record.Disarmed // the maintenance windows
 	unreachableSince time.Time         // zero if its machine is reachable, or is not being probed
@@ -40,6 +41,8 @@ type hostMemory struct {
 	// so although the host was already recorded as on.
 	powerOnTried time.Time
 	retried      fencing
+	// deletionTried is when this supervisor last tried to delete a queue that blocks the host.
+	deletionTried time.Time
 	// forcedUp is when this supervisor last tried to clear forced_down for a nova-compute without heartbeats.
 	forcedUp time.Time
 	// movableCheckedAt is when queryMovableInstances last ran.
@@ -79,6 +82,7 @@ const (
 	queryCluster             query = "cluster"              // a fresh view of the cluster
 	queryNameConflict        query = "name conflict"        // why the record matches no single host in Nova
 	queryMovableInstances    query = "movable instances"    // whether a skipped instance can be evacuated now
+	queryGate                query = "gate"                 // whether the host's gate waits for its release
 	queryQueuedRebuilds      query = "queued rebuilds"      // another host's evacuation in the host's RPC queue
 	queryRetriedRebuilds     query = "retried rebuilds"     // the same, while its instance is being rebuilt elsewhere
 	queryForeignEvacuations  query = "foreign evacuations"  // whether a third party evacuates skipped instances
@@ -144,6 +148,8 @@ const (
 	begin                // start the evacuation, unless maintenance or the guard holds it
 	resume               // continue the evacuation
 	powerOn
+	releaseGate
+	deleteQueues
 	returnToService
 	forget
 	clearForcedDown

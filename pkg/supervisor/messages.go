@@ -164,9 +164,9 @@ func powerInMaintenance() blocker {
 // rebuildQueuedOnHost reports that a request to rebuild another host's instance may be in this host's RPC queue.
 func rebuildQueuedOnHost(instance, source, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
-		fmt.Sprintf("%s stays off until instance %s has moved from %s.", host, instance, source),
-		"Do not power it on manually: it would rebuild that instance a second time.",
-	).WithCommand("power it on sooner", "nova-evac admit "+host)
+		fmt.Sprintf("%s stays out of service until instance %s has moved from %s.", host, instance, source),
+		"Do not start it manually: it would rebuild that instance a second time.",
+	).WithCommand("start it sooner", "nova-evac admit "+host)
 }
 
 // migrationToHost reports that an instance was being migrated to the host when the host died.
@@ -180,7 +180,7 @@ func queuedUserRequest(recorded, host, instance, action string) blocker {
 	return blocker{
 		Reason:  record.ReasonQueuedRPC,
 		Problem: fmt.Sprintf("An RPC message for a user's '%s' of instance %s is queued for %s.", action, instance, host),
-		Next:    "The host stays off: it would execute the message, although the instance now runs elsewhere.",
+		Next:    "Its nova-compute must not start: it would execute the message, although the instance now runs elsewhere.",
 		Action: record.Steps(
 			"Purge the queue, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
 			"Since Nova 33, also: "+record.PurgeCommand+" compute-alt."+host,

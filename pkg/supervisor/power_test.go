@@ -471,7 +471,7 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		ons, _, _ := h.seen()
 		if r := other(); len(ons) != 0 || r.Phase != record.Evacuated ||
-			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") || !strings.Contains(r.Status.String(), "vm-1 has moved from compute-1") {
+			r.Status.Reason != record.ReasonInboundInstance || !strings.Contains(r.Status.String(), "vm-1 has moved from compute-1") {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
@@ -499,7 +499,7 @@ func TestAHostIsPoweredOnWhenWhatAnotherClusterSentToItHasLeft(t *testing.T) {
 		w.must(err)
 		r, _ := cib.Find(all, "compute-2")
 		if ons, _, _ := h.seen(); len(ons) != 0 || r.Phase != record.Evacuated ||
-			!strings.Contains(r.Status.String(), "compute-2 stays off until instance ") {
+			r.Status.Reason != record.ReasonInboundInstance {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))

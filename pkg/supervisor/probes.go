@@ -26,6 +26,12 @@ type probeHistory struct {
 	// has been reachable ever since the fencing, starting before it could have rebooted: the fence device powered off
 	// another machine, or none.
 	off map[fencing]time.Time
+	// gates has the fenced hosts whose gate held nova-compute when it was last queried.
+	gates map[fencing]seenGate
+}
+
+func newProbeHistory() probeHistory {
+	return probeHistory{failures: map[string]probeFailures{}, off: map[fencing]time.Time{}}
 }
 
 // probeFailures is a series of consecutive failed probes: their number, and the times of the first and the last.
@@ -239,7 +245,7 @@ func (s *Supervisor) maybeRunning(cloud hostname.Directory) map[string]bool {
 	}
 	for _, r := range s.cache.all() {
 		for _, service := range servicesOf(cloud, r.Record) {
-			running[service.Host] = r.Err == nil && !s.probes.wasOff(r.Record)
+			running[service.Host] = r.Err == nil && !s.probes.wasOff(r.Record) && s.probes.gateOf(r.Record, s.Now()) == noGateSeen
 		}
 	}
 	return running

@@ -38,6 +38,8 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 	case queryMovableInstances:
 		memory.movableCheckedAt = w.s.Now()
 		res.ok, err = w.s.hasMovableInstances(ctx, h.Record, name)
+	case queryGate:
+		res.ok, err = w.s.gateWaits(ctx, h.Record)
 	case queryQueuedRebuilds:
 		res.blocker, _, err = w.s.queuedRebuild(ctx, name, h.cloud)
 	case queryRetriedRebuilds:

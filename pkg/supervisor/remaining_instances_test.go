@@ -250,7 +250,7 @@ func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 		w.must(err)
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
+		w.until("evacuated", func(r record.Record) bool { return !r.HoldsGate() && r.Skipped == 1 })
 		w.dies("ctl1") // it would follow that evacuation, and send the instance again
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "kill"}))
 		w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), left[0], "compute-2"))

@@ -83,6 +83,7 @@ func (c *claim) returnToService() error {
 		c.log.Warnf("the host is back, and its record is kept; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
+			r.Unreleased = false
 			r.Failed, r.Request, r.Status = len(down), "", record.Join(instancesOff(r.Host, down))
 		})
 	}
@@ -173,31 +174,6 @@ func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (ser
 		}
 	}
 	return service, context.Cause(c.ctx)
-}
-
-// powerOn powers the claimed host on and releases the claim. It is idempotent: if this supervisor dies, another one
-// repeats it.
-func (c *claim) powerOn() {
-	node, again := c.node(), c.stored().Power != record.PowerOff
-	err := c.s.CheckQuorum()
-	if err == nil {
-		c.log.Info("its instances have moved: powering the host on")
-		err = c.s.Power.On(c.ctx, node)
-	}
-	message := wasPoweredOn(node)
-	if err != nil {
-		c.log.Warnf("power the host on: %v", err)
-		message = powerOnError(node, err)
-	}
-	// If the host's fencing level includes the hook, the hook has already recorded that the host is on.
-	c.release(sameGeneration, func(r *record.Record) {
-		if err == nil {
-			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
-		}
-		if !again && (r.Skipped == 0 || err != nil) {
-			r.Status = record.Join(message, instancesWait(*r))
-		}
-	})
 }
 
 // forget deletes the record of the claimed host. The host remains disabled in Nova, but with an operator's reason in

@@ -107,6 +107,8 @@ type Options struct {
 	VerificationCloud verify.Nova
 	// Commands are the operator-defined commands that run before and after an evacuation.
 	Commands Commands
+	// Broker deletes the RPC queues of fenced hosts. Optional.
+	Broker Broker
 	// Power controls the power of the hosts. Optional.
 	Power Power
 	// Probe checks whether the machine at an address is powered on. Optional.
@@ -205,7 +207,7 @@ func New(o Options) *Supervisor {
 		fencingEnded:   make(wakeup, 1),
 		clusterChanged: make(wakeup, 1),
 		lease:          quorumLease{refusal: errNotSeenYet},
-		probes:         probeHistory{failures: map[string]probeFailures{}, off: map[fencing]time.Time{}},
+		probes:         newProbeHistory(),
 		cache:          newRecordCache(),
 		claims:         claims{byHost: map[string]*claim{}},
 		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},

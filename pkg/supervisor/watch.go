@@ -180,7 +180,7 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		switch {
 		case errors.As(err, &unanswered):
 			h.computeAlive = false
-			return w.apply(ctx, r, h.wait(queryFailed(unanswered.Op, unanswered.Message)))
+			return w.apply(ctx, r, h.match.Service.Host, h.wait(queryFailed(unanswered.Op, unanswered.Message)))
 		case err != nil:
 			return err
 		}
@@ -189,7 +189,7 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 	if h.owner.state == claimable && !h.claimed {
 		maps.DeleteFunc(h.since, func(q query, _ time.Time) bool { _, ran := h.results[q]; return !ran })
 	}
-	return w.apply(ctx, r, s)
+	return w.apply(ctx, r, h.match.Service.Host, s)
 }
 
 func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
@@ -215,13 +215,14 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
 		liveness := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
 		h.computeAlive = liveness == history.Alive || liveness == history.StampChanged && h.admitRequested()
-		h.computeSilent = liveness == history.Silent
+		h.computeProven, h.computeSilent = liveness == history.Alive, liveness == history.Silent
 	}
 	return h
 }
 
-// apply carries out a step, unless the step changes nothing, or it is another supervisor's turn.
-func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
+// apply carries out a step, unless the step changes nothing, or it is another supervisor's turn. host is the name
+// of r's host in Nova.
+func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s step) error {
 	unchanged := r.Record
 	unchanged.Updated = s.next.Updated
 	switch {
@@ -252,7 +253,12 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, s step) error {
 	switch {
 	case c == nil:
 	case s.do == powerOn:
-		go c.perform(c.powerOn)
+		go c.perform(func() { c.powerOn(host) })
+	case s.do == releaseGate:
+		go c.perform(func() { c.releaseGate(host) })
+	case s.do == deleteQueues:
+		w.memoryOf(r.Host).deletionTried = w.s.Now()
+		go c.perform(func() { c.deleteBlockingQueues(host) })
 	case s.do == returnToService:
 		m := w.memoryOf(r.Host)
 		m.restarted, m.downCheckedAt = m.startable, time.Time{}

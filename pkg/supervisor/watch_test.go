@@ -26,10 +26,10 @@ func TestForeignEvacuationCountsAsFollowedOnlyOnceTheRecordIsReopened(t *testing
 		t.Fatal(err)
 	}
 	reopen := step{next: current.Reopened(t0), follows: 7}
-	if err := w.apply(ctx, outdated, reopen); err == nil || w.memoryOf("compute-1").followed != 0 {
+	if err := w.apply(ctx, outdated, "compute-1", reopen); err == nil || w.memoryOf("compute-1").followed != 0 {
 		t.Errorf("after a conflict: %v, %+v", err, w.memoryOf("compute-1"))
 	}
-	if err := w.apply(ctx, current, reopen); err != nil || w.memoryOf("compute-1").followed != 7 {
+	if err := w.apply(ctx, current, "compute-1", reopen); err != nil || w.memoryOf("compute-1").followed != 7 {
 		t.Errorf("after the write: %v, %+v", err, w.memoryOf("compute-1"))
 	}
 }
