@@ -16,8 +16,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// defaultPort is oslo.messaging's, with TLS too.
-const defaultPort = "5672"
+const (
+	// defaultPort is oslo.messaging's, with TLS too.
+	defaultPort   = "5672"
+	driverSection = "oslo_messaging_rabbit"
+)
 
 // transport is the way to one vhost of one RabbitMQ cluster.
 type transport struct {
@@ -153,25 +156,36 @@ type driverOptions struct {
 	err error
 }
 
-// text returns an option. Its further names are deprecated ones.
-func (d *driverOptions) text(names ...string) string {
+// lookup returns an option, and whether it is set. Its further names are deprecated ones.
+func (d *driverOptions) lookup(names ...string) (value string, set bool) {
 	if value := d.query.Get(names[0]); value != "" {
-		return value
+		return value, true
 	}
 	for _, name := range names {
-		value, err := d.file.get("oslo_messaging_rabbit", name)
-		if d.err = cmp.Or(d.err, err); value != "" {
-			return value
+		if _, set := d.file[option{driverSection, name}]; set {
+			value, err := d.file.get(driverSection, name)
+			d.err = cmp.Or(d.err, err)
+			return value, true
 		}
 	}
-	return ""
+	return "", false
 }
 
+func (d *driverOptions) text(names ...string) string {
+	value, _ := d.lookup(names...)
+	return value
+}
+
+// boolean rejects an empty value, as oslo.config does: "ssl =" must not send a password in the clear.
 func (d *driverOptions) boolean(names ...string) bool {
-	switch strings.ToLower(d.text(names...)) {
+	value, set := d.lookup(names...)
+	if !set {
+		return false
+	}
+	switch strings.ToLower(value) {
 	case "true", "1", "on", "yes":
 		return true
-	case "false", "0", "off", "no", "":
+	case "false", "0", "off", "no":
 	default:
 		d.err = cmp.Or(d.err, fmt.Errorf("%s is neither true nor false", names[0]))
 	}

@@ -106,6 +106,7 @@ func TestBadFileIsExplainedWithoutItsPassword(t *testing.T) {
 		{"a dollar sign in the password", conf("rabbit://u:$s3cret@h"), "write $$"},
 		{"circular references", conf("$a", "a = $transport_url"), "refers with $"},
 		{"a bad boolean", conf(url + "?ssl=s3cret"), "ssl is neither true nor false"},
+		{"an empty boolean", conf(url, rabbitSection, "ssl ="), "ssl is neither true nor false"},
 		{"a missing CA", conf(url + "?ssl=1&ssl_ca_file=/missing"), "ssl_ca_file: open /missing"},
 		{"no certificate in the CA", conf(url + "?ssl=1&ssl_ca_file=tls.go"), "no PEM certificate"},
 		{"a missing certificate", conf(url + "?ssl=1&ssl_cert_file=/missing"), "ssl_cert_file"},

@@ -61,3 +61,12 @@ func TestTransportFilesAreProposedAfterATrial(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyExistingTransportFilesAreFound(t *testing.T) {
+	usual, dir := usualTransportFiles, t.TempDir()
+	defer func() { usualTransportFiles = usual }()
+	usualTransportFiles = []string{dir + "/missing", dir}
+	if got := FindTransportFiles(); !slices.Equal(got, []string{dir}) {
+		t.Errorf("got %q", got)
+	}
+}
