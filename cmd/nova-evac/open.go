@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
@@ -65,7 +66,7 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 
 // supervisor returns the options that every supervisor has, also one in a shell.
 func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.Options {
-	return supervisor.Options{
+	options := supervisor.Options{
 		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Power: conn.power, Probe: cluster.Probe,
 		Commands: supervisor.Commands{
@@ -74,6 +75,10 @@ func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.O
 		},
 		Now: time.Now, Machine: machine(), Log: log,
 	}
+	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
+		options.Broker = broker.New(files)
+	}
+	return options
 }
 
 // backend keeps the records of fenced hosts: it is the cluster, or a records file in its place.
