@@ -14,7 +14,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-site test-all lanes chaos soak bench lab-up lab-down clean
+.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-site test-all lanes chaos models soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
@@ -94,6 +94,9 @@ lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestSto
 # make chaos SEEDS=10000 TROUBLES=3
 chaos: ## run the fault simulation (SEEDS=2000 TROUBLES=1)
 	go test ./test/chaos -count=1 -run TestChaos -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -timeout 1h -v | grep -v '^ *\(===\|---\)'
+
+models: ## verify the models of the gate and of takeovers; needs spin and gcc
+	test/models/run.sh
 
 # make soak HOURS=2
 soak: build ## inject random faults into a real cluster, as root (HOURS=2)

@@ -112,7 +112,7 @@ long='^Test(NoOrderOfCommandsLosesAnInstance|MonitorSucceedsWhileAHundredHostsAr
 long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBootsOnceMore)$'
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
-[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy
+[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy ${all:+spin}
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 # Go commands that start together do not wait for each other: each would compile the same packages.
 part "compile" tended go list -export -test -f '{{""}}' ./...
@@ -155,6 +155,8 @@ if [ -z "$all" ]; then
     fi
 else
     part "some schedules, with the race detector" tended "${race[@]}" -run 'TestChaos$' ./test/chaos -seeds 20
+    if command -v spin gcc | wc -l | grep -qx 2; then part "the models" tended test/models/run.sh
+    else leave "the models: there is no spin or gcc"; fi
     if git cat-file -e be46dcd^{commit} 2>/dev/null && git cat-file -e 2cb2d71^{commit} 2>/dev/null; then
         part "older versions beside this one" tended go test -exec "$mortal" -count=1 -parallel 16 -timeout 40m ./test/upgrade
     else
