@@ -23,7 +23,7 @@ func checkCommand() *cli.Command {
 		Usage: "check whether the instances of a failed host would be recovered",
 		Description: "Queries the cluster and the OpenStack APIs, and changes nothing. The most severe findings come first.\n" +
 			"Exit codes: 0 fine, or hints only; 1 broken; 4 Nova is unavailable; 5 the cluster is unavailable; 6 warnings.",
-		Flags: append(parameterFlags(config.Login, "domain", "records", "transport_url_file"),
+		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir", "transport_url_file"),
 			checkFormats.flag(", for the textfile collector of node_exporter")),
 		Action: func(c *cli.Context) error {
 			format, err := checkFormats.chosen(c)
@@ -36,6 +36,9 @@ func checkCommand() *cli.Command {
 			facts, unavailable, err := gather(c)
 			if err != nil {
 				return err
+			}
+			if facts.Cluster != nil && facts.Cloud.Reached {
+				facts.Named = (&accountant{c: c}).ask(c.Context, false).Hosts
 			}
 			findings := check.Findings(facts)
 			err = checked(findings, facts).print(c, format)

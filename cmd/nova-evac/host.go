@@ -246,7 +246,7 @@ func (f *follower) follow(ctx context.Context) error {
 		interrupted = "interrupted; the hosts stay recorded: 'nova-evac status' lists them, " +
 			"and 'nova-evac host' continues the evacuation"
 	}
-	err := watch(ctx, f.look, viewer(f.out, f.display, false, hint), f.ended)
+	err := watch(ctx, f.look, viewer(f.out, f.display, false, hint, nil), f.ended)
 	if f.display != nil {
 		f.display.leave()
 	}

@@ -50,7 +50,8 @@ func showStatus(c *cli.Context) error {
 		return err
 	}
 	onCluster := c.String("records") == ""
-	var supervisor control.Response // the last answer of this machine's supervisor
+	accounts := &accountant{c: c}
+	var supervisor control.Response // the last result of accounts
 	terminal := func(ctx context.Context) ([]status.Host, error) {
 		stored, disarmed, err := b.records.All(ctx)
 		if err != nil {
@@ -60,7 +61,7 @@ func showStatus(c *cli.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		supervisor = askSupervisor(ctx, c.String("state-dir"), c.Bool("instances"))
+		supervisor = accounts.ask(ctx, c.Bool("instances"))
 		hosts := status.Newest(stored, supervisor.Hosts)
 		if onCluster {
 			hosts = status.WithUnfenced(hosts, askedHosts(ctx))
@@ -83,7 +84,10 @@ func showStatus(c *cli.Context) error {
 	if onCluster {
 		if !supervisor.OK {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: no supervisor responds on this machine. "+
-				"Lost hosts without a record are shown only where one runs. To check the cluster: crm_mon -1")
+				"Hosts are protected only if one runs on another controller. To check the cluster: crm_mon -1")
+		}
+		if accounts.surveyErr != nil {
+			fmt.Fprintf(c.App.ErrWriter, "nova-evac: hosts without a record cannot be shown: %v\n", accounts.surveyErr)
 		}
 		for _, line := range olderSupervisors(c.Context) {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: "+line)
@@ -99,11 +103,12 @@ func showStatus(c *cli.Context) error {
 		return watchStatus(c, func(ctx context.Context) ([]status.Host, error) {
 			hosts, err := terminal(ctx)
 			return status.Named(hosts, names...), err
-		})
+		}, func() *status.Census { return supervisor.Census })
 	}
 	hosts = status.Named(hosts, names...)
 	view, err := b.members.View(c.Context)
 	noQuorum := err == nil && !view.Quorum
+	unsupervised := onCluster && err == nil && len(view.Supervisors) == 0 && !supervisor.OK
 	now := time.Now()
 	current := slices.Clone(hosts)
 	for n, h := range hosts {
@@ -112,15 +117,16 @@ func showStatus(c *cli.Context) error {
 	return printout{value: current, text: func(terminal screen.Terminal) string {
 		return status.Table(hosts, status.Viewer{
 			Terminal: terminal, Now: now, Instances: c.Bool("instances"), NoQuorum: noQuorum,
-			NoSupervisor: onCluster && !supervisor.OK,
+			NoSupervisor: onCluster && !supervisor.OK, Census: supervisor.Census, Unsupervised: unsupervised,
 		})
 	}}.print(c, format)
 }
 
 // watchStatus shows the hosts that look gives until it is interrupted.
-func watchStatus(c *cli.Context, terminal func(context.Context) ([]status.Host, error)) error {
+func watchStatus(c *cli.Context, terminal func(context.Context) ([]status.Host, error),
+	census func() *status.Census) error {
 	show := viewer(c.App.Writer, newDisplay(c.App.Writer), c.Bool("instances"),
-		"Ctrl-C closes this view; evacuations continue")
+		"Ctrl-C closes this view; evacuations continue", census)
 	err := watch(c.Context, terminal, show, func([]status.Host) (bool, error) { return false, nil })
 	if errors.Is(err, errInterrupted) {
 		return nil // nothing else ends it

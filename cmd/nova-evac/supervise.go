@@ -88,8 +88,7 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	}
 	conn := connections{cfg, client, b}
 	d := daemon.Daemon{Config: cfg, StateDir: stateDir, Version: version, Nova: client, Metrics: collected,
-		Supervisor: conn.supervisor(node, log)}
-	d.Supervisor.Disarmings, d.Supervisor.Fencings, d.Supervisor.Coverage = b.records, b.fencings, b.coverage
+		Supervisor: conn.monitoring(conn.supervisor(node, log))}
 	d.Supervisor.Verifications, d.Supervisor.VerificationCloud = b.records, client
 	if mirrored {
 		d.Mirror = new(conn.byHand())

@@ -55,8 +55,8 @@ func watch(ctx context.Context, look func(context.Context) ([]status.Host, error
 }
 
 // viewer shows hosts live on a terminal, and as a line for each change elsewhere. hint says what happens when
-// the user leaves the view.
-func viewer(out io.Writer, d *display, instances bool, hint string) show {
+// the user leaves the view. census is optional.
+func viewer(out io.Writer, d *display, instances bool, hint string, census func() *status.Census) show {
 	if d == nil {
 		return lineViewer(out)
 	}
@@ -64,6 +64,9 @@ func viewer(out io.Writer, d *display, instances bool, hint string) show {
 	return func(hosts []status.Host, trouble error, ended bool) {
 		t, _ := terminalOf(out)
 		view := status.Viewer{Terminal: t, Now: time.Now(), Instances: instances}
+		if census != nil {
+			view.Census = census()
+		}
 		if trouble == nil {
 			live.Saw(hosts, view.Now)
 		}

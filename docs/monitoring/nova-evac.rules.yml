@@ -16,15 +16,24 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "the cluster has lost {{ $labels.host }} ({{ $labels.cause }}), and its {{ $value }} instances are not being evacuated"
+          summary: "{{ $value }} instances of {{ $labels.host }} may be down ({{ $labels.cause }}), and are not being recovered"
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
       - alert: NovaEvacUnprotected
-        expr: max by (host, cause) (nova_evac_unprotected) > 0
+        expr: max by (host, cause) (nova_evac_unprotected{cause=~"fencing_off|no_hook"}) > 0
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "host {{ $labels.host }} would not be evacuated if it failed: {{ $labels.cause }}"
           description: "Run `nova-evac status` on a controller for the cause and the fix."
+      # One alert for each cause, however many hosts it concerns: a restart of RabbitMQ concerns all.
+      - alert: NovaEvacHostsAtRisk
+        expr: count by (cause) (max by (host, cause) (nova_evac_unprotected{cause!~"fencing_off|no_hook"})) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "hosts that are not proven to be protected: {{ $value }} ({{ $labels.cause }})"
+          description: "Run `nova-evac status` on a controller for the hosts and the fix."
       # Every other case that needs an operator: held, on again, unknown to Nova, out of capacity.
       - alert: NovaEvacNeedsOperator
         expr: max by (host) (nova_evac_host_needs_operator) > 0
@@ -117,7 +126,7 @@ groups:
         annotations:
           summary: "a failed host would not be evacuated, or not safely: {{ $labels.check }}"
           description: "Run `nova-evac check` on a controller for the cause and the fix."
-      # The cluster does not notice a stopped nova-compute on a live host, so no supervisor reports it.
+      # Unlike NovaEvacHostsAtRisk, this also covers Nova's hosts outside the cluster.
       - alert: NovaEvacComputeSilent
         expr: max(nova_evac_check_findings{check="silent",severity="warning"}) > 0
         for: 1m

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -111,6 +112,8 @@ const (
 	// Names: nodes that match no Nova host, or several; Nova hosts that are not cluster nodes; wrong names and removed
 	// nodes in the host map.
 	Names Topic = "names"
+	// Hosts: hosts without a record whose instances may be down, or that Pacemaker does not monitor, as in status.
+	Hosts Topic = "hosts"
 	// Silent: nova-compute services without a recent heartbeat.
 	Silent Topic = "silent"
 	// Down: hosts that are forced down, or disabled by nova-evac, without a record; hosts that are disabled or being
@@ -139,7 +142,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
-	Names, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
+	Names, Hosts, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
 // Finding is one thing that was found.
@@ -164,6 +167,8 @@ type Facts struct {
 	// CIBErr is why the cluster or the records could not be read, or nil.
 	CIBErr  error
 	Records []cib.Stored
+	// Named are the entries of status, which names the hosts that are not proven to be protected.
+	Named []status.Host
 	// Disarmed is what operators have disarmed.
 	Disarmed   []record.Disarmed
 	Supervisor supervisor.Settings
@@ -258,6 +263,7 @@ func Findings(f Facts) []Finding {
 	ck.cluster(f, h)
 	ck.disarmed(f)
 	ck.names(f, h)
+	ck.accounted(f)
 	ck.services(f)
 	ck.queues(f)
 	ck.masakari(f, h)

@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -311,6 +312,16 @@ func TestFindings(t *testing.T) {
 			[]string{"hint stonith load-threshold"}},
 		{"a CIB that takes no change keeps no record", nil, func(f *Facts) { f.Cluster.Unwritable = cib.ErrUnavailable },
 			[]string{"broken cib "}},
+
+		{"hosts that status names", nil, func(f *Facts) {
+			f.Named = []status.Host{
+				{Host: "compute-1", Phase: status.Unfenced, Cause: status.Rebooted, WaitingFor: "Both have rebooted."},
+				{Host: "compute-2", Phase: status.Unfenced, Cause: status.Rebooted, WaitingFor: "Both have rebooted."},
+				{Host: "compute-3", Phase: status.Unprotected, Cause: status.NotMonitored, WaitingFor: "It is not monitored."},
+				{Host: "compute-4", Phase: status.Unprotected, Cause: status.NoHook, WaitingFor: "The topic level has this."},
+				{Host: "compute-5", Phase: record.Evacuating, WaitingFor: "The topic down has this."},
+			}
+		}, []string{"warning hosts ", "warning hosts compute-3"}},
 
 		{"what is disarmed is named", nil, func(f *Facts) {
 			f.Disarmed = []record.Disarmed{{Host: record.AllHosts, Reason: "a new switch"},

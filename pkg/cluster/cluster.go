@@ -33,6 +33,8 @@ type Node struct {
 	Remote  bool
 	// Maintenance is true if the node is in maintenance mode, so that Pacemaker does not manage it.
 	Maintenance bool
+	// Standby is true if the node may run no resources.
+	Standby bool
 }
 
 // Live reports whether the node is online, has finished joining, and is not unclean.

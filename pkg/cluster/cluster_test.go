@@ -34,7 +34,7 @@ func read(t *testing.T, name string) View {
 func TestAViewIsWhatCrmMonPrints(t *testing.T) {
 	want := View{
 		Quorum: true,
-		Nodes: map[string]Node{"ctl1": {Online: true}, "ctl2": {Online: true}, "ctl3": {Online: true, Pending: true},
+		Nodes: map[string]Node{"ctl1": {Online: true}, "ctl2": {Online: true}, "ctl3": {Online: true, Pending: true, Standby: true},
 			"compute-1": {Online: true, Remote: true}},
 		Supervisors: map[string]bool{"ctl1": true, "ctl2": true},
 	}

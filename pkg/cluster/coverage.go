@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
@@ -25,6 +26,11 @@ type Coverage struct {
 	OutlivesQuorum bool
 	// Nodes holds the potential compute hosts by name: all remote nodes, and the full members that a hook covers.
 	Nodes map[string]Cover
+	// OtherMembers holds the full members that no hook covers. Only Nova knows whether one is a compute host.
+	OtherMembers map[string]Cover
+	// Started is the time of the oldest resource action in the CIB's status, or zero. The cluster has been running at
+	// least since then.
+	Started time.Time
 }
 
 // Cover describes whether and how the fencing of one node is recorded.
@@ -44,6 +50,8 @@ type Cover struct {
 	Watchdog bool
 	// StaysOff is true if every successful fencing cuts the node's power, and the cluster does not restore it.
 	StaysOff bool
+	// Connection is how the cluster would detect the node's failure.
+	Connection Connection
 }
 
 // CoverageOf computes the Coverage of a cluster configuration.
@@ -51,13 +59,19 @@ func CoverageOf(c cibconfig.Config) Coverage {
 	all := Coverage{
 		FencingOff: !cibconfig.Truth(c.Property("stonith-enabled")), Option: c.Option("stonith-enabled"),
 		OutlivesQuorum: slices.Contains([]string{"freeze", "ignore"}, c.Property("no-quorum-policy")),
-		Nodes:          map[string]Cover{},
+		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
+	times := actionTimesOf(c.Status)
+	all.Started = times.first
 	hooks, members := append(c.Hooks(), c.OfType("fence_evacuate")...), c.Members()
 	for _, node := range c.NodeNames() {
 		cover := coverOf(c, hooks, node)
-		if cover.Member = slices.Contains(members, node); cover.Hooked || !cover.Member {
+		cover.Member = slices.Contains(members, node)
+		cover.Connection = connectionOf(c, times, node, cover.Member)
+		if cover.Hooked || !cover.Member {
 			all.Nodes[node] = cover
+		} else {
+			all.OtherMembers[node] = cover
 		}
 	}
 	return all

@@ -112,6 +112,7 @@ func parse(out []byte) (View, []Resource, error) {
 			Pending     bool   `xml:"pending,attr"`
 			Type        string `xml:"type,attr"`
 			Maintenance bool   `xml:"maintenance,attr"`
+			Standby     bool   `xml:"standby,attr"`
 		} `xml:"nodes>node"`
 		Resources *cibconfig.Element `xml:"resources"`
 	}
@@ -139,7 +140,7 @@ func parse(out []byte) (View, []Resource, error) {
 			return View{}, nil, errIncomplete("crm_mon", "the state of "+n.Name)
 		}
 		v.Nodes[n.Name] = Node{Online: *n.Online, Unclean: *n.Unclean, Pending: n.Pending, Remote: n.Type == "remote",
-			Maintenance: n.Maintenance}
+			Maintenance: n.Maintenance, Standby: n.Standby}
 	}
 	all := resources(m.Resources)
 	for _, r := range all {

@@ -48,7 +48,7 @@ func TestEveryPacemakerIsReadAlike(t *testing.T) {
 			"healthy": {true, up, "ctl1 ctl2 ctl3", false},
 			"unclean": {true, Node{Unclean: true}, "ctl1 ctl2 ctl3", false},
 			"fenced":  {true, Node{}, "ctl1 ctl2", true},
-			"joining": {true, Node{Online: true, Pending: true}, "ctl1 ctl2", false},
+			"joining": {true, Node{Online: true, Pending: true, Standby: true}, "ctl1 ctl2", false},
 		} {
 			v := view(name)
 			if v.Quorum != want.quorum || v.Maintenance {

@@ -47,6 +47,8 @@ type Response struct {
 	Degraded string        `json:"degraded,omitempty"`
 	Node     string        `json:"node,omitempty"`
 	Hosts    []status.Host `json:"hosts,omitempty"`
+	// Census is nil if the supervisor has no cluster, or is of an older version.
+	Census *status.Census `json:"census,omitempty"`
 }
 
 // The errors of Call and Tell.

@@ -33,10 +33,11 @@ const (
 	Failed Name = "failed"
 	// Evacuated: every instance is on another host, or remains for a stated reason.
 	Evacuated Name = "evacuated"
-	// Unfenced: the cluster has lost or fenced the host, and it has no record; the reason gives the cause and what to do.
+	// Unfenced: the host's instances may be down, and it has no record; the reason gives the cause and what to do. The
+	// host * stands for several hosts with one cause.
 	Unfenced Name = "unfenced"
-	// Unprotected: the host might not be evacuated, because it has no fencing level or one without the hook. The host *
-	// means that fencing is disabled.
+	// Unprotected: the host is not proven to be protected; the reason gives the cause and what to do. The host * stands
+	// for several hosts with one cause, or for all.
 	Unprotected Name = "unprotected"
 	// ReturnedToService: the host's record is gone: the host is back in service, an operator has run `nova-evac
 	// forget`, or the record was lost from the CIB.

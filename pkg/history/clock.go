@@ -45,6 +45,9 @@ func ClockOf(s nova.Skew) Clock { return Clock{Ahead: s.Min, Spread: s.Max - s.M
 // Time converts a local time to the earliest time that it can be on Nova's clock, so that no age is overestimated.
 func (c Clock) Time(local time.Time) Time { return Time{local.Add(c.Ahead)} }
 
+// Local converts t to the latest time that it can be on this machine's clock.
+func (c Clock) Local(t Time) time.Time { return t.at.Add(-c.Ahead) }
+
 // latest converts a local time to the latest time that it can be on Nova's clock.
 func (c Clock) latest(local time.Time) Time { return Time{local.Add(c.Ahead + c.Spread)} }
 
@@ -78,6 +81,11 @@ func (a FirstSeen) Ahead(since time.Time) time.Duration {
 // LocalFencing returns the FencingTime for a timestamp taken on this machine.
 func (c Clock) LocalFencing(local time.Time) FencingTime {
 	return FencingTime{from: c.Time(local), to: c.latest(local), first: c.Time(local), proven: true}
+}
+
+// Outage returns the FencingTime of a host that was not fenced, and whose guests went off between from and to.
+func Outage(from, to Time) FencingTime {
+	return FencingTime{from: from, to: to, first: from, proven: true}
 }
 
 // RecordedFencing returns the time of the fencing that r describes. marker is the Nova marker on the host's service,

@@ -47,9 +47,9 @@ var (
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
 		"1 while a recorded host, or an instance evacuated from a host, requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
-		"Instances of a host that the cluster has lost or fenced, and that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
+		"Instances that may be down on a host that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
-		"1 for a host with no fencing level or one without the hook, or for * if fencing is disabled. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
+		"1 for a host that is not proven to be protected, or for * if the cause concerns all. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
 		"1 for each host that has an owner. The label owner names that controller.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",

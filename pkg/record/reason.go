@@ -12,7 +12,8 @@ type Urgency int
 const (
 	// ActionRequired means that the matter does not end without an operator.
 	ActionRequired Urgency = iota
-	// Deferred means that nova-evac waits because an operator or a user has chosen so. That may take any time.
+	// Deferred means that nova-evac waits because an operator or a user has chosen so. That may take any time. A
+	// warning about an unprotected host has this urgency, too.
 	Deferred
 	// NoAction means that the matter is in progress, and ends automatically.
 	NoAction
@@ -37,13 +38,13 @@ type Reason string
 
 // The reasons, in the order of a host's outage. docs/reference/reasons.md is generated from their comments.
 const (
-	// ReasonUnprotected: under the cluster's configuration, the host might not be evacuated if it died.
+	// ReasonUnprotected: the host might not be evacuated if it died, or its nova-compute is down.
 	ReasonUnprotected Reason = "unprotected"
 	// ReasonGracePeriod: fence_nova_patience is probing the host before it is fenced.
 	ReasonGracePeriod Reason = "grace_period"
 	// ReasonFencingFailed: no fence device could power the host off.
 	ReasonFencingFailed Reason = "fencing_failed"
-	// ReasonNotRecorded: the cluster has lost or fenced the host, and it has no record.
+	// ReasonNotRecorded: the host is down or was fenced, and it has no record.
 	ReasonNotRecorded Reason = "not_recorded"
 	// ReasonMalformed: the record cannot be parsed.
 	ReasonMalformed Reason = "malformed"

@@ -42,9 +42,9 @@ const (
 	Held record.Phase = "held"
 	// Malformed: the host's record cannot be parsed.
 	Malformed record.Phase = "malformed"
-	// Unfenced: the cluster has lost or fenced the host, and the host has no record.
+	// Unfenced: the host's instances may be down, and it has no record.
 	Unfenced record.Phase = "unfenced"
-	// Unprotected: under the cluster's configuration the host would not be evacuated. It has no record.
+	// Unprotected: no instance is known to be down, but the host is not proven to be protected. It has no record.
 	Unprotected record.Phase = "unprotected"
 	// Asked: the host became unreachable together with others, and fence_nova_patience is probing it before its power
 	// is cut. The host has no record.
@@ -72,6 +72,20 @@ const (
 	Watchdog Cause = "watchdog"
 	// Rebooted: the host is up again, and its guests are off.
 	Rebooted Cause = "rebooted"
+	// ShutDown: the host has left the cluster cleanly and is off, so Pacemaker sees no reason to fence it.
+	ShutDown Cause = "shut_down"
+	// Lost: the host is unreachable and sends no heartbeats, and Pacemaker has not fenced it.
+	Lost Cause = "lost"
+	// NotMonitored: Nova has the host up, but Pacemaker would not detect its failure.
+	NotMonitored Cause = "not_monitored"
+	// ComputeDown: the machine is on, and Nova has its nova-compute as down.
+	ComputeDown Cause = "compute_down"
+	// UnknownHost: the node matches no host in Nova, or several.
+	UnknownHost Cause = "unknown_host"
+	// NovaUnavailable: Nova does not list its compute services, or the host's cell is down.
+	NovaUnavailable Cause = "nova_unavailable"
+	// Unknown: the evidence that the host is fine is missing, for any other reason.
+	Unknown Cause = "unknown"
 )
 
 // Instance is one instance that is still on its host.
@@ -131,6 +145,6 @@ func (h Host) down() (n int, counted bool) {
 
 // mayRun reports whether the instances may be running: the host has not been powered off, or is powered on again.
 func (h Host) mayRun() bool {
-	return h.Phase == Asked || h.Phase == Unfenced && h.Cause != Rebooted ||
+	return h.Phase == Asked || h.Phase == Unfenced && h.Cause != Rebooted && h.Cause != ShutDown ||
 		h.Phase == Held && (h.Power == "on" || h.Power == "running")
 }

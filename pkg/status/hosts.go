@@ -34,7 +34,7 @@ func Newest(records []cib.Stored, known []Host) []Host {
 }
 
 // WithUnfenced adds hosts without a record to the recorded ones. If a host is in both lists, its record wins unless it
-// is evacuated or returning.
+// is evacuated or returning. A grace period explains why a lost host is not fenced yet, and replaces it.
 func WithUnfenced(recorded, unfenced []Host) []Host {
 	all := slices.Clone(recorded)
 	for _, u := range unfenced {
@@ -42,7 +42,7 @@ func WithUnfenced(recorded, unfenced []Host) []Host {
 		switch {
 		case n < 0:
 			all = append(all, u)
-		case all[n].Phase == record.Evacuated || all[n].Phase == record.Returning:
+		case all[n].Phase == record.Evacuated || all[n].Phase == record.Returning, all[n].Cause == Lost && u.Phase == Asked:
 			all[n] = u
 		}
 	}

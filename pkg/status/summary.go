@@ -10,17 +10,19 @@ import (
 )
 
 const (
-	nobody    = "Nothing to do. No compute host is down or being evacuated."
-	noRecords = "No host has a record. Without a supervisor on this machine, lost hosts cannot be detected."
-	noQuorum  = "YOU HAVE TO ACT: this cluster partition has no quorum, and cannot evacuate. " +
+	nobody       = "Nothing to do. No compute host is down or being evacuated."
+	noRecords    = "No host has a record. Without a supervisor on this machine, lost hosts cannot be detected."
+	unsupervised = "No host has a record. No supervisor runs in the cluster, so a host that fails is not evacuated."
+	noQuorum     = "YOU HAVE TO ACT: this cluster partition has no quorum, and cannot evacuate. " +
 		"Check the status on another controller first. If none has quorum, start the controllers that are down."
 )
 
 // sum aggregates the hosts for Summary.
 type sum struct {
 	toAct     []string // hosts that need an operator
+	atRisk    []string // hosts that are unprotected
 	deferred  bool     // instances are down, and wait because an operator or a user has chosen so
-	unknown   bool     // a host is returning whose instances were never counted
+	unknown   bool     // nothing is known about the instances of a host
 	spared    []string // hosts in their grace period before fencing
 	down      int      // number of instances that are down
 	mayRun    int      // number of instances that may be running
@@ -42,6 +44,11 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 		name := screen.Abridge(screen.OneLine(h.Host), screen.Widest)
 		if h.Host == record.AllHosts {
 			name = "all hosts"
+		}
+		if h.Phase == Unprotected {
+			s.atRisk = append(s.atRisk, name)
+			s.unknown = s.unknown || h.Cause == NovaUnavailable || h.Cause == Unknown
+			continue
 		}
 		if h.NeedsOperator(now) {
 			s.toAct = append(s.toAct, name)
@@ -81,18 +88,27 @@ func Summary(hosts []Host, pace Pace, view Viewer) string {
 	switch {
 	case view.NoQuorum:
 		return noQuorum
-	case len(hosts) == 0 && view.NoSupervisor:
+	case len(hosts) == 0 && view.NoSupervisor && view.Census == nil:
 		return noRecords
+	case len(hosts) == 0 && view.Unsupervised:
+		return unsupervised + view.Census.gaps()
 	case len(hosts) == 0:
-		return nobody
+		return view.Census.quietHeadline()
 	}
 	s := sumOf(hosts, pace, view.Now)
+	s.unknown = s.unknown || !view.Census.isComplete()
+	return s.String() + view.Census.gaps()
+}
+
+func (s sum) String() string {
 	text := "Nothing to do."
 	switch {
 	case len(s.toAct) > 0:
 		text = fmt.Sprintf("YOU HAVE TO ACT for %s.", some(s.toAct))
 	case s.needLook > 0:
 		text = "CHECK THE INSTANCES BELOW."
+	case len(s.atRisk) > 0:
+		text = fmt.Sprintf("WARNING for %s.", some(s.atRisk))
 	case s.deferred:
 		text = "Waiting, as configured."
 	}

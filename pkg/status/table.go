@@ -19,8 +19,12 @@ type Viewer struct {
 	Instances bool
 	// NoQuorum is true if the queried partition of the cluster has no quorum.
 	NoQuorum bool
-	// NoSupervisor is true if no supervisor responded. Only a supervisor knows of lost hosts without a record.
+	// NoSupervisor is true if no supervisor responded.
 	NoSupervisor bool
+	// Unsupervised is true if no supervisor runs in the whole cluster.
+	Unsupervised bool
+	// Census accounts for the hosts without an entry. It is nil if only the records are known.
+	Census *Census
 }
 
 // column is one of the table's columns.
@@ -61,7 +65,7 @@ func phaseStyle(h Host) screen.Style {
 			return screen.Yellow
 		}
 		return screen.Green
-	case record.Fenced, Held, Disarmed, Asked:
+	case record.Fenced, Held, Disarmed, Asked, Unprotected:
 		return screen.Yellow
 	}
 	return screen.Red
@@ -113,7 +117,7 @@ func Table(hosts []Host, view Viewer) string {
 	if oneLine || len(shown) > 1 {
 		b.WriteString(view.Row(titles, widths))
 	}
-	for _, h := range hosts {
+	for _, h := range withoutRepetitions(hosts) {
 		var cells []screen.Cell
 		for _, c := range shown {
 			cells = append(cells, c.cell(h, view.Now))

@@ -3,7 +3,6 @@ package supervisor
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
@@ -28,7 +27,9 @@ func (s *Supervisor) Handle(ctx context.Context, request control.Request) contro
 		}
 		return control.Response{OK: true, Node: s.Owner, Degraded: s.Degraded()}
 	case control.OpStatus:
-		return control.Response{OK: true, Node: s.Owner, Hosts: s.status(ctx, request.Instances), Degraded: s.Degraded()}
+		census := s.currentCensus(ctx)
+		hosts := s.status(ctx, request.Instances)
+		return control.Response{OK: true, Node: s.Owner, Hosts: hosts, Census: census, Degraded: s.Degraded()}
 	}
 	return control.Response{Error: fmt.Sprintf("unknown request %q", request.Op)}
 }
@@ -77,13 +78,7 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 		}
 		hosts = append(hosts, h)
 	}
-	unfenced := slices.Clone(*s.unfenced.Load())
-	for n := range unfenced {
-		if !instances {
-			unfenced[n].Instances = nil
-		}
-	}
-	hosts = status.WithUnprotected(status.WithUnfenced(hosts, unfenced), *s.unprotected.Load())
+	hosts = s.account().AddTo(hosts, instances)
 	return status.WithVerifications(hosts, *s.verifications.Load())
 }
 

@@ -69,7 +69,7 @@ func (s *Supervisor) lostHosts(cloud hostname.Directory) []string {
 			add(cloud.Of(r.Record), s.fencedBy(r.Record))
 		}
 	}
-	view, plugs := s.cluster.last(), s.fencing.Load().plugs
+	view, plugs := s.cluster.last(), s.account().Plugs
 	for node, since := range s.cluster.lostNodes() {
 		m := cloud.Named(node)
 		if plug := plugs[node]; plug != "" {
@@ -116,29 +116,6 @@ func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinishe
 // powerWasCut reports whether a fence device has cut the power of a record's host, which has been off since. A host that
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.
 func (s *Supervisor) powerWasCut(r cib.Stored) bool {
-	cut, known := s.fencing.Load().powerCuts[r.NodeName()]
+	cut, known := s.account().PowerCuts[r.NodeName()]
 	return known && r.Err == nil && r.Power == record.PowerOff && s.fencedAt(r.Record).Sub(cut) < record.RepeatedFencingWindow
-}
-
-// fencingFacts are what the lossWatch has last read of the cluster's configuration and fencing history, by node.
-type fencingFacts struct {
-	// plugs are the names under which the nodes are recorded.
-	plugs map[string]string
-	// powerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
-	powerCuts map[string]time.Time
-}
-
-// fencingFactsOf extracts fencingFacts. fencings are ordered from the newest to the oldest.
-func fencingFactsOf(coverage cluster.Coverage, fencings []cluster.Fencing) *fencingFacts {
-	facts := &fencingFacts{plugs: map[string]string{}, powerCuts: map[string]time.Time{}}
-	for node, cover := range coverage.Nodes {
-		facts.plugs[node] = cover.Plug
-	}
-	for _, f := range slices.Backward(fencings) {
-		delete(facts.powerCuts, f.Target)
-		if f.CutPower() && coverage.Nodes[f.Target].StaysOff {
-			facts.powerCuts[f.Target] = f.Completed
-		}
-	}
-	return facts
 }

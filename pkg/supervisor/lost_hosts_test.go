@@ -175,7 +175,7 @@ func TestAHostThatAnswersIsLeftAloneWhateverAHumanHasConfirmed(t *testing.T) {
 		// The host dies again. The old confirmation does not count.
 		w.loses()
 		time.Sleep(10 * time.Minute)
-		if h := w.shown(); h.Host != "" || w.record().Phase != "" || w.cloud.Report().MostAccepted > 0 {
+		if h := w.shown(); h.Cause != status.Lost || w.record().Phase != "" || w.cloud.Report().MostAccepted > 0 {
 			w.Errorf("its old confirmation counts: %+v, %+v", h, w.record())
 		}
 	})
@@ -282,12 +282,12 @@ func TestLostHostsCostAnIdleClusterLittle(t *testing.T) {
 	})
 }
 
-func TestLostHostThatWasSparedIsNotNamed(t *testing.T) {
+func TestLostHostThatWasSparedDoesNotPage(t *testing.T) {
 	unfenceable(t, 12, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
 		w.ends(cluster.Fencing{MayRun: true})
 		time.Sleep(2 * time.Minute)
-		if h := w.shown(); h.Host != "" {
+		if h := w.shown(); h.Phase != status.Unprotected || h.Cause != status.NotMonitored {
 			w.Errorf("%+v", h)
 		}
 	})

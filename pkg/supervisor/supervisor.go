@@ -15,9 +15,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -54,11 +54,7 @@ type Observer interface {
 	OnRecords(records []cib.Stored)
 	// OnProgress receives an evacuation's progress after each poll of Nova.
 	OnProgress(r record.Record, p evacuate.Progress)
-	// Unfenced receives a lost or fenced host that has no record, each time its state changes. old is true if the host
-	// was already in that state when the supervisor started.
-	Unfenced(h status.Host, old bool)
-	// Unprotected receives a host that would not be evacuated under the cluster's configuration, once for each cause.
-	Unprotected(h status.Host)
+	losthosts.Observer
 	// OnVerifications receives all verifications of evacuated instances, every few seconds.
 	OnVerifications(all []verify.Verification)
 }
@@ -126,6 +122,8 @@ type Options struct {
 	// Coverage returns how the cluster's configuration gets fenced hosts recorded. Optional: without it, the supervisor
 	// does not monitor hosts that have no record.
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
+	// Uptime returns for how long a host's machine has been running. Optional.
+	Uptime func(ctx context.Context, host string) (time.Duration, error)
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -174,19 +172,10 @@ type Supervisor struct {
 	// aliveComputes are the hosts of held records whose nova-compute was alive at the watch's last poll, by their names
 	// in Nova.
 	aliveComputes atomic.Pointer[map[string]bool]
-	// unfenced are the hosts that are lost and have no record, and unprotected those that would get none, as status
-	// shows them.
-	unfenced, unprotected atomic.Pointer[[]status.Host]
+	// monitor accounts for all compute hosts. It is nil without a cluster, and in a shell.
+	monitor *losthosts.Monitor
 	// verifications are the latest results of verifyArrivals.
 	verifications atomic.Pointer[[]verify.Verification]
-	// fencing is written by watchUnfenced, and read by the evacuations.
-	fencing atomic.Pointer[fencingFacts]
-	// fencingEnded wakes watchUnfenced when a fencing is over, whether or not it has succeeded.
-	fencingEnded wakeup
-	// clusterChanged wakes watchUnfenced after any other change. coverageStale is true until it has reread the
-	// configuration.
-	clusterChanged wakeup
-	coverageStale  atomic.Bool
 
 	quorum       *sharedQuery[bool]
 	views        *sharedQuery[cluster.View]
@@ -201,30 +190,26 @@ type Supervisor struct {
 // New returns a supervisor that is ready to Run.
 func New(o Options) *Supervisor {
 	s := &Supervisor{
-		Options:        o,
-		began:          o.Now(),
-		wake:           make(wakeup, 1),
-		fencingEnded:   make(wakeup, 1),
-		clusterChanged: make(wakeup, 1),
-		lease:          quorumLease{refusal: errNotSeenYet},
-		probes:         newProbeHistory(),
-		cache:          newRecordCache(),
-		claims:         claims{byHost: map[string]*claim{}},
-		ledgers:        ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
+		Options: o,
+		began:   o.Now(),
+		wake:    make(wakeup, 1),
+		lease:   quorumLease{refusal: errNotSeenYet},
+		probes:  newProbeHistory(),
+		cache:   newRecordCache(),
+		claims:  claims{byHost: map[string]*claim{}},
+		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
 	}
 	s.running, s.quit = context.WithCancel(context.Background())
 	s.queryCtx, s.cancelQueries = context.WithCancel(context.Background())
 	s.aliveComputes.Store(&map[string]bool{})
-	s.fencing.Store(&fencingFacts{})
-	s.unfenced.Store(&[]status.Host{})
-	s.unprotected.Store(&[]status.Host{})
 	s.verifications.Store(&[]verify.Verification{})
 	s.takeover = takeover{s: s, noted: map[string]record.Status{}}
 	s.quorum = share(s, s.queryQuorum)
 	s.views = share(s, s.queryView)
 	s.guardResults = share(s, s.evaluateGuard)
 	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
-	s.Nova = sharedNova{o.Nova, share(s, o.Nova.Services)}
+	s.Nova = sharedNova{o.Nova, share(s, s.notifyingMonitor(o.Nova.Services))}
+	s.monitor = s.newMonitor()
 	s.beat()
 	return s
 }
@@ -240,8 +225,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.Only == nil {
 		watching.Go(func() { s.watchMarkers(ctx) })
 	}
-	if s.Only == nil && s.Fencings != nil && s.Coverage != nil && s.Power != nil {
-		watching.Go(func() { s.watchUnfenced(ctx) })
+	if s.monitor != nil {
+		watching.Go(func() { s.monitor.Run(ctx) })
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })

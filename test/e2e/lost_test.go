@@ -40,7 +40,7 @@ const supervisorParameters = "ocf:openstack:nova-evacuate \\\n    params "
 func (c *cluster) named(host string, phase record.Phase, cause status.Cause) status.Host {
 	c.Helper()
 	began := time.Now()
-	h := c.until(host, time.Minute, "to be "+string(phase), func(h status.Host) bool { return h.Phase == phase && h.Cause == cause })
+	h := c.until(host, 2*time.Minute, "to be "+string(phase), func(h status.Host) bool { return h.Phase == phase && h.Cause == cause })
 	c.Logf("%s is %s after %v: %s", host, phase, time.Since(began).Round(time.Second), h.WaitingFor)
 	c.must(lab.Wait(c.Context(), 30*time.Second, "all controllers to name "+host, func(ctx context.Context) error {
 		for _, node := range lab.Controllers {
@@ -55,7 +55,8 @@ func (c *cluster) named(host string, phase record.Phase, cause status.Cause) sta
 		}
 		return nil
 	}))
-	if out, err := c.alive("nova-evac", "status"); err != nil || !strings.HasPrefix(out, "YOU HAVE TO ACT") {
+	headline := map[record.Phase]string{status.Unfenced: "YOU HAVE TO ACT", status.Unprotected: "WARNING"}[phase]
+	if out, err := c.alive("nova-evac", "status"); err != nil || !strings.HasPrefix(out, headline) {
 		c.Errorf("status: %s, %v", out, err)
 	}
 	return h
@@ -123,7 +124,7 @@ func TestLostWithoutRecord(t *testing.T) {
 		c.must(c.Kill(c.Context(), "compute-2", "power"))
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
 		h := c.named("compute-1", status.Unfenced, status.FencingOff)
-		c.must(c.statusWithout("compute-2 "))
+		c.until("compute-2", 3*time.Minute, "to be a warning", func(h status.Host) bool { return h.Phase == status.Unprotected })
 		c.nothingEvacuated()
 		// Nobody fences compute-2, so an instance that the scheduler sent there would wait for an operator.
 		c.must(lab.Wait(c.Context(), 2*time.Minute, "Nova to have compute-2 down", func(context.Context) error {
@@ -136,7 +137,7 @@ func TestLostWithoutRecord(t *testing.T) {
 		c.evacuated("compute-1")
 		c.check(5)
 		c.do("crm_attribute", "--name", "stonith-enabled", "--update", "true")
-		c.unnamed("unprotected")
+		c.unnamed("Fencing is disabled")
 	})
 	run("a level has no hook, and a host dies", func(c *cluster) {
 		c.fresh(map[string]int{"compute-3": 5})

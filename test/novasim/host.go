@@ -16,6 +16,7 @@ type host struct {
 	number          int // the service's id below microversion 2.53
 	id, hypervisor  string
 	power           bool
+	poweredOn       time.Time
 	compute         bool      // nova-compute takes messages and sends heartbeats
 	draining        bool      // it was told to stop, and finishes its rebuilds first
 	boot            int       // rises whenever nova-compute starts
@@ -91,7 +92,7 @@ func (c *Cloud) addHost(name string) {
 	}
 	c.hosts = append(c.hosts, &host{
 		name: name, number: len(c.hosts) + 1, id: UUID(c.ids), hypervisor: UUID(c.ids),
-		power: true, compute: true, enabled: true, resume: c.cfg.ResumeGuests,
+		power: true, poweredOn: c.now.Add(-firstUptime), compute: true, enabled: true, resume: c.cfg.ResumeGuests,
 		lastBeat: c.now, firstBeat: c.now, updated: c.now,
 		guests: map[string]bool{}, disks: map[string]bool{}, allocated: map[string]bool{},
 	})
@@ -234,7 +235,7 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 		}
 		h.guests = map[string]bool{}
 	case change.Power == "on" && !h.power && !h.burnt:
-		h.power = true
+		h.power, h.poweredOn = true, c.now
 		if change.Compute == "" {
 			c.startLater(h, c.cfg.BootTime)
 		}

@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -37,4 +38,17 @@ func TestAHypervisorThatIsDeadAndBelievedUp(t *testing.T) {
 	s.is("below it is not", ask("2.87"), "200")
 	s.service("compute-1", `{"forced_down":true}`)
 	s.is("and not that of a host that is down", ask("2.88"), "200")
+}
+
+func TestUptime(t *testing.T) {
+	s := newSim(t, nil)
+	client := s.client()
+	uptime := func() string { return fmt.Sprint(client.Uptime(t.Context(), "compute-1")) }
+	s.is("a new host", uptime(), "2232h0m0s <nil>")
+	s.host("compute-1", novasim.HostChange{Power: "off"})
+	s.host("compute-1", novasim.HostChange{Power: "on"})
+	s.pass(150 * time.Second)
+	s.is("after a boot", uptime(), "2m0s <nil>")
+	s.pass(time.Hour)
+	s.is("an hour later", uptime(), "1h2m0s <nil>")
 }

@@ -128,6 +128,7 @@ func (s *Server) routes() {
 		"GET /v2.1/os-migrations":                                 {"migrations", s.nova(s.listMigrations)},
 		"GET /v2.1/os-hypervisors":                                {"hypervisors", s.nova(s.listHypervisors)},
 		"GET /v2.1/os-hypervisors/detail":                         {"hypervisors", s.nova(s.listHypervisors)},
+		"GET /v2.1/os-hypervisors/{id}/uptime":                    {"hypervisors", s.nova(s.showUptime)},
 		"GET /v2.1/os-hypervisors/{id}":                           {"hypervisors", s.nova(s.showHypervisor)},
 		"GET /v2.1/os-aggregates":                                 {"aggregates", s.nova(s.listAggregates)},
 		"GET /v2.1/os-server-groups":                              {"groups", s.nova(s.listGroups)},

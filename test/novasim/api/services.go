@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -165,11 +166,40 @@ func noUptime(r *request, s novasim.Service) bool { return r.version >= 88 && s.
 
 var errUptime = novasim.Refuse(500, unexpected+"<class 'oslo_messaging.exceptions.MessagingTimeout'>")
 
-func (s *Server) showHypervisor(r *request) (any, error) {
+// hypervisorOf returns the service of the hypervisor in a request's path.
+func (s *Server) hypervisorOf(r *request) (novasim.Service, bool) {
 	id := r.PathValue("id")
-	service, found := s.find(func(s novasim.Service) bool {
+	return s.find(func(s novasim.Service) bool {
 		return r.version >= 53 && id == s.Hypervisor || r.version < 53 && id == strconv.Itoa(s.Number)
 	})
+}
+
+// showUptime responds with the output of uptime(1), as libvirt's driver does. Microversion 2.88 has removed the route.
+func (s *Server) showUptime(r *request) (any, error) {
+	service, found := s.hypervisorOf(r)
+	if !found || r.version >= 88 {
+		return nil, novasim.Refuse(404, "The resource could not be found.")
+	}
+	uptime, err := s.cloud.Uptime(service.Host)
+	if err != nil {
+		return nil, err
+	}
+	days, hours, minutes := int(uptime.Hours())/24, int(uptime.Hours())%24, int(uptime.Minutes())%60
+	text := fmt.Sprintf("%d min", minutes)
+	if hours > 0 {
+		text = fmt.Sprintf("%2d:%02d", hours, minutes)
+	}
+	if days > 0 {
+		text = fmt.Sprintf("%d days, %s", days, text)
+	}
+	body := hypervisorBody(r, service)
+	body["uptime"] = " 03:00:00 up " + text + ",  0 users,  load average: 0.20, 0.12, 0.14\n"
+	return object{"hypervisor": body}, nil
+}
+
+func (s *Server) showHypervisor(r *request) (any, error) {
+	id := r.PathValue("id")
+	service, found := s.hypervisorOf(r)
 	switch {
 	case !found:
 		return nil, novasim.Refuse(404, "Hypervisor with ID '%s' could not be found.", id)

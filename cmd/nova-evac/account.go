@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+)
+
+// surveyMaxAge is how long `status --watch` reuses a survey, which costs a request for each host.
+const surveyMaxAge = 30 * time.Second
+
+// accountant provides the account of the compute hosts for status, check and admit: that of this machine's supervisor,
+// or else its own survey.
+type accountant struct {
+	c *cli.Context
+	// survey is the last survey, as of surveyedAt. surveyErr is why there is none.
+	survey     control.Response
+	surveyErr  error
+	surveyedAt time.Time
+}
+
+// ask returns the supervisor's response. If there is none, OK is false, and Hosts and Census are those of a survey.
+// Without a cluster there is no survey.
+func (a *accountant) ask(ctx context.Context, instances bool) control.Response {
+	response := askSupervisor(ctx, a.c.String("state-dir"), instances)
+	if response.OK || a.c.String("records") != "" {
+		return response
+	}
+	if time.Since(a.surveyedAt) >= surveyMaxAge {
+		a.survey, a.surveyErr = a.runSurvey(ctx, instances)
+		a.surveyedAt = time.Now()
+	}
+	return a.survey
+}
+
+func (a *accountant) runSurvey(ctx context.Context, instances bool) (response control.Response, err error) {
+	var conn connections
+	if conn.cfg, err = loadFrom(sources(a.c), io.Discard); err != nil {
+		return response, err
+	}
+	if conn.nova, err = connect(conn.cfg, "shell"); err != nil {
+		return response, err
+	}
+	if conn.backend, err = openBackend(""); err != nil {
+		return response, err
+	}
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	options := conn.monitoring(conn.supervisor("", logrus.NewEntry(quiet)))
+	options.Settings = conn.cfg.Supervisor
+	account, err := supervisor.Survey(ctx, options)
+	if err != nil {
+		return response, fmt.Errorf("check the compute hosts: %w", err)
+	}
+	return control.Response{Hosts: account.AddTo(nil, instances), Census: &account.Census}, nil
+}
+
+// monitoring adds what a supervisor needs to account for all compute hosts.
+func (conn connections) monitoring(o supervisor.Options) supervisor.Options {
+	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime
+	return o
+}

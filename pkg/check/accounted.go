@@ -1,0 +1,32 @@
+package check
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// unprotectedCauses are the causes of unprotected hosts that no other topic reports.
+var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown}
+
+// accounted reports the hosts that status names although they have no record. Each finding is a warning: the
+// supervisors' own alerts page for instances that are down.
+func (ck *checker) accounted(f Facts) {
+	var texts []string
+	hosts := map[string][]string{}
+	for _, h := range f.Named {
+		if h.Phase != status.Unfenced && (h.Phase != status.Unprotected || !slices.Contains(unprotectedCauses, h.Cause)) {
+			continue
+		}
+		if hosts[h.WaitingFor] == nil {
+			texts = append(texts, h.WaitingFor)
+		}
+		hosts[h.WaitingFor] = append(hosts[h.WaitingFor], h.Host)
+	}
+	for _, text := range texts {
+		about := strings.TrimPrefix(sole(hosts[text]), record.AllHosts)
+		ck.add(Warning, Hosts, about, text, strings.TrimSpace("nova-evac status "+about))
+	}
+}

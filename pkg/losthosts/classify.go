@@ -1,0 +1,215 @@
+// Package losthosts accounts for every compute host of the cluster. A host is fine only on evidence: Nova has it up,
+// Pacemaker monitors it and would fence and record it, and its last boot left no guest off. Any other host has a record,
+// is in maintenance or out of use, or is named within two minutes, also if the cause is unknown.
+//
+// Classify is pure, and compares states. A Monitor gathers its input, and publishes its result.
+package losthosts
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// gracePeriod is how long evidence may be missing before a host is named. Pacemaker detects and fences a dead host in
+// less time, and a daemon restarts. Nova shows a host as down after a minute, and is polled every 30 seconds.
+const gracePeriod = 100 * time.Second
+
+// Facts are the input of Classify.
+type Facts struct {
+	Now      time.Time
+	Coverage cluster.Coverage
+	View     cluster.View
+	Records  []cib.Stored
+	Disarmed []record.Disarmed
+	// Cloud has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
+	Cloud        hostname.Directory
+	NovaErr      error
+	NovaFailedAt time.Time
+	// Memory has the observations of each node, which the facts above cannot show.
+	Memory map[string]*Memory
+	// Final is true if no later poll follows, so that there is no grace period.
+	Final bool
+}
+
+// Account is the result of Classify.
+type Account struct {
+	// Named has an entry for each host that needs attention and has no record of this outage, and one with the host
+	// record.AllHosts for a cause that concerns all. Its phase is status.Unfenced if instances may be down, and
+	// otherwise status.Unprotected.
+	Named []status.Host
+	// Census accounts for the other hosts.
+	Census status.Census
+	// Plugs are the names under which the nodes are recorded.
+	Plugs map[string]string
+	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
+	PowerCuts map[string]time.Time
+
+	conditions map[string]condition // by node
+}
+
+// AddTo adds the named hosts to the recorded ones. It lists their instances only if instances is true.
+func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
+	unfenced := slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Phase != status.Unfenced })
+	for n := range unfenced {
+		if !instances {
+			unfenced[n].Instances = nil
+		}
+	}
+	return status.WithUnprotected(status.WithUnfenced(recorded, unfenced), a.Named)
+}
+
+// Classify accounts for every compute host of the cluster.
+func Classify(f Facts) Account {
+	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{}}
+	hosts := f.hosts()
+	named := map[condition][]host{}
+	found := map[condition]bool{}
+	for _, h := range hosts {
+		a.conditions[h.name] = h.classify()
+		found[a.conditions[h.name]] = true
+	}
+	for _, h := range hosts {
+		c := a.conditions[h.name]
+		if c == pending && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
+			c = h.judgeSilent() // hosts that fell silent together are named together
+			a.conditions[h.name] = c
+		}
+		a.Census.Hosts++
+		switch c {
+		case protected:
+			a.Census.Protected++
+		case pending, awaited:
+			a.Census.Pending = append(a.Census.Pending, h.novaName())
+		case inMaintenance:
+			a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
+		case unused:
+			a.Census.Unused = append(a.Census.Unused, h.novaName())
+		case recovering, sharesCause:
+		default:
+			named[c] = append(named[c], h)
+		}
+	}
+	for _, c := range slices.Sorted(maps.Keys(named)) {
+		a.Named = append(a.Named, c.entries(named[c])...)
+	}
+	switch {
+	case len(hosts) == 0:
+	case f.Coverage.FencingOff && !isDisarmed(f.Disarmed, record.AllHosts, record.AllHosts, ""):
+		a.Named = append(a.Named, entryForAll(status.FencingOff, f.Now, fencingIsOff(f.Coverage.Option)))
+	case f.NovaErr != nil && (f.Final || f.Now.Sub(f.NovaFailedAt) >= gracePeriod/2):
+		a.Named = append(a.Named, entryForAll(status.NovaUnavailable, f.NovaFailedAt, novaIsUnavailable()))
+	}
+	return a
+}
+
+// classify returns the host's condition.
+func (h host) classify() condition {
+	fencing := h.judgeFencing()
+	if fencing == awaited && h.condition.isUnrecorded() {
+		fencing = h.condition // Pacemaker fences a dead remote node again after each attempt to connect
+	}
+	switch {
+	case fencing == noFencingProblem, fencing == awaited, fencing.isUnrecorded() && h.isExcused(fencing):
+	default:
+		return fencing
+	}
+	switch c := h.judgeEvidence(); {
+	case c == recovering, c.pages():
+		return c
+	case (c != protected || h.cover.Gap) && h.isUnused():
+		return unused
+	case h.cover.Gap && !h.disarmed && !c.isNamed():
+		return noHook
+	case c == protected && h.fencingOff:
+		return sharesCause
+	default:
+		return c
+	}
+}
+
+// isExcused reports whether a host that the cluster has lost without a record is in maintenance, or was shut down
+// deliberately. Without fencing, Pacemaker soon shows a remote node that was shut down just like one that died: its
+// connection fails to start (seen on 2.1.5). So a host counts as shut down if Nova has no running instance on it.
+func (h host) isExcused(c condition) bool {
+	return h.maintenance || c == lostWithoutFencing && h.count.provesNoneDown()
+}
+
+// judgeEvidence classifies a host whose fencings explain nothing.
+func (h host) judgeEvidence() condition {
+	switch {
+	case h.record != nil:
+		return recovering
+	case len(h.guests.off) > 0 && !h.isAbsent():
+		return rebooted
+	case h.maintenance && !h.isHealthy():
+		return inMaintenance
+	case h.wasForgotten():
+		return unused
+	case !h.novaAnswered && h.isAbsent():
+		return h.afterGrace(h.judgeSilent())
+	case !h.novaAnswered:
+		return sharesCause
+	case h.nova.State != hostname.Unique:
+		return h.afterGrace(unknownToNova)
+	case h.nova.Service.Partial && !h.isAbsent():
+		return h.afterGrace(cellDown)
+	case !h.nova.Service.Up:
+		return h.afterGrace(h.judgeSilent())
+	case !h.guests.complete && h.condition.pages() && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown():
+		return guestsMayBeOff
+	case !h.isMonitored():
+		return h.afterGrace(notMonitored)
+	case !h.guests.complete:
+		return h.judgeUninspected()
+	case h.clusterMaintenance || h.node.Maintenance:
+		return inMaintenance
+	case !h.quorum:
+		return h.afterGrace(withoutQuorum)
+	}
+	return protected
+}
+
+// judgeSilent classifies a host that Nova does not have up.
+func (h host) judgeSilent() condition {
+	switch on := h.machineIsOn(); {
+	case on && (!h.mayHaveRebooted() || h.count.provesNoneDown()):
+		return computeDown
+	case on:
+		return computeDownAfterBoot
+	case h.count.provesNoneDown() && len(h.guests.off) == 0:
+		return emptyAndDown
+	case h.shutDown:
+		return shutDown
+	case h.probe == cluster.Unreachable && !h.unreachable() && !h.condition.isNamed():
+		return pending // a single probe may be lost
+	case h.isAbsent():
+		return lost
+	}
+	return unexplained
+}
+
+// judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.
+func (h host) judgeUninspected() condition {
+	switch {
+	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
+		return pending
+	case h.left && !h.count.provesNoneDown():
+		return guestsMayBeOff
+	}
+	return uninspected
+}
+
+// afterGrace returns c once the host has lacked evidence for the grace period.
+func (h host) afterGrace(c condition) condition {
+	if !h.final && h.now.Sub(h.doubtedSince) < gracePeriod {
+		return pending
+	}
+	return c
+}

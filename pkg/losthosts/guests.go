@@ -1,0 +1,316 @@
+package losthosts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// This file finds the guests that a boot has left off. Nova starts them only with resume_guests_state_on_host_boot, and
+// otherwise stops them at its first power sync. A host is inspected when a monitor starts, and whenever its connection
+// or its nova-compute has been interrupted. A machine that has not booted costs one request.
+
+const (
+	// oldestBoot is how long before a monitor's start a boot is still inspected. Nobody waits for guests that have been
+	// off for longer.
+	oldestBoot = 24 * time.Hour
+	// unseenOutage takes its place if Nova does not provide the uptime. A guest that has shut itself down then looks
+	// like one that a boot has left off.
+	unseenOutage = time.Hour
+	// shutdownTime is how long before a boot its shutdown can have stopped guests, if the host was seen to leave by then.
+	shutdownTime = 15 * time.Minute
+	// powerSyncTime is how long after an inspection Nova has stopped all guests that are off. It does so within a minute
+	// of the start of nova-compute (nova/service.py, periodic_fuzzy_delay).
+	powerSyncTime = 2 * time.Minute
+	// reinspectInterval is the interval between inspections of a host with guests that are off.
+	reinspectInterval = 30 * time.Second
+	// countMaxAge is how long the number of instances on a host is cached.
+	countMaxAge = time.Minute
+)
+
+// inspection is what is known about a host's guests since the last interruption.
+type inspection struct {
+	// session is the state of the host to which the other fields belong, and began is when it was first seen.
+	session session
+	began   time.Time
+	// dueSince is since when Nova has had the host up without a complete inspection.
+	dueSince time.Time
+	// unseenSince is the earliest start of an outage that nobody has seen.
+	unseenSince time.Time
+	// clearedAt is when the host's guests were last proven to be as they should be. An earlier boot does not matter.
+	clearedAt time.Time
+
+	// complete is true if off is valid. next is when the inspection is repeated; zero if never.
+	complete bool
+	next     time.Time
+	off      []status.Instance
+	outage   outage
+	// states caches the state of each guest, so that an inspection can take several polls.
+	states map[guestVersion]guestState
+}
+
+// session changes whenever a host may have rebooted.
+type session struct {
+	up, connected, unreachable bool
+	connectedAt                time.Time
+}
+
+// outage is the interval in which a host's guests went off, on Nova's clock.
+type outage struct {
+	from, to history.Time
+	// booted is true if the machine's uptime proves that it booted shortly before to.
+	booted bool
+}
+
+type guestVersion struct {
+	id      string
+	updated time.Time
+}
+
+// guestState is what an outage has done to a guest.
+type guestState int
+
+const (
+	// unaffected: the instance's user has stopped it, it came after the outage, or Nova is working on it.
+	unaffected guestState = iota
+	// crashed: the guest has been off since the outage, and no user has stopped it.
+	crashed
+	// started: the guest runs, and was started or has arrived since the outage.
+	started
+	// survived: the guest runs although nothing has started it. There was no boot, or Nova resumes guests after one.
+	survived
+)
+
+// instanceCount is how many instances Nova had on a host at a given time.
+type instanceCount struct {
+	// running are those that Nova has as running, and stoppedByNova those whose guests went off as the host left.
+	total, running, stoppedByNova int
+	at                            time.Time
+}
+
+func (c instanceCount) known() bool { return !c.at.IsZero() }
+
+// provesNoneDown reports whether the host's failure has left no instance down.
+func (c instanceCount) provesNoneDown() bool { return c.known() && c.running+c.stoppedByNova == 0 }
+
+// noteSession discards the inspection if the host may have rebooted since. A record takes care of the guests.
+func (h host) noteSession(monitorBegan time.Time) {
+	g := &h.guests
+	now := session{g.session.up, h.isConnected(), h.probe == cluster.Unreachable, cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
+	if h.novaKnows() {
+		now.up = h.isUp()
+	}
+	switch {
+	case h.record != nil:
+		*g = inspection{session: now, began: h.now, unseenSince: h.now, clearedAt: h.now, complete: true}
+	case g.began.IsZero():
+		*g = inspection{session: now, began: h.now,
+			unseenSince: monitorBegan.Add(-unseenOutage), clearedAt: monitorBegan.Add(-oldestBoot)}
+	case now != g.session:
+		if g.complete && len(g.off) == 0 && !h.healthyAt.IsZero() {
+			g.unseenSince = h.healthyAt
+		}
+		g.session, g.began, g.complete, g.next, g.states = now, h.now, false, time.Time{}, nil
+	}
+	if g.complete || !h.isUp() {
+		g.dueSince = time.Time{}
+	} else {
+		g.dueSince = cmp.Or(g.dueSince, h.now)
+	}
+}
+
+// needsInspection reports whether the guests can and must be inspected now. A heartbeat from before the session may
+// predate a reboot.
+func (h host) needsInspection() bool {
+	g := h.guests
+	due := !g.complete || !g.next.IsZero() && !h.now.Before(g.next)
+	return due && h.isUp() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
+}
+
+// needsCount reports whether the host's condition depends on its instances, and their number has to be read.
+func (h host) needsCount() bool {
+	age := h.now.Sub(h.count.at)
+	switch {
+	case !h.novaKnows(), h.record != nil && h.judgeFencing() == noFencingProblem, h.wasForgotten(), age < countMaxAge:
+		return false
+	case h.isUnused(): // no instance arrives on a host that is disabled and down
+		return h.isUp() && h.cover.Gap && age >= idleInterval
+	case len(h.fencings) > 0, !h.lost.at.IsZero():
+		return true
+	case h.disabledByOperator():
+		return !h.isHealthy() || h.cover.Gap
+	}
+	return !h.isUp() && !h.maintenance && (!h.machineIsOn() || h.mayHaveRebooted())
+}
+
+func (m *Monitor) countInstances(ctx context.Context, h host) error {
+	servers, err := m.Nova.Servers(ctx, h.novaName())
+	if err != nil {
+		return err
+	}
+	count := instanceCount{total: len(servers), at: h.now}
+	leaving := outage{from: h.clock.Time(cmp.Or(h.leftAt, h.now).Add(-nova.UptimeResolution)), to: h.clock.Time(h.now)}
+	for _, i := range servers {
+		switch {
+		case i.Partial, slices.Contains([]string{"active", "paused", "rescued", "resized"}, i.VMState):
+			count.running++
+		case i.VMState == "stopped":
+			state, err := m.guestState(ctx, i, leaving)
+			if err != nil {
+				return err
+			}
+			if state == crashed {
+				count.stoppedByNova++
+			}
+		}
+	}
+	h.count = count
+	return nil
+}
+
+// inspect finds out which guests of a host are off because it has booted.
+func (m *Monitor) inspect(ctx context.Context, h host) error {
+	g := &h.guests
+	if g.states == nil {
+		o, err := m.outageOf(ctx, h)
+		if err != nil {
+			return err
+		}
+		if o.booted && o.to.Before(h.clock.Time(g.clearedAt)) {
+			g.complete, g.next, g.off = true, time.Time{}, nil
+			return nil
+		}
+		g.outage, g.states = o, map[guestVersion]guestState{}
+	}
+	off, err := m.guestsOff(ctx, h)
+	if err != nil {
+		return err
+	}
+	first := !g.complete
+	g.complete, g.off, g.next = true, off, time.Time{}
+	switch {
+	case len(off) > 0:
+		g.next = h.now.Add(reinspectInterval)
+	case first && (g.outage.booted || h.left): // a guest may have had a task, or was not asked
+		g.next = h.now.Add(powerSyncTime)
+	default:
+		g.clearedAt, g.states = h.now, nil
+	}
+	return nil
+}
+
+// outageOf returns when the host's guests went off, if they did.
+func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
+	left := h.clock.Time(h.leftAt.Add(-nova.UptimeResolution))
+	var uptime time.Duration
+	var err error
+	if m.Uptime != nil {
+		uptime, err = m.Uptime(ctx, h.novaName())
+	}
+	switch {
+	case m.Uptime == nil, nova.IsDenied(err), errors.Is(err, nova.ErrNotFound):
+		o := outage{from: h.clock.Time(h.guests.unseenSince), to: h.clock.Time(h.guests.began)}
+		if h.left && left.Before(o.from) && !h.healthyAt.IsZero() {
+			o.from = left
+		}
+		return o, nil
+	case err != nil:
+		return outage{}, err
+	}
+	o := outage{from: h.clock.Time(h.now.Add(-uptime - nova.UptimeResolution)), booted: true}
+	o.to = h.clock.Time(m.Now().Add(-uptime)).Add(h.clock.Spread)
+	if h.left && left.Before(o.from) && o.from.Sub(left) <= shutdownTime {
+		o.from = left
+	}
+	return o, nil
+}
+
+// guestsOff returns the instances that the outage has left off. A boot spares no guest, so it asks the hypervisor only
+// until one runs. Nova's power sync shows the others later.
+func (m *Monitor) guestsOff(ctx context.Context, h host) ([]status.Instance, error) {
+	g := &h.guests
+	servers, err := m.Nova.Servers(ctx, h.novaName())
+	if err != nil {
+		return nil, err
+	}
+	var off []status.Instance
+	oneRuns := false
+	for _, i := range servers {
+		known := slices.ContainsFunc(g.off, func(was status.Instance) bool { return was.ID == i.ID })
+		if oneRuns && i.VMState == "active" && !known {
+			continue
+		}
+		version := guestVersion{i.ID, i.Updated}
+		state, cached := g.states[version]
+		if !cached || i.TaskState != "" || known {
+			if state, err = m.guestState(ctx, i, g.outage); err != nil {
+				return nil, err
+			}
+			g.states[version] = state
+		}
+		switch {
+		case state == survived && len(g.off) == 0:
+			return nil, nil
+		case state == survived, state == started:
+			oneRuns = true
+		case state == crashed, known && i.TaskState == "powering-off": // Nova's power sync is stopping it
+			off = append(off, status.Instance{ID: i.ID, Name: i.Name, State: evacuate.Skipped})
+		}
+	}
+	return off, nil
+}
+
+// arrivals are the instance actions that bring an instance to a host.
+var arrivals = []string{"create", "evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}
+
+// guestState returns what an outage has done to an instance's guest.
+func (m *Monitor) guestState(ctx context.Context, i nova.Server, o outage) (guestState, error) {
+	outage, runs := history.Outage(o.from, o.to), false
+	switch {
+	case i.Partial:
+		return unaffected, errors.New("Nova does not show instance " + i.ID)
+	case i.TaskState != "":
+		return unaffected, nil
+	case i.VMState == "active":
+		var err error
+		runs, err = m.Nova.IsGuestRunning(ctx, i.ID)
+		if nova.IsDenied(err) || errors.Is(err, nova.ErrNotFound) {
+			return unaffected, nil
+		}
+		if err != nil {
+			return unaffected, err
+		}
+	case i.VMState != "stopped" || !outage.FirstPossiblyBefore(history.Stamp(i.Updated)):
+		return unaffected, nil
+	}
+	actions, err := m.Nova.Actions(ctx, i.ID)
+	if err != nil && !errors.Is(err, nova.ErrNotFound) {
+		return unaffected, err
+	}
+	switch {
+	case runs && wasHandled(actions, history.Outage(o.from, o.from)): // in doubt it is no proof for the others
+		return started, nil
+	case runs:
+		return survived, nil
+	case err != nil, wasHandled(actions, outage):
+		return unaffected, nil
+	case i.VMState == "active", history.ReadPower(actions, outage).StoppedByCrash:
+		return crashed, nil
+	}
+	return unaffected, nil
+}
+
+// wasHandled reports whether an instance has certainly been started, stopped or moved on request since an outage.
+func wasHandled(actions []nova.Action, outage history.FencingTime) bool {
+	return history.ReadPower(actions, outage).SinceFencing || slices.ContainsFunc(actions, func(a nova.Action) bool {
+		return slices.Contains(arrivals, a.Name) && outage.CertainlyBefore(history.Stamp(a.Started))
+	})
+}

@@ -1,0 +1,143 @@
+package losthosts
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// host is all that is known about one compute host at one poll.
+type host struct {
+	*Memory
+	// name is the host's node name.
+	name string
+	node cluster.Node
+	// cover describes how the cluster's configuration would get the host recorded.
+	cover cluster.Cover
+	// record is the host's record, or nil.
+	record *cib.Stored
+	// nova is the host in Nova. novaAnswered is false if listing the services failed.
+	nova         hostname.Match
+	novaAnswered bool
+	clock        history.Clock
+	now          time.Time
+	// maintenance is true if the host is disarmed, or it or the cluster is in maintenance mode.
+	maintenance, disarmed, clusterMaintenance bool
+	quorum, fencingOff                        bool
+	final                                     bool // see Facts.Final
+}
+
+// hosts returns the compute hosts, ordered by node: the nodes that a hook covers, and those that Nova knows.
+func (f Facts) hosts() []host {
+	return slices.DeleteFunc(f.nodes(), func(h host) bool { return !h.isComputeHost() })
+}
+
+// nodes returns all nodes that may be compute hosts, ordered by name.
+func (f Facts) nodes() []host {
+	covers := map[string]cluster.Cover{}
+	maps.Copy(covers, f.Coverage.OtherMembers)
+	maps.Copy(covers, f.Coverage.Nodes)
+	byHost := f.Cloud.ByHost(f.Records)
+	var all []host
+	for _, node := range slices.Sorted(maps.Keys(covers)) {
+		h := host{
+			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
+			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
+			clusterMaintenance: f.View.Maintenance, quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff, final: f.Final,
+		}
+		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
+			h.record = &records[0]
+		}
+		h.disarmed = isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)
+		h.maintenance = h.disarmed || h.clusterMaintenance || h.node.Maintenance
+		all = append(all, h)
+	}
+	return all
+}
+
+func isDisarmed(windows []record.Disarmed, plug, node, novaName string) bool {
+	_, covered := hostname.Disarmed(windows, record.Record{Host: plug, Node: node}, novaName)
+	return covered
+}
+
+// isComputeHost reports whether the node is a compute host. While Nova is unavailable, its last answer counts.
+func (h host) isComputeHost() bool {
+	if !h.novaAnswered {
+		return h.cover.Hooked || h.wasComputeHost
+	}
+	return h.cover.Hooked || h.nova.State != hostname.Unknown && !h.runsIronic
+}
+
+// novaName returns the host's name in Nova, or else the one under which it would be recorded.
+func (h host) novaName() string {
+	if h.nova.State == hostname.Unique {
+		return h.nova.Service.Host
+	}
+	return h.cover.Plug
+}
+
+// novaKnows reports whether Nova has provided the host's last heartbeat.
+func (h host) novaKnows() bool {
+	return h.novaAnswered && h.nova.State == hostname.Unique && !h.nova.Service.Partial
+}
+
+// lastHeartbeat returns when Nova last heard from the host, by this machine's clock. It is valid if novaKnows.
+func (h host) lastHeartbeat() time.Time { return h.clock.Local(history.Stamp(h.nova.Service.Updated)) }
+
+func (h host) isUp() bool { return h.novaKnows() && h.nova.Service.Up }
+
+// isConnected reports whether the cluster is connected to the host. Pacemaker shows even a dead remote node as online
+// while it tries to connect.
+func (h host) isConnected() bool {
+	return h.node.Live() && !(h.node.Remote && h.probe == cluster.Unreachable)
+}
+
+// isMonitored reports whether the cluster would act on the host's failure, unless it is in maintenance mode.
+func (h host) isMonitored() bool { return h.isConnected() && !h.cover.Connection.Unmanaged }
+
+// isHealthy reports whether both Nova and the cluster hear from the host.
+func (h host) isHealthy() bool { return h.isUp() && h.isMonitored() }
+
+// machineIsOn reports whether the machine is proven to be on.
+func (h host) machineIsOn() bool { return h.probe.On() || h.node.Live() && !h.node.Remote }
+
+// isAbsent reports whether the cluster has no connection to the host, and nothing shows that it is on.
+func (h host) isAbsent() bool { return !h.isConnected() && !h.machineIsOn() && !h.isUp() }
+
+// unreachable reports whether several consecutive probes have failed.
+func (h host) unreachable() bool { return h.failedProbes >= cluster.MinProbes }
+
+// mayHaveRebooted reports whether the machine may have booted since its last heartbeat. A reboot breaks the cluster's
+// connection to it.
+func (h host) mayHaveRebooted() bool {
+	began := h.cover.Connection.Began
+	return h.left || began.After(h.lastHeartbeat()) || began.IsZero() && h.healthyAt.IsZero()
+}
+
+// disabledByOperator reports whether an operator has taken the host out of Nova's scheduling.
+func (h host) disabledByOperator() bool {
+	s := h.nova.Service
+	return h.novaKnows() && !s.Enabled && !s.DisabledByUs() && s.DisabledReason != nova.ReserveReason
+}
+
+// wasForgotten reports whether the host is as 'nova-evac forget' leaves it.
+func (h host) wasForgotten() bool { return h.disabledByOperator() && h.nova.Service.ForcedDown }
+
+// isUnused reports whether an operator has disabled the host, and it has no instances.
+func (h host) isUnused() bool { return h.disabledByOperator() && h.count.known() && h.count.total == 0 }
+
+// since returns when the host's outage began: its first failed fencing, or else its last fencing or its loss.
+func (h host) since() time.Time {
+	if f, fenced := h.fenced(); fenced && h.failed().IsZero() {
+		return f.Completed
+	}
+	return cmp.Or(h.failed(), h.lost.at)
+}

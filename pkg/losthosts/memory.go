@@ -1,0 +1,227 @@
+package losthosts
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// This file turns the facts of one poll into what later polls can no longer see. It does no I/O.
+
+// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off. Nova's
+// report_interval is 10 seconds by default.
+const missedBeats = 25 * time.Second
+
+// Memory is what a Monitor has observed of one node. The zero value is that of a node that it sees for the first time.
+type Memory struct {
+	// condition is the result of the last poll, and conditionSince is when that began.
+	condition      condition
+	conditionSince time.Time
+	// wasComputeHost is the result of isComputeHost when Nova last answered. runsIronic is true for a controller whose
+	// nova-compute manages bare-metal nodes.
+	wasComputeHost, runsIronic bool
+
+	// fencings are the node's fencings since it was last seen alive, newest first; nil if they need no further action.
+	fencings []cluster.Fencing
+	// These are completion times of fencings. For alive it is the last fencing known when the node was seen alive, for
+	// settled the last success that needs no further action, and for reachable the last success after which the machine
+	// responded to a probe.
+	alive, settled, reachable time.Time
+	// reachableAfterFencing is true if the machine has responded to a probe since its last fencing.
+	reachableAfterFencing bool
+	// lost describes when the cluster lost the node; zero if it has been online since.
+	lost loss
+
+	// probe is the latest probe result. failedProbes counts the consecutive failures, which began at unreachableSince.
+	probe            cluster.ProbeResult
+	failedProbes     int
+	unreachableSince time.Time
+	// othersAlive is true if Nova has stored several heartbeats of another host since this host's last one. heartbeats
+	// tracks those.
+	othersAlive bool
+	heartbeats  history.Heartbeats
+
+	// healthyAt is the last poll at which the host was healthy; zero if there was none.
+	healthyAt time.Time
+	absence
+	count  instanceCount
+	guests inspection
+}
+
+// absence describes the time since a host was last known to be fine.
+type absence struct {
+	// doubtedSince is when the evidence for the host ended; zero while there is all of it.
+	doubtedSince time.Time
+	// left is true if the cluster's connection to the host has broken, and leftAt is when its absence began.
+	left   bool
+	leftAt time.Time
+	// treatedAsFailure is true if the cluster has wanted to fence the host.
+	treatedAsFailure bool
+	// offSince is since when the host has been off, and cleanly offline in the cluster. shutDown is true once that has
+	// lasted so long that no fencing can explain it.
+	offSince time.Time
+	shutDown bool
+}
+
+// loss is when the cluster was first seen without a node. fencingOff is true if fencing has been disabled at any time
+// since; enabling it again does not recover the host's instances.
+type loss struct {
+	at         time.Time
+	fencingOff bool
+}
+
+// noteFencings selects the host's fencings that may lack a record. all is the history, newest first. began is when the
+// monitor started.
+func (h host) noteFencings(all []cluster.Fencing, began time.Time) {
+	h.fencings = slices.DeleteFunc(slices.Clone(all), func(f cluster.Fencing) bool {
+		return f.Target != h.name || !f.Completed.After(h.alive)
+	})
+	if !h.failed().IsZero() {
+		return
+	}
+	last, _ := h.fenced()
+	// A record is the normal case. A supervisor that has just started cannot tell which of two clocks made which timestamp.
+	if h.record != nil && (h.recorded() || last.Completed.Before(began)) && last.Completed.After(h.settled) {
+		h.settled = last.Completed
+	}
+	if !last.Completed.After(h.settled) {
+		h.fencings = nil
+	}
+}
+
+// noteLoss notes that the cluster may have lost the node without fencing it.
+func (h host) noteLoss() {
+	// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
+	noHeartbeat := h.nova.State == hostname.Unique && h.node.Remote && h.now.Sub(h.lastHeartbeat()) > missedBeats
+	if !h.node.Maintenance && (h.node.Unclean || h.fencingOff && (!h.node.Online || noHeartbeat)) {
+		h.lost = loss{cmp.Or(h.lost.at, h.now), h.lost.fencingOff || h.fencingOff}
+	}
+}
+
+// needsProbe reports whether the state of the host's machine matters. A probe would fill the backlog of a
+// pacemaker_remote that is blocked, as one in maintenance mode may be.
+func (h host) needsProbe() bool {
+	switch {
+	case len(h.fencings) > 0:
+		return true
+	case h.node.Maintenance:
+		return false
+	case !h.lost.at.IsZero():
+		return true
+	case h.record != nil, h.wasForgotten(), h.node.Live() && !h.node.Remote:
+		return false
+	}
+	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable
+}
+
+func (h host) noteProbe(result cluster.ProbeResult) {
+	h.probe = result
+	if result != cluster.Unreachable {
+		h.failedProbes, h.unreachableSince = 0, time.Time{}
+		return
+	}
+	h.failedProbes++
+	h.unreachableSince = cmp.Or(h.unreachableSince, h.now)
+}
+
+// noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable.
+func (h host) noteHeartbeats(services []nova.Service) {
+	h.othersAlive = false
+	if h.probe != cluster.Unreachable {
+		h.heartbeats = nil
+		return
+	}
+	if h.heartbeats == nil {
+		h.heartbeats = history.Heartbeats{}
+	}
+	own := h.nova.Service
+	for _, other := range services {
+		if h.novaKnows() && other.Host != own.Host && h.heartbeats.Observe(other, own.Updated, h.now) == history.Alive {
+			h.othersAlive = true
+		}
+	}
+}
+
+// settleFencings drops the fencings that the probe or the record has explained.
+func (h host) settleFencings(began time.Time) {
+	f, fenced := h.fenced()
+	if fenced && h.probe.On() {
+		h.reachable = f.Completed
+	}
+	h.reachableAfterFencing = fenced && h.reachable.Equal(f.Completed)
+	settle := func(mark *time.Time) {
+		if len(h.fencings) > 0 {
+			*mark, h.fencings = h.fencings[0].Completed, nil
+		}
+	}
+	switch {
+	case h.online():
+		if fenced && !f.Completed.Before(began) && h.record == nil {
+			h.noteLeft(f.Completed)
+		}
+		settle(&h.alive)
+		h.lost = loss{}
+	case !h.failed().IsZero():
+	case h.recorded(), h.handledByOperator():
+		settle(&h.settled)
+		h.lost = loss{}
+	case fenced && f.Completed.Before(began) && h.heartbeatAfter(f), fenced && f.MayRun && !f.Confirmed && h.probe.On():
+		settle(&h.settled)
+	}
+}
+
+func (h host) noteLeft(at time.Time) {
+	if !h.left {
+		h.left, h.leftAt = true, at
+	}
+}
+
+// noteAbsence updates the host's absence. One that has a record ends only with that record.
+func (h host) noteAbsence() {
+	h.wasComputeHost = h.isComputeHost()
+	switch {
+	case h.record != nil:
+		h.absence = absence{shutDown: h.shutDown}
+		return
+	case h.isHealthy():
+		h.healthyAt, h.offSince, h.shutDown = h.now, time.Time{}, false
+		if h.guests.complete && len(h.guests.off) == 0 {
+			h.absence = absence{doubtedSince: h.doubtedSince}
+		}
+		if h.quorum {
+			h.doubtedSince = time.Time{}
+			return
+		}
+	case h.maintenance, !h.novaAnswered && h.isMonitored():
+		h.doubtedSince = time.Time{}
+	}
+	h.doubtedSince = cmp.Or(h.doubtedSince, h.now)
+	if h.novaKnows() && !h.isUp() && h.lastHeartbeat().Before(h.doubtedSince) {
+		h.doubtedSince = h.lastHeartbeat()
+	}
+	if !h.isConnected() {
+		h.noteLeft(h.doubtedSince)
+	}
+	h.noteShutdown()
+}
+
+// noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its
+// history and the hook's record may be read a moment later.
+func (h host) noteShutdown() {
+	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff
+	clean := !h.healthyAt.IsZero() && !h.treatedAsFailure && !h.node.Online && !h.cover.Connection.Banned
+	switch {
+	case h.machineIsOn():
+		h.offSince, h.shutDown = time.Time{}, false
+	case clean && (h.probe == cluster.Unreachable || !h.node.Remote):
+		h.offSince = cmp.Or(h.offSince, h.now)
+		h.shutDown = h.shutDown || h.now.Sub(h.offSince) >= recordTime
+	default:
+		h.offSince = time.Time{}
+	}
+}

@@ -1,0 +1,244 @@
+package losthosts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// manyHosts is the number of hosts with one cause from which they share one message.
+const manyHosts = 3
+
+// entries returns the entries of status for hosts that are all in the condition c.
+func (c condition) entries(hosts []host) []status.Host {
+	var all []status.Host
+	for _, h := range hosts {
+		entry := status.Host{Host: h.novaName(), Phase: status.Unprotected, Cause: namings[c].cause, Since: h.now, Updated: h.now}
+		if h.name != entry.Host {
+			entry.Node = h.name
+		}
+		if c == h.condition {
+			entry.Since, entry.Updated = h.conditionSince, h.conditionSince
+		}
+		if c.pages() {
+			entry.Phase, entry.Total = status.Unfenced, h.count.total
+		}
+		message := c.message(subjectOf(hosts, h))
+		switch {
+		case c.isFailedFencing(), c.isUnrecorded():
+			entry.Since = cmp.Or(h.since(), entry.Since)
+			entry.Updated = entry.Since
+			if len(h.fencings) > 0 {
+				entry.Updated = h.fencings[0].Completed
+			}
+			message = c.fencingMessage(h.name, entry.Host, h.instances())
+		case c == rebooted:
+			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.off
+		}
+		all = append(all, withMessage(entry, message))
+	}
+	return all
+}
+
+func entryForAll(cause status.Cause, since time.Time, message record.Message) status.Host {
+	entry := status.Host{Host: record.AllHosts, Phase: status.Unprotected, Cause: cause, Since: since, Updated: since}
+	return withMessage(entry, message)
+}
+
+// withMessage returns the entry with its text. A warning names a command, but must not page anybody.
+func withMessage(entry status.Host, message record.Message) status.Host {
+	entry = entry.WithStatus(record.Join(message))
+	if entry.Phase == status.Unprotected {
+		entry.Urgency = record.Deferred
+	}
+	return entry
+}
+
+// instances returns the number of instances on the host, or -1 if it is unknown.
+func (h host) instances() int {
+	if !h.count.known() {
+		return -1
+	}
+	return h.count.total
+}
+
+// instancesOn returns a sentence without its period about n instances on a host. A negative n is unknown.
+func instancesOn(n int) string {
+	switch {
+	case n < 0:
+		return "It may have instances"
+	case n == 1:
+		return "1 instance is on it"
+	}
+	return fmt.Sprintf("%d instances are on it", n)
+}
+
+// subject is the hosts that one message is about.
+type subject []host
+
+// subjectOf returns the subject of the message for h, which is one of the hosts with a condition.
+func subjectOf(hosts []host, h host) subject {
+	if len(hosts) >= manyHosts {
+		return hosts
+	}
+	return subject{h}
+}
+
+func (s subject) names() (names []string) {
+	for _, h := range s {
+		names = append(names, h.novaName())
+	}
+	return names
+}
+
+// String names the hosts in a sentence.
+func (s subject) String() string { return hostname.Abridged(s.names(), manyHosts) }
+
+// arguments names the hosts in a command, unless that would make it too long for a status.
+func (s subject) arguments() string {
+	const longest = 80
+	if all := strings.Join(s.names(), " "); len(s) == 1 || len(all) <= longest {
+		return all
+	}
+	return "HOST..."
+}
+
+// message returns the message for a condition of judgeEvidence, or noHook.
+func (c condition) message(s subject) record.Message {
+	down := record.Message{Reason: record.ReasonNotRecorded}
+	warning := record.Message{Reason: record.ReasonUnprotected}
+	with := func(m record.Message, problem, next, action string) record.Message {
+		m.Problem, m.Next, m.Action = fmt.Sprintf(problem, s), next, action
+		return m
+	}
+	const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
+	switch c {
+	case shutDown:
+		return with(down, "Shut down with running instances: %s.", "Pacemaker does not fence a host that leaves cleanly.", s.evacuateOrWait())
+	case lost:
+		return with(down, "Unreachable, and not fenced: %s.", "Pacemaker has not acted on the failure.", s.evacuateOrWait())
+	case rebooted:
+		return s.guestsAreOff()
+	case computeDownAfterBoot:
+		return with(down, "nova-compute is down after a possible reboot of %s.",
+			"Guests may be off. nova-evac inspects them when nova-compute runs.", checkCompute)
+	case guestsMayBeOff:
+		return with(down, "Up again after a possible reboot: %s.",
+			"Guests may be off. nova-evac inspects them as soon as Nova answers.",
+			"If this lasts, check the logs of the supervisor and of nova-compute.")
+	case unexplained:
+		return with(down, "Down in Nova for an unknown reason: %s.", "The machine cannot be probed, and Pacemaker shows no failure.",
+			"Check its console. If it has failed: nova-evac host --fence "+s.arguments())
+	case noHook:
+		return s.levelHasNoHook()
+	case notMonitored:
+		return with(warning, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.", s.howToMonitor())
+	case withoutQuorum:
+		return with(warning, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
+			"Start the controllers that are down. To list them: crm_mon -1")
+	case computeDown:
+		if s[0].nova.Service.ForcedDown {
+			return with(warning, "Forced down in Nova, although the machine is on: %s.", "nova-evac has no record, and changes nothing.",
+				"To return it to service: nova-evac admit "+s.arguments())
+		}
+		return with(warning, "nova-compute is down on %s.", "The machine is on, and no instance is known to be down.", checkCompute)
+	case emptyAndDown:
+		return with(warning, "Down, without running instances: %s.", "There is nothing to evacuate.",
+			"If that is intended: openstack compute service set --disable "+subject{s[0]}.arguments()+" nova-compute")
+	case unknownToNova:
+		return with(warning, "No single host in Nova matches %s.", "If it fails, it is not evacuated.", "To see what is missing: nova-evac check")
+	case cellDown:
+		return with(record.Message{Reason: record.ReasonNovaUnavailable}, "Nova does not reach the cell of %s.",
+			"It is unknown whether instances are down.", "Check the cell's database and message queue.")
+	case uninspected:
+		return with(warning, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
+			"Check the logs of the supervisor and of nova-compute.")
+	}
+	return record.Message{}
+}
+
+// evacuateOrWait returns an operator's two choices for hosts that are down.
+func (s subject) evacuateOrWait() string {
+	return record.Steps("To evacuate now: nova-evac host --fence "+s.arguments(),
+		"To wait: nova-evac disarm "+s.arguments()+" --until 2h --reason REASON")
+}
+
+func (s subject) howToMonitor() string {
+	all := func(is func(host) bool) bool { return !slices.ContainsFunc(s, func(h host) bool { return !is(h) }) }
+	switch {
+	case len(s) == 1 && s[0].cover.Connection.Stopped:
+		return "Start its connection: crm resource start " + s[0].name
+	case len(s) == 1 && s[0].cover.Connection.Unmanaged:
+		return "Manage its connection again: crm resource manage " + s[0].name
+	case all(func(h host) bool { return h.cover.Member }):
+		return "Start Pacemaker on the host: systemctl start pacemaker"
+	}
+	return "Check that pacemaker_remote runs on the host, and that its connection is started: crm_mon -1r"
+}
+
+// guestsAreOff reports that hosts have rebooted without a record.
+func (s subject) guestsAreOff() record.Message {
+	off := 0
+	for _, h := range s {
+		off += len(h.guests.off)
+	}
+	return record.Message{
+		Reason:  record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("Rebooted without a fencing: %s. Instances that are off although no user stopped them: %d.", s, off),
+		Next:    "nova-evac does not start them.",
+		Action: record.Steps("List them: nova-evac status --instances "+s.arguments(),
+			"Start each one: openstack server reboot --hard ID"),
+	}
+}
+
+// levelHasNoHook reports that fencing the hosts may not create a record.
+func (s subject) levelHasNoHook() record.Message {
+	problem := fmt.Sprintf("A fencing level without the hook, or none at all: %s.", s)
+	if len(s) == 1 {
+		problem = hookProblem(s[0].name, s[0].cover)
+	}
+	return record.Message{Reason: record.ReasonUnprotected,
+		Problem: problem, Next: "If it fails, it may not be evacuated.", Action: "To see what is missing: nova-evac check"}
+}
+
+func hookProblem(node string, cover cluster.Cover) string {
+	if cover.Level == 0 {
+		return node + " has no fencing level with the hook."
+	}
+	return fmt.Sprintf("Fencing level %d of %s does not record the host.", cover.Level, node)
+}
+
+// fencingIsOff reports that no host is evacuated because fencing is disabled. option is the name of stonith-enabled.
+func fencingIsOff(option string) record.Message {
+	return record.Message{
+		Reason:  record.ReasonUnprotected,
+		Problem: "Fencing is disabled (" + option + "=false).",
+		Next:    "A host that fails is not evacuated.",
+		Action:  "To review what is missing and enable fencing, run: nova-evac setup --apply",
+	}
+}
+
+func novaIsUnavailable() record.Message {
+	return record.Message{
+		Reason:  record.ReasonNovaUnavailable,
+		Problem: "Nova does not list its compute services.",
+		Next:    "A host that fails is fenced, and evacuated when Nova answers again.",
+		Action:  "To see what fails: nova-evac check",
+	}
+}
+
+func clusterIsUnavailable() record.Message {
+	return record.Message{
+		Reason:  record.ReasonClusterUnavailable,
+		Problem: "The supervisor cannot read the state of the cluster.",
+		Next:    "It is unknown whether the hosts are protected.",
+		Action:  "Check the supervisor's log, and run: nova-evac check",
+	}
+}

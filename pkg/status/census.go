@@ -1,0 +1,87 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Census accounts for the compute hosts of the cluster that have no entry of their own.
+type Census struct {
+	// Hosts is the number of all compute hosts. Protected counts those that are proven to be fine.
+	Hosts     int `json:"hosts"`
+	Protected int `json:"protected"`
+	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes.
+	Pending []string `json:"pending,omitempty"`
+	// Maintenance are the hosts that are down or not monitored during a maintenance.
+	Maintenance []string `json:"maintenance,omitempty"`
+	// Unused are the hosts that an operator has disabled in Nova while they were empty, or has had forgotten.
+	Unused []string `json:"unused,omitempty"`
+	// NovaUnavailable is true if Nova does not list its compute services.
+	NovaUnavailable bool `json:"nova_unavailable,omitempty"`
+	// Starting is true until the hosts have been checked for the first time.
+	Starting bool `json:"starting,omitempty"`
+}
+
+// isComplete reports whether the census proves that no host without an entry has instances that are down. A nil census
+// claims nothing else: without a cluster there are only records.
+func (c *Census) isComplete() bool {
+	return c == nil || !c.NovaUnavailable && !c.Starting && len(c.Pending)+len(c.Maintenance) == 0
+}
+
+// gaps returns a sentence for each reason why the census is not complete, each with a leading space.
+func (c *Census) gaps() (text string) {
+	switch {
+	case c == nil:
+		return ""
+	case c.Starting:
+		return " The hosts have not been checked yet."
+	case c.NovaUnavailable:
+		text = " Nova does not answer, so it is unknown whether instances are down."
+	case len(c.Pending) > 0:
+		text = " Being checked: " + some(c.Pending) + "."
+	}
+	if len(c.Maintenance) > 0 {
+		text += " In maintenance, and not monitored: " + some(c.Maintenance) + "."
+	}
+	return text
+}
+
+// quietHeadline returns the headline if no host has an entry.
+func (c *Census) quietHeadline() string {
+	switch {
+	case c == nil:
+		return nobody
+	case c.NovaUnavailable, c.Starting:
+		return "No host has a record." + c.gaps()
+	}
+	text := "Nothing to do."
+	if c.isComplete() && len(c.Unused) == 0 {
+		text = nobody
+	}
+	text += fmt.Sprintf(" %d of %d hosts are protected.", c.Protected, c.Hosts) + c.gaps()
+	if len(c.Unused) > 0 {
+		text += " Out of use: " + some(c.Unused) + "."
+	}
+	return text
+}
+
+// sharesTextWith returns the first of the hosts before hosts[n] that has the same cause and text, if there is one.
+func sharesTextWith(hosts []Host, n int) (first Host, found bool) {
+	h := hosts[n]
+	at := slices.IndexFunc(hosts[:n], func(other Host) bool { return other.Cause == h.Cause && other.WaitingFor == h.WaitingFor })
+	if h.Cause == "" || at < 0 {
+		return Host{}, false
+	}
+	return hosts[at], true
+}
+
+// withoutRepetitions returns the hosts with a text that several of them share only for the first one.
+func withoutRepetitions(hosts []Host) []Host {
+	short := slices.Clone(hosts)
+	for n := range hosts {
+		if first, found := sharesTextWith(hosts, n); found {
+			short[n].WaitingFor = "See " + first.Host + "."
+		}
+	}
+	return short
+}

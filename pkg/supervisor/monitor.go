@@ -1,0 +1,105 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// This file connects a supervisor to the losthosts.Monitor, which accounts for the hosts that have no record.
+
+// newMonitor returns nil if the supervisor has no cluster, or handles only some records.
+func (s *Supervisor) newMonitor() *losthosts.Monitor {
+	if s.Only != nil || s.Fencings == nil || s.Coverage == nil || s.Power == nil {
+		return nil
+	}
+	return losthosts.New(losthosts.Options{
+		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
+		Fencings: s.Fencings, Coverage: s.Coverage, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
+	})
+}
+
+// sharedState implements losthosts.State.
+type sharedState struct{ s *Supervisor }
+
+func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }
+func (st sharedState) Reread()                     { st.s.reread() }
+func (st sharedState) ReceivesAlerts() bool        { return st.s.cluster.receivesAlerts() }
+
+func (st sharedState) View(ctx context.Context, maxAge time.Duration) (cluster.View, error) {
+	return st.s.view(ctx, maxAge)
+}
+
+func (st sharedState) Directory(services []nova.Service) hostname.Directory {
+	return st.s.cloud(services)
+}
+
+func (st sharedState) Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error) {
+	return st.s.probeAll(ctx, nodes)
+}
+
+func (st sharedState) Ban(ctx context.Context, node string) error {
+	return st.s.Power.BanRemote(ctx, node)
+}
+
+// notifyingMonitor wraps the query of Nova's services, so that the monitor gets every result and needs no poll of its own.
+func (s *Supervisor) notifyingMonitor(
+	list func(context.Context) ([]nova.Service, error),
+) func(context.Context) ([]nova.Service, error) {
+	return func(ctx context.Context) ([]nova.Service, error) {
+		services, err := list(ctx)
+		if s.monitor != nil {
+			s.monitor.OnServices(services, err)
+		}
+		return services, err
+	}
+}
+
+// OnFencingEnded handles an alert that a fencing has ended. The supervisor then queries the cluster for the outcome.
+func (s *Supervisor) OnFencingEnded() {
+	if s.monitor != nil {
+		s.monitor.OnFencingEnded()
+	}
+}
+
+// changed signals that the cluster's configuration or membership may have changed.
+func (s *Supervisor) changed() {
+	if s.monitor != nil {
+		s.monitor.OnChange()
+	}
+}
+
+// account returns the monitor's latest result, which is empty if there is no monitor.
+func (s *Supervisor) account() losthosts.Account {
+	if s.monitor == nil {
+		return losthosts.Account{}
+	}
+	return s.monitor.Account()
+}
+
+// currentCensus has the monitor renew its result if that is old. It returns nil if there is no monitor.
+func (s *Supervisor) currentCensus(ctx context.Context) *status.Census {
+	if s.monitor == nil {
+		return nil
+	}
+	return new(s.monitor.Refresh(ctx).Census)
+}
+
+// Survey accounts for all compute hosts once, as a running supervisor would without its earlier observations. It
+// changes nothing.
+func Survey(ctx context.Context, o Options) (losthosts.Account, error) {
+	s := New(o)
+	defer s.queries.Wait()
+	defer s.cancelQueries()
+	if s.monitor == nil {
+		return losthosts.Account{}, errors.New("there is no cluster")
+	}
+	return s.monitor.Survey(ctx)
+}
