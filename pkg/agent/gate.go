@@ -233,7 +233,8 @@ func (g Gate) look(ctx context.Context) (closure, error) {
 	if other != nil {
 		return closure{}, errors.Join(err, other)
 	}
-	found.unreleased = found.unreleased && !errors.Is(err, exec.ErrNotFound) // without Pacemaker there is no cluster
+	hasCluster := g.Attest != nil && !errors.Is(err, exec.ErrNotFound)
+	found.unreleased = found.unreleased && hasCluster
 	return found, nil
 }
 

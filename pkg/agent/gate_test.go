@@ -420,7 +420,8 @@ func TestGateWaitsForTheCluster(t *testing.T) {
 					}
 				}
 				g := Gate{Host: "compute-1", Records: &cib.Memory{}, Members: view{err: c.cluster},
-					Nova: novasim.Direct{Cloud: cloud}, Poll: time.Second, Say: func(string) {}}
+					Nova: novasim.Direct{Cloud: cloud}, Poll: time.Second, Say: func(string) {},
+					Attest: func(context.Context, bool) error { return c.cluster }}
 				began := time.Now()
 				if err := g.Wait(t.Context()); err != nil || time.Since(began) != c.want {
 					t.Errorf("Wait() = %v after %v, want nil after %v", err, time.Since(began), c.want)

@@ -18,12 +18,13 @@ import (
 // evacuator evacuates one claimed host, and writes its record.
 type evacuator struct {
 	*claim
-	fresh   bool              // the evacuation has not started before, so the guard is consulted
-	claimed record.Record     // the record as it was claimed
-	warned  record.PowerSeen  // the power state that was last logged
-	latency *latency          // the time until the first evacuation request
-	purged  bool              // the host's RPC queue was deleted, or after_evacuation has purged it
-	queues  *evacuationQueues // nil without a broker
+	fresh    bool              // the evacuation has not started before, so the guard is consulted
+	claimed  record.Record     // the record as it was claimed
+	warned   record.PowerSeen  // the power state that was last logged
+	latency  *latency          // the time until the first evacuation request
+	purged   bool              // the host's RPC queue was deleted, or after_evacuation has purged it
+	queues   *evacuationQueues // nil without a broker
+	releases bool              // the end of the evacuation releases the host
 
 	firstProbes <-chan probeRound // see startProbes
 
@@ -103,6 +104,8 @@ func (e *evacuator) run() {
 	}
 	// Only a nova-compute declares a deleted queue again.
 	e.purged = e.purged || engine.QueueDeleted() && e.isComputeStopped()
+	inShell := e.s.Only != nil
+	e.releases = err == nil && inShell && e.stored().Request == "" && e.isQueueHarmless(host)
 	cause := context.Cause(e.ctx)
 	done()
 	background.Wait()
@@ -294,6 +297,7 @@ func (e *evacuator) finish() {
 				*r = r.Released(false, e.s.Now())
 			} else {
 				*r = r.Finished(e.s.Now())
+				r.Unreleased = !e.releases
 			}
 		})
 		if err == nil && withdrawn {

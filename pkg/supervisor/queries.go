@@ -63,7 +63,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 	case queryInboundMigrations:
 		res.blocker, err = w.s.inboundMigration(ctx, name)
 	case queryQueuedRPCs:
-		res.blocker, err = w.queuedRPC(ctx, h.Host, name)
+		res.blocker, err = w.s.queuedRPC(ctx, h.Host, name, &memory.queueEmptyAt)
 	case queryEvacuations:
 		res.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
 	case queryInboundEvacuations:
@@ -280,10 +280,10 @@ const actionQueryConcurrency = 8
 // forgotten. But a starting nova-compute completes the newest evacuations from its host and then reads its queue, so no
 // request is queued for an instance whose newest evacuation is completed.
 //
-// The check costs one request per instance, so a negative result is cached until there is another evacuation.
-func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, error) {
-	evacuations, err := w.s.Nova.Evacuations(ctx, host, time.Time{})
-	if err != nil || len(evacuations) == 0 || evacuations[0] == w.memoryOf(recorded).queueEmptyAt {
+// The check costs one request per instance, so a negative result is cached in emptyAt until there is another evacuation.
+func (s *Supervisor) queuedRPC(ctx context.Context, recorded, host string, emptyAt *nova.Migration) (blocker, error) {
+	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
+	if err != nil || len(evacuations) == 0 || evacuations[0] == *emptyAt {
 		return blocker{}, err
 	}
 	newest := map[string]nova.Migration{}
@@ -301,7 +301,7 @@ func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, 
 			continue
 		}
 		group.Go(func() error {
-			names, err := w.s.Nova.PendingActions(queryCtx, id, host)
+			names, err := s.Nova.PendingActions(queryCtx, id, host)
 			if errors.Is(err, nova.ErrNotFound) { // it was deleted
 				return nil
 			}
@@ -316,7 +316,7 @@ func (w *watch) queuedRPC(ctx context.Context, recorded, host string) (blocker, 
 	}
 	first := cmp.Or(messages...)
 	if first.IsZero() {
-		w.memoryOf(recorded).queueEmptyAt = evacuations[0]
+		*emptyAt = evacuations[0]
 	}
 	return first, nil
 }

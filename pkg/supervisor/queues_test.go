@@ -319,3 +319,23 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 		})
 	}
 }
+
+// No supervisor may follow a command in a shell, so it releases the host itself unless a request is queued.
+func TestShellReleasesTheGate(t *testing.T) {
+	for name, queued := range map[string]bool{"the queue is empty": false, "a request is queued": true} {
+		t.Run(name, func(t *testing.T) {
+			powered(t, 3, func(w *world, h *hand) {
+				w.only = func(record.Record) bool { return true }
+				w.start("ctl1")
+				if queued {
+					w.dieWithQueuedRequests()
+				} else {
+					w.must(h.cut("compute-1"))
+				}
+				if r := w.until("evacuated", isFinished); r.HoldsGate() != queued {
+					w.Errorf("%s", r.Encode())
+				}
+			})
+		})
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -128,6 +129,20 @@ func (h *hostState) mayHaveQueuedRPCs() bool {
 func (h *hostState) requiresPurge() bool {
 	stopped := h.Power == record.PowerOff || h.Unreleased
 	return stopped && h.Status.Reason == record.ReasonQueuedRPC && !h.QueuePurged()
+}
+
+// isQueueHarmless reports whether the queue of a host that was just evacuated is known to hold nothing that blocks a start.
+// It lets a command in a shell release the host, since no supervisor may follow it. Otherwise admit has to.
+func (e *evacuator) isQueueHarmless(host string) bool {
+	services, err := e.s.Nova.Services(e.ctx)
+	if err != nil {
+		return false
+	}
+	cause, _, err := e.s.queuedRebuild(e.ctx, host, e.s.cloud(services))
+	if err == nil && cause.IsZero() && !e.purged {
+		cause, err = e.s.queuedRPC(e.ctx, e.host, host, new(nova.Migration))
+	}
+	return err == nil && cause.IsZero()
 }
 
 // gateWaits runs queryGate.
