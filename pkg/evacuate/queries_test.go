@@ -206,5 +206,13 @@ func TestARevertedResizeThatWaitsForADeadHostIsSeen(t *testing.T) {
 				w.Errorf("%s: %v, %v", name, names, err)
 			}
 		}
+		if waits, err := w.nova.AwaitsCompute(w.Context(), id, "revertResize"); !waits || err != nil {
+			w.Errorf("AwaitsCompute: %v, %v", waits, err)
+		}
+		for host, want := range map[string]int{"d1": 0, "d2": 1} {
+			if decided, err := w.nova.DecidedResizes(w.Context(), host); len(decided) != want || err != nil {
+				w.Errorf("DecidedResizes of %s: %v, %v", host, decided, err)
+			}
+		}
 	})
 }

@@ -180,9 +180,9 @@ func (c *Client) DecidedResizes(ctx context.Context, host string) ([]Migration, 
 		if err != nil {
 			return nil, err
 		}
-		decided = append(decided, slices.DeleteFunc(records, func(m Migration) bool { return m.DecisionHost() != host })...)
+		decided = append(decided, records...)
 	}
-	return decided, nil
+	return slices.DeleteFunc(decided, func(m Migration) bool { return m.DecisionHost() != host }), nil
 }
 
 // noPages is the highest microversion at which Nova returns all migration records in one response.
