@@ -65,10 +65,10 @@ func (h *hostState) decide() step {
 		return h.planEvacuation()
 	case h.match.State != hostname.Unique:
 		return withoutRequest(h.wait(notListed(h.Host)))
+	case h.awaitsRelease(): // each of the host's records holds its gate
+		return h.planRelease()
 	case h.duplicateOf != "":
 		return h.wait(sameHost(h.Host, h.duplicateOf))
-	case h.awaitsRelease():
-		return h.planRelease()
 	case h.Hold == record.HeldByOperator && h.Request == "" && !h.computeAlive: // somebody works on the machine
 		return step{}
 	case off && !h.admitRequested() && h.recheckIsDue() && h.resultOf(queryMovableInstances).ok:

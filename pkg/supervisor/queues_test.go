@@ -71,7 +71,7 @@ func (w *world) bootBehindGate(host string) {
 	var poll func()
 	poll = func() {
 		all, _ := w.records.Query(context.Background())
-		if r, found := cib.Find(all, host); found && r.HoldsGate() {
+		if slices.ContainsFunc(all, func(r cib.Stored) bool { return r.NodeName() == host && r.HoldsGate() }) {
 			if w.Context().Err() == nil {
 				time.AfterFunc(2*time.Second, poll)
 			}
@@ -338,4 +338,17 @@ func TestShellReleasesTheGate(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGateOfAHostWithTwoRecordsOpens(t *testing.T) {
+	powered(t, 3, func(w *world, _ *hand) {
+		w.keepOff = true
+		w.off("compute-1")
+		w.hookOfBefore("compute-1", "")
+		w.hookOfBefore("COMPUTE-1", "compute-1")
+		w.start("ctl1")
+		w.allEvacuated()
+		w.bootBehindGate("compute-1")
+		w.letIn()
+	})
 }
