@@ -66,7 +66,7 @@ lint: ## run gofmt, go vet, staticcheck, shellcheck, flake8 and mypy
 	go tool staticcheck ./...
 	test/lint.sh
 
-# Not part of CI: it downloads the vulnerability database. `go run` with a version leaves go.mod unchanged.
+# Not part of `make test`: it downloads the vulnerability database. `go run` with a version leaves go.mod unchanged.
 vuln: ## check for known vulnerabilities with govulncheck; needs the network
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -tags '$(TAGS)' ./cmd/nova-evac
 
@@ -92,8 +92,8 @@ lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestSto
 	test/lanes/run.sh $(or $(LANE),trixie) $(if $(RUN),-test.run '$(RUN)')
 
 # make chaos SEEDS=10000 TROUBLES=3
-chaos: ## run the fault simulation (SEEDS=2000 TROUBLES=1)
-	go test ./test/chaos -count=1 -run TestChaos -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -timeout 1h -v | grep -v '^ *\(===\|---\)'
+chaos: ## run the fault simulation (FIRST=1 SEEDS=2000 TROUBLES=1)
+	go test ./test/chaos -count=1 -run TestChaos -first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -timeout 1h -v | grep -v '^ *\(===\|---\)'
 
 models: ## verify the models of the gate and of takeovers; needs spin and gcc
 	test/models/run.sh
