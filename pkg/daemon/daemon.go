@@ -75,7 +75,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.LoginRefused = d.Nova.LoginRefused
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	if inCluster {
-		options.Versions = cluster.Versions
+		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
 	}
 	s = supervisor.New(options)
 

@@ -2,7 +2,8 @@
 // Pacemaker monitors it and would fence and record it, and its last boot left no guest off. Any other host has a record,
 // is in maintenance or out of use, or is named within two minutes, also if the cause is unknown.
 //
-// Classify is pure, and compares states. A Monitor gathers its input, and publishes its result.
+// Classify is pure, and compares states. A Monitor gathers its input, publishes its result, and carries out the actions
+// of plan.go.
 package losthosts
 
 import (
@@ -34,6 +35,8 @@ type Facts struct {
 	NovaFailedAt time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
 	Memory map[string]*Memory
+	// Acts is true if a monitor recovers hosts.
+	Acts bool
 	// Final is true if no later poll follows, so that there is no grace period.
 	Final bool
 }

@@ -17,6 +17,9 @@ import (
 // report_interval is 10 seconds by default.
 const missedBeats = 25 * time.Second
 
+// maxProbeGap is the longest time between two failed probes of one series. A machine may be on for that long, unseen.
+const maxProbeGap = 2 * time.Minute
+
 // Memory is what a Monitor has observed of one node. The zero value is that of a node that it sees for the first time.
 type Memory struct {
 	// condition is the result of the last poll, and conditionSince is when that began.
@@ -38,9 +41,9 @@ type Memory struct {
 	lost loss
 
 	// probe is the latest probe result. failedProbes counts the consecutive failures, which began at unreachableSince.
-	probe            cluster.ProbeResult
-	failedProbes     int
-	unreachableSince time.Time
+	probe                      cluster.ProbeResult
+	failedProbes               int
+	unreachableSince, probedAt time.Time
 	// othersAlive is true if Nova has stored several heartbeats of another host since this host's last one. heartbeats
 	// tracks those.
 	othersAlive bool
@@ -49,8 +52,9 @@ type Memory struct {
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
 	absence
-	count  instanceCount
-	guests inspection
+	count   instanceCount
+	guests  inspection
+	attempt attempt
 }
 
 // absence describes the time since a host was last known to be fine.
@@ -120,13 +124,14 @@ func (h host) needsProbe() bool {
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
-	h.probe = result
-	if result != cluster.Unreachable {
+	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {
 		h.failedProbes, h.unreachableSince = 0, time.Time{}
-		return
 	}
-	h.failedProbes++
-	h.unreachableSince = cmp.Or(h.unreachableSince, h.now)
+	h.probe, h.probedAt = result, h.now
+	if result == cluster.Unreachable {
+		h.failedProbes++
+		h.unreachableSince = cmp.Or(h.unreachableSince, h.now)
+	}
 }
 
 // noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable.

@@ -32,6 +32,10 @@ type State interface {
 	Directory(services []nova.Service) hostname.Directory
 	// Probe probes machines concurrently. nodes maps each node to its name in Nova, or to "".
 	Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error)
+	// EnsureQuorum returns an error unless this node has quorum.
+	EnsureQuorum(ctx context.Context) error
+	// VersionsAgree reports whether all supervisors are known to run this version.
+	VersionsAgree(ctx context.Context) bool
 	// Ban keeps the cluster from connecting to a node that is off.
 	Ban(ctx context.Context, node string) error
 }
@@ -68,6 +72,8 @@ type Options struct {
 	Uptime   func(ctx context.Context, host string) (time.Duration, error)
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
+	// Recovery is optional. Without it, hosts are only named.
+	Recovery Recovery
 	// Observer is optional.
 	Observer Observer
 	// Machine is the name of this machine, whose clock Now reads.
@@ -94,7 +100,7 @@ const (
 	refreshTime = time.Second
 )
 
-// Monitor keeps the account of the compute hosts, reports its changes, and records a host once that is certainly off.
+// Monitor keeps the account of the compute hosts, reports its changes, and recovers the hosts that it safely can.
 // Create one with New, and call Run or Survey once.
 type Monitor struct {
 	Options
@@ -132,7 +138,7 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, began: o.Now(), urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Memory: map[string]*Memory{}},
+		facts: Facts{Memory: map[string]*Memory{}, Acts: o.Recovery != nil},
 	}
 }
 
@@ -271,7 +277,7 @@ func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
 	case c.pages(), c == pending, h.judgeFencing() == awaited, h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
-	case !h.offSince.IsZero() && !h.shutDown:
+	case !h.offSince.IsZero() && !h.shutDown, h.wouldBeFencedByTransition():
 		return urgentInterval
 	case c == recovering && len(h.fencings) == 0, c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
@@ -300,13 +306,14 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	m.failingSince = time.Time{}
 	err = m.recordHostsThatAreOff(ctx)
 	err = errors.Join(err, m.queryHosts(ctx))
+	err = errors.Join(err, m.act(ctx))
 	m.publish(m.classify(fencings), began)
 	return err
 }
 
 // Survey returns the account without a grace period. It reports and changes nothing.
 func (m *Monitor) Survey(ctx context.Context) (Account, error) {
-	m.facts.Final = true
+	m.facts.Final, m.facts.Acts = true, false
 	fencings, err := m.observe(ctx, fresh)
 	for n := 1; n < cluster.MinProbes && err == nil; n++ {
 		err = m.probe(ctx, slices.DeleteFunc(m.facts.hosts(), func(h host) bool { return h.probe != cluster.Unreachable }))

@@ -22,7 +22,8 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 	}
 	return losthosts.New(losthosts.Options{
 		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
-		Fencings: s.Fencings, Coverage: s.Coverage, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
+		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, Observer: s.Observer,
+		Machine: s.Machine, Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -32,6 +33,9 @@ type sharedState struct{ s *Supervisor }
 func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }
 func (st sharedState) Reread()                     { st.s.reread() }
 func (st sharedState) ReceivesAlerts() bool        { return st.s.cluster.receivesAlerts() }
+
+func (st sharedState) EnsureQuorum(ctx context.Context) error { return st.s.ensureQuorum(ctx) }
+func (st sharedState) VersionsAgree(ctx context.Context) bool { return st.s.versionsAgree(ctx) }
 
 func (st sharedState) View(ctx context.Context, maxAge time.Duration) (cluster.View, error) {
 	return st.s.view(ctx, maxAge)

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// reconnectAttribute is a node attribute whose only purpose is to change.
+const reconnectAttribute = "nova-evac-reconnect"
+
+// Recovery is what the supervisor on Node needs to recover hosts that the cluster does not fence.
+type Recovery struct{ Node string }
+
+// Reconnect starts a transition, in which the cluster connects to every remote node that has left cleanly. Pacemaker 3
+// otherwise waits for the next change, or for cluster-recheck-interval. A cleanup does nothing, because there is no
+// failure (both seen on Pacemaker 3.0.0).
+func (r Recovery) Reconnect(ctx context.Context) error {
+	_, _, err := run(ctx, 0, "attrd_updater", "--name", reconnectAttribute, "--node", r.Node,
+		"--update", fmt.Sprint(time.Now().UnixMilli()), "--delay", "0")
+	return err
+}

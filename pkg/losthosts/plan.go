@@ -1,0 +1,61 @@
+package losthosts
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+// This file decides what a monitor does about the hosts without a record. It does no I/O.
+
+// goneTimeout is how long a host may be gone before it counts as failed. A reboot takes less.
+const goneTimeout = 10 * time.Minute
+
+// action is what a monitor does for a host.
+type action int
+
+const (
+	nothing action = iota
+	// reconnect has the cluster connect to a remote node that answers again.
+	reconnect
+)
+
+// plan returns the action that each host needs now, by node.
+func plan(f Facts) map[string]action {
+	hosts, actions := f.hosts(), map[string]action{}
+	if !f.Acts || !f.View.Quorum || slices.ContainsFunc(hosts, host.wouldBeFencedByTransition) {
+		return actions
+	}
+	for _, h := range hosts {
+		if a := h.nextAction(); a != nothing {
+			actions[h.name] = a
+		}
+	}
+	return actions
+}
+
+func (h host) nextAction() action {
+	switch {
+	case h.awaitsTransition() && h.probe == cluster.Connectable:
+		return reconnect
+	}
+	return nothing
+}
+
+// awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.
+func (h host) awaitsTransition() bool {
+	c := h.cover.Connection
+	excluded := c.Stopped || c.Unmanaged || c.Banned || h.clusterMaintenance || h.node.Maintenance
+	return h.node.Remote && !h.node.Online && !h.node.Unclean && !excluded
+}
+
+// wouldBeFencedByTransition reports whether a transition would cost the host its power, although it may be healthy. Each
+// action starts a transition, in which Pacemaker tries every remote node that has left cleanly. It fences those that do
+// not accept the connection within a minute: one that is rebooting, or whose pacemaker_remote is stopped (seen on 3.0.0).
+func (h host) wouldBeFencedByTransition() bool {
+	return h.awaitsTransition() && h.probe != cluster.Connectable && h.probe != cluster.NotProbed && !h.isGone()
+}
+
+// isGone reports whether the machine has not responded for goneTimeout.
+func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.unreachableSince) >= goneTimeout }
