@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -19,4 +20,23 @@ func (r Recovery) Reconnect(ctx context.Context) error {
 	_, _, err := run(ctx, 0, "attrd_updater", "--name", reconnectAttribute, "--node", r.Node,
 		"--update", fmt.Sprint(time.Now().UnixMilli()), "--delay", "0")
 	return err
+}
+
+// shutdownsAttribute lists the nodes that a supervisor has seen shut down cleanly. It is private: a write to the CIB
+// would start a transition, and Pacemaker would then fence a host that is only rebooting.
+const shutdownsAttribute Attribute = "nova-evac-shut-down"
+
+// PublishShutdowns tells the other supervisors which nodes have shut down cleanly.
+func (r Recovery) PublishShutdowns(ctx context.Context, nodes []string) error {
+	return shutdownsAttribute.Set(ctx, r.Node, strings.Join(nodes, ","))
+}
+
+// Shutdowns returns what each controller has last published with PublishShutdowns.
+func (Recovery) Shutdowns(ctx context.Context) (map[string][]string, error) {
+	values, err := shutdownsAttribute.Values(ctx)
+	all := map[string][]string{}
+	for controller, value := range values {
+		all[controller] = strings.Split(value, ",")
+	}
+	return all, err
 }

@@ -3,6 +3,8 @@ package losthosts
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,16 +14,22 @@ import (
 type Recovery interface {
 	// Reconnect has the cluster connect to the remote nodes that have left cleanly.
 	Reconnect(ctx context.Context) error
+	// PublishShutdowns tells the other supervisors which nodes have shut down cleanly. Shutdowns returns the last list
+	// of each controller.
+	PublishShutdowns(ctx context.Context, nodes []string) error
+	Shutdowns(ctx context.Context) (map[string][]string, error)
 }
 
-// retryInterval is the interval between attempts of an action.
-const retryInterval = 30 * time.Second
+// retryInterval is the interval between attempts of an action, and fenceRetryInterval that after a request to fence.
+const retryInterval, fenceRetryInterval = 30 * time.Second, 5 * time.Minute
 
 // attempt is the state of the action that a host needs.
 type attempt struct {
 	action action
 	// next is when this monitor tries it.
 	next time.Time
+	// tried is true after the first attempt to fence the host.
+	tried bool
 	// veto is why the last try was not made, if the facts do not show that.
 	veto veto
 }
@@ -30,8 +38,19 @@ type attempt struct {
 type veto string
 
 const (
-	noVeto       veto = ""
-	vetoVersions veto = "the supervisors run different versions"
+	noVeto          veto = ""
+	vetoVersions    veto = "the supervisors run different versions"
+	vetoMaintenance veto = "it is in maintenance"
+	vetoConnection  veto = "its connection is stopped or unmanaged"
+	vetoStandby     veto = "it is in standby"
+	vetoDisabled    veto = "an operator has disabled it in Nova"
+	vetoNotSeen     veto = "no supervisor on this controller saw it leave"
+	vetoBeingFenced veto = "its fencing is in progress"
+	vetoNoRecord    veto = "a fencing would not be recorded"
+	vetoNova        veto = "Nova does not prove that it is down"
+	vetoNoInstances veto = "Nova has no running instance on it"
+	vetoNoProbe     veto = "its machine cannot be probed"
+	vetoGuard       veto = "its evacuation would be held, for example because too many hosts are down"
 )
 
 // act carries out the actions that are due. It first observes the hosts again, without any cache.
@@ -45,6 +64,17 @@ func (m *Monitor) act(ctx context.Context) error {
 			m.facts.Memory[node].attempt.veto = vetoVersions
 		}
 		return nil
+	}
+	if slices.Contains(slices.Collect(maps.Values(due)), fence) { // before the last probes, because Nova may take long
+		held, err := m.State.GuardHolds(ctx)
+		if err != nil {
+			return err
+		}
+		for node := range due {
+			if held && due[node] == fence {
+				m.facts.Memory[node].attempt.veto, due[node] = vetoGuard, nothing
+			}
+		}
 	}
 	if _, err := m.observe(ctx, fresh); err != nil {
 		return err
@@ -65,6 +95,8 @@ func (m *Monitor) act(ctx context.Context) error {
 			if !reconnected { // one transition serves all
 				errs, reconnected = append(errs, m.Recovery.Reconnect(ctx)), true
 			}
+		case fence:
+			m.startFencing(ctx, h)
 		}
 	}
 	return errors.Join(errs...)
@@ -77,10 +109,50 @@ func (m *Monitor) dueActions() map[string]action {
 		a := actions[h.name]
 		if a != h.attempt.action {
 			h.attempt = attempt{action: a, next: now}
+			if a == fence { // nothing else keeps two supervisors from requesting it
+				h.attempt.next = now.Add(m.State.TurnDelay(m.facts.View))
+			}
 		}
 		if a != nothing && !now.Before(h.attempt.next) {
 			due[h.name], h.attempt.next = a, now.Add(retryInterval)
 		}
 	}
 	return due
+}
+
+// startFencing has a host fenced in the background, because that may take minutes. A ban that exists already shows that
+// another supervisor, or an operator, is doing the same.
+func (m *Monitor) startFencing(ctx context.Context, h host) {
+	first := !h.attempt.tried
+	h.attempt.tried, h.attempt.next = true, m.Now().Add(fenceRetryInterval)
+	if first && h.cover.Connection.Banned {
+		return
+	}
+	log, node := m.Log.WithField("host", h.novaName()), h.name
+	log.Warnf("the host has been gone for %d minutes with running instances: it is fenced, so that they can be evacuated",
+		int(goneTimeout.Minutes()))
+	m.fencings.Go(func() {
+		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
+			log.Warnf("fence the host: %v", err)
+		}
+	})
+}
+
+// publishShutdowns publishes the nodes that have shut down cleanly, if they have changed. Pacemaker may fence such a
+// host at any moment, and any supervisor may claim its record.
+func (m *Monitor) publishShutdowns(ctx context.Context) error {
+	nodes := []string{}
+	for _, h := range m.facts.hosts() {
+		if h.shutDown {
+			nodes = append(nodes, h.name)
+		}
+	}
+	if m.Recovery == nil || m.shutdowns != nil && slices.Equal(nodes, m.shutdowns) {
+		return nil
+	}
+	err := m.Recovery.PublishShutdowns(ctx, nodes)
+	if err == nil {
+		m.shutdowns = nodes
+	}
+	return err
 }

@@ -49,6 +49,8 @@ type Account struct {
 	Named []status.Host
 	// Census accounts for the other hosts.
 	Census status.Census
+	// ShutDown are the nodes that have shut down cleanly, and have been off since.
+	ShutDown []string
 	// Plugs are the names under which the nodes are recorded.
 	Plugs map[string]string
 	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
@@ -83,6 +85,9 @@ func Classify(f Facts) Account {
 		if c == pending && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
+		}
+		if h.shutDown {
+			a.ShutDown = append(a.ShutDown, h.name)
 		}
 		a.Census.Hosts++
 		switch c {
@@ -147,6 +152,8 @@ func (h host) isExcused(c condition) bool {
 // judgeEvidence classifies a host whose fencings explain nothing.
 func (h host) judgeEvidence() condition {
 	switch {
+	case h.record != nil && !h.isRecovering() && !h.maintenance && h.afterGrace(h.judgeSilent()).pages():
+		return h.judgeSilent()
 	case h.record != nil:
 		return recovering
 	case len(h.guests.off) > 0 && !h.isAbsent():

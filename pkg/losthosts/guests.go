@@ -139,7 +139,7 @@ func (h host) needsInspection() bool {
 func (h host) needsCount() bool {
 	age := h.now.Sub(h.count.at)
 	switch {
-	case !h.novaKnows(), h.record != nil && h.judgeFencing() == noFencingProblem, h.wasForgotten(), age < countMaxAge:
+	case !h.novaKnows(), h.isRecovering() && h.judgeFencing() == noFencingProblem, h.wasForgotten(), age < countMaxAge:
 		return false
 	case h.isUnused(): // no instance arrives on a host that is disabled and down
 		return h.isUp() && h.cover.Gap && age >= idleInterval

@@ -32,7 +32,9 @@ type host struct {
 	// maintenance is true if the host is disarmed, or it or the cluster is in maintenance mode.
 	maintenance, disarmed, clusterMaintenance bool
 	quorum, fencingOff                        bool
-	final                                     bool // see Facts.Final
+	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
+	controllerLost bool
+	acts, final    bool // as in Facts
 }
 
 // hosts returns the compute hosts, ordered by node: the nodes that a hook covers, and those that Nova knows.
@@ -46,12 +48,17 @@ func (f Facts) nodes() []host {
 	maps.Copy(covers, f.Coverage.OtherMembers)
 	maps.Copy(covers, f.Coverage.Nodes)
 	byHost := f.Cloud.ByHost(f.Records)
+	controllerLost := !f.View.Quorum
+	for _, n := range f.View.Nodes {
+		controllerLost = controllerLost || n.Unclean && !n.Remote
+	}
 	var all []host
 	for _, node := range slices.Sorted(maps.Keys(covers)) {
 		h := host{
 			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
 			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
-			clusterMaintenance: f.View.Maintenance, quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff, final: f.Final,
+			clusterMaintenance: f.View.Maintenance, quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
+			controllerLost: controllerLost, acts: f.Acts, final: f.Final,
 		}
 		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
@@ -74,6 +81,17 @@ func (h host) isComputeHost() bool {
 		return h.cover.Hooked || h.wasComputeHost
 	}
 	return h.cover.Hooked || h.nova.State != hostname.Unknown && !h.runsIronic
+}
+
+// isRecovering reports whether the host's record covers its present state. A record that is kept only for instances that
+// are off does not cover another outage.
+func (h host) isRecovering() bool {
+	if h.record == nil {
+		return false
+	}
+	inService := h.record.Err == nil && h.record.Phase == record.Returning && h.record.Failed > 0 &&
+		h.novaKnows() && !h.nova.Service.OutOfService()
+	return !inService || h.isUp()
 }
 
 // novaName returns the host's name in Nova, or else the one under which it would be recorded.

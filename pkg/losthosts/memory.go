@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file turns the facts of one poll into what later polls can no longer see. It does no I/O.
@@ -66,10 +67,10 @@ type absence struct {
 	leftAt time.Time
 	// treatedAsFailure is true if the cluster has wanted to fence the host.
 	treatedAsFailure bool
-	// offSince is since when the host has been off, and cleanly offline in the cluster. shutDown is true once that has
-	// lasted so long that no fencing can explain it.
-	offSince time.Time
-	shutDown bool
+	// offlineSince is since when the cluster has shown the host as cleanly offline. leftCleanly is true once no fencing
+	// can explain that, and shutDown once the machine has gone off, too.
+	offlineSince          time.Time
+	leftCleanly, shutDown bool
 }
 
 // loss is when the cluster was first seen without a node. fencingOff is true if fencing has been disabled at any time
@@ -117,10 +118,10 @@ func (h host) needsProbe() bool {
 		return false
 	case !h.lost.at.IsZero():
 		return true
-	case h.record != nil, h.wasForgotten(), h.node.Live() && !h.node.Remote:
+	case h.isRecovering(), h.wasForgotten(), h.node.Live() && !h.node.Remote:
 		return false
 	}
-	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable
+	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable || h.leftCleanly
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
@@ -190,11 +191,15 @@ func (h host) noteLeft(at time.Time) {
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
 	switch {
-	case h.record != nil:
-		h.absence = absence{shutDown: h.shutDown}
+	case h.isRecovering():
+		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff}
+		if h.isHealthy() && h.record.Power != record.PowerOff {
+			h.healthyAt = h.now
+		}
 		return
-	case h.isHealthy():
-		h.healthyAt, h.offSince, h.shutDown = h.now, time.Time{}, false
+	case h.isHealthy() && !(h.leftCleanly && h.probe != cluster.Connectable && h.node.Remote):
+		h.healthyAt = h.now
+		h.offlineSince, h.leftCleanly, h.shutDown = time.Time{}, false, false
 		if h.guests.complete && len(h.guests.off) == 0 {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}
@@ -216,17 +221,19 @@ func (h host) noteAbsence() {
 }
 
 // noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its
-// history and the hook's record may be read a moment later.
+// history and the hook's record may be read a moment later. So it does a remote node whose controller has failed.
 func (h host) noteShutdown() {
 	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff
-	clean := !h.healthyAt.IsZero() && !h.treatedAsFailure && !h.node.Online && !h.cover.Connection.Banned
+	clean := !h.healthyAt.IsZero() && !h.treatedAsFailure && !h.cover.Connection.Banned
 	switch {
-	case h.machineIsOn():
-		h.offSince, h.shutDown = time.Time{}, false
-	case clean && (h.probe == cluster.Unreachable || !h.node.Remote):
-		h.offSince = cmp.Or(h.offSince, h.now)
-		h.shutDown = h.shutDown || h.now.Sub(h.offSince) >= recordTime
+	case !clean:
+		h.offlineSince, h.leftCleanly = time.Time{}, false
+	case h.node.Online, h.controllerLost:
+		h.offlineSince = time.Time{}
 	default:
-		h.offSince = time.Time{}
+		h.offlineSince = cmp.Or(h.offlineSince, h.now)
+		h.leftCleanly = h.leftCleanly || h.machineIsOn() || h.now.Sub(h.offlineSince) >= urgentInterval
 	}
+	off := h.unreachable() || !h.node.Remote && h.probe == cluster.NotProbed && !h.node.Online
+	h.shutDown = (h.shutDown || h.leftCleanly && off) && !h.machineIsOn()
 }

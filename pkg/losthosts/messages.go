@@ -103,7 +103,7 @@ func (s subject) String() string { return hostname.Abridged(s.names(), manyHosts
 
 // arguments names the hosts in a command, unless that would make it too long for a status.
 func (s subject) arguments() string {
-	const longest = 80
+	const longest = 60
 	if all := strings.Join(s.names(), " "); len(s) == 1 || len(all) <= longest {
 		return all
 	}
@@ -121,9 +121,9 @@ func (c condition) message(s subject) record.Message {
 	const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
 	switch c {
 	case shutDown:
-		return with(down, "Shut down with running instances: %s.", "Pacemaker does not fence a host that leaves cleanly.", s.evacuateOrWait())
+		return with(down, "Shut down with running instances: %s.", s.outlook(" It then stays off."), s.evacuateOrWait())
 	case lost:
-		return with(down, "Unreachable, and not fenced: %s.", "Pacemaker has not acted on the failure.", s.evacuateOrWait())
+		return with(down, "Unreachable, and not fenced: %s.", s.outlook(""), s.evacuateOrWait())
 	case rebooted:
 		return s.guestsAreOff()
 	case computeDownAfterBoot:
@@ -162,6 +162,17 @@ func (c condition) message(s subject) record.Message {
 			"Check the logs of the supervisor and of nova-compute.")
 	}
 	return record.Message{}
+}
+
+// outlook says whether nova-evac will fence hosts that are gone. more follows if it will.
+func (s subject) outlook(more string) string {
+	for _, h := range s {
+		if v := cmp.Or(h.fencingVeto(), h.attempt.veto); v != noVeto {
+			return "nova-evac does not fence " + h.novaName() + ", because " + string(v) + "."
+		}
+	}
+	return fmt.Sprintf("A host that is gone for %d minutes is fenced and evacuated, unless too many are down.%s",
+		int(goneTimeout.Minutes()), more)
 }
 
 // evacuateOrWait returns an operator's two choices for hosts that are down.

@@ -36,6 +36,12 @@ type State interface {
 	EnsureQuorum(ctx context.Context) error
 	// VersionsAgree reports whether all supervisors are known to run this version.
 	VersionsAgree(ctx context.Context) bool
+	// GuardHolds reports whether a new evacuation would be held.
+	GuardHolds(ctx context.Context) (bool, error)
+	// TurnDelay returns how long this supervisor leaves a task to the others.
+	TurnDelay(view cluster.View) time.Duration
+	// Fence has a node fenced, and returns when it is off and recorded.
+	Fence(ctx context.Context, node string) error
 	// Ban keeps the cluster from connecting to a node that is off.
 	Ban(ctx context.Context, node string) error
 }
@@ -122,6 +128,10 @@ type Monitor struct {
 	facts                      Facts
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
+	// shutdowns are the nodes that were last published; nil until then.
+	shutdowns []string
+	// fencings tracks the requests to fence a host.
+	fencings sync.WaitGroup
 	// reported has the entries of the last poll by host; nil before the first poll.
 	reported map[string]report
 }
@@ -203,6 +213,7 @@ func (m *Monitor) Refresh(ctx context.Context) Account {
 
 // Run polls until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
+	defer m.fencings.Wait()
 	var lastAlert time.Time
 	for failing, woken := false, true; ctx.Err() == nil; {
 		began := m.Now()
@@ -277,9 +288,9 @@ func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
 	case c.pages(), c == pending, h.judgeFencing() == awaited, h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
-	case !h.offSince.IsZero() && !h.shutDown, h.wouldBeFencedByTransition():
+	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable, h.wouldBeFencedByTransition():
 		return urgentInterval
-	case c == recovering && len(h.fencings) == 0, c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
+	case h.isRecovering() && len(h.fencings) == 0, c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
 	case !h.novaAnswered, !h.isConnected(), h.novaKnows() && !h.isUp(), !h.quorum, len(h.fencings) > 0:
 		return watchInterval
@@ -304,7 +315,8 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 		return err
 	}
 	m.failingSince = time.Time{}
-	err = m.recordHostsThatAreOff(ctx)
+	err = m.publishShutdowns(ctx)
+	err = errors.Join(err, m.recordHostsThatAreOff(ctx))
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.act(ctx))
 	m.publish(m.classify(fencings), began)

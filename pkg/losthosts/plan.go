@@ -19,6 +19,8 @@ const (
 	nothing action = iota
 	// reconnect has the cluster connect to a remote node that answers again.
 	reconnect
+	// fence has a host fenced that is gone. The hook then records it.
+	fence
 )
 
 // plan returns the action that each host needs now, by node.
@@ -39,6 +41,8 @@ func (h host) nextAction() action {
 	switch {
 	case h.awaitsTransition() && h.probe == cluster.Connectable:
 		return reconnect
+	case h.isOverdue() && h.fencingVeto() == noVeto:
+		return fence
 	}
 	return nothing
 }
@@ -59,3 +63,44 @@ func (h host) wouldBeFencedByTransition() bool {
 
 // isGone reports whether the machine has not responded for goneTimeout.
 func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.unreachableSince) >= goneTimeout }
+
+// isOverdue reports whether neither its machine nor its nova-compute has given a sign of life for goneTimeout.
+func (h host) isOverdue() bool {
+	return h.isGone() && h.novaKnows() && !h.isUp() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
+}
+
+// fencingVeto returns why a host that is gone must not be fenced, if there is a reason.
+func (h host) fencingVeto() veto {
+	switch {
+	case !h.acts || h.healthyAt.IsZero():
+		return vetoNotSeen
+	case h.operatorVeto() != noVeto:
+		return h.operatorVeto()
+	case h.isRecovering(), h.node.Unclean, len(h.fencings) > 0:
+		return vetoBeingFenced
+	case h.cover.Gap, h.fencingOff:
+		return vetoNoRecord
+	case !h.novaKnows(), h.nova.Service.ForcedDown, h.isOverdue() && !h.othersAlive:
+		return vetoNova
+	case h.count.running == 0:
+		return vetoNoInstances
+	case h.probe != cluster.Unreachable:
+		return vetoNoProbe
+	}
+	return noVeto
+}
+
+// operatorVeto returns how an operator has shown that the host is to be left alone, if at all.
+func (h host) operatorVeto() veto {
+	switch c := h.cover.Connection; {
+	case h.maintenance:
+		return vetoMaintenance
+	case c.Stopped, c.Unmanaged:
+		return vetoConnection
+	case h.node.Standby:
+		return vetoStandby
+	case h.disabledByOperator():
+		return vetoDisabled
+	}
+	return noVeto
+}

@@ -132,6 +132,9 @@ type Record struct {
 	// PoweredOnIn is the generation in which nova-evac last powered the host on with instances on it. NoBoot is the one
 	// in which it decided to fence the host again, because that did not boot. Each is 0 if that never happened.
 	PoweredOnIn, NoBoot int
+	// ShutDown is true if the host had shut down cleanly before it was fenced. Somebody may be working on the machine,
+	// and its disks are intact.
+	ShutDown bool
 	// Hold controls whether the evacuation may begin or continue.
 	Hold Hold
 	// Request is the pending operator request, if any.
@@ -199,6 +202,9 @@ func (r Record) Encode() string {
 	}
 	if r.NoBoot > 0 {
 		put("noboot", strconv.Itoa(r.NoBoot))
+	}
+	if r.ShutDown {
+		put("shutdown", "yes")
 	}
 	put("hold", string(r.Hold))
 	if r.Request != "" {
@@ -333,6 +339,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.PoweredOnIn, err = number(val)
 	case "noboot":
 		r.NoBoot, err = number(val)
+	case "shutdown":
+		r.ShutDown = val == "yes"
 	case "hold":
 		r.Hold = Hold(val)
 	case "wish":

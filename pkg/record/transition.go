@@ -85,7 +85,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 		since = r.Since.Add(time.Second)
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
-		Updated: now.At, Hold: hold, Status: status,
+		Updated: now.At, Hold: hold, Status: status, ShutDown: r.ShutDown && (r.Unfinished() || r.Power == PowerOff),
 		Broker: r.Broker, Refenced: r.Refenced, NoBoot: r.NoBoot, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.

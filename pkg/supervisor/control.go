@@ -99,7 +99,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 		return nil, nil
 	}
 	if r.Unfinished() || !m.Service.Up {
-		instances, why, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.Policy, s.Now)
+		instances, why, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
 		return listed(instances, why), err
 	}
 	down, err := s.stillDown(ctx, r, m.Service)

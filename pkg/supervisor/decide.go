@@ -135,7 +135,7 @@ func (h *hostState) inboundMigration() blocker {
 // unreachable host is not touched, because somebody may be working on the machine.
 func (h *hostState) powerOnFailed() bool {
 	return h.longUnreachable() && (h.unreachableSince.Before(h.Updated) || h.admitRequested()) && !h.view.Maintenance &&
-		(!h.options.KeepOff || h.admitRequested()) && h.now.Sub(h.Updated) >= powerOnTimeout && h.retried != fencingOf(h.Record)
+		(!h.options.KeepOff && !h.ShutDown || h.admitRequested()) && h.now.Sub(h.Updated) >= powerOnTimeout && h.retried != fencingOf(h.Record)
 }
 
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.

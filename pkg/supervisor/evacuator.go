@@ -124,7 +124,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 	var engine *evacuate.Engine
 	engine = &evacuate.Engine{
 		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.unconfirmed, Fenced: e.fenced,
-		Nova: e.s.Nova, Policy: e.s.Policy, PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
+		Nova: e.s.Nova, Policy: e.s.policyFor(e.claimed), PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
 		Slots: func(destinations int) int {
 			if forgets {
 				return 0
@@ -176,7 +176,7 @@ func (s *Supervisor) controlsPower(node string) bool {
 
 // canReturn reports whether instances can expect r's host to return to service after its evacuation.
 func (s *Supervisor) canReturn(r record.Record) bool {
-	return s.controlsPower(r.NodeName()) && !r.FailedToBoot()
+	return s.controlsPower(r.NodeName()) && !r.FailedToBoot() && !r.ShutDown
 }
 
 // fenced returns when the claimed host was fenced, by Nova's clock.

@@ -36,6 +36,8 @@ type guardResult struct {
 	guard blocker
 	// others describes hosts that may have died too.
 	others undetectedFailures
+	// shutDown are the nodes that some supervisor has seen shut down cleanly.
+	shutDown []string
 	// at is when the evaluation finished.
 	at time.Time
 }
@@ -53,6 +55,7 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 	if s.Disarmings != nil {
 		group.Go(func() (err error) { g.disarmed, err = s.Disarmings.Disarmed(ctx); return err })
 	}
+	group.Go(func() error { g.shutDown = s.shutdowns(ctx); return nil })
 	group.Go(func() error {
 		now, err := s.snapshot(ctx, guardViewMaxAge)
 		if err != nil {
@@ -87,6 +90,16 @@ func (s *Supervisor) guardBlocker(ctx context.Context, now snapshot) (blocker, e
 		return blocker{}, err
 	}
 	return serviceMissing(missing), nil
+}
+
+// guardHolds reports whether the guard would hold a new evacuation.
+func (s *Supervisor) guardHolds(ctx context.Context) (bool, error) {
+	now, err := s.snapshot(ctx, guardViewMaxAge)
+	if err != nil {
+		return false, err
+	}
+	cause, err := s.guardBlocker(ctx, now)
+	return !cause.IsZero(), err
 }
 
 // inStormCooldown reports whether too many hosts were down less than Guard.Cooldown ago. A supervisor that has seen no
@@ -178,6 +191,9 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 		delay := time.Second
 		begins := fenced.Add(g.others.minDelay)
 		blocked := g.blockerFor(e.stored().Record, host)
+		if err == nil {
+			err = e.noteShutdown(g.shutDown)
+		}
 		if err == nil && !blocked.IsZero() {
 			if err = e.hold(record.HeldByGuard, blocked); err == nil {
 				return false

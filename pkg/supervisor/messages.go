@@ -154,6 +154,17 @@ func manualPowerOn(recorded, node string) blocker {
 	}
 }
 
+// wasShutDown reports that a host stays off, because it had shut down cleanly.
+func wasShutDown(r record.Record) blocker {
+	b := record.AsConfigured(record.ReasonPowerOn, r.NodeName()+" was shut down cleanly, and is evacuated.",
+		"nova-evac does not power it on, because an operator may be working on it.")
+	if r.Skipped == 0 {
+		return b.WithCommand("power it on", "nova-evac admit "+r.Host)
+	}
+	return b.Requiring(record.Steps("To power it on, and start the remaining instances there: nova-evac admit "+r.Host,
+		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
+}
+
 func powerInMaintenance() blocker {
 	return record.AsConfigured(record.ReasonMaintenance,
 		"The host is evacuated, and off.",

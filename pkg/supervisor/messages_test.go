@@ -111,6 +111,8 @@ func messages() []struct {
 		{"ownerUnsure", ownerUnsure("compute-1", "ctl1", cluster.OwnerNodeUnknown)},
 		{"notRefenced", notRefenced("compute-1", bmc)},
 		{"neverOff", neverOff("compute-1")},
+		{"wasShutDown", wasShutDown(record.Record{Host: "compute-1"})},
+		{"wasShutDown", wasShutDown(burnt)},
 		{"wasPoweredOn", wasPoweredOn("compute-1")},
 		{"powerOnError", powerOnError("compute-1", bmc)},
 		{"instancesWait", instancesWait(burnt)},

@@ -53,6 +53,17 @@ func (st sharedState) Ban(ctx context.Context, node string) error {
 	return st.s.Power.BanRemote(ctx, node)
 }
 
+func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
+
+func (st sharedState) TurnDelay(view cluster.View) time.Duration {
+	return time.Duration(supervisorsBefore(st.s.Owner, view)) * turnDelay
+}
+
+func (st sharedState) Fence(ctx context.Context, node string) error {
+	_, err := Fence(ctx, st.s.Power, st.s.viewNow, node)
+	return err
+}
+
 // notifyingMonitor wraps the query of Nova's services, so that the monitor gets every result and needs no poll of its own.
 func (s *Supervisor) notifyingMonitor(
 	list func(context.Context) ([]nova.Service, error),

@@ -106,7 +106,7 @@ func (c *claim) fenceAgain() {
 func (w *watch) stranded(ctx context.Context, h *hostState) (result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.strandedCheckedAt) >= strandedRecheckInterval || m.strandedClaim != h.Claim {
-		count, message, err := w.s.observation(h.Record, h.match.Service.Host).Movable(ctx, w.s.Nova, w.s.Policy, w.s.Now)
+		count, message, err := w.s.observation(h.Record, h.match.Service.Host).Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
 		if err != nil {
 			return result{}, err
 		}

@@ -2,12 +2,16 @@ package supervisor_test
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -17,6 +21,7 @@ type recoveringSite struct {
 	*site
 	mu          sync.Mutex
 	transitions int
+	shutdowns   map[string][]string
 	older       bool // ctl3 runs an older version
 }
 
@@ -38,6 +43,16 @@ func (r recovery) Reconnect(ctx context.Context) error {
 	return nil
 }
 
+func (r recovery) PublishShutdowns(_ context.Context, nodes []string) error {
+	r.s.set(func() { r.s.shutdowns[r.node] = nodes })
+	return nil
+}
+
+func (r recovery) Shutdowns(context.Context) (all map[string][]string, _ error) {
+	r.s.set(func() { all = maps.Clone(r.s.shutdowns) })
+	return all, nil
+}
+
 func (s *recoveringSite) set(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,7 +71,7 @@ func (s *recoveringSite) versions(context.Context) (map[string]string, error) {
 func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...func(*novasim.Config)) {
 	t.Helper()
 	newSite(t, func(plain *site) {
-		s, options := &recoveringSite{site: plain}, plain.options
+		s, options := &recoveringSite{site: plain, shutdowns: map[string][]string{}}, plain.options
 		s.guard = supervisor.Guard{Share: 50}
 		s.options = func(o *supervisor.Options) {
 			options(o)
@@ -142,6 +157,230 @@ func TestReconnectVetoes(t *testing.T) {
 						s.Errorf("%d transitions", s.transitions)
 					}
 				})
+			})
+		})
+	}
+}
+
+func disarm(s *recoveringSite) {
+	s.must(s.records.Disarm(s.Context(), record.Disarmed{Host: "compute-1"}))
+}
+
+// onVolumes gives all instances but two a volume as their root disk.
+func onVolumes(c *novasim.Config) {
+	for n := range c.Instances {
+		c.Instances[n].FromImage = n < 2
+	}
+}
+
+func TestGoneHostIsFencedAfterTenMinutes(t *testing.T) {
+	for name, c := range map[string]struct {
+		leave func(*recoveringSite)
+		clean bool
+	}{
+		"a remote node shuts down": {func(s *recoveringSite) { s.shutDown("compute-1") }, true},
+		"a member shuts down":      {func(s *recoveringSite) { s.shutDown("compute-1"); s.shows("compute-1", cluster.Node{}) }, true},
+		"Pacemaker keeps connecting to a dead host": {
+			func(s *recoveringSite) { s.change("compute-1", novasim.HostChange{Power: "off"}) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.supervise()
+				c.leave(s)
+				time.Sleep(goneTimeout - time.Second)
+				s.expectPower(nil, nil)
+				_, hosts := s.headline("ctl1")
+				if text := hosts[0].WaitingFor; !strings.Contains(text, "host --fence compute-1") || !strings.Contains(text, "disarm compute-1") {
+					s.Errorf("status lacks a command: %s", text)
+				}
+				if !c.clean {
+					s.evacuated(6)
+					s.letIn()
+					s.expectPower([]string{"compute-1"}, []string{"compute-1"})
+					return
+				}
+				s.expectStaysOff()
+				s.expectPower(nil, []string{"compute-1"})
+			}, onVolumes)
+		})
+	}
+}
+
+const goneTimeout = 10 * time.Minute
+
+// expectStaysOff fails unless compute-1 is evacuated but for the two instances with local disks, stays off, and pages.
+func (s *recoveringSite) expectStaysOff() {
+	s.Helper()
+	s.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	time.Sleep(time.Hour)
+	r := s.record()
+	if !r.ShutDown || r.Power != record.PowerOff || r.Done != 4 || r.Skipped != 2 ||
+		r.Status.Reason != record.ReasonPowerOn || r.Status.Urgency != record.ActionRequired {
+		s.Errorf("%+v", r)
+	}
+}
+
+// expectAllRun fails unless all six guests run, no harm was done, and all hosts are protected.
+func (s *site) expectAllRun() {
+	s.Helper()
+	for _, i := range s.cloud.State().Instances {
+		if i.Condition != "running" {
+			s.Errorf("%s is %s", i.Name, i.Condition)
+		}
+	}
+	for _, b := range s.cloud.Report().Breaches {
+		s.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
+	}
+	s.expectHeadline(allProtected)
+}
+
+func TestShutDownHostThatPacemakerFences(t *testing.T) {
+	for name, command := range map[string]func(*recoveringSite) error{
+		"admit":  func(s *recoveringSite) error { return s.operator().Admit(s.Context(), "compute-1") },
+		"resume": func(s *recoveringSite) error { return s.operator().Resume(s.Context(), "compute-1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.supervise()
+				s.shutDown("compute-1") // only ctl2 sees that
+				time.Sleep(15 * time.Second)
+				s.shows("compute-1", cluster.Node{Remote: true, Online: true}) // an unrelated transition
+				time.Sleep(30 * time.Second)
+				s.running["ctl2"].kill() // another supervisor must claim the host
+				s.must(s.hand.cut("compute-1"))
+				s.expectStaysOff()
+				s.expectPower(nil, nil)
+				s.must(command(s))
+				time.Sleep(5 * time.Minute)
+				s.expectPower([]string{"compute-1"}, nil)
+				if r := s.record(); r.Phase != "" || len(s.cloud.OnHost("compute-1")) != map[string]int{"admit": 2}[name] {
+					s.Errorf("%+v, with %d instances", r, len(s.cloud.OnHost("compute-1")))
+				}
+			}, onVolumes)
+		})
+	}
+}
+
+func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
+	offline := cluster.Node{Remote: true}
+	for name, fail := range map[string]func(*recoveringSite){
+		"it is unclean": func(s *recoveringSite) {
+			s.shows("compute-1", cluster.Node{Remote: true, Unclean: true})
+			s.change("compute-1", novasim.HostChange{Power: "off"})
+		},
+		"an operator has it fenced": func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
+			s.shutDown("compute-1")
+		},
+		"it dies with its controller": func(s *recoveringSite) {
+			s.members.set(func(v *cluster.View) { v.Nodes["ctl4"] = cluster.Node{Unclean: true} })
+			s.shutDown("compute-1")
+		},
+		"only its pacemaker_remote has stopped": func(s *recoveringSite) {
+			s.answers("compute-1", cluster.Reachable)
+			s.shows("compute-1", offline)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.supervise()
+				fail(s)
+				time.Sleep(2 * time.Minute)
+				s.hand.set(func() { s.hand.says = nil })
+				s.must(s.hand.cut("compute-1"))
+				if r := s.evacuated(6); r.ShutDown {
+					s.Errorf("%+v", r)
+				}
+			})
+		})
+	}
+}
+
+func TestGoneHostVetoes(t *testing.T) {
+	leaves := func(s *recoveringSite) { s.shutDown("compute-1") }
+	for name, c := range map[string]struct {
+		veto  func(*recoveringSite)
+		quiet bool // status has no entry for the host that pages
+	}{
+		"it is disarmed":              {func(s *recoveringSite) { disarm(s); leaves(s) }, true},
+		"maintenance mode":            {func(s *recoveringSite) { inMaintenanceMode(s); leaves(s) }, true},
+		"its connection is stopped":   {func(s *recoveringSite) { stopConnection(s); leaves(s) }, false},
+		"its connection is unmanaged": {func(s *recoveringSite) { unmanageConnection(s); leaves(s) }, false},
+		"it is in standby": {func(s *recoveringSite) {
+			leaves(s)
+			s.shows("compute-1", cluster.Node{Remote: true, Standby: true})
+		}, false},
+		"it is disabled in Nova": {func(s *recoveringSite) { s.disable("compute-1"); leaves(s) }, false},
+		"Pacemaker is fencing it": {func(s *recoveringSite) {
+			leaves(s)
+			s.shows("compute-1", cluster.Node{Remote: true, Unclean: true})
+		}, false},
+		"its level has no hook": {func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Gap = true })
+			leaves(s)
+		}, false},
+		"its machine answers":          {func(s *recoveringSite) { s.answers("compute-1", cluster.Reachable); leaves(s) }, false},
+		"its machine cannot be probed": {func(s *recoveringSite) { s.answers("compute-1", cluster.NotProbed); leaves(s) }, false},
+		"its machine answers every few minutes": {func(s *recoveringSite) {
+			leaves(s)
+			for range 4 {
+				s.answers("compute-1", cluster.Unreachable)
+				time.Sleep(8 * time.Minute)
+				s.answers("compute-1", cluster.Reachable)
+				time.Sleep(10 * time.Second)
+			}
+		}, false},
+		"it sends heartbeats": {func(s *recoveringSite) {
+			s.answers("compute-1", cluster.Unreachable)
+			s.shows("compute-1", cluster.Node{Remote: true})
+		}, true},
+		"it has no running instance": {func(s *recoveringSite) {
+			for _, i := range s.cloud.Servers("compute-1") {
+				s.must(novasim.Direct{Cloud: s.cloud}.Stop(s.Context(), i.ID))
+			}
+			time.Sleep(time.Minute)
+			leaves(s)
+		}, true},
+		"too many hosts are down": {func(s *recoveringSite) { s.shutDown("compute-2"); leaves(s) }, false},
+		"Nova hears from no other host": {func(s *recoveringSite) {
+			for _, host := range computes[1:] {
+				s.change(host, novasim.HostChange{Compute: "kill"})
+			}
+			leaves(s)
+		}, false},
+		"Nova does not answer": {func(s *recoveringSite) {
+			leaves(s)
+			time.Sleep(5 * time.Minute)
+			for _, p := range s.running {
+				p.isolate(true)
+			}
+		}, false},
+		"no supervisor saw it leave": {func(s *recoveringSite) {
+			leaves(s)
+			time.Sleep(2 * time.Minute)
+			for _, p := range s.running {
+				p.stop()
+				<-p.ended
+			}
+			s.supervise()
+		}, false},
+		"no quorum":           {func(s *recoveringSite) { withoutQuorum(s); leaves(s) }, false},
+		"an older supervisor": {func(s *recoveringSite) { withOlderSupervisor(s); leaves(s) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				if name == "Nova hears from no other host" {
+					s.guard.Share = 0
+				}
+				s.supervise()
+				c.veto(s)
+				time.Sleep(20 * time.Minute)
+				s.expectPower(nil, nil)
+				_, hosts := s.headline("ctl1")
+				pages := slices.ContainsFunc(hosts, func(h status.Host) bool { return h.Host == "compute-1" && h.Phase == status.Unfenced })
+				if pages == c.quiet {
+					s.Errorf("%+v", hosts)
+				}
 			})
 		})
 	}

@@ -17,6 +17,8 @@ import (
 func (h *hostState) planPowerOn() step {
 	switch {
 	case h.admitRequested(): // the operator overrules the policy
+	case h.ShutDown:
+		return h.wait(wasShutDown(h.Record))
 	case h.options.KeepOff:
 		return h.wait(manualPowerOn(h.Host, h.NodeName()))
 	case h.view.Maintenance:
