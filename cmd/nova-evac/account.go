@@ -10,6 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -60,6 +62,17 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 		return response, fmt.Errorf("check the compute hosts: %w", err)
 	}
 	return control.Response{Hosts: account.AddTo(nil, instances), Census: &account.Census}, nil
+}
+
+// rebooted returns the hosts whose guests a boot has left off, by their names in Nova.
+func (a *accountant) rebooted(ctx context.Context) map[string]operator.Reboot {
+	hosts := map[string]operator.Reboot{}
+	for _, h := range a.ask(ctx, false).Hosts {
+		if h.Phase == status.Unfenced && h.Cause == status.Rebooted && !h.Outage.IsZero() {
+			hosts[h.Host] = operator.Reboot{Outage: h.Outage, Off: h.Total}
+		}
+	}
+	return hosts
 }
 
 // monitoring adds what a supervisor needs to account for all compute hosts.

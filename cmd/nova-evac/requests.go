@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -22,6 +24,8 @@ type request struct {
 	// evacuates is true if carrying the request out may move instances.
 	evacuates bool
 	submit    func(operator.Commands, context.Context, ...string) error
+	// rebooted is operator.Commands.Rebooted, as it was shown to the operator.
+	rebooted map[string]operator.Reboot
 }
 
 func admitCommand() *cli.Command {
@@ -33,7 +37,7 @@ func admitCommand() *cli.Command {
 			"instances that remain on it are started there. It returns to service once its nova-compute runs, but a service\n" +
 			"that an operator disabled stays disabled. Ctrl-C does not cancel the request: the supervisors complete it.",
 		Flags: append(evacuationFlags(), yesFlag, &cli.BoolFlag{Name: "all", DisableDefaultText: true,
-			Usage: "admit all hosts that are held because too many are down, for example after a power loss"}),
+			Usage: "admit all hosts that are held because too many are down, or have rebooted with guests off"}),
 		Action: request{done: "returned to service", evacuates: true, submit: operator.Commands.Admit,
 			effect: "the instances that remain on it will run there, and Nova will schedule new ones to it"}.run,
 	}
@@ -80,8 +84,11 @@ func (r request) run(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.evacuates {
+		r.rebooted = (&accountant{c: c}).rebooted(c.Context)
+	}
 	if c.Bool("all") {
-		if names, err = conn.stormHosts(c); err != nil {
+		if names, err = conn.stormHosts(c, slices.Sorted(maps.Keys(r.rebooted))); err != nil {
 			return err
 		}
 	}
@@ -91,6 +98,9 @@ func (r request) run(c *cli.Context) error {
 	}
 	for _, h := range hosts {
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, describeHost(h))
+		if off := r.rebooted[h.Service.Host].Off; off > 0 {
+			fmt.Fprintf(c.App.Writer, "%s: it has rebooted; guests that are off although no user stopped them: %d\n", h.Name, off)
+		}
 		for _, line := range record.Lines(h.Record.Status.String()) { // the operator may have to do something first
 			fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, line)
 		}
@@ -105,13 +115,17 @@ func (r request) run(c *cli.Context) error {
 	return r.carryOut(c, conn, hosts)
 }
 
-// stormHosts returns the hosts of `admit --all`, and names those that it skips.
-func (conn connections) stormHosts(c *cli.Context) ([]string, error) {
+// stormHosts returns the hosts of `admit --all`, which include the rebooted ones, and names those that it skips.
+func (conn connections) stormHosts(c *cli.Context, rebooted []string) ([]string, error) {
 	disarmed, err := conn.records.Disarmed(c.Context)
 	if err != nil {
 		return nil, err
 	}
 	hosts, skipped, err := conn.operator().Storm(c.Context, disarmed)
+	hosts = append(hosts, rebooted...)
+	if errors.Is(err, operator.ErrNoStorm) && len(hosts) > 0 {
+		return hosts, nil
+	}
 	if errors.Is(err, operator.ErrNoStorm) {
 		return nil, refused("admit --all: %w; 'nova-evac status' lists the fenced hosts, and 'nova-evac admit NAME…' admits any", err)
 	}
@@ -149,7 +163,7 @@ func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Hos
 		return err
 	}
 	o := conn.operator()
-	o.PurgeConfirmed = map[string]bool{}
+	o.PurgeConfirmed, o.Rebooted = map[string]bool{}, r.rebooted
 	var names []string
 	recordNames := map[string]bool{}
 	for _, h := range hosts {

@@ -91,7 +91,9 @@ func (o *Observer) observeRecord(r record.Record) {
 func recordChanges(before, now record.Record) []Event {
 	var events []Event
 	if !sameFencing(before, now) {
-		events = append(events, Event{Name: Fenced, Since: now.Since, By: now.StampedBy})
+		if !now.IsReboot() {
+			events = append(events, Event{Name: Fenced, Since: now.Since, By: now.StampedBy})
+		}
 		before = record.Record{Phase: record.Fenced, Owner: before.Owner, Claim: before.Claim}
 	}
 	switch {

@@ -14,6 +14,9 @@ type Time struct{ at time.Time }
 // Stamp wraps a timestamp that is already on Nova's clock.
 func Stamp(t time.Time) Time { return Time{t} }
 
+// Timestamp returns t as Nova's API has it.
+func (t Time) Timestamp() time.Time { return t.at }
+
 // IsZero reports whether t is unset.
 func (t Time) IsZero() bool { return t.at.IsZero() }
 
@@ -94,6 +97,9 @@ func Outage(from, to Time) FencingTime {
 // The first process that wrote the marker knew the time on Nova's clock. If none has written it, and this process did
 // not see the record appear, only the record's timestamp remains, which is as accurate as the clock that produced it.
 func (c Clock) RecordedFencing(r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen) FencingTime {
+	if r.IsReboot() {
+		return Outage(Stamp(r.Outage.From), Stamp(r.Outage.To))
+	}
 	f := c.lastFencing(r, marker, localNode, appeared)
 	if f.first = f.from; f.repeated || !f.proven { // only some controller's clock gives the time
 		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)

@@ -6,6 +6,9 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file carries out the actions of plan.go.
@@ -38,19 +41,24 @@ type attempt struct {
 type veto string
 
 const (
-	noVeto          veto = ""
-	vetoVersions    veto = "the supervisors run different versions"
-	vetoMaintenance veto = "it is in maintenance"
-	vetoConnection  veto = "its connection is stopped or unmanaged"
-	vetoStandby     veto = "it is in standby"
-	vetoDisabled    veto = "an operator has disabled it in Nova"
-	vetoNotSeen     veto = "no supervisor on this controller saw it leave"
-	vetoBeingFenced veto = "its fencing is in progress"
-	vetoNoRecord    veto = "a fencing would not be recorded"
-	vetoNova        veto = "Nova does not prove that it is down"
-	vetoNoInstances veto = "Nova has no running instance on it"
-	vetoNoProbe     veto = "its machine cannot be probed"
-	vetoGuard       veto = "its evacuation would be held, for example because too many hosts are down"
+	noVeto           veto = ""
+	vetoVersions     veto = "the supervisors run different versions"
+	vetoMaintenance  veto = "it is in maintenance"
+	vetoConnection   veto = "its connection is stopped or unmanaged"
+	vetoStandby      veto = "it is in standby"
+	vetoDisabled     veto = "an operator has disabled it in Nova"
+	vetoNotSeen      veto = "no supervisor on this controller saw it leave"
+	vetoBeingFenced  veto = "its fencing is in progress"
+	vetoNoRecord     veto = "a fencing would not be recorded"
+	vetoNova         veto = "Nova does not prove that it is down"
+	vetoNoInstances  veto = "Nova has no running instance on it"
+	vetoNoProbe      veto = "its machine cannot be probed"
+	vetoNoSupervisor veto = "no supervisor runs on this controller"
+	vetoNoUptime     veto = "Nova does not provide the machine's uptime"
+	vetoOldBoot      veto = "the boot was more than an hour ago"
+	vetoManualReturn veto = "manual_return is set"
+	vetoMigration    veto = "a migration or an evacuation from it is open"
+	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
 )
 
 // act carries out the actions that are due. It first observes the hosts again, without any cache.
@@ -97,6 +105,8 @@ func (m *Monitor) act(ctx context.Context) error {
 			}
 		case fence:
 			m.startFencing(ctx, h)
+		case startGuests:
+			errs = append(errs, m.recordAsRebooted(ctx, h))
 		}
 	}
 	return errors.Join(errs...)
@@ -136,6 +146,23 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 			log.Warnf("fence the host: %v", err)
 		}
 	})
+}
+
+// recordAsRebooted creates the record under which one supervisor starts a host's guests. Creating it is atomic. Once the
+// guests have been started, their actions in Nova show that, so no later inspection finds the same boot.
+func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
+	r := record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), h.guests.outage.stored(), len(h.guests.off),
+		record.Stamp{At: m.Now(), By: m.Machine})
+	stored, err := m.Records.Create(ctx, r)
+	if errors.Is(err, cib.ErrExists) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	m.Log.WithField("host", h.novaName()).Warnf("the host has rebooted without a fencing: starting the guests that are off (%d)", r.Skipped)
+	m.noteRecord(stored)
+	return nil
 }
 
 // publishShutdowns publishes the nodes that have shut down cleanly, if they have changed. Pacemaker may fence such a

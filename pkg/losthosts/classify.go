@@ -35,8 +35,8 @@ type Facts struct {
 	NovaFailedAt time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
 	Memory map[string]*Memory
-	// Acts is true if a monitor recovers hosts.
-	Acts bool
+	// Acts is true if a monitor recovers hosts. ManualReturn is the parameter of that name.
+	Acts, ManualReturn bool
 	// Final is true if no later poll follows, so that there is no grace period.
 	Final bool
 }
@@ -156,6 +156,8 @@ func (h host) judgeEvidence() condition {
 		return h.judgeSilent()
 	case h.record != nil:
 		return recovering
+	case len(h.guests.off) > 0 && h.startVeto() == noVeto && h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
+		return pending // some supervisor is about to start them
 	case len(h.guests.off) > 0 && !h.isAbsent():
 		return rebooted
 	case h.maintenance && !h.isHealthy():

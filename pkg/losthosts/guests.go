@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -53,6 +54,9 @@ type inspection struct {
 	next     time.Time
 	off      []status.Instance
 	outage   outage
+	// offFoundAt is when guests were first found off. migrating is true if one may run on another host.
+	offFoundAt time.Time
+	migrating  bool
 	// states caches the state of each guest, so that an inspection can take several polls.
 	states map[guestVersion]guestState
 }
@@ -68,6 +72,10 @@ type outage struct {
 	from, to history.Time
 	// booted is true if the machine's uptime proves that it booted shortly before to.
 	booted bool
+}
+
+func (o outage) stored() record.Outage {
+	return record.Outage{From: o.from.Timestamp(), To: o.to.Timestamp()}
 }
 
 type guestVersion struct {
@@ -194,6 +202,14 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
+	if len(off) > 0 {
+		if g.migrating, err = m.hasOpenMigrations(ctx, h); err != nil {
+			return err
+		}
+	}
+	if len(g.off) == 0 {
+		g.offFoundAt = h.now
+	}
 	first := !g.complete
 	g.complete, g.off, g.next = true, off, time.Time{}
 	switch {
@@ -205,6 +221,17 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 		g.clearedAt, g.states = h.now, nil
 	}
 	return nil
+}
+
+// hasOpenMigrations reports whether the outage may have interrupted a live migration or an evacuation from the host.
+func (m *Monitor) hasOpenMigrations(ctx context.Context, h host) (bool, error) {
+	o := h.guests.outage
+	moving, err := m.Nova.LiveMigrations(ctx, h.novaName(), history.Outage(o.from, o.to).LiveMigrationsSince())
+	if err != nil || len(moving) > 0 {
+		return true, err
+	}
+	evacuations, err := m.Nova.Evacuations(ctx, h.novaName(), time.Time{})
+	return slices.ContainsFunc(evacuations, func(e nova.Migration) bool { return e.Source == h.novaName() && e.AwaitsSource() }), err
 }
 
 // outageOf returns when the host's guests went off, if they did.

@@ -33,8 +33,8 @@ type host struct {
 	maintenance, disarmed, clusterMaintenance bool
 	quorum, fencingOff                        bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
-	controllerLost bool
-	acts, final    bool // as in Facts
+	controllerLost            bool
+	acts, manualReturn, final bool // as in Facts
 }
 
 // hosts returns the compute hosts, ordered by node: the nodes that a hook covers, and those that Nova knows.
@@ -58,7 +58,7 @@ func (f Facts) nodes() []host {
 			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
 			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
 			clusterMaintenance: f.View.Maintenance, quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
-			controllerLost: controllerLost, acts: f.Acts, final: f.Final,
+			controllerLost: controllerLost, acts: f.Acts, manualReturn: f.ManualReturn, final: f.Final,
 		}
 		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
@@ -89,7 +89,7 @@ func (h host) isRecovering() bool {
 	if h.record == nil {
 		return false
 	}
-	inService := h.record.Err == nil && h.record.Phase == record.Returning && h.record.Failed > 0 &&
+	inService := h.record.Err == nil && h.record.Phase == record.Returning && (h.record.Failed > 0 || h.record.IsReboot()) &&
 		h.novaKnows() && !h.nova.Service.OutOfService()
 	return !inService || h.isUp()
 }

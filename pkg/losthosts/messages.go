@@ -41,6 +41,7 @@ func (c condition) entries(hosts []host) []status.Host {
 			message = c.fencingMessage(h.name, entry.Host, h.instances())
 		case c == rebooted:
 			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.off
+			entry.Outage = h.guests.outage.stored()
 		}
 		all = append(all, withMessage(entry, message))
 	}
@@ -196,16 +197,22 @@ func (s subject) howToMonitor() string {
 
 // guestsAreOff reports that hosts have rebooted without a record.
 func (s subject) guestsAreOff() record.Message {
-	off := 0
-	for _, h := range s {
+	off, hosts := 0, "--all"
+	next := "nova-evac starts them once the cluster monitors the host, and no other host is rebooting."
+	for _, h := range slices.Backward(s) {
 		off += len(h.guests.off)
+		if v := cmp.Or(h.startVeto(), h.attempt.veto); v != noVeto {
+			next = "nova-evac does not start those of " + h.novaName() + ", because " + string(v) + "."
+		}
+	}
+	if len(s) == 1 {
+		hosts = s.arguments()
 	}
 	return record.Message{
 		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("Rebooted without a fencing: %s. Instances that are off although no user stopped them: %d.", s, off),
-		Next:    "nova-evac does not start them.",
-		Action: record.Steps("List them: nova-evac status --instances "+s.arguments(),
-			"Start each one: openstack server reboot --hard ID"),
+		Next:    next,
+		Action:  "To start them all: nova-evac admit " + hosts,
 	}
 }
 

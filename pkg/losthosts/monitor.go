@@ -52,6 +52,8 @@ type Nova interface {
 	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Actions(ctx context.Context, id string) ([]nova.Action, error)
+	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	IsGuestRunning(ctx context.Context, id string) (bool, error)
 }
 
@@ -80,6 +82,8 @@ type Options struct {
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
 	// Recovery is optional. Without it, hosts are only named.
 	Recovery Recovery
+	// ManualReturn is true if an operator has to admit each host.
+	ManualReturn bool
 	// Observer is optional.
 	Observer Observer
 	// Machine is the name of this machine, whose clock Now reads.
@@ -148,7 +152,7 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, began: o.Now(), urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Memory: map[string]*Memory{}, Acts: o.Recovery != nil},
+		facts: Facts{Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn},
 	}
 }
 

@@ -12,6 +12,9 @@ import (
 // goneTimeout is how long a host may be gone before it counts as failed. A reboot takes less.
 const goneTimeout = 10 * time.Minute
 
+// recentBoot is how long after a boot its guests are started. Later, their users may have found another solution.
+const recentBoot = time.Hour
+
 // action is what a monitor does for a host.
 type action int
 
@@ -21,6 +24,8 @@ const (
 	reconnect
 	// fence has a host fenced that is gone. The hook then records it.
 	fence
+	// startGuests records a host that has rebooted, so that its return to service starts the guests that are off.
+	startGuests
 )
 
 // plan returns the action that each host needs now, by node.
@@ -43,6 +48,8 @@ func (h host) nextAction() action {
 		return reconnect
 	case h.isOverdue() && h.fencingVeto() == noVeto:
 		return fence
+	case len(h.guests.off) > 0 && h.guests.complete && h.record == nil && h.isHealthy() && h.startVeto() == noVeto:
+		return startGuests
 	}
 	return nothing
 }
@@ -86,6 +93,25 @@ func (h host) fencingVeto() veto {
 		return vetoNoInstances
 	case h.probe != cluster.Unreachable:
 		return vetoNoProbe
+	}
+	return noVeto
+}
+
+// startVeto returns why the guests that are off must not be started, if there is a reason.
+func (h host) startVeto() veto {
+	switch o := h.guests.outage; {
+	case !h.acts:
+		return vetoNoSupervisor
+	case !o.booted:
+		return vetoNoUptime
+	case h.clock.Time(h.now).Sub(o.to) > recentBoot:
+		return vetoOldBoot
+	case h.maintenance:
+		return vetoMaintenance
+	case h.manualReturn:
+		return vetoManualReturn
+	case h.guests.migrating:
+		return vetoMigration
 	}
 	return noVeto
 }

@@ -39,6 +39,8 @@ type Commands struct {
 	// Set it only for those whose record, as shown to the operator, asks for the purge. Admit refuses any other such
 	// record.
 	PurgeConfirmed map[string]bool
+	// Rebooted are the hosts that have rebooted without a record, by their names in Nova. Admit starts their guests.
+	Rebooted map[string]Reboot
 	// StartSupervisor starts a supervisor in this process if none runs in the cluster. It is called only after the
 	// requests are written: a supervisor started earlier would evacuate a host that is to be forgotten. Optional.
 	StartSupervisor func() error
@@ -46,6 +48,12 @@ type Commands struct {
 	// known. Both are optional.
 	Notice   func(host, text string)
 	Finished func(host string, err error)
+}
+
+// Reboot describes a boot without a fencing that has left Off guests off.
+type Reboot struct {
+	Outage record.Outage
+	Off    int
 }
 
 // Hold prevents a host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress. For an

@@ -94,6 +94,7 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 			"'nova-evac forget %[1]s' deletes its record", host)
 	case f.record != nil:
 		err = o.checkPurge(host, *f.record, record.RequestAdmit)
+	case o.Rebooted[service.Host].Off > 0:
 	case service.Up && !service.ForcedDown && !service.Marked():
 		t.needed = false
 	case !service.Up && !service.ForcedDown: // otherwise the supervisors check its instances
@@ -151,6 +152,7 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 			return r, false, err
 		}
 	}
+	reboot := o.Rebooted[t.compute.Host]
 	var refused error
 	var repeated *cib.Stored
 	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
@@ -163,6 +165,8 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 			return next, false
 		case !found && recorded:
 			return next, false // a supervisor has returned the host to service
+		case !found && reboot.Off > 0 && request == record.RequestAdmit && t.compute.Up:
+			next = record.NewlyRebooted(name, node, reboot.Outage, reboot.Off, record.Stamp{At: o.Now()})
 		case !found:
 			next = newRecord(t.compute, node, o.Now())
 		case r.Err != nil:

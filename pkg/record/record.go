@@ -135,6 +135,8 @@ type Record struct {
 	// ShutDown is true if the host had shut down cleanly before it was fenced. Somebody may be working on the machine,
 	// and its disks are intact.
 	ShutDown bool
+	// Outage is set if the host was not fenced, but has rebooted; see IsReboot.
+	Outage Outage
 	// Hold controls whether the evacuation may begin or continue.
 	Hold Hold
 	// Request is the pending operator request, if any.
@@ -206,6 +208,7 @@ func (r Record) Encode() string {
 	if r.ShutDown {
 		put("shutdown", "yes")
 	}
+	put("rebooted", r.Outage.encode())
 	put("hold", string(r.Hold))
 	if r.Request != "" {
 		put("wish", string(r.Request)+"/"+strconv.Itoa(r.Gen))
@@ -341,6 +344,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.NoBoot, err = number(val)
 	case "shutdown":
 		r.ShutDown = val == "yes"
+	case "rebooted":
+		r.Outage, err = parseOutage(val)
 	case "hold":
 		r.Hold = Hold(val)
 	case "wish":

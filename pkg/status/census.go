@@ -69,7 +69,7 @@ func (c *Census) quietHeadline() string {
 func sharesTextWith(hosts []Host, n int) (first Host, found bool) {
 	h := hosts[n]
 	at := slices.IndexFunc(hosts[:n], func(other Host) bool { return other.Cause == h.Cause && other.WaitingFor == h.WaitingFor })
-	if h.Cause == "" || at < 0 {
+	if h.Phase != Unfenced && h.Phase != Unprotected || h.Cause == "" || at < 0 {
 		return Host{}, false
 	}
 	return hosts[at], true

@@ -16,7 +16,7 @@ type Host struct {
 	Node string `json:"node,omitempty"`
 	// Phase is that of the record, or one of the phases below.
 	Phase record.Phase `json:"phase"`
-	// Cause says why a host is Unfenced or Unprotected.
+	// Cause says why a host is Unfenced or Unprotected. It is also Rebooted while such a host's guests are started.
 	Cause Cause  `json:"cause,omitempty"`
 	Gen   int    `json:"gen"`
 	Owner string `json:"owner"`
@@ -30,6 +30,8 @@ type Host struct {
 	Reason         record.Reason  `json:"reason,omitempty"`
 	Urgency        record.Urgency `json:"urgency"`
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
+	// Outage is when the guests of a host went off that has the cause Rebooted.
+	Outage record.Outage `json:"outage,omitzero"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 	// Arrivals are the instances that have moved to other hosts.
@@ -110,8 +112,12 @@ func OfRecord(r record.Record, malformed error) Host {
 		phase = Held
 	}
 	power := map[record.PowerSeen]string{record.PowerOff: "off", record.PowerOn: "on", record.ComputeRunning: "running"}
+	var cause Cause
+	if r.IsReboot() {
+		cause = Rebooted
+	}
 	return Host{
-		Host: r.Host, Node: r.Node, Phase: phase, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
+		Host: r.Host, Node: r.Node, Phase: phase, Cause: cause, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
 		Counts: r.Counts, Since: r.Since, Updated: r.Updated,
 	}.WithStatus(r.Status)
 }

@@ -124,7 +124,7 @@ func circumstances(h Host, now time.Time) []string {
 	case h.inProgress():
 		parts = append(parts, "not claimed by a controller yet")
 	}
-	if h.Gen > 0 {
+	if h.Gen > 0 && h.Cause != Rebooted {
 		parts = append(parts, "fenced "+ago(now, h.Since))
 	}
 	power := map[string]string{"off": "off", "on": "powered on", "running": "nova-compute is running"}

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -384,4 +386,184 @@ func TestGoneHostVetoes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// starts returns when each instance of compute-1 was hard-rebooted, in the order of the instances' names.
+func (s *site) starts() (all [][]time.Time) {
+	s.Helper()
+	instances := s.cloud.State().Instances
+	slices.SortFunc(instances, func(a, b novasim.InstanceState) int { return strings.Compare(a.Name, b.Name) })
+	for _, i := range instances {
+		actions, err := novasim.Direct{Cloud: s.cloud}.Actions(s.Context(), i.ID)
+		s.must(err)
+		var times []time.Time
+		for _, a := range actions {
+			if a.Name == "reboot" {
+				times = append(times, a.Started)
+			}
+		}
+		all = append(all, times)
+	}
+	return all
+}
+
+// expectStarts fails unless n instances were started, each once.
+func (s *site) expectStarts(n int) {
+	s.Helper()
+	starts := slices.DeleteFunc(s.starts(), func(times []time.Time) bool { return len(times) == 0 })
+	if len(starts) != n || len(slices.Concat(starts...)) != n {
+		s.Errorf("starts: %v, want one each for %d instances", starts, n)
+	}
+}
+
+// quickReboot has compute-1 reboot. Only a transition connects the cluster to it again.
+func quickReboot(s *recoveringSite) {
+	s.shutDown("compute-1")
+	time.Sleep(17 * time.Second)
+	s.change("compute-1", novasim.HostChange{Power: "on"})
+}
+
+func TestGuestsAreStartedAfterABoot(t *testing.T) {
+	for name, outage := range map[string]func(*recoveringSite){
+		"a quick reboot": func(s *recoveringSite) { s.supervise(); quickReboot(s) },
+		"a slow reboot":  func(s *recoveringSite) { s.supervise(); s.reboot("compute-1", 8*time.Minute) },
+		"a blackout":     func(s *recoveringSite) { s.reboot("compute-1", time.Minute); s.supervise() },
+		"a blackout, after which the controllers are late": func(s *recoveringSite) {
+			s.reboot("compute-1", 5*time.Hour)
+			time.Sleep(50 * time.Minute)
+			s.supervise()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				outage(s)
+				time.Sleep(2 * time.Minute)
+				s.expectAllRun()
+				s.expectStarts(6)
+				s.expectPower(nil, nil)
+			})
+		})
+	}
+}
+
+func TestGuestsThatWereOffBeforeABootStayOff(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		servers := s.cloud.Servers("compute-1")
+		s.must(s.cloud.ShutDown(servers[0].ID))
+		time.Sleep(5 * time.Minute)
+		s.must(novasim.Direct{Cloud: s.cloud}.Stop(s.Context(), servers[1].ID))
+		time.Sleep(10 * time.Second)
+		quickReboot(s)
+		time.Sleep(5 * time.Minute)
+		s.expectStarts(4)
+		s.expectHeadline(allProtected)
+	})
+}
+
+func TestGuestsAreStartedOncePerBoot(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(5 * time.Minute)
+		for _, i := range s.cloud.Servers("compute-1") {
+			s.must(s.cloud.ShutDown(i.ID))
+		}
+		for _, p := range s.running {
+			p.stop()
+			<-p.ended
+		}
+		s.supervise()
+		time.Sleep(5 * time.Minute)
+		s.expectStarts(6)
+		s.expectHeadline(allProtected)
+	}, func(c *novasim.Config) { c.BootTime = time.Minute })
+}
+
+func TestGuestsAreStartedTierByTier(t *testing.T) {
+	const tierDelay = 2 * time.Minute
+	newRecoveringSite(t, func(s *recoveringSite) {
+		options := s.options
+		s.options = func(o *supervisor.Options) {
+			options(o)
+			tiers, err := rules.ParseTiers("1 tag:database")
+			s.must(err)
+			o.Policy.Rules.Tiers, o.Policy.TierDelay, o.Policy.MaxInFlight = tiers, tierDelay, 2
+		}
+		servers := s.cloud.Servers("compute-1")
+		slices.SortFunc(servers, func(a, b novasim.Server) int { return strings.Compare(a.Name, b.Name) })
+		s.must(s.cloud.SetTags(servers[5].ID, "database"))
+		s.supervise()
+		quickReboot(s)
+		for range 6 * 60 {
+			time.Sleep(time.Second)
+			starting := slices.DeleteFunc(s.cloud.Servers("compute-1"), func(i novasim.Server) bool { return !i.Starting() })
+			if len(starting) > 2 {
+				s.Fatalf("%d guests are starting", len(starting))
+			}
+		}
+		s.expectAllRun()
+		starts := s.starts()
+		for _, times := range starts[:5] {
+			if after := times[0].Sub(starts[5][0]); after < tierDelay {
+				s.Errorf("a guest was started %v after the database", after)
+			}
+		}
+	})
+}
+
+func TestGuestStartVetoes(t *testing.T) {
+	for name, veto := range map[string]func(*recoveringSite){
+		"Nova has no uptime":      func(s *recoveringSite) { s.noUptime.Store(true); s.reboot("compute-1", time.Minute) },
+		"the boot is not recent":  func(s *recoveringSite) { s.reboot("compute-1", time.Minute); time.Sleep(61 * time.Minute) },
+		"it is disarmed":          func(s *recoveringSite) { disarm(s); s.reboot("compute-1", time.Minute) },
+		"maintenance mode":        func(s *recoveringSite) { inMaintenanceMode(s); s.reboot("compute-1", time.Minute) },
+		"manual_return":           func(s *recoveringSite) { s.manual = true; s.reboot("compute-1", time.Minute) },
+		"an older supervisor":     func(s *recoveringSite) { withOlderSupervisor(s); s.reboot("compute-1", time.Minute) },
+		"another host is booting": func(s *recoveringSite) { s.reboot("compute-1", time.Minute); s.shutDown("compute-2") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				veto(s)
+				s.supervise()
+				time.Sleep(5 * time.Minute)
+				s.expectStarts(0)
+				_, hosts := s.headline("ctl1")
+				if len(hosts) == 0 || hosts[0].Phase != status.Unfenced || !strings.HasSuffix(hosts[0].WaitingFor, "nova-evac admit compute-1") {
+					s.Fatalf("%+v", hosts)
+				}
+				commands := s.operator()
+				commands.Rebooted = map[string]operator.Reboot{"compute-1": {Outage: hosts[0].Outage, Off: hosts[0].Total}}
+				s.must(commands.Admit(s.Context(), "compute-1"))
+				s.expectStarts(6)
+			})
+		})
+	}
+}
+
+func TestGuestsAreNotStartedAfterAnInterruptedLiveMigration(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.must(s.cloud.LiveMigrate(s.cloud.Servers("compute-1")[0].ID, "compute-2", "req-1"))
+		time.Sleep(time.Second)
+		quickReboot(s)
+		time.Sleep(5 * time.Minute)
+		s.expectStarts(0)
+		s.expect("compute-1 unfenced rebooted")
+	})
+}
+
+func TestHostWithAKeptRecordShutsDown(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.must(novasim.Direct{Cloud: s.cloud}.Reset(s.Context(), s.cloud.Servers("compute-1")[0].ID, "error"))
+		quickReboot(s)
+		s.until("kept", func(r record.Record) bool { return r.Failed == 1 })
+		time.Sleep(time.Hour)
+		s.shutDown("compute-1")
+		time.Sleep(2 * time.Minute)
+		if _, hosts := s.headline("ctl1"); len(hosts) != 1 || hosts[0].Phase != status.Unfenced || hosts[0].Total != 6 {
+			s.Errorf("%+v", hosts)
+		}
+	})
 }

@@ -23,11 +23,13 @@ const (
 func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
 	in := c.s.inspect(host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
-	end := c.s.Now().Add(restartWait)
+	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
 	for range every(c.ctx, restartPoll, immediately) {
 		if down, err = in.down(c.ctx, healthy); err != nil {
 			return nil, err
 		}
+		next, delayed := order.next(down, results)
+		requests := len(results)
 		for n, i := range down {
 			result, tried := results[i.ID]
 			switch {
@@ -36,7 +38,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 				down[n].remedy, down[n].why = byOperator, offAgain(i.Server)
 			case tried:
 				down[n].remedy, down[n].why = byOperator, startRefused(i.Server, result)
-			default:
+			case slices.Contains(next, i.ID):
 				if err := c.s.CheckQuorum(); err != nil {
 					return nil, err
 				}
@@ -47,6 +49,9 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 					results[i.ID] = err
 				}
 			}
+		}
+		if order.paced && (delayed || len(results) > requests) {
+			end = c.s.Now().Add(restartWait)
 		}
 		pending := func(i downInstance) bool { return i.remedy.automatic() || i.remedy == byWaiting }
 		if !slices.ContainsFunc(down, pending) || c.s.Now().After(end) {

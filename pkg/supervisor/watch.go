@@ -215,6 +215,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
 		liveness := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
 		h.computeAlive = liveness == history.Alive || liveness == history.StampChanged && h.admitRequested()
+		h.computeAlive = h.computeAlive || r.IsReboot() && h.match.Service.Up // it was never forced down
 		h.computeProven, h.computeSilent = liveness == history.Alive, liveness == history.Silent
 	}
 	return h

@@ -105,13 +105,15 @@ func TestLostWithoutRecord(t *testing.T) {
 		hypervisor("on")
 		c.must(c.Power(c.Context(), "on", "ctl2"))
 		c.must(c.WaitOnline(c.Context(), lab.Controllers...))
-		if h := c.named("compute-4", status.Unfenced, status.Rebooted); h.Total != 5 {
-			c.Errorf("%+v", h)
-		}
-		out, err := c.alive("nova-evac", "status", "--instances", "compute-4")
-		if err != nil || strings.Count(out, "vm-") != 5 {
-			c.Errorf("status --instances: %s, %v", out, err)
-		}
+		c.must(lab.Wait(c.Context(), 4*time.Minute, "its guests to run", func(ctx context.Context) error {
+			state, err := c.sim.State(ctx)
+			for _, i := range state.Instances {
+				if i.Condition != "running" {
+					return errors.New(i.Name + " is " + i.Condition)
+				}
+			}
+			return err
+		}))
 		c.nothingEvacuated()
 	})
 	run("fencing is switched off, and a host dies", func(c *cluster) {

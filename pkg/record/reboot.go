@@ -1,0 +1,50 @@
+package record
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Outage is the interval in which the guests of a host went off that has rebooted without a fencing. Both times are on
+// Nova's clock, so that every supervisor tells these guests from the ones that had stopped before.
+type Outage struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// IsZero reports whether there is no such outage.
+func (o Outage) IsZero() bool { return o.From.IsZero() }
+
+func (o Outage) encode() string {
+	if o.IsZero() {
+		return ""
+	}
+	return o.From.UTC().Format(timeFormat) + "/" + o.To.UTC().Format(timeFormat)
+}
+
+func parseOutage(text string) (Outage, error) {
+	first, last, _ := strings.Cut(text, "/")
+	from, fromErr := time.Parse(timeFormat, first)
+	to, toErr := time.Parse(timeFormat, last)
+	if fromErr != nil || toErr != nil || to.Before(from) {
+		return Outage{}, errors.New("not an interval")
+	}
+	return Outage{from.UTC(), to.UTC()}, nil
+}
+
+// NewlyRebooted returns the record of a host that is up after a boot without a fencing, with off guests that do not run.
+// Nothing is evacuated, and its gate is open: the host only goes through the return to service.
+func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record {
+	r := NewlyFenced(host, node, now)
+	r.Phase, r.Power, r.Counts = Returning, ComputeRunning, Counts{Total: off, Skipped: off}
+	r.Outage = Outage{outage.From.UTC().Truncate(time.Second), outage.To.UTC().Truncate(time.Second).Add(time.Second)}
+	r.Status = Join(NoActionNeeded(ReasonInstancesDown, fmt.Sprintf("%s has rebooted without a fencing.", host),
+		"nova-evac starts the guests that the boot has left off."))
+	return r
+}
+
+// IsReboot reports whether the record is one of NewlyRebooted, and the host has not been fenced since. An older version
+// preserves the outage in the next generation.
+func (r Record) IsReboot() bool { return r.Gen == 1 && !r.Outage.IsZero() }
