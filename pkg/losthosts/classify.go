@@ -33,6 +33,8 @@ type Facts struct {
 	Cloud        hostname.Directory
 	NovaErr      error
 	NovaFailedAt time.Time
+	// Began is when the observations began.
+	Began time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
 	Memory map[string]*Memory
 	// Acts is true if a monitor recovers hosts. ManualReturn is the parameter of that name.
@@ -51,6 +53,10 @@ type Account struct {
 	Census status.Census
 	// ShutDown are the nodes that have shut down cleanly, and have been off since.
 	ShutDown []string
+	// FencedAtColdStart has the nodes that the cluster fenced soon after its start, before it had ever connected to them.
+	FencedAtColdStart map[string]bool
+	// LeftAlone has, by node, how an operator has shown that a host must not be powered on or off, as a clause.
+	LeftAlone map[string]string
 	// Plugs are the names under which the nodes are recorded.
 	Plugs map[string]string
 	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
@@ -72,7 +78,8 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
-	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{}}
+	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{},
+		FencedAtColdStart: map[string]bool{}, LeftAlone: map[string]string{}}
 	hosts := f.hosts()
 	named := map[condition][]host{}
 	found := map[condition]bool{}
@@ -89,6 +96,7 @@ func Classify(f Facts) Account {
 		if h.shutDown {
 			a.ShutDown = append(a.ShutDown, h.name)
 		}
+		a.FencedAtColdStart[h.name], a.LeftAlone[h.name] = h.wasFencedAtColdStart(f), string(h.operatorVeto())
 		a.Census.Hosts++
 		switch c {
 		case protected:

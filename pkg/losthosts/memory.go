@@ -52,6 +52,8 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
+	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record.
+	wasConnected bool
 	absence
 	count   instanceCount
 	guests  inspection
@@ -190,6 +192,7 @@ func (h host) noteLeft(at time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
+	h.wasConnected = h.wasConnected || h.provesConnection()
 	switch {
 	case h.isRecovering():
 		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff}

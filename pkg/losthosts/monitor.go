@@ -114,7 +114,6 @@ const (
 // Create one with New, and call Run or Survey once.
 type Monitor struct {
 	Options
-	began time.Time
 	// urgent starts a poll immediately, and changed within busyInterval.
 	urgent, changed chan struct{}
 	// fencingEnded is set by an alert. coverageStale is true until the configuration is read again.
@@ -150,9 +149,9 @@ type listing struct {
 // New returns a Monitor that is ready to run.
 func New(o Options) *Monitor {
 	return &Monitor{
-		Options: o, began: o.Now(), urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn},
+		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn},
 	}
 }
 

@@ -59,7 +59,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	hosts := m.facts.hosts()
 	var doubted []host
 	for _, h := range hosts {
-		h.noteFencings(fencings, m.began)
+		h.noteFencings(fencings, m.facts.Began)
 		h.noteLoss()
 		if h.needsProbe() {
 			doubted = append(doubted, h)
@@ -72,8 +72,8 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	}
 	for _, h := range hosts {
 		h.noteHeartbeats(m.facts.Cloud.Services)
-		h.settleFencings(m.began)
-		h.noteSession(m.began)
+		h.settleFencings(m.facts.Began)
+		h.noteSession(m.facts.Began)
 		h.noteAbsence()
 	}
 	return fencings, nil

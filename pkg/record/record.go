@@ -137,6 +137,9 @@ type Record struct {
 	ShutDown bool
 	// Outage is set if the host was not fenced, but has rebooted; see IsReboot.
 	Outage Outage
+	// ColdStart is the generation in which nova-evac decided to power the host on instead of evacuating it, because the
+	// cluster had fenced it at a cold start. It is 0 if that never happened.
+	ColdStart int
 	// Hold controls whether the evacuation may begin or continue.
 	Hold Hold
 	// Request is the pending operator request, if any.
@@ -209,6 +212,9 @@ func (r Record) Encode() string {
 		put("shutdown", "yes")
 	}
 	put("rebooted", r.Outage.encode())
+	if r.ColdStart > 0 {
+		put("cold", strconv.Itoa(r.ColdStart))
+	}
 	put("hold", string(r.Hold))
 	if r.Request != "" {
 		put("wish", string(r.Request)+"/"+strconv.Itoa(r.Gen))
@@ -346,6 +352,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.ShutDown = val == "yes"
 	case "rebooted":
 		r.Outage, err = parseOutage(val)
+	case "cold":
+		r.ColdStart, err = number(val)
 	case "hold":
 		r.Hold = Hold(val)
 	case "wish":

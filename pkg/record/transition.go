@@ -86,7 +86,8 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status, ShutDown: r.ShutDown && (r.Unfinished() || r.Power == PowerOff),
-		Broker: r.Broker, Refenced: r.Refenced, NoBoot: r.NoBoot, Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
+		Broker: r.Broker, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
+		Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.
 		Owner: r.Owner, Claim: r.Claim, Unconfirmed: r.Unconfirmed}
@@ -150,6 +151,17 @@ func (r Record) Refencing(power PowerSeen, now time.Time) (Record, bool) {
 // FailedToBoot reports whether the host was fenced again because it did not boot. Instances that could move no longer
 // wait for it.
 func (r Record) FailedToBoot() bool { return r.NoBoot != 0 && r.NoBoot < r.Gen }
+
+// ColdStarted returns the record of a held host that keeps its instances, and is to be powered on. Its gate stays closed
+// until then.
+func (r Record) ColdStarted(instances int, status Status, now time.Time) Record {
+	r.Phase, r.ColdStart, r.Counts, r.Unreleased = Returning, r.Gen, Counts{Total: instances, Skipped: instances}, true
+	r.Hold, r.Status, r.Updated = "", status, now
+	return r
+}
+
+// IsColdStart reports whether the record is a result of ColdStarted, and nothing has been evacuated since.
+func (r Record) IsColdStart() bool { return r.ColdStart == r.Gen && r.Phase == Returning }
 
 // InstancesWait reports whether instances remain on an evacuated host that is not in service again yet.
 func (r Record) InstancesWait() bool { return !r.Unfinished() && r.Skipped > 0 && r.Failed == 0 }
@@ -232,6 +244,9 @@ func (r Record) Finished(now time.Time) Record {
 
 // Reopened returns the record of an evacuated host from which more instances have to be moved.
 func (r Record) Reopened(now time.Time) Record {
+	if r.IsColdStart() { // the guard has never let its evacuation begin, and is consulted for a record without counts
+		r.Counts = Counts{}
+	}
 	r = r.WithPhase(Evacuating)
 	r.Updated, r.Status, r.Unreleased = now, AwaitingOwner, false
 	return r

@@ -45,7 +45,7 @@ func decide(h hostState) step {
 }
 
 func (h *hostState) decide() step {
-	evacuated := h.Phase == record.Evacuated || h.admitRequested()
+	evacuated := h.Phase == record.Evacuated || h.admitRequested() || h.IsColdStart()
 	off := evacuated && h.Power == record.PowerOff && !h.computeAlive
 	switch {
 	case h.claimed, h.owner.state == busy:
@@ -60,7 +60,7 @@ func (h *hostState) decide() step {
 	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "" && h.computeAlive && h.Gen == 1:
 		return h.planReturn() // the host is up with its instances; no evacuation was ever requested
 	case h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == "":
-		return h.holdOrRelease(record.HeldByGuard, h.guard.blockerFor(h.Record, h.match.Service.Host))
+		return h.planHeld()
 	case h.Unfinished():
 		return h.planEvacuation()
 	case h.match.State != hostname.Unique:
@@ -71,7 +71,7 @@ func (h *hostState) decide() step {
 		return h.wait(sameHost(h.Host, h.duplicateOf))
 	case h.Hold == record.HeldByOperator && h.Request == "" && !h.computeAlive: // somebody works on the machine
 		return step{}
-	case off && !h.admitRequested() && h.recheckIsDue() && h.resultOf(queryMovableInstances).ok:
+	case off && !h.admitRequested() && !h.IsColdStart() && h.recheckIsDue() && h.resultOf(queryMovableInstances).ok:
 		return step{next: h.Reopened(h.now)}
 	case off && h.options.Power != nil && h.isNode():
 		return h.planPowerOn()
@@ -135,7 +135,7 @@ func (h *hostState) inboundMigration() blocker {
 // unreachable host is not touched, because somebody may be working on the machine.
 func (h *hostState) powerOnFailed() bool {
 	return h.longUnreachable() && (h.unreachableSince.Before(h.Updated) || h.admitRequested()) && !h.view.Maintenance &&
-		(!h.options.KeepOff && !h.ShutDown || h.admitRequested()) && h.now.Sub(h.Updated) >= powerOnTimeout && h.retried != fencingOf(h.Record)
+		(!h.options.KeepOff && !h.ShutDown && !h.IsColdStart() || h.admitRequested()) && h.now.Sub(h.Updated) >= powerOnTimeout && h.retried != fencingOf(h.Record)
 }
 
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
@@ -150,6 +150,8 @@ func (h *hostState) planReturn() step {
 	switch {
 	case h.match.Service.Partial:
 		return h.waitQuietly(cellDown(name))
+	case (h.IsColdStart() || h.IsReboot()) && !h.admitRequested() && !h.computeAlive && !h.mayAwaitForceUp():
+		return h.wait(awaitsCompute(name))
 	case !h.admitRequested() && h.isNode() && !h.view.Nodes[h.NodeName()].Live():
 		return h.waitQuietly(notMember(h.NodeName()))
 	case h.admitRequested() && !h.resultOf(queryOutboundEvacuations).blocker.IsZero(): // the start of its nova-compute destroys their guests

@@ -80,6 +80,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		"it is joining the cluster", "an instance of another host is headed for it", "an operator lets it in",
 		"it was fenced too often", "it has not been well for long",
 	}
+	storm := tooManyHosts(outage{unnamed: 3, all: 3}, 1)
+	coldStart := func(h *hostState) { h.fencedAtColdStart, h.guard.guard = true, storm }
 	again := "phase=evacuating waiting_for=" + free
 	tested := map[query]bool{queryCluster: true} // by question: whether a case has an answer of its own
 	for _, c := range []struct {
@@ -101,6 +103,14 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"it is back with its instances", "phase=fenced hold=guard", func(h *hostState) { h.computeAlive, h.guard.guard = true, inMaintenance() }, nil, on + " owner=ctl1", returnToService, blocker{}},
 		{"it is known which host it is", "phase=fenced hold=name", nil, nil, "phase=fenced waiting_for=" + free, write, blocker{}},
 		{"it is not known which host it is", "phase=fenced hold=name", nil, because(queryNameConflict), "", write, cellDown("compute-1")},
+
+		// The cluster has fenced the host at a cold start.
+		{"it keeps its instances", "phase=fenced hold=guard", coldStart, map[query]result{queryColdStart: {ok: true, count: 2}},
+			"phase=returning total=2 skipped=2 cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
+				" waiting_for=" + stored(record.Join(fencedAtColdStart("compute-1"))), write, blocker{}},
+		{"it was powered on at an earlier cold start", "phase=fenced hold=guard gen=2 cold=1", coldStart, yes(queryColdStart), "", write, storm},
+		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(queryColdStart), "", write, storm},
+		{"it has not booted after a cold start", on + " cold=1", func(h *hostState) { h.computeAlive = false }, nil, "", write, awaitsCompute("compute-1")},
 
 		// Nobody evacuates the host.
 		{"its evacuation begins", "phase=fenced", nil, nil, claimed, begin, blocker{}},

@@ -29,6 +29,9 @@ type hostState struct {
 	disarmed         []record.Disarmed // the maintenance windows
 	unreachableSince time.Time         // zero if its machine is reachable, or is not being probed
 	fenced           time.Time         // the earliest moment at which it can have been fenced
+	// fencedAtColdStart and leftAlone are as in losthosts.Account.
+	fencedAtColdStart bool
+	leftAlone         string
 
 	results map[query]result
 	// pendingQuery is the first query whose result the decision needs and results lacks.
@@ -98,6 +101,7 @@ const (
 	queryComputeOverdue      query = "compute overdue"      // the same, long after the host has joined the cluster
 	queryStranded            query = "stranded"             // the instances that wait for the host although they could move
 	queryBootOverdue         query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
+	queryColdStart           query = "cold start"           // whether a held host can be powered on with all its instances
 	queryNoBootBlocker       query = "no-boot blocker"      // why such a host must not be fenced again
 )
 

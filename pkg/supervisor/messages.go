@@ -165,6 +165,17 @@ func wasShutDown(r record.Record) blocker {
 		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
 }
 
+func fencedAtColdStart(node string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, "The cluster has fenced "+node+" at its own start, probably while it was booting.",
+		"It keeps its instances, and is powered on again.")
+}
+
+// notPoweredOn reports why a host is not powered on after a cold start. why is a clause.
+func notPoweredOn(r record.Record, why string) blocker {
+	return blocker{Reason: record.ReasonPowerOn, Problem: "The cluster has fenced " + r.NodeName() + " at its own start.",
+		Next: "It is not powered on, because " + why + ".", Action: "To power it on: nova-evac admit " + r.Host}
+}
+
 func powerInMaintenance() blocker {
 	return record.AsConfigured(record.ReasonMaintenance,
 		"The host is evacuated, and off.",
@@ -226,6 +237,12 @@ func notMember(node string) blocker {
 		fmt.Sprintf("%s is evacuated, but not online in the cluster.", node),
 		"It returns to service automatically when it is.",
 	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
+}
+
+// awaitsCompute is notMember and notStarted for a host that was not evacuated.
+func awaitsCompute(host string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
+		"Its guests are started when it is.").Unless(evacuate.BootTimeout, "check the host's console.")
 }
 
 // notStarted reports that the host's nova-compute does not run.

@@ -26,8 +26,9 @@ const (
 // must hear other hosts, or its silence about this one means nothing.
 func (h *hostState) showsNoLife() bool {
 	heard := func(s nova.Service) bool { return s.Up && !s.ForcedDown && s.Host != h.match.Service.Host }
+	down := h.match.Service.ForcedDown || h.IsColdStart() && !h.match.Service.Up // at a cold start the hook rarely reaches Nova
 	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.Power == record.PowerOn && !h.unreachableSince.IsZero() &&
-		h.computeSilent && h.match.Service.ForcedDown && !h.view.Nodes[h.NodeName()].Live() && slices.ContainsFunc(h.cloud.Services, heard)
+		h.computeSilent && down && !h.view.Nodes[h.NodeName()].Live() && slices.ContainsFunc(h.cloud.Services, heard)
 }
 
 // mayFenceForNoBoot reports whether the host is to be fenced again once its boot time is over. Somebody may be working on
@@ -75,6 +76,11 @@ func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host st
 			return notFencedForNoBoot(r, "it is disarmed", "Check its console."), err
 		}
 	}
+	if r.IsColdStart() {
+		if b, err := s.coldStartFencingBlocker(ctx, r); err != nil || !b.IsZero() {
+			return b, err
+		}
+	}
 	round, err := s.probeSeries(ctx, r, cluster.MinProbes, func(ctx context.Context) (cluster.ProbeResult, error) {
 		return s.probe(ctx, r.NodeName(), host)
 	})
@@ -109,6 +115,9 @@ func (w *watch) stranded(ctx context.Context, h *hostState) (result, error) {
 		count, message, err := w.s.observation(h.Record, h.match.Service.Host).Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
 		if err != nil {
 			return result{}, err
+		}
+		if h.IsColdStart() { // no evacuation has failed
+			message = blocker{}
 		}
 		m.stranded, m.strandedCheckedAt, m.strandedClaim = result{count: count, blocker: message}, w.s.Now(), h.Claim
 	}

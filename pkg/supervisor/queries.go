@@ -90,6 +90,8 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 		res, err = w.stranded(ctx, h)
 	case queryBootOverdue:
 		res.ok = memory.pendingFor(q, w.s.Now()) >= evacuate.BootTimeout
+	case queryColdStart:
+		res, err = w.s.coldStart(ctx, h.Record, h.match.Service)
 	case queryNoBootBlocker:
 		res.blocker, err = w.s.noBootBlocker(ctx, h.Record, name, h.view)
 	default:

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -566,4 +567,175 @@ func TestHostWithAKeptRecordShutsDown(t *testing.T) {
 			s.Errorf("%+v", hosts)
 		}
 	})
+}
+
+// blackout cuts the power of all compute hosts, and starts the cluster without them.
+func (s *recoveringSite) blackout() {
+	for _, host := range computes {
+		s.change(host, novasim.HostChange{Power: "off"})
+		s.configure(host, func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
+	}
+	time.Sleep(10 * time.Minute)
+	s.site.mu.Lock()
+	s.config.Started = time.Now()
+	s.site.mu.Unlock()
+}
+
+// fenceAll has the cluster fence all compute hosts.
+func (s *recoveringSite) fenceAll() {
+	for _, host := range computes {
+		s.must(s.hand.cut(host))
+	}
+}
+
+func slowBoot(c *novasim.Config) { c.BootTime = 5 * time.Minute }
+
+func TestColdStart(t *testing.T) {
+	for name, start := range map[string]func(*recoveringSite){
+		"the supervisors start first": func(s *recoveringSite) { s.supervise(); s.fenceAll() },
+		"the fencings come first":     func(s *recoveringSite) { s.fenceAll(); s.supervise() },
+		"Nova starts half an hour late": func(s *recoveringSite) {
+			s.supervise()
+			for _, p := range s.running {
+				p.isolate(true)
+			}
+			s.fenceAll()
+			time.Sleep(30 * time.Minute)
+			for _, p := range s.running {
+				p.isolate(false)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.blackout()
+				start(s)
+				for range 60 {
+					time.Sleep(10 * time.Second)
+					if headline, hosts := s.headline("ctl1"); strings.HasPrefix(headline, "YOU") && hosts[0].Phase == record.Returning {
+						s.Fatalf("%s: %+v", headline, hosts)
+					}
+				}
+				s.expectAllRun()
+				s.expectPower(computes, nil)
+				if n := s.accepted(); n > 0 {
+					s.Errorf("%d evacuations", n)
+				}
+			}, slowBoot)
+		})
+	}
+}
+
+func TestColdStartVetoes(t *testing.T) {
+	only := func(change func(*recoveringSite)) func(*recoveringSite) {
+		return func(s *recoveringSite) { s.blackout(); change(s); s.supervise(); s.fenceAll() }
+	}
+	others := computes[1:]
+	for name, c := range map[string]struct {
+		start func(*recoveringSite)
+		ons   []string
+	}{
+		"power_on=never":      {only(func(s *recoveringSite) { s.keepOff = true }), nil},
+		"an older supervisor": {only(withOlderSupervisor), nil},
+		"maintenance mode":    {only(inMaintenanceMode), nil},
+		"the hosts were connected": {func(s *recoveringSite) {
+			s.config.Started = time.Now()
+			s.supervise()
+			s.fenceAll()
+		}, nil},
+		"the hosts were connected, and the cluster has no trace of it": {func(s *recoveringSite) {
+			s.blackout()
+			for _, host := range computes {
+				s.change(host, novasim.HostChange{Power: "on", Compute: "start", ResumeGuests: new(true)})
+			}
+			s.supervise()
+			s.fenceAll()
+		}, nil},
+		"the cluster has been running for long": {func(s *recoveringSite) {
+			s.blackout()
+			s.supervise()
+			time.Sleep(20 * time.Minute)
+			s.fenceAll()
+		}, nil},
+		"the supervisors start much later": {func(s *recoveringSite) {
+			s.blackout()
+			s.fenceAll()
+			time.Sleep(20 * time.Minute)
+			s.supervise()
+		}, nil},
+		"the hosts were fenced before the blackout": {func(s *recoveringSite) { s.fenceAll(); s.blackout(); s.supervise() }, nil},
+		"it is disarmed":         {only(disarm), others},
+		"it is disabled in Nova": {only(func(s *recoveringSite) { s.disable("compute-1") }), others},
+		"an operator holds it": {func(s *recoveringSite) {
+			s.blackout()
+			s.fenceAll()
+			s.must(s.operator().Hold(s.Context(), "compute-1", ""))
+			s.supervise()
+		}, others},
+		"it was shut down": {func(s *recoveringSite) {
+			s.blackout()
+			s.fenceAll()
+			_, _, err := cib.Modify(s.Context(), s.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+				r.ShutDown = true
+				return r.Record, true
+			})
+			s.must(err)
+			s.supervise()
+		}, others},
+		"a live migration from it was interrupted": {func(s *recoveringSite) {
+			s.must(s.cloud.LiveMigrate(s.cloud.Servers("compute-1")[0].ID, "compute-2", "req-1"))
+			time.Sleep(time.Second)
+			only(func(*recoveringSite) {})(s)
+		}, others},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.hand.compute = "held" // the storm does not end
+				s.hand.booting = true
+				c.start(s)
+				time.Sleep(7 * time.Minute)
+				s.expectPower(c.ons, nil)
+			})
+		})
+	}
+}
+
+func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
+	burn := func(s *recoveringSite, host string) { s.change(host, novasim.HostChange{Burnt: new(true)}) }
+	for name, c := range map[string]struct {
+		event  func(*recoveringSite)
+		fenced bool
+	}{
+		"the others are back":       {func(*recoveringSite) {}, true},
+		"too many are down":         {func(s *recoveringSite) { s.change("compute-2", novasim.HostChange{Power: "off"}) }, false},
+		"it is disarmed":            {disarm, false},
+		"its connection is stopped": {stopConnection, false},
+		"it is disabled in Nova":    {func(s *recoveringSite) { s.disable("compute-1") }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.blackout()
+				burn(s, "compute-1")
+				s.supervise()
+				s.fenceAll()
+				time.Sleep(10 * time.Minute)
+				c.event(s)
+				time.Sleep(4 * time.Minute)
+				if s.expectPower(computes, nil); s.accepted() > 0 {
+					s.Errorf("%d evacuations while it may be booting", s.accepted())
+				}
+				if c.fenced {
+					if r := s.evacuated(6); r.Gen != 2 {
+						s.Errorf("%+v", r)
+					}
+					return
+				}
+				time.Sleep(20 * time.Minute)
+				s.expectPower(computes, nil)
+				if headline, _ := s.headline("ctl1"); !strings.HasPrefix(headline, "YOU HAVE TO ACT for compute-1") || s.accepted() > 0 {
+					s.Errorf("%s; %d evacuations", headline, s.accepted())
+				}
+			}, slowBoot)
+		})
+	}
 }

@@ -23,6 +23,8 @@ func (h *hostState) planPowerOn() step {
 		return h.wait(manualPowerOn(h.Host, h.NodeName()))
 	case h.view.Maintenance:
 		return h.waitQuietly(powerInMaintenance())
+	case h.IsColdStart() && h.leftAlone != "":
+		return h.wait(notPoweredOn(h.Record, h.leftAlone))
 	}
 	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
 		return wait
@@ -163,7 +165,11 @@ func (c *claim) powerOn(host string) {
 	}
 	err := cmp.Or(context.Cause(c.ctx), c.s.CheckQuorum())
 	if err == nil {
-		c.log.Info("its instances have moved: powering the host on")
+		why := "its instances have moved"
+		if c.stored().IsColdStart() {
+			why = "it was fenced at a cold start"
+		}
+		c.log.Info(why + ": powering the host on")
 		err = c.s.Power.On(c.ctx, node)
 	}
 	message := wasPoweredOn(node)

@@ -25,7 +25,7 @@ func (s *Supervisor) newStartOrder(r record.Record) *startOrder {
 	return &startOrder{s: s, paced: startsAllGuests(r)}
 }
 
-func startsAllGuests(r record.Record) bool { return r.IsReboot() }
+func startsAllGuests(r record.Record) bool { return r.IsReboot() || r.IsColdStart() }
 
 // next returns the IDs of the instances whose remedy may be applied now. requested has those that had a request.
 // delayed is true if others wait for tier_delay.

@@ -207,6 +207,8 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
 		disarmed:         w.configuration.disarmed,
 		results:          map[query]result{},
 	}
+	account := w.s.account()
+	h.fencedAtColdStart, h.leftAlone = account.FencedAtColdStart[r.NodeName()], account.LeftAlone[r.NodeName()]
 	other, waits := now.precedingRecord(r.Record, h.match.Service.Host)
 	if waits {
 		h.duplicateOf = other.Host

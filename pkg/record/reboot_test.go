@@ -1,0 +1,34 @@
+package record
+
+import (
+	"testing"
+	"time"
+)
+
+func TestKeysOfHostsThatDidNotFail(t *testing.T) {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	stamp := Stamp{At: now}
+	shutDown := NewlyFenced("compute-1", "", stamp)
+	shutDown.ShutDown = true
+	poweredOn, _ := shutDown.Finished(now).WithPowerSeen(PowerOn, now)
+	poweredOnEarly, _ := shutDown.WithPowerSeen(PowerOn, now)
+	type next struct{ shutDown, reboot, coldStart bool }
+	for name, c := range map[string]struct {
+		record Record
+		want   next // in the next generation
+	}{
+		"shut down":                        {shutDown, next{shutDown: true}},
+		"shut down, and on too early":      {poweredOnEarly, next{shutDown: true}},
+		"shut down, and on its way back":   {poweredOn, next{}},
+		"rebooted":                         {NewlyRebooted("compute-1", "", Outage{now.Add(-time.Minute), now}, 3, stamp), next{}},
+		"powered on again at a cold start": {NewlyFenced("compute-1", "", stamp).ColdStarted(3, Status{}, now), next{}},
+	} {
+		if parsed, err := Parse("compute-1", c.record.Encode()); err != nil || parsed != c.record {
+			t.Errorf("%s: %+v is read as %+v, %v", name, c.record, parsed, err)
+		}
+		r := c.record.NextGeneration("", stamp).Returned("", now)
+		if got := (next{r.ShutDown, r.IsReboot(), r.IsColdStart()}); got != c.want || r.ColdStart != c.record.ColdStart {
+			t.Errorf("%s: after another fencing: %s", name, r.Encode())
+		}
+	}
+}
