@@ -220,7 +220,8 @@ func (h host) judgeUninspected() condition {
 	switch {
 	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
 		return pending
-	case h.left && !h.count.provesNoneDown():
+	case h.count.provesNoneDown():
+	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):
 		return guestsMayBeOff
 	}
 	return uninspected

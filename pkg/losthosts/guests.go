@@ -126,7 +126,11 @@ func (h host) noteSession(monitorBegan time.Time) {
 		if g.complete && len(g.off) == 0 && !h.healthyAt.IsZero() {
 			g.unseenSince = h.healthyAt
 		}
-		g.session, g.began, g.complete, g.next, g.states = now, h.now, false, time.Time{}, nil
+		began := h.now
+		if now.connected && now.connectedAt.After(g.began) && now.connectedAt.Before(began) { // it is noticed late
+			began = now.connectedAt
+		}
+		g.session, g.began, g.complete, g.next, g.states = now, began, false, time.Time{}, nil
 	}
 	if g.complete || !h.isUp() {
 		g.dueSince = time.Time{}
