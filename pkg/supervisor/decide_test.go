@@ -109,6 +109,15 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 			"phase=returning total=2 skipped=2 cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
 				" waiting_for=" + stored(record.Join(fencedAtColdStart("compute-1"))), write, blocker{}},
 		{"it was powered on at an earlier cold start", "phase=fenced hold=guard gen=2 cold=1", coldStart, yes(queryColdStart), "", write, storm},
+		{"it had shut down before a cold start", "phase=fenced hold=guard shutdown=yes", coldStart, yes(queryColdStart), "", write, storm},
+		{"no host is powered on at a cold start", "phase=fenced hold=guard", func(h *hostState) { coldStart(h); h.options.KeepOff = true },
+			yes(queryColdStart), "", write, storm},
+		{"it is in standby at a cold start", "phase=fenced hold=guard", func(h *hostState) { coldStart(h); h.leftAlone = "it is in standby" },
+			yes(queryColdStart), "", write, storm},
+		{"no storm holds it at a cold start", "phase=fenced hold=guard", func(h *hostState) { coldStart(h); h.guard.guard = inMaintenance() },
+			yes(queryColdStart), "", write, inMaintenance()},
+		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *hostState) { h.computeAlive, h.leftAlone = false, "it is in standby" },
+			nil, "", write, notPoweredOn(record.Record{Host: "compute-1"}, "it is in standby")},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(queryColdStart), "", write, storm},
 		{"it has not booted after a cold start", on + " cold=1", func(h *hostState) { h.computeAlive = false }, nil, "", write, awaitsCompute("compute-1")},
 
