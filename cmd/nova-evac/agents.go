@@ -55,9 +55,9 @@ func runPatience(ctx context.Context, args []string) int {
 	agent := fence.Patience{
 		Protocol: fenceProtocol(agents.Patience),
 		CIB:      cluster.ReadCIB, Records: cib.Pacemaker{}.Query,
-		Answer: cluster.NewPower(time.Now).Probe, Wanted: cluster.Pacemaker{}.Wanted,
-		Note: func(ctx context.Context, node, text string) error {
-			return cluster.Attribute(fence.AskingAttribute).Set(ctx, fence.AskingKey(node), text)
+		Probe: cluster.NewPower(time.Now).Probe, FencingRequester: cluster.Pacemaker{}.Wanted,
+		Publish: func(ctx context.Context, node, text string) error {
+			return cluster.Attribute(fence.GracePeriodAttribute).Set(ctx, fence.GracePeriodKey(node), text)
 		},
 	}
 	return agent.Run(ctx, args, stdin(ctx))

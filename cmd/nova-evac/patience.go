@@ -16,7 +16,7 @@ import (
 // askedHosts returns the hosts that fence_nova_patience asks now, before their power is cut. It returns none if the
 // cluster does not answer, so that `status` still shows the records.
 func askedHosts(ctx context.Context) []status.Host {
-	values, err := cluster.Attribute(fence.AskingAttribute).Values(ctx)
+	values, err := cluster.Attribute(fence.GracePeriodAttribute).Values(ctx)
 	if err != nil {
 		return nil
 	}
@@ -26,8 +26,8 @@ func askedHosts(ctx context.Context) []status.Host {
 // asked reads what fence_nova_patience has noted of each node.
 func asked(values map[string]string, now time.Time) (hosts []status.Host) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		node := fence.AskedNode(name)
-		a, still := fence.ParseAsking(values[name], now)
+		node := fence.GracePeriodNode(name)
+		a, still := fence.ParseGracePeriod(values[name], now)
 		if !still {
 			continue
 		}

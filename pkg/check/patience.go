@@ -24,28 +24,28 @@ func (ck *checker) patience(c Cluster, h hosts) {
 				"Pacemaker makes it probe each failed host twice (pcmk_off_retries), and recovers nothing meanwhile",
 				"set pcmk_off_retries=1")
 		}
-		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeout], c.Config.Property("stonith-timeout")))
+		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeoutParameter], c.Config.Property("stonith-timeout")))
 		if known && limit < asks+fence.OffMargin {
 			ck.add(Warning, Patience, device.ID,
 				fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power", asks, limit),
-				fmt.Sprintf("set %s=%.0fs", fence.OffTimeout, (asks+fence.OffMargin).Seconds()))
+				fmt.Sprintf("set %s=%.0fs", fence.OffTimeoutParameter, (asks+fence.OffMargin).Seconds()))
 		}
 		var forgets []string
 		for _, n := range h.nodes {
 			connection, _ := c.Config.Primitive(n.name)
 			limit, _ := cibconfig.Duration(cmp.Or(connection.Meta["failure-timeout"], c.Config.RscDefaults["failure-timeout"]))
-			if n.remote && c.Config.MaySpare(n.name) && limit > 0 && limit <= fence.Remembered(asks) {
+			if n.remote && c.Config.MaySpare(n.name) && limit > 0 && limit <= fence.MinFailureTimeout(asks) {
 				forgets = append(forgets, n.name)
 			}
 		}
 		if len(forgets) > 0 {
 			ck.add(Warning, Patience, device.ID,
 				"Pacemaker forgets too soon which hosts became unreachable together (failure-timeout of "+some(forgets)+")",
-				fmt.Sprintf("set the meta attribute failure-timeout to at least %.0fs", (fence.Remembered(asks)+fence.OffMargin).Seconds()))
+				fmt.Sprintf("set the meta attribute failure-timeout to at least %.0fs", (fence.MinFailureTimeout(asks)+fence.OffMargin).Seconds()))
 		}
 	}
 	if len(devices) > 0 && c.May != nil {
-		for _, id := range fence.MayRunTwice(c.Config, c.May) {
+		for _, id := range fence.SplitBrainRisks(c.Config, c.May) {
 			ck.add(Broken, Patience, id,
 				"It is not a plain clone, and may run on compute hosts: when an unreachable host reconnects, it runs on two nodes (split brain)",
 				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote")

@@ -429,7 +429,7 @@ func TestAWrongParameterIsNamedAndNoFencingFailsOnIt(t *testing.T) {
 }
 
 func TestOptionsOnTheCommandLine(t *testing.T) {
-	got, err := (Protocol{As: agents.Hook}).fromArgs([]string{"-o", "off", "-ncompute-1", "--auth-url=http://k",
+	got, err := (Protocol{As: agents.Hook}).parseArgs([]string{"-o", "off", "-ncompute-1", "--auth-url=http://k",
 		"--tenant-name", "t", "--insecure", "-v", "--on-wait=5", "-q", "-D", "/log", "--login", "me"})
 	want := map[string]string{"action": "off", "plug": "compute-1", "auth_url": "http://k", "tenant_name": "t",
 		"insecure": "1", "verbose": "1", "on_wait": "5",
@@ -463,7 +463,7 @@ func TestTheHelpListsEveryOption(t *testing.T) {
 func FuzzStdin(f *testing.F) {
 	f.Add("action=off\nplug=\"a\"\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		given, err := fromStdin(strings.NewReader(text))
+		given, err := parseStdin(strings.NewReader(text))
 		for name := range given {
 			if err == nil && strings.ContainsAny(name, "-\n") {
 				t.Errorf("%q", name)

@@ -19,41 +19,50 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Patience is the agent fence_nova_patience, which stands alone in the first fencing level of compute
-// hosts. If a host seems dead, off fails at once, and the next level cuts the power. In a network failure,
-// off keeps asking the host, and succeeds if the host answers. Pacemaker takes that success for a fencing.
+// Patience is the fence agent fence_nova_patience, which keeps healthy hosts powered on during a network failure. It is
+// the only device in the first fencing level of compute hosts.
+//
+// If a host appears to be dead, off fails immediately, and the next level cuts the power. During a network failure, off
+// probes the host for a grace period and succeeds if it responds. Pacemaker treats that success as a fencing.
+//
+// Set all fields before calling Run.
 type Patience struct {
 	Protocol
-	CIB     func(context.Context) ([]byte, error)
+	// CIB returns the XML of the whole CIB.
+	CIB func(context.Context) ([]byte, error)
+	// Records returns the records of fenced hosts.
 	Records func(context.Context) ([]cib.Stored, error)
-	// Answer asks a remote node's machine whether it is on.
-	Answer func(ctx context.Context, node string) (cluster.ProbeResult, error)
-	// Wanted names the client, other than the cluster itself, that wants a node fenced now.
-	Wanted func(ctx context.Context, node string) (string, error)
-	// Note tells `status` that a host is being asked. An empty text says that this is over.
-	Note func(ctx context.Context, node, text string) error
+	// Probe checks whether the machine of a remote node is on.
+	Probe func(ctx context.Context, node string) (cluster.ProbeResult, error)
+	// FencingRequester returns the client that is currently requesting the fencing of a node. It is empty if there is
+	// none other than the cluster itself.
+	FencingRequester func(ctx context.Context, node string) (string, error)
+	// Publish sets a node's GracePeriodAttribute for `status`. An empty value ends the grace period.
+	Publish func(ctx context.Context, node, value string) error
 }
 
 const (
-	// askEvery is the pause between two questions to a host. A machine that boots refuses connections
-	// for a moment before its pacemaker_remote runs, and the device must not miss that moment.
-	askEvery = 250 * time.Millisecond
-	// asksLeast is how often a host is asked at least, even if its time is over: one packet may be lost.
-	asksLeast = 4
-	// asksAtOnce bounds how many hosts are asked at once.
-	asksAtOnce = 200
-	// wishEvery is the pause between two checks whether somebody wants the host off. wishMore is added for
-	// each host that fell silent: the device runs for each of them, and each check reads the whole cluster.
-	wishEvery, wishMore = 10 * time.Second, 100 * time.Millisecond
+	// probeInterval is the time between two probes of a host. A booting machine refuses connections only briefly before
+	// pacemaker_remote starts, and the device must not miss that window.
+	probeInterval = 250 * time.Millisecond
+	// minProbes is how often a host is probed even if its grace period has expired, since a packet may be lost.
+	minProbes = 4
+	// maxConcurrentProbes bounds the number of hosts that are probed concurrently.
+	maxConcurrentProbes = 200
+	// recheckInterval is the time between two checks that the host may still be spared. It grows by
+	// recheckIntervalPerHost for each unreachable host, because the device runs once for each of them, and every check
+	// reads the whole cluster.
+	recheckInterval        = 10 * time.Second
+	recheckIntervalPerHost = 100 * time.Millisecond
 )
 
-// Run carries out one call, and returns its exit code.
+// Run performs one action and returns the exit code. If args is empty, it reads the parameters from stdin.
 func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int {
-	r, code, over := p.begin(args, stdin)
-	if over {
+	r, code, done := p.parseRequest(args, stdin)
+	if done {
 		return code
 	}
-	limit, wrong := agents.PatienceTime.Duration(r.raw[agents.PatienceTime.Name])
+	patience, patienceErr := agents.PatienceTime.Duration(r.raw[agents.PatienceTime.Name])
 	if warning := agents.PatienceTime.LimitWarning(r.raw[agents.PatienceTime.Name]); warning != "" {
 		p.warn("%s", warning)
 	}
@@ -63,17 +72,17 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 		if err := record.CheckHost(node); err != nil {
 			return p.fail(fmt.Errorf("off: set plug to the node's name in the cluster: %w", err))
 		}
-		if wrong != nil {
-			p.warn("%v; using the default", wrong)
-			limit, _ = agents.PatienceTime.Duration("")
+		if patienceErr != nil {
+			p.warn("%v; using the default", patienceErr)
+			patience, _ = agents.PatienceTime.Duration("")
 		}
-		why := p.off(ctx, node, limit)
-		if why == nil {
+		err := p.off(ctx, node, patience)
+		if err == nil {
 			return exitOK
 		}
-		return p.fail(fmt.Errorf("%s is passed to the next fencing level, which cuts its power: %w", node, why))
-	case wrong != nil:
-		return p.fail(wrong)
+		return p.fail(fmt.Errorf("%s is passed to the next fencing level, which cuts its power: %w", node, err))
+	case patienceErr != nil:
+		return p.fail(patienceErr)
 	case action == "validate-all":
 		return exitOK
 	case action == "monitor", action == "list", action == "list-status", action == "status":
@@ -84,15 +93,17 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 	return p.fail(fmt.Errorf("unknown action %q", r.action))
 }
 
+// list checks that the cluster can be read, and prints its remote nodes if action calls for them.
 func (p *Patience) list(ctx context.Context, action string) int {
-	hosts, err := p.hosts(ctx)
+	hosts, err := p.loadRemotes(ctx)
 	if err != nil {
 		return p.fail(err)
 	}
 	return p.printHosts(slices.Sorted(maps.Keys(hosts)), action)
 }
 
-func (p *Patience) hosts(ctx context.Context) (remotes, error) {
+// loadRemotes reads the state of the remote nodes from the CIB and the records.
+func (p *Patience) loadRemotes(ctx context.Context) (remotes, error) {
 	text, err := p.CIB(ctx)
 	if err != nil {
 		return nil, err
@@ -104,135 +115,135 @@ func (p *Patience) hosts(ctx context.Context) (remotes, error) {
 	records, err := p.Records(ctx)
 	for _, r := range records {
 		if r.Err != nil || r.Phase != record.Returning {
-			hosts.keepOff(r.NodeName(), "it was fenced, and is not back in service")
+			hosts.requireOff(r.NodeName(), "it was fenced, and is not back in service")
 		}
 	}
 	return hosts, err
 }
 
-// off returns nil if the host answers, and otherwise why its power is to be cut.
-func (p *Patience) off(ctx context.Context, node string, limit time.Duration) error {
-	began := time.Now()
-	hosts, err := p.hosts(ctx)
+// off returns nil if the host responds and may keep its power. Otherwise it returns the reason to cut the power.
+func (p *Patience) off(ctx context.Context, node string, patience time.Duration) error {
+	start := time.Now()
+	hosts, err := p.loadRemotes(ctx)
 	if err != nil {
 		return err
 	}
-	if err := hosts.refusal(node); err != nil {
+	if err := hosts.checkMaySpare(node); err != nil {
 		return err
 	}
-	failure := hosts.noticed(node, began)
-	if !failure.ofNetwork() {
-		failure = hosts.failureOf(node, p.silent(ctx, hosts.connected(), node), limit, began)
+	group := hosts.detectedOutage(node, start)
+	if !group.isNetworkFailure() {
+		group = hosts.probedOutage(node, p.unreachable(ctx, hosts.connected(), node), patience, start)
 	}
-	if !failure.ofNetwork() {
+	if !group.isNetworkFailure() {
 		return fmt.Errorf("unreachable hosts: %d; a network failure is assumed only with %d or more",
-			len(failure.hosts), manySilent)
+			len(group.hosts), minUnreachable)
 	}
-	if err := p.wish(ctx, node); err != nil {
+	if err := p.recheckMaySpare(ctx, node); err != nil {
 		return err
 	}
-	until := began.Add(failure.left(limit, began))
+	until := start.Add(group.remaining(patience, start))
 	fmt.Fprintf(p.Stderr, "%s became unreachable together with %d other hosts. It is probed until %s, "+
 		"and keeps its power until then\n",
-		node, len(failure.hosts)-1, until.UTC().Format(time.RFC3339))
-	note := Asking{Hosts: len(failure.hosts), Since: failure.since, Until: until}
-	noted := p.note(ctx, node, note.String())
-	err = p.ask(ctx, node, until, wishEvery+time.Duration(len(failure.hosts))*wishMore)
-	<-noted
-	<-p.note(ctx, node, "")
+		node, len(group.hosts)-1, until.UTC().Format(time.RFC3339))
+	grace := GracePeriod{Hosts: len(group.hosts), Since: group.since, Until: until}
+	published := p.publishAsync(ctx, node, grace.String())
+	err = p.awaitResponse(ctx, node, until, recheckInterval+time.Duration(len(group.hosts))*recheckIntervalPerHost)
+	<-published
+	<-p.publishAsync(ctx, node, "")
 	if err == nil {
 		fmt.Fprintf(p.Stderr, "%s is reachable again after %v: it keeps its power and its instances\n",
-			node, time.Since(began).Round(time.Second))
+			node, time.Since(start).Round(time.Second))
 	}
 	return err
 }
 
-// silent names those of the nodes, except but, that do not answer.
-func (p *Patience) silent(ctx context.Context, nodes []string, but string) (silent []string) {
+// unreachable probes all nodes but except, and returns those that do not respond.
+func (p *Patience) unreachable(ctx context.Context, nodes []string, except string) (unreachable []string) {
 	var mu sync.Mutex
-	var asking errgroup.Group
-	asking.SetLimit(asksAtOnce)
+	var probes errgroup.Group
+	probes.SetLimit(maxConcurrentProbes)
 	for _, node := range nodes {
-		if node == but {
+		if node == except {
 			continue
 		}
-		asking.Go(func() error {
-			answer, err := p.Answer(ctx, node)
-			if err == nil && answer == cluster.Unreachable || errors.Is(err, cluster.ErrUnresolved) {
+		probes.Go(func() error {
+			result, err := p.Probe(ctx, node)
+			if err == nil && result == cluster.Unreachable || errors.Is(err, cluster.ErrUnresolved) {
 				mu.Lock()
 				defer mu.Unlock()
-				silent = append(silent, node)
+				unreachable = append(unreachable, node)
 			}
 			return nil
 		})
 	}
-	_ = asking.Wait() // each gives nil
-	return silent
+	_ = probes.Wait() // no goroutine returns an error
+	return unreachable
 }
 
-// note calls Note in the background, because `status` must hold
-// nothing up. The channel is closed when Note has returned.
-func (p *Patience) note(ctx context.Context, node, text string) <-chan struct{} {
+// publishAsync calls Publish in the background, because reporting to `status` must not delay the probes. The returned
+// channel is closed when Publish has returned.
+func (p *Patience) publishAsync(ctx context.Context, node, value string) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := p.Note(ctx, node, text); err != nil {
+		if err := p.Publish(ctx, node, value); err != nil {
 			p.warn("publish the grace period for 'nova-evac status': %v", err)
 		}
 	}()
 	return done
 }
 
-// ask asks a host until the host answers or the time is over. After
-// each pause of look it checks whether somebody wants the host off.
-func (p *Patience) ask(ctx context.Context, node string, until time.Time, look time.Duration) error {
-	tick := time.NewTicker(askEvery)
-	defer tick.Stop()
-	looked := time.Now()
-	for asked := 1; ; asked++ {
-		answer, err := p.Answer(ctx, node)
+// awaitResponse probes a host until it responds or the grace period ends at until. It returns nil only if the host may
+// keep its power. Meanwhile it calls recheckMaySpare at intervals of recheck.
+func (p *Patience) awaitResponse(ctx context.Context, node string, until time.Time, recheck time.Duration) error {
+	ticker := time.NewTicker(probeInterval)
+	defer ticker.Stop()
+	lastCheck := time.Now()
+	for probes := 1; ; probes++ {
+		result, err := p.Probe(ctx, node)
 		if errors.Is(err, cluster.ErrUnresolved) { // the name server may be behind the same switch
-			answer, err = cluster.Unreachable, nil
+			result, err = cluster.Unreachable, nil
 		}
 		switch {
 		case err != nil:
 			return err
-		case answer == cluster.Connectable:
-			return p.wish(ctx, node) // somebody may want the host off since the last check
-		case answer == cluster.Reachable:
+		case result == cluster.Connectable:
+			return p.recheckMaySpare(ctx, node) // a fencing may have been requested since the last check
+		case result == cluster.Reachable:
 			return errors.New("it refuses connections, as a booting machine does, so its instances are off")
-		case answer == cluster.NotProbed:
+		case result == cluster.NotProbed:
 			return errors.New("the cluster has no address for it")
-		case asked >= asksLeast && !time.Now().Before(until):
+		case probes >= minProbes && !time.Now().Before(until):
 			return errors.New("it did not respond within the grace period")
 		}
-		if time.Since(looked) >= look {
-			if err := p.wish(ctx, node); err != nil {
+		if time.Since(lastCheck) >= recheck {
+			if err := p.recheckMaySpare(ctx, node); err != nil {
 				return err
 			}
-			looked = time.Now()
+			lastCheck = time.Now()
 		}
 		select {
-		case <-tick.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return errors.New("interrupted")
 		}
 	}
 }
 
-// wish gives an error if somebody wants the host off, whatever the host answers, or if nobody
-// can tell. If a host that has to be off kept its power, its instances would run twice.
-func (p *Patience) wish(ctx context.Context, node string) error {
-	by, err := p.Wanted(ctx, node)
+// recheckMaySpare returns an error if the host must be off however it responds, or if that cannot be determined.
+// Sparing a host that must be off would cause split brain.
+func (p *Patience) recheckMaySpare(ctx context.Context, node string) error {
+	requester, err := p.FencingRequester(ctx, node)
 	if err != nil {
 		return err
 	}
-	if by != "" {
-		return fmt.Errorf("%s requested its fencing", by)
+	if requester != "" {
+		return fmt.Errorf("%s requested its fencing", requester)
 	}
-	hosts, err := p.hosts(ctx)
+	hosts, err := p.loadRemotes(ctx)
 	if err != nil {
 		return err
 	}
-	return hosts.refusal(node)
+	return hosts.checkMaySpare(node)
 }

@@ -51,20 +51,20 @@ func (n *network) ask(t *testing.T, stdin string, args ...string) (r result, too
 		p := Patience{
 			Protocol: Protocol{As: agents.Patience, Version: "1.0", Stdout: &stdout, Stderr: &stderr},
 			CIB:      n.cib, Records: func(context.Context) ([]cib.Stored, error) { return n.records, nil },
-			Answer: func(_ context.Context, node string) (cluster.ProbeResult, error) {
+			Probe: func(_ context.Context, node string) (cluster.ProbeResult, error) {
 				answer := n.answer(node, time.Since(n.began))
 				if answer == cluster.Unreachable {
 					time.Sleep(300 * time.Millisecond)
 				}
 				return answer, nil
 			},
-			Wanted: func(context.Context, string) (string, error) {
+			FencingRequester: func(context.Context, string) (string, error) {
 				if n.wanted == nil {
 					return "", nil
 				}
 				return n.wanted(time.Since(n.began)), nil
 			},
-			Note: func(_ context.Context, node, text string) error { n.notes = append(n.notes, node+"="+text); return nil },
+			Publish: func(_ context.Context, node, text string) error { n.notes = append(n.notes, node+"="+text); return nil },
 		}
 		r.code = p.Run(t.Context(), args, strings.NewReader(stdin))
 		r.stdout, r.stderr, took = stdout.String(), stderr.String(), time.Since(n.began)
@@ -149,7 +149,7 @@ func TestStatusIsToldWhoIsAsked(t *testing.T) {
 	if r, _ := n.ask(t, "", "-o", "off", "-n", "compute-1"); r.code != 0 || len(n.notes) != 2 {
 		t.Fatalf("%+v, %q", r, n.notes)
 	}
-	asking, asks := ParseAsking(strings.TrimPrefix(n.notes[0], "compute-1="), n.began)
+	asking, asks := ParseGracePeriod(strings.TrimPrefix(n.notes[0], "compute-1="), n.began)
 	if !asks || asking.Hosts != 5 || asking.Until.Sub(n.began) != DefaultPatience {
 		t.Errorf("%+v", asking)
 	}

@@ -14,47 +14,48 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// Exit codes of the fence-agents API (fence-agents, doc/FenceAgentAPI.md).
-// Pacemaker takes status 2 for "off".
+// Exit codes of the fence-agents API (fence-agents, doc/FenceAgentAPI.md). Pacemaker interprets 2 as "off".
 const (
 	exitOK    = 0
 	exitError = 1
 	exitOff   = 2
 )
 
-// Protocol is the fence-agents API: how a fence agent is called, and how it answers.
+// Protocol implements the fence-agents API for both agents: it parses their parameters and prints their output.
 type Protocol struct {
-	// As is the agent under whose name the program was called, one of package agents.
-	As      agents.Agent
+	// As is the agent under whose name the program was invoked.
+	As agents.Agent
+	// Version is what --version prints.
 	Version string
 
 	Stdout, Stderr io.Writer
 }
 
-// request is one call of a fence agent.
+// request holds the parameters of one invocation.
 type request struct {
-	// raw has the parameters as they came. given has those that package config's
-	// table knows, under the table's names and with the agent's defaults.
+	// raw holds the parameters as received. given holds those that package config knows, under their canonical names
+	// and with the agent's defaults.
 	raw, given map[string]string
 	action     string
 }
 
-// otherActions has the names that other fence agents accept for some actions.
-var otherActions = map[string]string{"disable": "off", "enable": "on", "meta-data": "metadata"}
+// actionAliases maps the alternative action names that other fence agents accept to ours.
+var actionAliases = map[string]string{"disable": "off", "enable": "on", "meta-data": "metadata"}
 
-// begin reads the parameters of a call from its arguments or, if there are none, from stdin. If the call is
-// wrong, or only asks about the agent itself, begin answers it. Then over is true, and code is the exit code.
-func (p Protocol) begin(args []string, stdin io.Reader) (r request, code int, over bool) {
+// parseRequest reads the parameters from args or, if there are none, from stdin. It handles malformed requests and
+// those for help, version or metadata itself; done is then true, and code is the exit code.
+func (p Protocol) parseRequest(args []string, stdin io.Reader) (r request, code int, done bool) {
 	var err error
-	if r.raw, err = p.fromArgs(args); err == nil && len(args) == 0 {
-		r.raw, err = fromStdin(stdin)
+	r.raw, err = p.parseArgs(args)
+	if err == nil && len(args) == 0 {
+		r.raw, err = parseStdin(stdin)
 	}
 	if err != nil {
 		return r, p.fail(err), true
 	}
 	r.given = p.As.Given(config.Parameters(r.raw))
 	r.action = cmp.Or(r.given["action"], config.Default("action"))
-	r.action = cmp.Or(otherActions[r.action], r.action)
+	r.action = cmp.Or(actionAliases[r.action], r.action)
 	switch {
 	case r.raw["help"] != "":
 		p.usage()
@@ -68,7 +69,7 @@ func (p Protocol) begin(args []string, stdin io.Reader) (r request, code int, ov
 	return r, exitOK, true
 }
 
-// fail prints an error, and gives the exit code for it.
+// fail prints err and returns exitError.
 func (p Protocol) fail(err error) int {
 	for line := range strings.Lines(err.Error()) {
 		fmt.Fprintf(p.Stderr, "%s: %s\n", p.As.Name, strings.TrimRight(line, "\n"))
@@ -76,12 +77,13 @@ func (p Protocol) fail(err error) int {
 	return exitError
 }
 
+// warn prints a warning on a single line.
 func (p Protocol) warn(format string, args ...any) {
 	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")
 	fmt.Fprintf(p.Stderr, "%s: warning: %s\n", p.As.Name, text)
 }
 
-// printHosts prints the answer to list or list-status. Other actions print no hosts.
+// printHosts prints names in the format of the list or list-status action. For other actions it prints nothing.
 func (p Protocol) printHosts(names []string, action string) int {
 	for _, name := range names {
 		switch action {
@@ -98,10 +100,12 @@ func (p Protocol) usage() {
 	about := "Records that a host was fenced, so that nova-evac evacuates it. It does not control power:\n" +
 		"use it in a fencing level, after the device that cuts the power."
 	if p.As.Asks {
-		about = "Probes hosts that became unreachable together, before their power is cut. It does not control power:\n" +
+		about = "Probes hosts that became unreachable together, before their power is cut. " +
+			"It does not control power:\n" +
 			"use it as the only device in the first fencing level."
 	}
-	fmt.Fprintf(p.Stdout, "usage: %s [OPTIONS]\nWithout options, it reads name=value lines from standard input.\n\n%s\n\n",
+	fmt.Fprintf(p.Stdout,
+		"usage: %s [OPTIONS]\nWithout options, it reads name=value lines from standard input.\n\n%s\n\n",
 		p.As.Name, about)
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	for _, parameter := range p.As.Parameters {
@@ -119,32 +123,41 @@ func (p Protocol) usage() {
 		fmt.Fprintf(table, "  %s\t%s\n", option, text)
 	}
 	if !p.As.Asks {
-		fmt.Fprintf(table, "      --%s\t%s\n", force, "record a host even if Nova does not show it as down (risks "+
-			"split brain)")
+		fmt.Fprintf(table, "      --%s\t%s\n", forceOption,
+			"record a host even if Nova does not show it as down (risks split brain)")
 	}
 	table.Flush()
 	fmt.Fprintln(p.Stdout, "\n--action=metadata describes all of them.")
 }
 
-// force is the option by which an operator vouches that a host is off.
-const force = "force"
+// forceOption is the option with which an operator vouches that a host is off.
+const forceOption = "force"
 
+// option is one spelling of a command-line option.
 type option struct {
 	name, letter string
 	hasValue     bool
 }
 
-// others are options that are not parameters of an agent. Those of the last two rows are options of
-// other fence agents (fence-agents, lib/fencing.py.py). They have no effect, except password_script.
-var others = []option{
-	{name: "help", letter: "h"}, {name: "version", letter: "V"}, {name: force}, {name: "nodename", hasValue: true},
-	{name: "quiet", letter: "q"}, {name: "debug_file", letter: "D", hasValue: true}, {name: "disable_timeout"},
-	{name: "password_script", letter: "S", hasValue: true}, {name: "no_shared_storage"}, {name: "instance_filtering"},
+// extraOptions are the command-line options that are not parameters of an agent.
+var extraOptions = []option{
+	{name: "help", letter: "h"},
+	{name: "version", letter: "V"},
+	{name: forceOption},
+	{name: "nodename", hasValue: true},
+
+	// Options of other fence agents (fence-agents, lib/fencing.py.py). Only password_script has an effect.
+	{name: "quiet", letter: "q"},
+	{name: "debug_file", letter: "D", hasValue: true},
+	{name: "disable_timeout"},
+	{name: "password_script", letter: "S", hasValue: true},
+	{name: "no_shared_storage"},
+	{name: "instance_filtering"},
 }
 
-// options are all options of the command line, under each of their spellings.
+// options returns every command-line option, in each of its spellings.
 func (p Protocol) options() []option {
-	known := slices.Clone(others)
+	known := slices.Clone(extraOptions)
 	for _, parameter := range p.As.Parameters {
 		for _, spelling := range parameter.Spellings() {
 			o := option{name: spelling, hasValue: parameter.Kind != config.YesNo}
@@ -157,10 +170,10 @@ func (p Protocol) options() []option {
 	return known
 }
 
-// fromStdin reads parameters as Pacemaker gives them: name=value lines. It skips blank lines and comments, and removes
-// one pair of double quotes around a value. The last of several values counts. An unknown name is no mistake:
-// Pacemaker adds names of its own.
-func fromStdin(r io.Reader) (map[string]string, error) {
+// parseStdin parses parameters as Pacemaker passes them, in name=value lines. It skips blank lines and comments, and
+// strips one pair of double quotes from a value. If a name is repeated, the last value wins. Unknown names are
+// accepted, because Pacemaker adds some of its own.
+func parseStdin(r io.Reader) (map[string]string, error) {
 	given := map[string]string{}
 	limited := &io.LimitedReader{R: r, N: safefile.Most + 1}
 	lines := bufio.NewScanner(limited)
@@ -174,7 +187,7 @@ func fromStdin(r io.Reader) (map[string]string, error) {
 		if len(value) >= 2 && strings.HasPrefix(value, `"`) && strings.HasSuffix(value, `"`) {
 			value = value[1 : len(value)-1]
 		}
-		given[canonical(name)] = value
+		given[canonicalName(name)] = value
 	}
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("read the parameters from standard input: %w", err)
@@ -185,11 +198,14 @@ func fromStdin(r io.Reader) (map[string]string, error) {
 	return given, nil
 }
 
-func canonical(name string) string { return strings.ReplaceAll(strings.TrimSpace(name), "-", "_") }
+// canonicalName returns a parameter's name with underscores instead of dashes.
+func canonicalName(name string) string {
+	return strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
+}
 
-// fromArgs reads parameters from a command line: -o off, -ooff, --action=off and --action off. An
-// unknown option is an error, because a person may mistype: with --acton=status the action would be off.
-func (p Protocol) fromArgs(args []string) (map[string]string, error) {
+// parseArgs parses a command line. It accepts the forms -o off, -ooff, --action=off and --action off. An unknown option
+// is an error, because a typo such as --acton=status would otherwise select the default action, off.
+func (p Protocol) parseArgs(args []string) (map[string]string, error) {
 	values := map[string]string{}
 	known := p.options()
 	for len(args) > 0 {
@@ -197,18 +213,18 @@ func (p Protocol) fromArgs(args []string) (map[string]string, error) {
 		args = args[1:]
 		var value string
 		var hasValue bool
-		var isMeant func(option) bool
+		var matches func(option) bool
 		switch {
 		case strings.HasPrefix(arg, "--"):
 			arg, value, hasValue = strings.Cut(arg, "=")
-			isMeant = func(o option) bool { return o.name == canonical(arg[2:]) }
+			matches = func(o option) bool { return o.name == canonicalName(arg[2:]) }
 		case strings.HasPrefix(arg, "-") && len(arg) > 1:
 			arg, value, hasValue = arg[:2], arg[2:], len(arg) > 2
-			isMeant = func(o option) bool { return o.letter == arg[1:] }
+			matches = func(o option) bool { return o.letter == arg[1:] }
 		default:
 			return nil, fmt.Errorf("unexpected argument %q; --help lists the options", arg)
 		}
-		i := slices.IndexFunc(known, isMeant)
+		i := slices.IndexFunc(known, matches)
 		switch {
 		case i < 0:
 			return nil, fmt.Errorf("unknown option %q; --help lists the options", arg)

@@ -8,40 +8,43 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// constraintStore is a store that can write a constraint together with a record. cib.Pacemaker implements it.
+// constraintStore can write a record and a constraint in one transaction. It is implemented by cib.Pacemaker.
 type constraintStore interface {
 	CreateWithConstraint(ctx context.Context, r record.Record, remote, constraint string) (cib.Stored, error)
 }
 
-// offStore is the store of one call of off. It saves round trips to the CIB, each of which is a process: it reads the
-// records only once before each write, and bans the node in the transaction that creates its record. One change of
-// the CIB instead of two also saves Pacemaker a run of its scheduler.
+// offStore wraps the record store for one off action, to save round trips to the CIB, each of which starts a process.
+// It reads the records only once before each write, and bans the node in the transaction that creates its record.
+// Changing the CIB once instead of twice also saves Pacemaker a scheduler run.
 type offStore struct {
 	cib.Records
 	node   string
 	mayBan func() bool
 	banned bool // the ban was written together with the record
 
-	cached  []cib.Stored
-	isValid bool // cached was read after the last write
+	cached     []cib.Stored
+	cacheValid bool // cached was read after the last write
 }
 
+// Query returns the records, from the cache if nothing was written since they were read.
 func (s *offStore) Query(ctx context.Context) (_ []cib.Stored, err error) {
-	if !s.isValid {
+	if !s.cacheValid {
 		s.cached, err = s.Records.Query(ctx)
-		s.isValid = err == nil
+		s.cacheValid = err == nil
 	}
 	return s.cached, err
 }
 
+// Replace replaces a record and invalidates the cache.
 func (s *offStore) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
-	s.isValid = false
+	s.cacheValid = false
 	return s.Records.Replace(ctx, old, r)
 }
 
-// Create falls back on writing the record alone, so that no problem with the ban can fail a fencing.
+// Create writes the record together with the ban, if allowed. It falls back to writing the record alone, so that a
+// problem with the ban cannot fail a fencing.
 func (s *offStore) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
-	s.isValid = false
+	s.cacheValid = false
 	if store, ok := s.Records.(constraintStore); ok && s.mayBan() {
 		if stored, err := store.CreateWithConstraint(ctx, r, s.node, cluster.BanConstraint(s.node)); err == nil {
 			s.banned = true

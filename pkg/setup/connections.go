@@ -80,7 +80,7 @@ func (b *builder) failureTimeout(now string, round cibconfig.Round) (timeout, wh
 	if b.patienceID != "" {
 		why += "; until it expires, Pacemaker also remembers which hosts became unreachable together"
 		p, _ := b.c.Primitive(b.patienceID)
-		remembered := fence.Remembered(fence.PatienceOf(p))
+		remembered := fence.MinFailureTimeout(fence.PatienceOf(p))
 		want, enough = max(want, 5*time.Minute, remembered+fence.OffMargin), enough && d > remembered
 	}
 	if known && (d == 0 || enough) { // with 0, failures never expire

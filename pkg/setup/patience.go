@@ -88,7 +88,7 @@ func (b *builder) oldPatience(p cibconfig.Primitive, nodes []string) {
 	for _, limit := range patienceLimits(fence.PatienceOf(p)) {
 		now := p.Parameters[limit.Name]
 		least, _ := cibconfig.Duration(limit.Value)
-		if limit.Name == fence.OffTimeout && atLeast(least)(now) {
+		if limit.Name == fence.OffTimeoutParameter && atLeast(least)(now) {
 			limit.Value = now
 		}
 		b.parameter(p, limit.Name, limit.Value, whyPatience)
@@ -101,7 +101,7 @@ func patienceLimits(asks time.Duration) []Pair {
 	return []Pair{
 		{"pcmk_action_limit", "-1"},
 		{"pcmk_off_retries", "1"},
-		{fence.OffTimeout, seconds(asks + fence.OffMargin)},
+		{fence.OffTimeoutParameter, seconds(asks + fence.OffMargin)},
 	}
 }
 

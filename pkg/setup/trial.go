@@ -102,7 +102,7 @@ func (p *Proposal) tryTwice(c cibconfig.Config, simulator Simulator) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range fence.MayRunTwice(c, placed.May) {
+	for _, id := range fence.SplitBrainRisks(c, placed.May) {
 		p.block("%s may run on compute hosts, and is not a plain clone. If an unreachable host recovers during the grace "+
 			"period, the resource would run on two nodes (split brain). "+
 			"Ban it from remote nodes with this command, then run setup again: %s", id, banFromRemotes(id))

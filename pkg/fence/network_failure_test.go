@@ -22,7 +22,7 @@ func lost(seconds ...int) remotes {
 	for n, s := range seconds {
 		host := &remote{connected: true}
 		if s >= 0 {
-			host = &remote{lost: after(s), failed: after(s)}
+			host = &remote{lostAt: after(s), failedAt: after(s)}
 		}
 		h[fmt.Sprintf("c%d", n+1)] = host
 	}
@@ -31,13 +31,13 @@ func lost(seconds ...int) remotes {
 
 func TestAFailureOfTheNetworkIsToldByWhenHostsWereLost(t *testing.T) {
 	late := lost(0, 1, 2, -1)
-	late["c4"] = &remote{failed: after(115)} // its controller was lost, and no other one could connect to c4
+	late["c4"] = &remote{failedAt: after(115)} // its controller was lost, and no other one could connect to c4
 	recovered := lost(0, 1, 2, 3)
 	for _, name := range []string{"c2", "c3", "c4"} { // a second switch reboots
-		recovered[name] = &remote{lost: after(120), failed: after(120)}
+		recovered[name] = &remote{lostAt: after(120), failedAt: after(120)}
 	}
 	off := lost(0, 1, 2)
-	off["c3"] = &remote{lost: after(2), failed: after(2), off: "it is off"}
+	off["c3"] = &remote{lostAt: after(2), failedAt: after(2), offReason: "it is off"}
 	for name, c := range map[string]struct {
 		hosts   remotes
 		host    string
@@ -61,9 +61,9 @@ func TestAFailureOfTheNetworkIsToldByWhenHostsWereLost(t *testing.T) {
 		"no failure is known of it":      {lost(-1, 0, 1), "c1", nil, 2, true, 88 * time.Second},
 		"a controller's clock is behind": {lost(60, 60, 60), "c1", nil, 1, true, 90 * time.Second},
 	} {
-		f := c.hosts.failureOf(c.host, c.silent, DefaultPatience, after(c.now))
-		if f.ofNetwork() != c.network || c.network && f.left(DefaultPatience, after(c.now)) != c.left {
-			t.Errorf("%s: %+v, %v left", name, f, f.left(DefaultPatience, after(c.now)))
+		f := c.hosts.probedOutage(c.host, c.silent, DefaultPatience, after(c.now))
+		if f.isNetworkFailure() != c.network || c.network && f.remaining(DefaultPatience, after(c.now)) != c.left {
+			t.Errorf("%s: %+v, %v left", name, f, f.remaining(DefaultPatience, after(c.now)))
 		}
 	}
 }
@@ -101,16 +101,16 @@ func TestHostsAreReadFromTheCIB(t *testing.T) {
 <node_state uname="compute-2" in_ccm="1797950000">`+fmt.Sprintf(ran, "vip", "")+`</node_state>
 <node_state uname="compute-3" in_ccm="0">`+fmt.Sprintf(ran, "vip", stopped)+`</node_state>`))
 	want := remotes{
-		"compute-1": {lost: firstLost, failed: after(60)},
-		"compute-2": {connected: true, single: []string{"vip"}},
-		"compute-3": {off: "it must stay off until its instances have moved"},
+		"compute-1": {lostAt: firstLost, failedAt: after(60)},
+		"compute-2": {connected: true, singletons: []string{"vip"}},
+		"compute-3": {offReason: "it must stay off until its instances have moved"},
 	}
 	if diff := cmp.Diff(want, hosts, cmp.AllowUnexported(remote{})); diff != "" || err != nil {
 		t.Errorf("%v %s", err, diff)
 	}
 	for name, refused := range map[string]bool{"compute-1": false, "compute-2": true, "compute-3": true, "guest": true,
 		"ctl1": true} {
-		if why := hosts.refusal(name); (why != nil) != refused {
+		if why := hosts.checkMaySpare(name); (why != nil) != refused {
 			t.Errorf("%s: %v", name, why)
 		}
 	}
@@ -125,18 +125,18 @@ func TestHostsAreReadFromTheCIB(t *testing.T) {
 func TestAnOperatorsWishIsInTheCIB(t *testing.T) {
 	hosts, err := parseRemotes(cibWith("", `<node_state uname="compute-1"><transient_attributes><instance_attributes>`+
 		`<nvpair name="terminate" value="true"/></instance_attributes></transient_attributes></node_state>`))
-	if err != nil || hosts.refusal("compute-1") == nil {
+	if err != nil || hosts.checkMaySpare("compute-1") == nil {
 		t.Errorf("crm node fence: %+v, %v", hosts, err)
 	}
 }
 
 func TestANoteEndsByItself(t *testing.T) {
-	note := Asking{Hosts: 5, Since: firstLost, Until: after(90)}
-	if got, asks := ParseAsking(note.String(), after(89)); !asks || got != note {
+	note := GracePeriod{Hosts: 5, Since: firstLost, Until: after(90)}
+	if got, asks := ParseGracePeriod(note.String(), after(89)); !asks || got != note {
 		t.Errorf("%+v, %v", got, asks)
 	}
 	for text, now := range map[string]time.Time{note.String(): after(100), "": firstLost, "yes": firstLost} {
-		if got, asks := ParseAsking(text, now); asks {
+		if got, asks := ParseGracePeriod(text, now); asks {
 			t.Errorf("%q at %v: %+v", text, now, got)
 		}
 	}
@@ -148,17 +148,17 @@ func TestAResourceThatIsNoCloneMightRunTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	everywhere := func(string, string) bool { return true }
-	if got := MayRunTwice(c, everywhere); got != nil {
+	if got := SplitBrainRisks(c, everywhere); got != nil {
 		t.Errorf("no host is asked: %v", got)
 	}
 	c.Primitives = append(c.Primitives, cibconfig.Primitive{ID: "patience", Class: "stonith", Type: cibconfig.Patience},
 		cibconfig.Primitive{ID: "db", Class: "ocf", Group: "services"},
 		cibconfig.Primitive{ID: "web", Class: "ocf", Group: "services"})
 	c.Levels = []cibconfig.Level{{Target: "compute-1", Index: 1, Devices: []string{"patience"}}}
-	if got := MayRunTwice(c, everywhere); !slices.Equal(got, []string{"vm", "vip", "services"}) {
+	if got := SplitBrainRisks(c, everywhere); !slices.Equal(got, []string{"vm", "vip", "services"}) {
 		t.Errorf("%v", got)
 	}
-	if got := MayRunTwice(c, func(id, node string) bool { return node != "compute-1" }); got != nil {
+	if got := SplitBrainRisks(c, func(id, node string) bool { return node != "compute-1" }); got != nil {
 		t.Errorf("none may run on one that is asked: %v", got)
 	}
 }
