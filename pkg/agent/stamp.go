@@ -52,7 +52,7 @@ func (s *Stamp) isCurrent() bool {
 	if err != nil {
 		return false
 	}
-	content, err := safefile.ReadOurs(s.path)
+	content, err := safefile.ReadTrusted(s.path)
 	return err == nil && string(content) == boot
 }
 

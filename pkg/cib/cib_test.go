@@ -255,13 +255,13 @@ func TestARecordsFileIsReadAsItWasSavedWithinItsBound(t *testing.T) {
 	if err := f.Delete(t.Context(), records[0]); err != nil {
 		t.Error(err)
 	}
-	if err := os.Truncate(path, safefile.Most+1); err != nil {
+	if err := os.Truncate(path, safefile.MaxSize+1); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := f.Query(t.Context()); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "longer than 4 MiB") {
 		t.Errorf("a log in the place of records: %v", err)
 	}
-	full := "#" + strings.Repeat("x", 100) + "\n" + strings.Repeat("h "+strings.Repeat("x", 1021)+"\n", safefile.Most>>10-1)
+	full := "#" + strings.Repeat("x", 100) + "\n" + strings.Repeat("h "+strings.Repeat("x", 1021)+"\n", safefile.MaxSize>>10-1)
 	if err := os.WriteFile(path, []byte(full), 0o600); err != nil {
 		t.Fatal(err)
 	}

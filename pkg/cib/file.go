@@ -156,9 +156,9 @@ func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error
 	for _, s := range records {
 		b.WriteString(s.Host + " " + s.raw + "\n")
 	}
-	if b.Len() > safefile.Most {
+	if b.Len() > safefile.MaxSize {
 		return fmt.Errorf("%w: %s would exceed %d MiB, and could not be read back", ErrUnavailable,
-			path, safefile.Most>>20)
+			path, safefile.MaxSize>>20)
 	}
 	if err := replaceFile(path, info, b.String()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

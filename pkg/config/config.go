@@ -337,7 +337,7 @@ func (c Config) Validate() error {
 // ReadSecret reads a secret from the first line of a file or a pipe. parameter is the name of the parameter that gives
 // the path. The warning is about a file that everybody can read.
 func ReadSecret(parameter, path string) (secret Secret, warning string, err error) {
-	content, mode, err := safefile.ReadOrDrain(path)
+	content, mode, err := safefile.ReadFileOrPipe(path)
 	if err != nil {
 		return "", "", safefile.Errorf("%s: %w", parameter, err)
 	}
@@ -363,7 +363,7 @@ func (s Sources) Encode(w io.Writer) error {
 
 // DecodeSources reads Sources that Encode wrote.
 func DecodeSources(r io.Reader) (s Sources, err error) {
-	if err := json.NewDecoder(io.LimitReader(r, safefile.Most)).Decode(&s); err != nil {
+	if err := json.NewDecoder(io.LimitReader(r, safefile.MaxSize)).Decode(&s); err != nil {
 		return s, fmt.Errorf("read the configuration from the agent: %w", err)
 	}
 	return s, nil

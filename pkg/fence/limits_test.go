@@ -9,7 +9,7 @@ import (
 )
 
 func TestLimitOfStandardInput(t *testing.T) {
-	if _, err := parseStdin(strings.NewReader(strings.Repeat("name=value\n", safefile.Most/10))); err == nil {
+	if _, err := parseStdin(strings.NewReader(strings.Repeat("name=value\n", safefile.MaxSize/10))); err == nil {
 		t.Error("it was accepted")
 	}
 }

@@ -38,15 +38,15 @@ func runScript(command string, timeout time.Duration) (string, error) {
 	return strings.TrimRight(string(out.text), "\r\n"), nil
 }
 
-// limitedBuffer collects up to safefile.Most bytes. A write beyond that fails and sets err.
+// limitedBuffer collects up to safefile.MaxSize bytes. A write beyond that fails and sets err.
 type limitedBuffer struct {
 	text []byte
 	err  error
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if len(b.text)+len(p) > safefile.Most {
-		b.err = fmt.Errorf("its output is longer than %d MiB", safefile.Most>>20)
+	if len(b.text)+len(p) > safefile.MaxSize {
+		b.err = fmt.Errorf("its output is longer than %d MiB", safefile.MaxSize>>20)
 		return 0, b.err
 	}
 	b.text = append(b.text, p...)

@@ -175,7 +175,7 @@ func (p Protocol) options() []option {
 // accepted, because Pacemaker adds some of its own.
 func parseStdin(r io.Reader) (map[string]string, error) {
 	given := map[string]string{}
-	limited := &io.LimitedReader{R: r, N: safefile.Most + 1}
+	limited := &io.LimitedReader{R: r, N: safefile.MaxSize + 1}
 	lines := bufio.NewScanner(limited)
 	for lines.Scan() {
 		line := strings.TrimSpace(lines.Text())
@@ -193,7 +193,7 @@ func parseStdin(r io.Reader) (map[string]string, error) {
 		return nil, fmt.Errorf("read the parameters from standard input: %w", err)
 	}
 	if limited.N == 0 {
-		return nil, fmt.Errorf("standard input is longer than %d MiB", safefile.Most>>20)
+		return nil, fmt.Errorf("standard input is longer than %d MiB", safefile.MaxSize>>20)
 	}
 	return given, nil
 }

@@ -14,34 +14,34 @@ import (
 )
 
 const (
-	// Most is the largest size of a file that Read accepts. A distribution's
-	// whole list of certificate authorities has a quarter of a megabyte.
-	Most = 4 << 20
-	// pipeTime is how long a pipe may take to give what it holds.
-	pipeTime = 2 * time.Second
+	// MaxSize is the size of the largest file that Read accepts. For comparison, a distribution's whole bundle of CA
+	// certificates is a quarter of a megabyte.
+	MaxSize = 4 << 20
+	// pipeTimeout bounds the reading of a pipe.
+	pipeTimeout = 2 * time.Second
 )
 
-// Error is a problem with a file of this machine, and not with the cluster's
-// configuration: another node may have the file that is missing here.
+// Error is a problem with a file on this machine, as opposed to one with the cluster's configuration: another node may
+// have the file that is missing here.
 type Error struct{ Err error }
 
-// Error gives the problem's own words.
+// Error returns the message of the underlying error.
 func (e *Error) Error() string { return e.Err.Error() }
 
-// Unwrap gives the problem itself.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf makes an Error as fmt.Errorf makes an error.
+// Errorf is like fmt.Errorf, but returns an *Error.
 func Errorf(format string, args ...any) error { return &Error{fmt.Errorf(format, args...)} }
 
-// IsLocal reports whether this machine's files are all that is wrong. If errors were joined, each has to be an Error.
+// IsLocal reports whether err is due only to files on this machine. Of joined errors, every one must wrap an *Error.
 func IsLocal(err error) bool {
 	switch e := err.(type) {
 	case *Error:
 		return true
 	case interface{ Unwrap() []error }:
-		for _, one := range e.Unwrap() {
-			if !IsLocal(one) {
+		for _, joined := range e.Unwrap() {
+			if !IsLocal(joined) {
 				return false
 			}
 		}
@@ -51,20 +51,20 @@ func IsLocal(err error) bool {
 	return inner != nil && IsLocal(inner)
 }
 
-// Read reads a whole text file. It refuses a device, and a file larger than Most,
-// such as a log: the path may be wrong. Its errors are of the type Error. A text
-// with a byte-order mark, as editors of Windows save it, becomes UTF-8 without one.
+// Read reads a whole text file. Since the path may be a mistake, it refuses devices, and files larger than MaxSize,
+// such as logs. Text with a byte-order mark, as Windows editors save it, is converted to UTF-8 without one. All errors
+// are of type *Error.
 func Read(path string) ([]byte, error) {
 	content, _, err := read(path, false)
 	return content, err
 }
 
-// ReadOrDrain reads a regular file, or what a pipe holds: a shell hands a secret over as
-// <(command). It gives the file's mode, too.
-func ReadOrDrain(path string) ([]byte, fs.FileMode, error) { return read(path, true) }
+// ReadFileOrPipe is like Read, but also returns the file's mode, and accepts a pipe, so that a shell can pass a secret
+// as <(command).
+func ReadFileOrPipe(path string) ([]byte, fs.FileMode, error) { return read(path, true) }
 
-func read(path string, pipes bool) ([]byte, fs.FileMode, error) {
-	// Without O_NONBLOCK, to open a pipe that nobody writes to would never end.
+func read(path string, allowPipe bool) ([]byte, fs.FileMode, error) {
+	// Without O_NONBLOCK, opening a pipe that has no writer would block forever.
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, 0, &Error{err}
@@ -77,19 +77,19 @@ func read(path string, pipes bool) ([]byte, fs.FileMode, error) {
 	mode := info.Mode()
 	switch {
 	case mode.IsRegular():
-	case pipes && mode&fs.ModeNamedPipe != 0:
-		if err := f.SetReadDeadline(time.Now().Add(pipeTime)); err != nil {
+	case allowPipe && mode&fs.ModeNamedPipe != 0:
+		if err := f.SetReadDeadline(time.Now().Add(pipeTimeout)); err != nil {
 			return nil, mode, &Error{err}
 		}
 	default:
 		return nil, mode, Errorf("%s is not a regular file", path)
 	}
-	content, err := io.ReadAll(io.LimitReader(f, Most+1))
+	content, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
 	switch {
 	case err != nil:
 		return nil, mode, &Error{err}
-	case len(content) > Most:
-		return nil, mode, Errorf("%s is longer than %d MiB", path, Most>>20)
+	case len(content) > MaxSize:
+		return nil, mode, Errorf("%s is longer than %d MiB", path, MaxSize>>20)
 	}
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	if err != nil {

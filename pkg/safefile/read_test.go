@@ -26,8 +26,8 @@ func TestOnlyAFileIsReadAndOnlyWithinItsBound(t *testing.T) {
 		}
 	}
 	write("good", 0)
-	write("full", Most)
-	write("long", Most+1)
+	write("full", MaxSize)
+	write("long", MaxSize+1)
 	if err := os.Symlink("good", path("link")); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestAPipeIsReadToItsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.Close()
-		content, _, err := ReadOrDrain(fmt.Sprintf("/dev/fd/%d", r.Fd()))
+		content, _, err := ReadFileOrPipe(fmt.Sprintf("/dev/fd/%d", r.Fd()))
 		if err != nil || string(content) != "secret" {
 			t.Errorf("got %q, %v", content, err)
 		}
@@ -110,7 +110,7 @@ func TestAPipeIsReadToItsEnd(t *testing.T) {
 			w.Close()
 		}()
 		close(reading)
-		content, _, err := ReadOrDrain(fmt.Sprintf("/dev/fd/%d", r.Fd()))
+		content, _, err := ReadFileOrPipe(fmt.Sprintf("/dev/fd/%d", r.Fd()))
 		if err != nil || string(content) != "secret" {
 			t.Errorf("got %q, %v", content, err)
 		}
@@ -125,7 +125,7 @@ func TestAPipeIsReadToItsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer silent.Close()
-		if _, _, err := ReadOrDrain(path); !errors.Is(err, os.ErrDeadlineExceeded) || !IsLocal(err) {
+		if _, _, err := ReadFileOrPipe(path); !errors.Is(err, os.ErrDeadlineExceeded) || !IsLocal(err) {
 			t.Error(err)
 		}
 	})

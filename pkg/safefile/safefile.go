@@ -1,6 +1,6 @@
-// Package safefile keeps root from trusting files that another user may have made. Through such
-// a pid file root would end any process, through such a symbolic link root would write any
-// file. The package also keeps root from endless reading if a path leads to no regular file.
+// Package safefile keeps root from trusting files that another user may have planted. A planted pid file could make
+// root kill any process, and a planted symbolic link could make it overwrite any file. The package also prevents
+// endless reads from paths that are not regular files.
 package safefile
 
 import (
@@ -14,25 +14,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrNotOurs is returned for a file or directory that another user can modify.
-var ErrNotOurs = errors.New("another user can modify it")
+// ErrUntrusted is returned for a file or directory that another user can modify.
+var ErrUntrusted = errors.New("another user can modify it")
 
-// CheckOwned gives an error unless a directory belongs to root or to this process's user,
-// and nobody else may write to it. The error says what to do. A missing directory is fine.
+// CheckOwned returns an error unless dir belongs to root or the current user, and is writable by nobody else. The error
+// includes the remedy. A missing directory passes.
 //
-// A parent may belong to another user, as /var/lib/pacemaker belongs to hacluster. That user can replace the
-// directory after the check. So read files in it with ReadOwned, and write them without following links.
+// A parent may belong to another user, as /var/lib/pacemaker belongs to hacluster, and that user can replace dir after
+// the check. Callers must therefore read its files with ReadOwned, and write them without following links.
 func CheckOwned(dir string) error {
 	resolved, err := resolve(dir)
 	if err != nil || resolved == "" {
 		return err
 	}
-	return check(resolved, false)
+	return checkPermissions(resolved, false)
 }
 
-// resolve gives a directory's path without links; empty if there is no such directory.
+// resolve returns dir with its symbolic links resolved, or "" if it does not exist.
 func resolve(dir string) (string, error) {
-	// This look comes first: another process may make the directory between the two.
+	// Lstat comes first, because another process may create the directory between the two calls.
 	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -43,7 +43,7 @@ func resolve(dir string) (string, error) {
 	return resolved, err
 }
 
-// MakeOwned makes a directory that passes CheckOwned, unless it exists.
+// MakeOwned creates dir if it is missing, and ensures that it passes CheckOwned.
 func MakeOwned(dir string) error {
 	if err := CheckOwned(dir); err != nil {
 		return err
@@ -51,11 +51,11 @@ func MakeOwned(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return CheckOwned(dir) // another user may have made it meanwhile
+	return CheckOwned(dir) // another user may have created it in the meantime
 }
 
-// CheckDirectory gives an error if anybody but root and this process's user can change what is in a directory,
-// or replace the directory. The error says what to do. A missing directory is fine if its parents are.
+// CheckDirectory returns an error if anyone but root and the current user can modify or replace dir. The error includes
+// the remedy. A missing directory passes if its parents do.
 func CheckDirectory(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -68,61 +68,62 @@ func CheckDirectory(dir string) error {
 	if resolved == "" {
 		return CheckDirectory(filepath.Dir(dir))
 	}
-	if err := check(resolved, false); err != nil {
+	if err := checkPermissions(resolved, false); err != nil {
 		return err
 	}
-	// A user who can rename a parent can put another directory there.
+	// A user who can rename a parent can substitute another directory.
 	for parent := resolved; parent != "/"; {
 		parent = filepath.Dir(parent)
-		if err := check(parent, true); err != nil {
+		if err := checkPermissions(parent, true); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// check checks one directory. A parent may be sticky and open to
-// all, such as /tmp: nobody can rename there what others own.
-func check(dir string, parent bool) error {
-	var at unix.Stat_t
-	if err := unix.Stat(dir, &at); err != nil {
+// checkPermissions checks the owner and mode of one directory. A parent may be world-writable if it is sticky, like
+// /tmp, because users cannot rename each other's files there.
+func checkPermissions(dir string, isParent bool) error {
+	var st unix.Stat_t
+	if err := unix.Stat(dir, &st); err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
 	switch {
-	case at.Mode&unix.S_IFMT != unix.S_IFDIR:
+	case st.Mode&unix.S_IFMT != unix.S_IFDIR:
 		return fmt.Errorf("%s is not a directory", dir)
-	case !owned(at):
+	case !hasTrustedOwner(st):
 		return fmt.Errorf("%s is owned by user %d: %w; choose another directory, or chown it",
-			dir, at.Uid, ErrNotOurs)
-	case at.Mode&0o022 != 0 && (!parent || at.Mode&unix.S_ISVTX == 0):
+			dir, st.Uid, ErrUntrusted)
+	case st.Mode&0o022 != 0 && (!isParent || st.Mode&unix.S_ISVTX == 0):
 		return fmt.Errorf("%s is writable by group or others: %w; choose another directory, "+
-			"or 'chmod go-w' it", dir, ErrNotOurs)
+			"or 'chmod go-w' it", dir, ErrUntrusted)
 	}
 	return nil
 }
 
-// owned reports whether a file belongs to root or to this process's user.
-func owned(at unix.Stat_t) bool { return at.Uid == 0 || int(at.Uid) == os.Geteuid() }
+// hasTrustedOwner reports whether a file belongs to root or the current user.
+func hasTrustedOwner(st unix.Stat_t) bool { return st.Uid == 0 || int(st.Uid) == os.Geteuid() }
 
-// OpenAppend opens a file to append to it, and makes it if it is missing. If another user can make
-// files in its directory, OpenAppend follows no link, and takes only a regular file with one name.
+// OpenAppend opens a file for appending, and creates it if it is missing. If another user can create files in its
+// directory, OpenAppend does not follow a symbolic link, and accepts only a regular file with a single hard link.
 //
-// If everybody can make files there, the file also has to belong to root or to this process's user.
-// In other directories, logrotate may have made the file for the service that owns the directory.
+// In a world-writable directory, the file must also belong to root or the current user. Elsewhere any owner is
+// accepted, since logrotate may have created the file for the service that owns the directory.
 func OpenAppend(path string, mode os.FileMode) (*os.File, error) {
 	const flags = os.O_CREATE | os.O_APPEND | os.O_WRONLY
 	if CheckDirectory(filepath.Dir(path)) == nil {
 		return os.OpenFile(path, flags, mode)
 	}
-	// Without O_NONBLOCK, opening another user's fifo would wait for ever.
+	// Without O_NONBLOCK, opening another user's FIFO would block forever.
 	file, err := os.OpenFile(path, flags|unix.O_NOFOLLOW|unix.O_NONBLOCK, mode)
 	if err != nil {
 		return nil, err
 	}
-	var at, dir unix.Stat_t
-	err = errors.Join(unix.Fstat(int(file.Fd()), &at), unix.Stat(filepath.Dir(path), &dir))
-	if err == nil && (at.Mode&unix.S_IFMT != unix.S_IFREG || at.Nlink != 1 || dir.Mode&0o002 != 0 && !owned(at)) {
-		err = ErrNotOurs
+	var st, dirSt unix.Stat_t
+	err = errors.Join(unix.Fstat(int(file.Fd()), &st), unix.Stat(filepath.Dir(path), &dirSt))
+	if err == nil &&
+		(st.Mode&unix.S_IFMT != unix.S_IFREG || st.Nlink != 1 || dirSt.Mode&0o002 != 0 && !hasTrustedOwner(st)) {
+		err = ErrUntrusted
 	}
 	if err != nil {
 		file.Close()
@@ -131,8 +132,8 @@ func OpenAppend(path string, mode os.FileMode) (*os.File, error) {
 	return file, nil
 }
 
-// WriteNew makes a file that only this process's user can read, in a directory that nobody
-// else can change. If the file exists, WriteNew leaves it alone, and gives an error.
+// WriteNew creates a file that only the current user can read. Its directory must pass CheckDirectory. If the file
+// exists, WriteNew returns an error and does not touch it.
 func WriteNew(path string, text []byte) error {
 	if err := CheckDirectory(filepath.Dir(path)); err != nil {
 		return err
@@ -142,41 +143,43 @@ func WriteNew(path string, text []byte) error {
 		return err
 	}
 	_, err = file.Write(text)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+	err = errors.Join(err, file.Sync(), file.Close())
+	if err != nil {
 		_ = os.Remove(path)
 	}
 	return err
 }
 
-// ReadOurs reads a file whose content decides what root does. It refuses a file that another user can have written.
-func ReadOurs(path string) ([]byte, error) {
+// ReadTrusted reads a file whose content controls what root does. It is like ReadOwned, but the directory must also
+// pass CheckDirectory, so that no other user can have supplied the file.
+func ReadTrusted(path string) ([]byte, error) {
 	if err := CheckDirectory(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	return ReadOwned(path)
 }
 
-// maxOwned is the largest file that ReadOwned accepts. It is above Most because the file that undoes a setup grows
-// with the cluster, by some kilobytes for each host.
-const maxOwned = 32 << 20
+// maxOwnedSize is the size of the largest file that ReadOwned accepts. It exceeds MaxSize because the undo file of a
+// setup grows with the cluster, by a few kilobytes per host.
+const maxOwnedSize = 32 << 20
 
-// ReadOwned reads a regular file that belongs to root or to this process's user, and that nobody else
-// may write to. A user who can change its directory can still put an older such file in its place.
+// ReadOwned reads a regular file that belongs to root or the current user, and is writable by nobody else. A user who
+// can modify its directory can still substitute an older file that meets these conditions.
 func ReadOwned(path string) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	var at unix.Stat_t
-	if err := unix.Fstat(int(file.Fd()), &at); err != nil {
+	var st unix.Stat_t
+	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
 		return nil, err
 	}
-	if at.Mode&unix.S_IFMT != unix.S_IFREG || !owned(at) || at.Mode&0o022 != 0 {
-		return nil, fmt.Errorf("%s: %w; use a file that you own, and that only you can write to", path, ErrNotOurs)
+	if st.Mode&unix.S_IFMT != unix.S_IFREG || !hasTrustedOwner(st) || st.Mode&0o022 != 0 {
+		return nil, fmt.Errorf("%s: %w; use a file that you own, and that only you can write to", path, ErrUntrusted)
 	}
-	if at.Size > maxOwned {
-		return nil, fmt.Errorf("%s is longer than %d MiB", path, maxOwned>>20)
+	if st.Size > maxOwnedSize {
+		return nil, fmt.Errorf("%s is longer than %d MiB", path, maxOwnedSize>>20)
 	}
-	return io.ReadAll(io.LimitReader(file, maxOwned)) // it may grow meanwhile
+	return io.ReadAll(io.LimitReader(file, maxOwnedSize)) // the file may have grown since Fstat
 }

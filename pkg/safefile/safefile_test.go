@@ -138,7 +138,7 @@ func TestAFileOfOursIsOursAlone(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
-	if text, err := ReadOurs(path); err != nil || string(text) != "text" {
+	if text, err := ReadTrusted(path); err != nil || string(text) != "text" {
 		t.Errorf("%q, %v", text, err)
 	}
 	if err := WriteNew(path, []byte("another")); !errors.Is(err, fs.ErrExist) {
@@ -161,7 +161,7 @@ func TestAFileOfOursIsOursAlone(t *testing.T) {
 			if err := errors.Join(WriteNew(path, []byte("text")), c.prepare(path)); err != nil {
 				t.Fatal(err)
 			}
-			if text, err := ReadOurs(path); err == nil {
+			if text, err := ReadTrusted(path); err == nil {
 				t.Errorf("it was read: %q", text)
 			}
 		})
@@ -171,7 +171,7 @@ func TestAFileOfOursIsOursAlone(t *testing.T) {
 		if err := os.Chmod(dir, 0o777); err != nil {
 			t.Fatal(err)
 		}
-		if err := WriteNew(filepath.Join(dir, "undo"), nil); !errors.Is(err, ErrNotOurs) {
+		if err := WriteNew(filepath.Join(dir, "undo"), nil); !errors.Is(err, ErrUntrusted) {
 			t.Error(err)
 		}
 	})
@@ -194,7 +194,7 @@ func TestManyMayMakeADirectoryAtOnce(t *testing.T) {
 
 func TestReadOwnedRefusesAHugeFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "huge")
-	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxOwned+1)); err != nil {
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxOwnedSize+1)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ReadOwned(path); err == nil || !strings.Contains(err.Error(), "longer than 32 MiB") {

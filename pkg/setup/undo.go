@@ -25,7 +25,7 @@ func (e *UndoFileError) Unwrap() error { return e.Err }
 // PrepareUndo reads a file that Apply saved, and returns the verified patch that reverts the setup. It writes
 // nothing. It fails while a host has a record, or if the cluster has changed in a place that the patch touches.
 func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
-	saved, err := safefile.ReadOurs(file)
+	saved, err := safefile.ReadTrusted(file)
 	if err != nil {
 		return Patch{}, &UndoFileError{file, err}
 	}
