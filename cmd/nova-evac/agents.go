@@ -44,7 +44,7 @@ func runFence(ctx context.Context, as agents.Agent, args []string) int {
 		Connection: cluster.NewPower(time.Now),
 		Supervised: anySupervisorRuns,
 		// If this notice gets lost, the supervisors see the change of the CIB a moment later.
-		Recorded: func() { _ = control.Tell(ctx, config.Default("state_dir"), control.Recorded) },
+		Recorded: func() { _ = control.Notify(ctx, config.Default("state_dir"), control.Recorded) },
 		Now:      time.Now, Machine: machine(),
 	}
 	return agent.Run(ctx, args, stdin(ctx))
@@ -74,7 +74,7 @@ func runAlert(ctx context.Context) int {
 	if os.Getenv("CRM_alert_kind") == "fencing" {
 		notice = control.FencingEnded
 	}
-	err := control.Tell(ctx, cmp.Or(os.Getenv("state_dir"), config.Default("state_dir")), notice)
+	err := control.Notify(ctx, cmp.Or(os.Getenv("state_dir"), config.Default("state_dir")), notice)
 	if err != nil && !errors.Is(err, control.ErrNotRunning) {
 		fmt.Fprintf(os.Stderr, "nova-evac: alert: %v\n", err)
 		return exitFailed

@@ -14,7 +14,7 @@ func TestAnAlertOfAFencingIsToldFromOthers(t *testing.T) {
 	told := make(chan control.Notice)
 	go func() { _ = control.Listen(t.Context(), dir, func(n control.Notice) { told <- n }) }()
 	for err := control.ErrNotRunning; errors.Is(err, control.ErrNotRunning); {
-		err = control.Tell(t.Context(), dir, control.Recorded)
+		err = control.Notify(t.Context(), dir, control.Recorded)
 	}
 	<-told
 	for kind, want := range map[string]control.Notice{"fencing": control.FencingEnded, "node": control.Alerted, "resource": control.Alerted} {

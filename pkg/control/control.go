@@ -1,6 +1,5 @@
-// Package control is how other processes on a controller talk to its supervisor. On the control socket they
-// ask: a request is one line of JSON, and so is its answer. On a second socket they only give notice that
-// something has happened.
+// Package control lets other processes on a controller communicate with its supervisor. The control socket carries
+// requests and responses, each a single line of JSON. A second socket carries one-way notices of events.
 package control
 
 import (
@@ -21,60 +20,61 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// The requests.
+// Values of Request.Op.
 const (
-	// OpMonitor asks whether the supervisor works.
+	// OpMonitor checks the supervisor's health.
 	OpMonitor = "monitor"
-	// OpStatus asks for the state of all hosts.
+	// OpStatus queries the state of all hosts.
 	OpStatus = "status"
-	// OpReload hands over the parameters that can change while the supervisor runs.
+	// OpReload passes the parameters that can change while the supervisor is running.
 	OpReload = "reload"
 )
 
+// Request is a request to the supervisor.
 type Request struct {
 	Op string `json:"op"`
-	// Instances is for OpStatus: the answer is to name the instances that are still on the hosts.
+	// Instances makes OpStatus list the instances that remain on the hosts.
 	Instances bool `json:"instances,omitempty"`
-	// Verbose is for OpReload: the log is to have more.
+	// Verbose makes OpReload enable verbose logging.
 	Verbose bool `json:"verbose,omitempty"`
 }
 
-// Response is the answer. It never has a secret in it.
+// Response is the supervisor's reply to a Request. It never contains a secret.
 type Response struct {
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
-	// Degraded says why the supervisor can evacuate nothing, although it runs.
+	// Degraded explains why the supervisor is running but cannot evacuate anything.
 	Degraded string        `json:"degraded,omitempty"`
 	Node     string        `json:"node,omitempty"`
 	Hosts    []status.Host `json:"hosts,omitempty"`
-	// Census is nil if the supervisor has no cluster, or is of an older version.
+	// Census is nil if the supervisor has no cluster, or is too old to report one.
 	Census *status.Census `json:"census,omitempty"`
 }
 
-// The errors of Call and Tell.
+// Errors returned by Call and Notify.
 var (
-	// ErrNotRunning: no process listens.
+	// ErrNotRunning means that no process is listening.
 	ErrNotRunning = errors.New("no supervisor listens")
-	// ErrNoAnswer: a process listens, and does not answer.
+	// ErrNoAnswer means that a process is listening, but does not respond.
 	ErrNoAnswer = errors.New("the supervisor does not answer")
 )
 
 const (
-	// maxRequest bounds what one connection may send.
-	maxRequest = 4096
-	// patience is how long a client may take to send its request, and to read the answer. The
-	// agent's monitor waits a second longer, so that it gets its turn behind clients that hang.
-	patience = 2 * time.Second
-	// maxConnections is how many connections are served at once. Others wait for their turn.
+	// maxRequestSize bounds the bytes read from one connection.
+	maxRequestSize = 4096
+	// clientTimeout is how long a client may take to send its request, and again to read the response. The resource
+	// agent's monitor waits a second longer, so that it is still served when it queues behind hung clients.
+	clientTimeout = 2 * time.Second
+	// maxConnections is the number of connections that are served concurrently. Further ones wait.
 	maxConnections = 64
-	// acceptPause is the longest pause after an accept has failed.
-	acceptPause = time.Second
+	// maxAcceptBackoff is the longest delay after a failed accept.
+	maxAcceptBackoff = time.Second
 )
 
-// Socket is where the supervisor of a state_dir answers.
+// Socket returns the path of the control socket in stateDir.
 func Socket(stateDir string) string { return filepath.Join(stateDir, "supervisor.sock") }
 
-// Call asks the supervisor that listens at path, and waits no longer than ctx.
+// Call sends a request to the supervisor that listens at path, and waits for the response until ctx ends.
 func Call(ctx context.Context, path string, request Request) (Response, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 	switch {
@@ -85,7 +85,7 @@ func Call(ctx context.Context, path string, request Request) (Response, error) {
 	}
 	defer conn.Close()
 	if deadline, ok := ctx.Deadline(); ok {
-		_ = conn.SetDeadline(deadline) // a unix socket takes deadlines
+		_ = conn.SetDeadline(deadline) // cannot fail: Unix sockets support deadlines
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
@@ -99,30 +99,30 @@ func Call(ctx context.Context, path string, request Request) (Response, error) {
 	return response, nil
 }
 
-// Serve answers requests at path until ctx ends, and then removes the socket. It replaces a socket that is
-// there: the caller holds the presence of the state_dir, so the socket is that of a dead supervisor.
+// Serve handles requests at path until ctx ends, and then removes the socket. It replaces an existing socket: the
+// caller holds the presence lock of the state_dir, so that socket belongs to a dead supervisor.
 func Serve(ctx context.Context, path string, handle func(context.Context, Request) Response) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("control socket: %w", err)
 	}
-	old := unix.Umask(0o177) // the socket has mode 0600 from its first moment
+	oldMask := unix.Umask(0o177) // create the socket with mode 0600, leaving no window before a chmod
 	listener, err := net.Listen("unix", path)
-	unix.Umask(old)
+	unix.Umask(oldMask)
 	if err != nil {
 		return fmt.Errorf("control socket: %w", err)
 	}
-	return acceptAll(ctx, listener, func(ctx context.Context, conn net.Conn) { answer(ctx, conn, handle) })
+	return acceptLoop(ctx, listener, func(ctx context.Context, conn net.Conn) { serveRequest(ctx, conn, handle) })
 }
 
-// acceptAll serves connections until ctx ends. An accept can fail for a while, for example if there are no
-// file descriptors left. It is tried again, because the supervisor ends with its socket.
-func acceptAll(ctx context.Context, listener net.Listener, serve func(context.Context, net.Conn)) error {
+// acceptLoop serves connections until ctx ends. Accept can fail temporarily, for example when file descriptors run out.
+// It is retried, because the supervisor would exit if its socket closed.
+func acceptLoop(ctx context.Context, listener net.Listener, serve func(context.Context, net.Conn)) error {
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
-	turns := make(chan struct{}, maxConnections)
-	pause := time.Duration(0)
+	slots := make(chan struct{}, maxConnections)
+	backoff := time.Duration(0)
 	for {
 		select {
-		case turns <- struct{}{}:
+		case slots <- struct{}{}:
 		case <-ctx.Done():
 			return nil
 		}
@@ -133,27 +133,28 @@ func acceptAll(ctx context.Context, listener net.Listener, serve func(context.Co
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("control socket: %w", err)
 		case err != nil:
-			<-turns
-			pause = min(max(2*pause, 5*time.Millisecond), acceptPause)
+			<-slots
+			backoff = min(max(2*backoff, 5*time.Millisecond), maxAcceptBackoff)
 			select {
-			case <-time.After(pause):
+			case <-time.After(backoff):
 			case <-ctx.Done():
 				return nil
 			}
 			continue
 		}
-		pause = 0
+		backoff = 0
 		go func() {
-			defer func() { <-turns }()
+			defer func() { <-slots }()
 			serve(ctx, conn)
 		}()
 	}
 }
 
-func answer(ctx context.Context, conn net.Conn, handle func(context.Context, Request) Response) {
+// serveRequest reads one request from conn, writes the response, and closes conn.
+func serveRequest(ctx context.Context, conn net.Conn, handle func(context.Context, Request) Response) {
 	defer conn.Close()
-	_ = conn.SetReadDeadline(time.Now().Add(patience)) // a unix socket takes deadlines
-	line, err := bufio.NewReader(io.LimitReader(conn, maxRequest)).ReadBytes('\n')
+	_ = conn.SetReadDeadline(time.Now().Add(clientTimeout)) // cannot fail: Unix sockets support deadlines
+	line, err := bufio.NewReader(io.LimitReader(conn, maxRequestSize)).ReadBytes('\n')
 	if err != nil {
 		return
 	}
@@ -164,6 +165,6 @@ func answer(ctx context.Context, conn net.Conn, handle func(context.Context, Req
 	} else {
 		response = handle(ctx, request)
 	}
-	_ = conn.SetWriteDeadline(time.Now().Add(patience))
-	_ = json.NewEncoder(conn).Encode(response) // a client that has gone away needs no answer
+	_ = conn.SetWriteDeadline(time.Now().Add(clientTimeout))
+	_ = json.NewEncoder(conn).Encode(response) // a client that has disconnected needs no response
 }

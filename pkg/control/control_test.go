@@ -85,7 +85,7 @@ func TestNobodyListensIsToldFromNobodyAnswers(t *testing.T) {
 
 func TestNonsenseDoesNotHurtTheServer(t *testing.T) {
 	path := serve(t, func(context.Context, Request) Response { return Response{OK: true} })
-	for _, text := range []string{"nonsense\n", "[]\n", strings.Repeat("x", 2*maxRequest)} {
+	for _, text := range []string{"nonsense\n", "[]\n", strings.Repeat("x", 2*maxRequestSize)} {
 		conn, err := net.Dial("unix", path)
 		if err != nil {
 			t.Fatal(err)
@@ -126,8 +126,8 @@ func TestAnAcceptThatFailsEndsNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() {
-		ended <- acceptAll(ctx, listener, func(ctx context.Context, conn net.Conn) {
-			answer(ctx, conn, func(context.Context, Request) Response { return Response{OK: true} })
+		ended <- acceptLoop(ctx, listener, func(ctx context.Context, conn net.Conn) {
+			serveRequest(ctx, conn, func(context.Context, Request) Response { return Response{OK: true} })
 		})
 	}()
 	if r, err := Call(t.Context(), path, Request{Op: OpMonitor}); err != nil || !r.OK {
@@ -155,7 +155,7 @@ func TestConnectionsThatLingerLeaveATurnToMonitor(t *testing.T) {
 	if err != nil || !r.OK {
 		t.Errorf("%+v, %v", r, err)
 	}
-	if took := time.Since(began); took < patience/2 {
+	if took := time.Since(began); took < clientTimeout/2 {
 		t.Errorf("it took %v: there is no bound on the connections", took)
 	}
 }
