@@ -1,0 +1,33 @@
+package status
+
+import (
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+func TestHeadlineClaimsOnlyWhatTheCensusProves(t *testing.T) {
+	evacuated := []Host{{Host: "compute-1", Phase: record.Evacuated, Urgency: record.NoAction}}
+	for name, c := range map[string]struct {
+		hosts []Host
+		view  Viewer
+		want  string
+	}{
+		"the supervisor has just started": {nil, Viewer{Census: &Census{Starting: true}},
+			"No host has a record. The hosts have not been checked yet."},
+		"Nova has just failed": {nil, Viewer{Census: &Census{Hosts: 2, NovaUnavailable: true}},
+			"No host has a record. Nova does not answer, so it is unknown whether instances are down."},
+		"evidence is awaited": {nil, Viewer{Census: &Census{Hosts: 2, Protected: 1, Pending: []string{"compute-2"}}},
+			"Nothing to do. 1 of 2 hosts are protected. Being checked: compute-2."},
+		"no supervisor runs anywhere": {nil, Viewer{NoSupervisor: true, Unsupervised: true, Census: &Census{Hosts: 2, Protected: 2}},
+			unsupervised},
+		"all other hosts are fine": {evacuated, Viewer{Census: &Census{Hosts: 2, Protected: 1}},
+			"Nothing to do. No instances are down."},
+		"another host is off for maintenance": {evacuated, Viewer{Census: &Census{Hosts: 2, Maintenance: []string{"compute-2"}}},
+			"Nothing to do. In maintenance, and not monitored: compute-2."},
+	} {
+		if got := Summary(c.hosts, Pace{}, c.view); got != c.want {
+			t.Errorf("%s: %s\nwant: %s", name, got, c.want)
+		}
+	}
+}
