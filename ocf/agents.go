@@ -1,5 +1,5 @@
-// Package agents holds the agents' metadata for Pacemaker, crmsh and pcs. The texts are
-// here; the parameters come from the table of package config.
+// Package agents provides the agents' metadata for Pacemaker, crmsh and pcs. The descriptions are defined here, and the
+// parameters come from the table in package config.
 package agents
 
 import (
@@ -12,41 +12,40 @@ import (
 )
 
 //go:embed *.tmpl
-var files embed.FS
+var templates embed.FS
 
-// Agent is an agent whose name nova-evac answers to.
+// Agent describes an agent under whose name nova-evac can be invoked.
 type Agent struct {
 	// Name is the name of the agent and of its file.
 	Name string
-	// Short and Long describe the agent if its template does not.
+	// Short and Long describe the agent, unless its template has its own description.
 	Short, Long string
 	// Parameters are the parameters that the agent lists, in order.
 	Parameters []config.Parameter
-	// Automatic is true if Pacemaker calls `on` by itself when a node joins (unfencing).
-	// Otherwise it calls `on` in the on-phase of a reboot, right after the power device's `on`.
-	// So nova-evac knows that the host is on again (daemons/fenced/fenced_remote.c, op_phase_on).
+	// Automatic is true if Pacemaker calls `on` whenever a node joins (unfencing). Otherwise it calls `on` in the on
+	// phase of a reboot, right after the power device's `on`, which is how nova-evac learns that the host is on again
+	// (daemons/fenced/fenced_remote.c, op_phase_on).
 	Automatic bool
-	// OnlyDown is true of a fence agent that is no hook: it refuses a host unless Nova has
-	// the host down and disabled. For such an agent reboot means off, and there is no on.
-	OnlyDown bool
-	// Asks is true of a fence agent that neither cuts nor gives power, but asks hosts. It has no on.
-	Asks bool
+	// RequiresDown is true for a fence agent that is not a hook, and so refuses a host unless it is down and disabled
+	// in Nova. Such an agent treats reboot as off, and has no on action.
+	RequiresDown bool
+	// Probes is true for a fence agent that probes hosts instead of controlling their power. It has no on action.
+	Probes bool
 
-	// defaults are the defaults of an older agent that differ from nova-evac's.
+	// defaults holds the defaults of an older agent that differ from nova-evac's.
 	defaults map[string]string
 	template string
 }
 
-// Templates of the metadata. The supervisor's is for version 1.1 of the OCF
-// resource agent API (Pacemaker, ocf-ra-1.1.rng). The gate's is for 1.0, because
-// the gate needs no more. The fence agents' is for metadata.rng of fence-agents.
+// Metadata templates. The supervisor's follows version 1.1 of the OCF resource agent API (Pacemaker, ocf-ra-1.1.rng).
+// The gate's follows 1.0, which is all that it needs. The fence agents' follows metadata.rng of fence-agents.
 const (
 	supervisorTemplate = "nova-evacuate.xml.tmpl"
 	gateTemplate       = "nova-evac-gate.xml.tmpl"
 	fenceTemplate      = "fence.xml.tmpl"
 )
 
-// The agents of nova-evac. predecessors.go has the older agents that they replace.
+// The agents of nova-evac. The older agents that they replace are in predecessors.go.
 var (
 	Supervisor = Agent{
 		Name: "nova-evacuate", Parameters: config.Offered(config.OCFAgent...), template: supervisorTemplate}
@@ -69,7 +68,7 @@ var (
 			"the next level cuts the power. If more become unreachable together, it probes them for a grace period. " +
 			"A host that responds in time keeps its power and its instances, and Pacemaker reconnects to it. Only " +
 			"clones may run on these hosts.",
-		Asks: true,
+		Probes: true,
 		Parameters: []config.Parameter{
 			{
 				Name: "action", Letter: "o", Default: "off", Value: "action",
@@ -80,14 +79,14 @@ var (
 				Name: "plug", Old: "port", Letter: "n", Required: true, Value: "node",
 				Short: "node name", Long: "The compute host's node name in the cluster.",
 			},
-			PatienceTime,
+			PatienceParameter,
 		},
 		template: fenceTemplate,
 	}
 )
 
-// PatienceTime is the one parameter that only Patience has.
-var PatienceTime = config.Parameter{
+// PatienceParameter sets the grace period. It is the only parameter that is specific to Patience.
+var PatienceParameter = config.Parameter{
 	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Value: "seconds",
 	Short: "grace period for hosts that become unreachable together",
 	Long: "Grace period in seconds: how long hosts that became unreachable together are probed before their power is " +
@@ -96,39 +95,39 @@ var PatienceTime = config.Parameter{
 		"longer.",
 }
 
-// Metadata describes the agent to Pacemaker, crmsh and pcs.
+// Metadata returns the XML that describes the agent to Pacemaker, crmsh and pcs.
 func (a Agent) Metadata() string {
-	page := struct {
+	data := struct {
 		Agent
 		Entries []parameterXML
 	}{Agent: a}
 	for _, p := range a.Parameters {
-		page.Entries = append(page.Entries, entriesOf(p, a.template)...)
+		data.Entries = append(data.Entries, entriesOf(p, a.template)...)
 	}
 	var text strings.Builder
-	if err := template.Must(template.ParseFS(files, "*.tmpl")).ExecuteTemplate(&text, a.template, page); err != nil {
-		panic(err) // the files are the program's own, and the tests read them
+	if err := template.Must(template.ParseFS(templates, "*.tmpl")).ExecuteTemplate(&text, a.template, data); err != nil {
+		panic(err) // the templates are embedded, and the tests execute them
 	}
 	return text.String()
 }
 
-// parameterXML is one <parameter>, escaped for XML.
+// parameterXML holds the values of one <parameter> element, escaped for XML.
 type parameterXML struct {
 	Name, Obsoletes  string
-	UniqueGroup      string // OCF 1.1's word for unique
+	UniqueGroup      string // OCF 1.1's replacement for unique
 	Unique, Required int
 	Deprecated       bool
 	Reloadable       bool
-	Getopt           string // the fence agents' command line
+	Getopt           string // the command-line syntax, for fence agents
 	Type, Default    string
 	Short, Long      string
 }
 
-// entriesOf gives the entries of a parameter: one for each name that an agent with this template lists.
+// entriesOf returns one entry for each name under which an agent with the given template lists p.
 func entriesOf(p config.Parameter, template string) []parameterXML {
 	e := parameterXML{Name: p.Name, Obsoletes: p.Old, Getopt: getopt(p, p.Name), Long: p.Long}
 	e.Short = strings.ToUpper(p.Short[:1]) + p.Short[1:]
-	e.Type, e.Default = content(p, template)
+	e.Type, e.Default = typeAndDefault(p, template)
 	if p.Required {
 		e.Required = 1
 	}
@@ -140,9 +139,9 @@ func entriesOf(p config.Parameter, template string) []parameterXML {
 	}
 	entries := []parameterXML{e}
 	if p.Equal != "" {
-		equal := e
-		equal.Name, equal.Getopt = p.Equal, getopt(p, p.Equal)
-		entries = []parameterXML{equal.sameAs(p.Name), e.sameAs(p.Equal)}
+		alias := e
+		alias.Name, alias.Getopt = p.Equal, getopt(p, p.Equal)
+		entries = []parameterXML{alias.withAlias(p.Name), e.withAlias(p.Equal)}
 	}
 	if p.Old != "" && template == fenceTemplate {
 		old := e
@@ -155,23 +154,23 @@ func entriesOf(p config.Parameter, template string) []parameterXML {
 			e.UniqueGroup = e.Name
 		}
 		for _, text := range []*string{&e.Default, &e.Short, &e.Long} {
-			*text = escape.Replace(*text)
+			*text = xmlEscaper.Replace(*text)
 		}
 	}
 	return entries
 }
 
-// sameAs says that another name means the same.
-func (e parameterXML) sameAs(name string) parameterXML {
+// withAlias returns e with a description that mentions name as an alias.
+func (e parameterXML) withAlias(name string) parameterXML {
 	e.Long = strings.TrimSuffix(e.Long, ".") + "; " + name + " is an alias."
 	return e
 }
 
-var escape = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;")
+var xmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;")
 
-// content gives the type and the default of a parameter as the agent's kind of metadata has them. A
-// fence agent's switch has a default only if that is on, and only fence agents have a type for seconds.
-func content(p config.Parameter, template string) (kind, value string) {
+// typeAndDefault returns the type and default of p in the template's metadata format. A fence agent's boolean has a
+// default only if it is on, and only fence agents have a type for seconds.
+func typeAndDefault(p config.Parameter, template string) (kind, value string) {
 	switch {
 	case p.Kind == config.YesNo && p.Default == "yes":
 		return "boolean", "1"
@@ -187,7 +186,7 @@ func content(p config.Parameter, template string) (kind, value string) {
 	return "string", p.Default
 }
 
-// getopt gives the options of a parameter as the fence agents' library writes them.
+// getopt returns the command-line syntax of a parameter, in the notation of the fence-agents library.
 func getopt(p config.Parameter, name string) string {
 	option := "--" + strings.ReplaceAll(name, "_", "-")
 	if p.Letter != "" {

@@ -94,7 +94,7 @@ func TestTypesAndDefaultsAreThoseOfTheAgentsKind(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			for template, want := range map[string][2]string{supervisorTemplate: tt.ocf, fenceTemplate: tt.fence} {
-				if kind, value := content(tt.p, template); kind != want[0] || value != want[1] {
+				if kind, value := typeAndDefault(tt.p, template); kind != want[0] || value != want[1] {
 					t.Errorf("%s, %q; expected %q", kind, value, want)
 				}
 			}

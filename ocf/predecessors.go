@@ -9,8 +9,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
-// The older agents that nova-evac replaces. It answers under their names, so that a cluster's
-// configuration stays as it is. docs/reference/older-agents.md has the differences.
+// The older agents that nova-evac replaces. It can be invoked under their names, so that a cluster's configuration need
+// not change. docs/reference/older-agents.md lists the differences.
 var (
 	FenceCompute = Agent{
 		Name:  "fence_compute",
@@ -19,12 +19,12 @@ var (
 			"that cuts the power. It records that the compute host is off, and marks it as down in Nova. The " +
 			"NovaEvacuate resource then evacuates the host's instances.",
 		Automatic:  true,
-		Parameters: olderFence(fenceComputeDefaults),
+		Parameters: olderFenceParameters(fenceComputeDefaults),
 		defaults:   fenceComputeDefaults,
 		template:   fenceTemplate,
 	}
-	// Resources with requires=unfencing wait until `on` has ended. nova-compute
-	// is one of them, and must not start before the instances have left its host.
+	// Resources with requires=unfencing wait for `on` to finish. nova-compute is one of them, and must not start before
+	// the instances have moved off its host.
 	fenceComputeDefaults = map[string]string{"on_wait": "30"}
 
 	FenceEvacuate = Agent{
@@ -32,10 +32,10 @@ var (
 		Short: "Fence agent of nova-evac, a drop-in replacement for fence_evacuate",
 		Long: "This is nova-evac, installed as fence_evacuate. It triggers the evacuation of a compute host that is " +
 			"already down and disabled in Nova. It does not control power, and does not prove that the host is off.",
-		OnlyDown:   true,
-		Parameters: olderFence(fenceEvacuateDefaults, "record_only", "on_wait"),
-		defaults:   fenceEvacuateDefaults,
-		template:   fenceTemplate,
+		RequiresDown: true,
+		Parameters:   olderFenceParameters(fenceEvacuateDefaults, "record_only", "on_wait"),
+		defaults:     fenceEvacuateDefaults,
+		template:     fenceTemplate,
 	}
 	fenceEvacuateDefaults = map[string]string{"action": "reboot"}
 
@@ -46,28 +46,29 @@ var (
 	}
 )
 
-// olderFence gives the parameters of an older fence agent: the
-// hook's, except for those in without, and then fenceLibrary.
-func olderFence(defaults map[string]string, without ...string) []config.Parameter {
+// olderFenceParameters returns the parameters of an older fence agent: the hook's, minus those in except, followed by
+// compatibilityParameters.
+func olderFenceParameters(defaults map[string]string, except ...string) []config.Parameter {
 	var parameters []config.Parameter
 	for _, p := range config.Offered(config.FenceAgent...) {
-		if slices.Contains(without, p.Name) {
+		if slices.Contains(except, p.Name) {
 			continue
 		}
 		p.Default = cmp.Or(defaults[p.Name], p.Default)
-		if p.Name == "user_domain" || p.Name == "project_domain" { // the older agents list these names with a dash, too
+		// The older agents also list these two names with a dash.
+		if p.Name == "user_domain" || p.Name == "project_domain" {
 			p.Old = strings.ReplaceAll(p.Name, "_", "-")
 		}
 		parameters = append(parameters, p)
 	}
-	return append(parameters, fenceLibrary...)
+	return append(parameters, compatibilityParameters...)
 }
 
 const noEffect = "no effect"
 
-// fenceLibrary are the parameters that fence agents have from their library, and those whose
-// work Nova or nova-evac does now.
-var fenceLibrary = []config.Parameter{
+// compatibilityParameters are those that fence agents inherit from their library, and those whose job Nova or nova-evac
+// now does.
+var compatibilityParameters = []config.Parameter{
 	{Name: "compute_domain", Old: "compute-domain", Value: "domain",
 		Short: "alias of domain", Long: "An alias of domain."},
 	{Name: "password_script", Old: "passwd_script", Letter: "S", Value: "script",
@@ -109,8 +110,8 @@ var fenceLibrary = []config.Parameter{
 var noSharedStorage = config.Parameter{Name: "no_shared_storage", Kind: config.YesNo, Short: noEffect,
 	Long: "Has no effect: Nova detects whether a disk is on shared storage."}
 
-// Given gives the parameters of a call, with the agent's own defaults for those that are not given.
-func (a Agent) Given(parameters map[string]string) map[string]string {
+// WithDefaults returns a copy of parameters, completed with the defaults that are specific to the agent.
+func (a Agent) WithDefaults(parameters map[string]string) map[string]string {
 	given := maps.Clone(a.defaults)
 	if given == nil {
 		given = map[string]string{}

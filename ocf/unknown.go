@@ -11,42 +11,41 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
-// Unknown gives a sentence for each parameter that none of our agents takes. Otherwise nobody
-// would notice that such a parameter has no effect. Pacemaker's own parameters do not count.
-func Unknown(given map[string]string) (found []string) {
+// UnknownParameters returns a warning for each parameter that none of our agents accepts, since it would otherwise be
+// ignored without anyone noticing. Pacemaker's own parameters are exempt.
+func UnknownParameters(given map[string]string) (warnings []string) {
 	known := config.Known()
-	for _, p := range slices.Concat(fenceLibrary, Patience.Parameters) {
+	for _, p := range slices.Concat(compatibilityParameters, Patience.Parameters) {
 		known = append(known, p.Spellings()...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		plain := strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
-		if given[name] == "" || pacemakers(plain) || slices.Contains(known, plain) {
+		canonical := strings.ReplaceAll(strings.TrimSpace(name), "-", "_")
+		if given[name] == "" || isPacemakerParameter(canonical) || slices.Contains(known, canonical) {
 			continue
 		}
-		meant := ""
-		if near := nearest(plain, known); near != "" {
-			meant = ": did you mean " + near + "?"
+		hint := ""
+		if suggestion := closestName(canonical, known); suggestion != "" {
+			hint = ": did you mean " + suggestion + "?"
 		}
-		found = append(found, fmt.Sprintf("unknown parameter %s is ignored%s", name, meant))
+		warnings = append(warnings, fmt.Sprintf("unknown parameter %s is ignored%s", name, hint))
 	}
-	return found
+	return warnings
 }
 
-// pacemakers reports whether Pacemaker gives a parameter of this name to agents, or reads it in their place.
-func pacemakers(name string) bool {
+// isPacemakerParameter reports whether Pacemaker passes the named parameter to agents, or interprets it itself.
+func isPacemakerParameter(name string) bool {
 	return strings.HasPrefix(name, "pcmk_") || strings.HasPrefix(name, "CRM_meta_") ||
 		slices.Contains([]string{
 			"crm_feature_set", "nodename", "force", "provides", "priority", "stonith_timeout"}, name)
 }
 
-// nearest gives the known name that is most like a name, and
-// differs by two letters at most. It is empty if there is none.
-func nearest(name string, known []string) string {
-	best, least := "", 3
+// closestName returns the known name that is most similar to name, or "" if none is within an edit distance of two.
+func closestName(name string, known []string) string {
+	best, bestDistance := "", 3
 	for _, k := range known {
 		d := smetrics.WagnerFischer(strings.ReplaceAll(name, "_", ""), strings.ReplaceAll(k, "_", ""), 1, 1, 1)
-		if d < least {
-			best, least = k, d
+		if d < bestDistance {
+			best, bestDistance = k, d
 		}
 	}
 	return best

@@ -16,11 +16,11 @@ func TestAMisspeltParameterIsNamed(t *testing.T) {
 		"delay":          "",                                                                // of the fence agents' library
 		"pcmk_host_map":  "", "CRM_meta_timeout": "", "crm_feature_set": "", "nodename": "", // Pacemaker's
 	} {
-		if got := strings.Join(Unknown(map[string]string{name: "1"}), "\n"); got != want {
+		if got := strings.Join(UnknownParameters(map[string]string{name: "1"}), "\n"); got != want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
-	if got := Unknown(map[string]string{"max_inflight": ""}); got != nil {
+	if got := UnknownParameters(map[string]string{"max_inflight": ""}); got != nil {
 		t.Errorf("one that is not given: %q", got)
 	}
 }
@@ -29,7 +29,7 @@ func TestNoParameterThatAnAgentListsIsUnknown(t *testing.T) {
 	for _, agent := range []Agent{Supervisor, Gate, Hook, Patience, FenceCompute, FenceEvacuate, NovaEvacuate} {
 		for _, p := range agent.Parameters {
 			for _, name := range p.Spellings() {
-				if got := Unknown(map[string]string{name: "1"}); got != nil {
+				if got := UnknownParameters(map[string]string{name: "1"}); got != nil {
 					t.Errorf("%s: %q", agent.Name, got)
 				}
 			}

@@ -57,7 +57,7 @@ func superviseConfig(c *cli.Context) (config.Config, error) {
 	if err != nil {
 		return config.Config{}, &exit{exitMisuse, err}
 	}
-	for _, unknown := range agents.Unknown(from.Given) {
+	for _, unknown := range agents.UnknownParameters(from.Given) {
 		fmt.Fprintf(c.App.ErrWriter, "nova-evac: %s\n", unknown)
 	}
 	return loadFrom(from, c.App.ErrWriter)

@@ -214,7 +214,7 @@ func (a *ResourceAgent) sources() config.Sources {
 func (a *ResourceAgent) validate() (config.Config, error) {
 	from := a.sources()
 	cfg, warnings, err := config.Load(from)
-	for _, w := range slices.Concat(warnings, cfg.FileWarnings(), agents.Unknown(from.Given)) {
+	for _, w := range slices.Concat(warnings, cfg.FileWarnings(), agents.UnknownParameters(from.Given)) {
 		fmt.Fprintf(a.Stderr, "WARNING: %s\n", w)
 	}
 	if err = errors.Join(err, cfg.Validate()); err != nil {

@@ -41,7 +41,7 @@ func (ck *checker) cluster(f Facts, h hosts) {
 	ck.supervisors(c, f.Version)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone, agents.Gate.Name: Gate} {
 		for _, p := range c.Config.OfType(kind) {
-			for _, unknown := range agents.Unknown(p.Parameters) {
+			for _, unknown := range agents.UnknownParameters(p.Parameters) {
 				ck.add(Warning, topic, p.ID, "A parameter is ignored: "+unknown, "correct its name, or remove it")
 			}
 		}

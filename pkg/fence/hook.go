@@ -94,12 +94,12 @@ func (h *Hook) Run(ctx context.Context, args []string, stdin io.Reader) int {
 		return exitOK
 	}
 	if r.action != "monitor" { // monitor runs every minute, and would flood the log
-		for _, unknown := range agents.Unknown(r.raw) {
+		for _, unknown := range agents.UnknownParameters(r.raw) {
 			h.warn("%s", unknown)
 		}
 	}
 	c := &call{Hook: h, request: r, node: r.raw["nodename"]}
-	c.manual = (len(args) > 0 || h.As.OnlyDown) && r.raw[forceOption] == ""
+	c.manual = (len(args) > 0 || h.As.RequiresDown) && r.raw[forceOption] == ""
 	if err := c.parseParameters(); err != nil {
 		return h.fail(err)
 	}
@@ -111,7 +111,7 @@ func (c *call) dispatch(ctx context.Context) int {
 	case "off":
 		return c.off(ctx)
 	case "on":
-		if c.As.OnlyDown {
+		if c.As.RequiresDown {
 			return c.fail(errors.New("on: unsupported action: nova-evac returns a host to service when it is running " +
 				"again and its instances have moved"))
 		}
@@ -125,7 +125,7 @@ func (c *call) dispatch(ctx context.Context) int {
 	case "validate-all":
 		return c.validate()
 	case "reboot":
-		if c.As.OnlyDown {
+		if c.As.RequiresDown {
 			return c.off(ctx)
 		}
 		return c.fail(errors.New("reboot: this device does not control power; Pacemaker must use off, which it does " +
@@ -262,7 +262,7 @@ func (c *call) requireDown(ctx context.Context) error {
 		return errors.New("Nova does not know whether it is up: its cell is unreachable")
 	case service.Up:
 		return errors.New("Nova reports that it is up")
-	case service.Enabled && c.As.OnlyDown:
+	case service.Enabled && c.As.RequiresDown:
 		return errors.New("it is not disabled in Nova, so nothing shows that it was fenced")
 	}
 	return nil

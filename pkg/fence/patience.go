@@ -62,8 +62,8 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 	if done {
 		return code
 	}
-	patience, patienceErr := agents.PatienceTime.Duration(r.raw[agents.PatienceTime.Name])
-	if warning := agents.PatienceTime.LimitWarning(r.raw[agents.PatienceTime.Name]); warning != "" {
+	patience, patienceErr := agents.PatienceParameter.Duration(r.raw[agents.PatienceParameter.Name])
+	if warning := agents.PatienceParameter.LimitWarning(r.raw[agents.PatienceParameter.Name]); warning != "" {
 		p.warn("%s", warning)
 	}
 	switch action := r.action; {
@@ -74,7 +74,7 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 		}
 		if patienceErr != nil {
 			p.warn("%v; using the default", patienceErr)
-			patience, _ = agents.PatienceTime.Duration("")
+			patience, _ = agents.PatienceParameter.Duration("")
 		}
 		err := p.off(ctx, node, patience)
 		if err == nil {

@@ -20,8 +20,8 @@ const (
 
 // PatienceOf returns the grace period of a fence_nova_patience device.
 func PatienceOf(device cibconfig.Primitive) time.Duration {
-	if d, ok := cibconfig.Duration(device.Parameters[agents.PatienceTime.Name]); ok && d > 0 {
-		return min(d, agents.PatienceTime.MaxDuration)
+	if d, ok := cibconfig.Duration(device.Parameters[agents.PatienceParameter.Name]); ok && d > 0 {
+		return min(d, agents.PatienceParameter.MaxDuration)
 	}
 	return DefaultPatience
 }

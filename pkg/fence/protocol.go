@@ -53,7 +53,7 @@ func (p Protocol) parseRequest(args []string, stdin io.Reader) (r request, code 
 	if err != nil {
 		return r, p.fail(err), true
 	}
-	r.given = p.As.Given(config.Parameters(r.raw))
+	r.given = p.As.WithDefaults(config.Parameters(r.raw))
 	r.action = cmp.Or(r.given["action"], config.Default("action"))
 	r.action = cmp.Or(actionAliases[r.action], r.action)
 	switch {
@@ -99,7 +99,7 @@ func (p Protocol) printHosts(names []string, action string) int {
 func (p Protocol) usage() {
 	about := "Records that a host was fenced, so that nova-evac evacuates it. It does not control power:\n" +
 		"use it in a fencing level, after the device that cuts the power."
-	if p.As.Asks {
+	if p.As.Probes {
 		about = "Probes hosts that became unreachable together, before their power is cut. " +
 			"It does not control power:\n" +
 			"use it as the only device in the first fencing level."
@@ -122,7 +122,7 @@ func (p Protocol) usage() {
 		}
 		fmt.Fprintf(table, "  %s\t%s\n", option, text)
 	}
-	if !p.As.Asks {
+	if !p.As.Probes {
 		fmt.Fprintf(table, "      --%s\t%s\n", forceOption,
 			"record a host even if Nova does not show it as down (risks split brain)")
 	}
