@@ -32,6 +32,9 @@ func Decide(s Situation, p Policy) Plan {
 		plan.Instances = append(plan.Instances, verdict)
 	}
 	decideHost(&plan, s)
+	if plan.Returned { // its nova-compute has started already, and may be migrating these instances right now
+		plan.MarkError = nil
+	}
 	chooseTier(&plan, s, p)
 	busy, overdue := occupiedSlots(plan, s)
 	plan.Slots = max(p.MaxInFlight-s.SlotsLent, 0)

@@ -1347,6 +1347,20 @@ func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	}
 }
 
+func TestALiveMigrationFromAHostThatIsBackIsLeftAlone(t *testing.T) {
+	s := at(func(s *scene) {
+		s.Source, s.Facts = SourceRuns, rules.HostFacts{HasAggregates: true}
+		s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: s.Now}
+		s.Snapshot.Servers = []nova.Server{onDisk("a")}
+		s.Snapshot.LiveMigrations = map[string]string{"a": "d1"}
+	})
+	p := DefaultPolicy
+	p.Rules.LocalDisks = rules.Leave
+	if plan := s.decide(p); !plan.Returned || plan.Instances[0].State != Skipped || len(plan.MarkError) > 0 {
+		t.Errorf("%+v", plan)
+	}
+}
+
 // If a power device has switched off another host, this one
 // still has its instances, and goes on with their migrations.
 func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
