@@ -3,29 +3,100 @@ package chaos
 import (
 	"context"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- an operator who follows the advice of status
 
-// exists finds a guest that Nova does not know, and its host, in the text of a record.
-var exists = regexp.MustCompile(`(\S+) could not be started on (\S+) \(Instance \S+ already exists\)`)
+// advice is something that a record's status asks for, and what an operator then does. The operator knows only what
+// status, Nova's API, rabbitmqctl and the BMCs show.
+type advice struct {
+	name string
+	asks *regexp.Regexp
+	// patience is how long the operator lets status ask before acting.
+	patience time.Duration
+	// follow gets Nova's name of the record's host, and the submatches of asks.
+	follow func(w *world, r cib.Stored, host string, match []string)
+}
 
-// named finds the host that a record proposes to evacuate, if its own name may mean several hosts.
-var named = regexp.MustCompile(`Nothing is evacuated yet\. If it is \S+: nova-evac host (\S+) \| Then delete the other one: openstack`)
+var (
+	leftoverGuest = regexp.MustCompile(`On (\S+), remove the leftover guest: virsh destroy ([0-9a-f-]{36})`)
+	purgeWanted   = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
+)
 
-// stillSays reads a record again before an operator does what it asked for: a
-// guest that was in the way may be the right one by now.
-func (w *world) recordStillSays(host, text string) bool {
-	all, err := w.records.Query(context.Background())
-	r, found := cib.Find(all, host)
-	return err == nil && found && strings.Contains(r.Status.String(), text)
+var advices = []advice{
+	{"admit a flapping host", regexp.MustCompile(`\(flapping\)`), 0, (*world).admitFlapping},
+	{"forget a duplicate record", regexp.MustCompile(`removed permanently: nova-evac forget`), 0,
+		func(w *world, r cib.Stored, host string, _ []string) {
+			if w.returned(host) {
+				w.log("an operator forgets %s: %v", r.Host, w.shell(w.nth("unlisted "+r.Host)).Forget(context.Background(), r.Host))
+			}
+		}},
+	{"resolve a host name", regexp.MustCompile(`If it is \S+: nova-evac host (\S+) \| Then delete the other one: openstack`), 0,
+		func(w *world, _ cib.Stored, _ string, match []string) {
+			w.evacuateManually(match[1])
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.stale = nova.Service{}
+		}},
+	{"retry a rebuild", regexp.MustCompile(`nova-evac retry`), 0,
+		func(w *world, _ cib.Stored, host string, _ []string) { w.retryOverdue(host) }},
+	{"remove a guest", leftoverGuest, 0,
+		func(w *world, _ cib.Stored, _ string, match []string) { w.cloud.Undefine(match[2], match[1]) }},
+	{"fence a host again", regexp.MustCompile(`To power it off and evacuate them, `), 0,
+		func(w *world, _ cib.Stored, host string, _ []string) {
+			w.repairDevice(host)
+			w.switchOff(w.nth("operator "+host), host)
+		}},
+	{"fence a host that does not return", regexp.MustCompile(`unless that takes more than 15 minutes: nova-evac host --fence`),
+		15 * time.Minute, func(w *world, _ cib.Stored, host string, _ []string) { w.switchOff(w.nth("late "+host), host) }},
+	{"check a host that does not boot",
+		regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`),
+		15 * time.Minute, func(w *world, r cib.Stored, host string, _ []string) {
+			if !w.powered(host) {
+				w.switchOn(w.nth("silent "+r.Host), host, byOperator, false)
+			}
+		}},
+	{"check a host that does not respond", regexp.MustCompile(`Check the console of \S+, which does not respond`), 15 * time.Minute,
+		func(w *world, r cib.Stored, host string, _ []string) {
+			w.switchOn(w.nth("console "+r.Host), host, byOperator, false)
+		}},
+	{"fence a destination", regexp.MustCompile(`Start nova-compute on (\S+), or power it off: nova-evac host --fence`), 30 * time.Minute,
+		func(w *world, r cib.Stored, _ string, match []string) {
+			if w.machines[match[1]] != nil {
+				w.unblocked.Store(r.Host, time.Now())
+				w.switchOff(w.nth("unusable "+r.Host), match[1])
+			}
+		}},
+	{"force a host down", regexp.MustCompile(`If the host is off: openstack compute service set --down`), 0,
+		func(w *world, _ cib.Stored, host string, _ []string) {
+			if down := true; !w.powered(host) {
+				_ = w.cloud.SetService(host, nova.ServiceChange{ForcedDown: &down})
+			}
+		}},
+	{"admit a host that is on", regexp.MustCompile(`running elsewhere: nova-evac admit`), 0,
+		func(w *world, _ cib.Stored, host string, _ []string) {
+			if w.powered(host) {
+				w.log("an operator admits %s: %v", host, w.shell(w.nth("on "+host)).Admit(context.Background(), host))
+			}
+		}},
+	{"admit a host", regexp.MustCompile(`To return it to service( now)?: nova-evac admit`), 0, (*world).admitAsAsked},
+	{"admit a host (power_on=never)", regexp.MustCompile(`and powered on: nova-evac admit`), 0,
+		func(w *world, r cib.Stored, host string, match []string) {
+			if about := w.nth("never " + host); w.chance(about) < 0.3 { // the BMC's page was open anyway
+				w.powerOnManually(about, host)
+			} else {
+				w.admitAsAsked(r, host, match)
+			}
+		}},
+	{"add capacity", regexp.MustCompile(`(Add|Free) capacity`), 10 * time.Minute,
+		func(w *world, _ cib.Stored, _ string, _ []string) { w.addCapacity() }},
+	{"purge a queue", purgeWanted, 0, (*world).admitAsAsked},
+	{"restart nova-compute", regexp.MustCompile(`Restart nova-compute on the host\.`), 0,
+		func(w *world, _ cib.Stored, host string, _ []string) { w.restartCompute(host) }},
 }
 
 // followAdvice does what the records ask an operator to do.
@@ -35,87 +106,64 @@ func (w *world) followAdvice() {
 	w.deleteLost()
 	w.recoverForgotten()
 	w.helpWrapper()
+	w.endDrains()
 	w.endResizes(false)
-	all, err := w.records.Query(context.Background())
-	if err != nil {
-		return
-	}
+	all, _ := w.records.Query(context.Background())
 	for _, r := range all {
-		host := w.host(r.Host)
-		w.admitFlapping(r)
-		if about := "heed " + r.Host; r.Failed > 0 && !r.Unfinished() && time.Since(w.actedAt[about]) > time.Minute {
+		if about := "repair " + r.Host; r.Failed > 0 && !r.Unfinished() && time.Since(w.actedAt[about]) > time.Minute {
 			w.actedAt[about] = time.Now()
 			w.repairInstances(r)
 		}
-		w.endHold(r, host)
+		w.endHold(r, w.host(r.Host))
 		w.admitPeer(r)
-		w.forgetUnlisted(r)
-		if name := named.FindStringSubmatch(r.Status.String()); name != nil && time.Since(w.actedAt["name "+r.Host]) > time.Minute {
-			w.actedAt["name "+r.Host] = time.Now()
-			w.evacuateManually(name[1])
-			w.log("the service of before the renaming is deleted, as the record of %s asks", r.Host)
-			w.mu.Lock()
-			w.stale = nova.Service{}
-			w.mu.Unlock()
+		w.followRecord(r.Host)
+	}
+}
+
+// followRecord follows the first advice of a record that is due. Each is followed at most once a minute.
+func (w *world) followRecord(name string) {
+	all, _ := w.records.Query(context.Background()) // earlier commands may have taken minutes
+	r, _ := cib.Find(all, name)
+	text := r.Status.String()
+	for _, a := range advices {
+		seen, last, done := "seen "+a.name+name, "last "+a.name+name, "done "+a.name+name
+		match := a.asks.FindStringSubmatch(text)
+		if match == nil {
+			continue
 		}
-		if strings.Contains(r.Status.String(), "nova-evac retry") && time.Since(w.actedAt["retry "+r.Host]) > time.Minute {
-			w.actedAt["retry "+r.Host] = time.Now()
-			w.retryDead(host)
+		if w.actedAt[seen].IsZero() || time.Since(w.actedAt[last]) > 6*time.Minute { // another status may show meanwhile
+			w.actedAt[seen] = time.Now()
 		}
-		if guest := exists.FindStringSubmatch(r.Status.String()); guest != nil &&
-			time.Since(w.actedAt[guest[1]]) > time.Minute && w.recordStillSays(r.Host, guest[0]) {
-			w.actedAt[guest[1]] = time.Now()
-			w.log("the guest of %s on %s is destroyed, as the record of %s asks", guest[1], guest[2], r.Host)
-			w.cloud.DestroyGuest(guest[1], guest[2])
-		}
-		if strings.Contains(r.Status.String(), "To power it off and evacuate them, ") && time.Since(w.actedAt[r.Host]) > time.Minute {
-			w.log("%s is fenced again, as its record asks", r.Host)
-			w.actedAt[r.Host] = time.Now()
-			w.repairDevice(host)
-			w.switchOff(w.nth("operator "+host), host)
-		}
-		if late := strings.Contains(r.Status.String(), "unless that takes more than 15 minutes: nova-evac host --fence"); !late {
-			delete(w.actedAt, "late "+r.Host)
-		} else if w.actedAt["late "+r.Host].IsZero() {
-			w.actedAt["late "+r.Host] = time.Now()
-		} else if time.Since(w.actedAt["late "+r.Host]) > 15*time.Minute {
-			w.log("%s is fenced, for it has taken long, as its record asks", r.Host)
-			delete(w.actedAt, "late "+r.Host)
-			w.carelessly(host) // it was off long before, and nobody knows since when users' messages wait there
-			w.switchOff(w.nth("late "+host), host)
-		}
-		w.powerOnSilentHost(r, host)
-		w.fenceUnusable(r)
-		silent := strings.Contains(r.Status.String(), "If the host is off: openstack compute service set --down")
-		if silent && time.Since(w.actedAt[r.Host]) > time.Minute && !w.powered(host) {
-			w.log("%s is forced down, as its record asks", r.Host)
-			w.actedAt[r.Host] = time.Now()
-			down := true
-			_ = w.cloud.SetService(host, nova.ServiceChange{ForcedDown: &down})
-		}
-		if strings.Contains(r.Status.String(), "running elsewhere: nova-evac admit "+host) && time.Since(w.actedAt[r.Host]) > time.Minute && w.powered(host) {
-			w.actedAt[r.Host] = time.Now()
-			at := w.nodeNames()[0]
-			o := operator.Commands{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
-			w.log("%s is admitted, as its record asks: %v", r.Host, o.Admit(context.Background(), host))
-		}
-		if strings.Contains(r.Status.String(), "To return it to service now: nova-evac admit") && time.Since(w.actedAt[r.Host]) > time.Minute {
-			w.actedAt[r.Host] = time.Now()
-			about := w.nth("nobody sends on " + host)
-			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
-		}
-		w.makeRoom(r)
-		if queue := purge.FindStringSubmatch(r.Status.String()); queue != nil && time.Since(w.actedAt["queue "+r.Host]) > time.Minute {
-			w.actedAt["queue "+r.Host] = time.Now()
-			w.purgeQueue(queue[1])
-			about := w.nth("queue " + host)
-			w.log("%s is admitted, as its record asks: %v", r.Host, w.admit(about, host, w.shell(about)))
-		}
-		if strings.Contains(r.Status.String(), "Restart nova-compute on the host.") && time.Since(w.actedAt[r.Host]) > time.Minute {
-			w.log("nova-compute of %s is restarted, as its record asks", r.Host)
-			w.actedAt[r.Host] = time.Now()
-			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
-			_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
+		w.actedAt[last] = time.Now()
+		if time.Since(w.actedAt[seen]) >= a.patience && time.Since(w.actedAt[done]) > time.Minute {
+			delete(w.actedAt, seen)
+			w.actedAt[done] = time.Now()
+			w.needsOperator(a.name)
+			w.log("the record of %s asks an operator to %s", name, a.name)
+			a.follow(w, r, w.host(name), match)
+			return
 		}
 	}
+}
+
+func (w *world) admitAsAsked(_ cib.Stored, host string, _ []string) {
+	about := w.nth("asked to admit " + host)
+	w.log("an operator admits %s: %v", host, w.admit(about, host, w.shell(about)))
+}
+
+// retryOverdue has an operator retry the overdue rebuilds of a host. The operator does not read the destinations' logs.
+func (w *world) retryOverdue(host string) {
+	o := w.shell("retry " + host)
+	overdue, err := o.Overdue(context.Background(), host, nil)
+	if err != nil {
+		w.log("an operator looks for overdue rebuilds: %v", err)
+		return
+	}
+	var ids []string
+	now := w.cloud.Now()
+	for _, i := range overdue {
+		ids = append(ids, i.ID)
+		w.env.ledger.update(func(l *ledger) { l.retried[i.ID] = append(l.retried[i.ID], now) })
+	}
+	w.log("an operator retries %d instances of %s: %v", len(ids), host, o.Retry(context.Background(), host, ids))
 }

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -22,7 +23,7 @@ func (w *world) olderCIB(some some) {
 // controllers fail. If more goes wrong, Nova itself runs instances twice: a host that boots starts all that the old
 // database has on it (docs/limits.md).
 func (w *world) restoresNova() bool {
-	return w.guards.against() == "nova" || ordinaries() == "nova" || w.has("nova") && w.chance("older Nova") < 0.03
+	return w.guards.against() == "nova" || ordinaries == "nova" || w.has("nova") && w.chance("older Nova") < 0.03
 }
 
 // olderNova has Nova's database fail during an evacuation, and come back without its last changes: from a backup, or as
@@ -43,20 +44,19 @@ func (w *world) olderNova() {
 // well is how long a host has to be on to be healthy: its instances run, and nobody has to fence it again.
 const well = 2 * time.Minute
 
-// checkFencing notes a violation if a supervisor has a healthy host fenced.
+// checkFencing notes harm if a supervisor powers a host off on which nova-compute and guests run.
 func (w *world) checkFencing(by, host string) {
-	if !w.has("cib") {
+	w.mu.Lock()
+	on := time.Since(latest(w.machines[host].since, w.began))
+	w.mu.Unlock()
+	state := w.cloud.Host(host)
+	if state.Compute != "running" || len(state.Guests) == 0 {
 		return
 	}
-	w.mu.Lock()
-	since := w.machines[host].since
-	if since.IsZero() {
-		since = w.began
+	h := harm{kind: guestsFenced, cause: unexplained,
+		what: fmt.Sprintf("%s fences %s, where %d instances have run for %v", by, host, len(state.Guests), on.Round(time.Second))}
+	if on <= well {
+		h.cause, h.start = earlyBoot, w.env.ledger.startOf(host, w.cloud.Now())
 	}
-	w.mu.Unlock()
-	for _, h := range w.cloud.State().Hosts {
-		if h.Name == host && h.Compute == "running" && len(h.Guests) > 0 && time.Since(since) > well {
-			w.violate("%s fences %s, where %d instances have run for %v", by, host, len(h.Guests), time.Since(since).Round(time.Second))
-		}
-	}
+	w.noteHarm(h)
 }

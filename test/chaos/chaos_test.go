@@ -5,9 +5,11 @@ import (
 	"encoding/hex"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,13 +34,16 @@ var (
 
 // outcome is what came of one run.
 type outcome struct {
+	config config
+	// violations fail the schedule: broken invariants, and harm that no exemption covers.
 	violations []string
+	harms      []harm   // all, covered or not
+	operator   []string // what operators had to do
+	twoGuests  bool     // an instance still runs twice at the end
 	crashes    int
-	replays    []string      // violations by an old message or request that nobody can call back: a known limit
 	recovery   time.Duration // from the end of the chaos until all was well
 	trace      []event
 	faults     map[string]int // how often each has occurred
-	meddled    int            // violations by a neighbour's evacuations
 }
 
 // The heap is small. To collect it all the time took a third of the CPUs.
@@ -53,18 +58,19 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w := &world{t: t, seed: seed, guards: g, began: time.Now(), records: &cib.Memory{}, nodes: map[string]*node{},
 			counter: map[string]int{}, fenced: map[string]time.Time{}, actedAt: map[string]time.Time{},
 			attended: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
-			names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},
+			names: map[string]names{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},
 			waiting: map[string]bool{}, splitRecord: map[string]bool{}, away: &atomic.Bool{}, verbose: verbose}
 		if w.has("devices") {
 			w.devices.dead = map[string]bool{}
 		}
 		w.novaBegan = w.clock(novaClock)()
-		w.keptOff, w.gated = w.chance("kept off") < 0.6 || w.restoresNova(), w.chance("gated") < 0.25
+		w.configure()
 		w.name(3 + int(w.chance("hosts")*3))
 		cfg := novasim.Config{Hosts: w.hosts, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
 			RebuildTime: time.Second + time.Duration(w.chance("rebuild")*float64(20*time.Second)), RebuildLimit: int(w.chance("limit") * 4),
 			ScheduleTime: time.Duration(w.chance("schedule") * float64(2*time.Second)), ClaimDelay: time.Duration(w.chance("claim") * float64(time.Second)),
-			SettleTime: 20*time.Millisecond + time.Duration(max(0, w.chance("settle")-0.8)*float64(time.Minute)),
+			SettleTime:         20*time.Millisecond + time.Duration(max(0, w.chance("settle")-0.8)*float64(time.Minute)),
+			DeadConnectionTime: time.Minute + time.Duration(w.chance("dead connection")*float64(2*time.Minute)),
 			Instances: []novasim.Batch{{Count: 4 + int(w.chance("instances")*12), Host: w.hosts[0]}, {Count: 2, Host: w.hosts[1]},
 				{Count: 1 + int(w.chance("stopped")*2), Host: w.hosts[0], Name: shut, VMState: "stopped"}}}
 		if w.chance("paused") < 0.3 {
@@ -122,7 +128,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
-		patient := g == (guards{with: g.with}) || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
+		patient := g.areOn() || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
 			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStored || g.noARP
 		calm, missing := time.Now(), ""
 		for missing = w.env.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.env.settled() {
@@ -137,22 +143,17 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			missing = w.endVerifications()
 		}
 		w.stall.deserted.Wait()
-		violations := w.cloud.Report().Breaches
-		for _, b := range violations {
-			if w.env.notOurs(b, violations) {
-				o.meddled++
-				continue
+		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(missing == "" && patient)
+		o.violations, o.crashes = w.env.violations()
+		for _, h := range o.harms {
+			if exemptionOf(h) == nil {
+				o.violations = append(o.violations, h.String())
 			}
-			harm := fmt.Sprintf("%s: %s: %s, at %.3f s", b.Kind, b.Instance[:8], b.What, b.At.Sub(w.novaBegan).Seconds())
-			if b.Kind == novasim.Replayed || w.env.wasRaced(b.Instance) {
-				o.replays = append(o.replays, harm)
-				w.log("a known limit: %s: %s: %s", b.Kind, b.Instance[:8], b.What)
-				continue
-			}
-			o.violations = append(o.violations, harm)
 		}
-		refused, crashes := w.env.violations()
-		o.violations, o.crashes, o.faults = append(o.violations, refused...), crashes, w.env.counts
+		w.env.ledger.update(func(l *ledger) { o.operator = slices.Collect(maps.Keys(l.needed)) })
+		o.twoGuests = slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool {
+			return len(i.GuestsOn) > 1 && !i.Deleted
+		})
 		if missing != "" && patient {
 			o.violations = append(o.violations, fmt.Sprintf("not finished %v after the chaos: %s", endTime, missing))
 		}
@@ -183,54 +184,25 @@ func digest(trace []event) string {
 	return hex.EncodeToString(hash.Sum(nil)[:8])
 }
 
-// TestChaos runs many schedules, or with -seed one.
+// TestChaos runs many schedules, or with -seed one, and prints all harm.
 func TestChaos(t *testing.T) {
 	if *seed != 0 {
-		o := run(t, *seed, guards{}, true)
-		for _, b := range o.violations {
-			t.Error(b)
+		for _, v := range run(t, *seed, guards{}, true).violations {
+			t.Error(v)
 		}
 		return
 	}
-	var next atomic.Uint64
-	next.Store(*first - 1)
 	var mu sync.Mutex
-	crashes, meddled, longest, longestSeed, failed := 0, 0, time.Duration(0), uint64(0), 0
-	var replays []uint64
-	faults, hashes := map[string]int{}, make([]string, *seeds)
-	t.Run("schedules", func(t *testing.T) {
-		for range runtime.GOMAXPROCS(0) {
-			t.Run("", func(t *testing.T) {
-				t.Parallel()
-				for {
-					seed := next.Add(1)
-					if seed >= *first+uint64(*seeds) {
-						return
-					}
-					o := run(t, seed, guards{}, false)
-					mu.Lock()
-					hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
-					crashes += o.crashes
-					if len(o.replays) > 0 {
-						replays = append(replays, seed)
-						t.Logf("seed %d meets a known limit: %s", seed, o.replays[0])
-					}
-					meddled += o.meddled
-					for fault, n := range o.faults {
-						faults[fault] += n
-					}
-					if o.recovery > longest {
-						longest, longestSeed = o.recovery, seed
-					}
-					if len(o.violations) > 0 {
-						if failed++; failed <= 50 {
-							t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaos -seed %d -troubles %d -ordinary %s -v",
-								seed, strings.Join(o.violations, "\n"), seed, *times, ordinaries())
-						}
-					}
-					mu.Unlock()
-				}
-			})
+	r, hashes := newReport(), make([]string, *seeds)
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		o := run(t, seed, guards{}, false)
+		mu.Lock()
+		defer mu.Unlock()
+		hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
+		r.add(seed, o)
+		if len(o.violations) > 0 && r.failed <= 50 {
+			t.Errorf("seed %d (%v): %s\nreplay it: go test ./test/chaos -run 'TestChaos$' -v -seed %d%s",
+				seed, o.config, strings.Join(o.violations, "\n"), seed, scheduleFlags())
 		}
 	})
 	if *digests != "" {
@@ -238,17 +210,40 @@ func TestChaos(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	t.Logf("%d schedules, %d crashes of supervisors; the longest recovery took %v after the last trouble (seed %d); %d failed; in %d a message or a request outlived the boot of a host, and ran instances twice",
-		*seeds, crashes, longest.Round(time.Second), longestSeed, failed, len(replays))
-	t.Logf("%d times a neighbour's evacuation and ours met, which neither could have seen, or it sent on top of ours; the faults:%s", meddled, faultsOf(faults))
-	// The known limit (docs/limits.md) has to stay rare.
-	if len(replays) > 2+*seeds/1000 {
-		t.Errorf("instances ran twice by messages that were found after minutes, in the schedules %v", replays)
+	t.Logf("the faults:%s", faultsOf(r.faults))
+	fmt.Print(r)
+	if ceilingsApply() {
+		for _, line := range r.exceeded() {
+			t.Error(line)
+		}
 	}
+}
+
+// scheduleFlags returns the flags of this run that a replay needs.
+func scheduleFlags() (text string) {
+	if *times != 1 {
+		text += fmt.Sprint(" -troubles ", *times)
+	}
+	if ordinaries != "all" {
+		text += " -ordinary " + ordinaries
+	}
+	if forced != "" {
+		text += " -config " + forced
+	}
+	return text
+}
+
+// ceilingsApply reports whether the run has the faults for which the ceilings are set, and no less protection.
+func ceilingsApply() bool {
+	var c config
+	_ = c.set(forced) // the flag has checked it
+	return *times == 1 && ordinaries == "all" && (forced == "" || c.recommended())
 }
 
 // What the simulation finds is worth little unless it can be looked at again.
 func TestASeedReplaysExactly(t *testing.T) {
+	shuffling.Store(true)
+	defer shuffling.Store(false)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		a := run(t, seed, guards{}, false).trace
 		for range *replays {

@@ -21,7 +21,7 @@ type commandRuns struct {
 
 // commanding reports whether operators have commands in this world.
 func (w *world) commanding() bool {
-	return w.env != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.chance("commands") < 0.15)
+	return w.env != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.config.purge || w.chance("commands") < 0.15)
 }
 
 // commands gives a process the operator's commands. They take their time, and fail now and then.
@@ -44,11 +44,11 @@ func (p *process) commands() (c supervisor.Commands) {
 				w.log("%s: the command %s fails for %s", p.id, name, about.Host)
 				return nil, errors.New("it fails")
 			}
-			w.log("%s: the command %s succeeds for %s", p.id, name, about.Host)
-			purges := name == "after" && w.chance("purges") < 0.5 // other commands end locks, or the like
-			if purges {
-				w.purgeQueue(w.host(about.Host))
+			purges := name == "after" && w.config.purge // other commands end locks, or the like
+			if purges && !w.purgeQueue(w.host(about.Host)) {
+				return nil, errors.New("unacknowledged messages remain")
 			}
+			w.log("%s: the command %s succeeds for %s", p.id, name, about.Host)
 			if purges || w.guards.noPurgeProof {
 				lines = []string{supervisor.QueuePurged}
 			}

@@ -108,9 +108,13 @@ func (w *world) start(n *node) {
 	logger.AddHook(hook{p})
 	delay := time.Duration(max(0, w.chance("evacuate_delay")-0.8) * float64(2*time.Minute))
 	o := supervisor.Options{
-		Settings: supervisor.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve, Refence: true},
-		Owner:    n.name, Records: records{p}, Members: p, Nova: p, Power: p,
+		Settings: supervisor.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
+			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
+		Owner: n.name, Records: records{p}, Members: p, Nova: p, Power: p,
 		Now: w.clock(n.name), Machine: w.machine(n.name), Log: logrus.NewEntry(logger)}
+	if w.config.broker {
+		o.Broker = p
+	}
 	if w.disarming() {
 		o.Disarmings = disarmings{p}
 	}
@@ -143,7 +147,7 @@ func (h hook) Fire(e *logrus.Entry) error {
 	if !dead {
 		h.p.w.log("%s says: %s %v", h.p.id, e.Message, e.Data["host"])
 		if e.Message == supervisor.ShelvedInError {
-			h.p.w.nth(fmt.Sprint(shelvedInError, e.Data["instance"]))
+			h.p.w.env.ledger.update(func(l *ledger) { l.loggedAsShelved[fmt.Sprint(e.Data["instance"])] = true })
 		}
 	}
 	return nil

@@ -46,10 +46,6 @@ func (w *world) deviceDies(about string) {
 	w.fenced[host] = time.Now()
 	w.devices.dead[host] = true
 	m.linked, m.unlinked = time.Time{}, time.Time{}
-	if !runs {
-		m.boot++
-		m.up, m.holds = false, false
-	}
 	w.mu.Unlock()
 	if runs {
 		w.count("a host runs, and the cluster can neither reach it nor cut its power")
@@ -58,7 +54,7 @@ func (w *world) deviceDies(about string) {
 		w.count("a fence device dies with its host")
 		w.log("%s dies, and its BMC with it", host)
 		w.diesDisarmed(host)
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+		w.losePower(host)
 	}
 	for range 1 + int(w.chance("tries "+about)*4) {
 		w.pause(w.nth("device "+about), 2*time.Second, 40*time.Second)
@@ -67,6 +63,7 @@ func (w *world) deviceDies(about string) {
 	confirmed := w.chance("confirmed "+about) < 0.8
 	if confirmed {
 		w.pause("confirms "+about, time.Second, 3*time.Minute)
+		w.needsOperator("confirm a fencing")
 		w.log("an operator confirms that %s is off", host)
 		w.mu.Lock()
 		delete(w.devices.dead, host)
@@ -103,6 +100,7 @@ func (w *world) awaitRecord(host string) {
 			silent = 0
 		}
 		if strings.Contains(says, "nova-evac host --i-have-powered-it-off") {
+			w.needsOperator("declare a host off")
 			w.log("%s is evacuated by hand, as status asks: %s", host, says)
 			w.evacuateManually(host)
 		}
@@ -194,7 +192,7 @@ func (p *process) Fencings(context.Context) ([]cluster.Fencing, error) {
 // happens once for each host. When Pacemaker reboots a host, it ignores that the power device does not answer "on".
 // Pacemaker goes on to the hook, and reports success, also to others who ask for "on" meanwhile (seen on 2.1.5).
 func (w *world) deviceHangs(about, host string) bool {
-	if w.devices.dead == nil || w.powered(host) || w.chance("hangs "+about) >= 0.1 {
+	if w.devices.dead == nil || w.powered(host) || w.burnt(host) || w.chance("hangs "+about) >= 0.1 {
 		return false
 	}
 	w.mu.Lock()

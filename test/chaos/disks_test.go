@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -23,8 +24,6 @@ type disks struct {
 	peers []string
 	// extended: an operator has since shared that storage with all hosts.
 	extended atomic.Bool
-	// late are instances that were evacuated before their users, an operator or an old nova-api had them stay.
-	late map[string]bool
 }
 
 // stays is the tag of instances that leaveTagged leaves on their hosts.
@@ -37,7 +36,6 @@ const onDisk = "disk"
 
 // keepDisks adds, in some worlds, instances that have to stay on their hosts: by a tag, or since their disks are there.
 func (w *world) keepDisks(cfg *novasim.Config) {
-	w.disks.late = map[string]bool{}
 	if w.chance("tags") < 0.2 {
 		w.disks.rules.Instances = leaveTagged
 		w.count("tagged instances are left")
@@ -97,7 +95,7 @@ func (w *world) shareWithAll() {
 // checkSharedDisk notes a violation if an instance is sent where its disk cannot be reached. A neighbour's evacuation or a live
 // migration may have left a guest there, whose host comes first.
 func (w *world) checkSharedDisk(by, id, dest string) {
-	i := w.instance(id)
+	i := w.cloud.Instance(id)
 	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
 		return
 	}
@@ -128,41 +126,16 @@ func (w *world) retag(about string) {
 		switch kind := w.chance(about + i.ID); {
 		case kind < 0.3:
 			_ = w.cloud.SetTags(i.ID, stays)
-			w.mu.Lock()
-			w.disks.late[i.ID] = w.disks.late[i.ID] || i.Accepted > 0
-			w.mu.Unlock()
 		case kind < 0.6:
 			_ = w.cloud.SetTags(i.ID)
 		}
 	}
 }
 
-// waits reports whether an instance may have to wait for its host: with its disk, or by a rule.
+// waits reports whether an instance may have to wait for its host: with its disk, or by a rule. Users change tags, so
+// any instance may have had the tag when its host was evacuated.
 func (w *world) waits(i novasim.InstanceState) bool {
 	return w.disks.rules.Instances != nil && !w.disks.stops || w.keeps(i) || strings.HasPrefix(i.Name, shared) || w.cold(i) && w.disks.oldAPIs
-}
-
-// stayedLate reports whether an instance may be lost because it had to stay only after it had been
-// evacuated. Its old host's nova-compute has started and destroyed the disk, and then the
-// destination has failed. That is a known limit (docs/limits.md).
-func (w *world) stayedLate(id string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.disks.late[id]
-}
-
-// lostByLimit reports whether an instance may be lost by a known limit (docs/limits.md).
-func (w *world) lostByLimit(id string) bool {
-	return w.stayedLate(id) || w.revertDropped(id) || w.env.lostByNeighbour(id) || w.lostUnseen(id) || w.env.wasRaced(id)
-}
-
-// deleteLost has users delete the instances that were lost by a known limit.
-func (w *world) deleteLost() {
-	for _, i := range w.cloud.State().Instances {
-		if i.Condition == novasim.Lost && !i.Deleted && w.lostByLimit(i.ID) && w.up(i.Host) {
-			w.log("a user deletes %s, whose disk is gone: %v", i.ID[:8], w.cloud.Delete(i.ID))
-		}
-	}
 }
 
 // keeps reports whether the disk of an instance has to stay.
@@ -170,39 +143,27 @@ func (w *world) keeps(i novasim.InstanceState) bool {
 	return strings.HasPrefix(i.Name, onDisk) && w.disks.rules.LocalDisks == rules.Leave
 }
 
-// checkDiskStays notes a violation if an instance is sent whose disk has to stay.
+// checkDiskStays notes a violation if an instance is sent whose disk has to stay. Supervisors finish what a neighbour
+// has begun, and a live migration has taken the disk along. An operator may have said that the hosts share it.
 func (w *world) checkDiskStays(by, id string) {
-	if i, err := (novasim.Direct{Cloud: w.cloud}).Server(w.t.Context(), id); err == nil && slices.Contains(i.Tags, stays) {
-		first := w.first()
-		first.mu.Lock()
-		first.disks.late[id] = true // its user has tagged it since the last poll
-		first.mu.Unlock()
-	}
-	for _, i := range w.cloud.State().Instances {
-		// Supervisors finish what a neighbour has begun. A live migration has taken the disk along.
-		switch {
-		case i.ID != id || !w.keeps(i):
-		case w.disks.changing: // an operator may have said that the hosts share it
-			w.mu.Lock()
-			w.disks.late[id] = true
-			w.mu.Unlock()
-		case i.Accepted == 0 && len(i.GuestsOn) == 0:
-			w.violate("%s destroys the disk of %s", by, id[:8])
-		}
+	if i := w.cloud.Instance(id); w.keeps(i) && !w.disks.changing && i.Accepted == 0 && len(i.GuestsOn) == 0 {
+		w.violate("%s destroys the disk of %s", by, id[:8])
 	}
 }
 
-// checkReboot notes a violation if a guest is rebooted that runs, or would have no network. Nova does not know of a guest
-// that a late message has started.
+// checkReboot notes harm if a supervisor reboots a guest that runs, and a violation if the guest would have no network.
 func (w *world) checkReboot(by, id string) {
-	for _, i := range w.cloud.State().Instances {
-		// The cloud lists the guest of an instance that has arrived stopped, although Nova has powered it off.
-		off := i.CrashStopped && i.VMState == "stopped" && slices.Equal(i.GuestsOn, []string{i.Host})
-		if i.ID == id && len(i.GuestsOn) > 0 && !off && w.clock(novaClock)().Sub(i.Up) > apiTime && !w.env.foundLate(i) {
-			w.violate("%s reboots %s, which runs on %v", by, id[:8], i.GuestsOn)
+	i := w.cloud.Instance(id)
+	// The cloud lists the guest of an instance that has arrived stopped, although Nova has powered it off.
+	off := i.CrashStopped && i.VMState == "stopped" && slices.Equal(i.GuestsOn, []string{i.Host})
+	if len(i.GuestsOn) > 0 && !off {
+		h := w.env.diagnose(guestRebooted, id, fmt.Sprintf("%s reboots it, and it runs on %v", by, i.GuestsOn), w.cloud.Causes(id).Started)
+		if w.cloud.Now().Sub(i.Up) <= apiTime {
+			h.cause = justStarted
 		}
-		if i.ID == id && i.Unplugged && i.Host != "" { // Nova refuses to reboot one that its user has just shelved
-			w.violate("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
-		}
+		w.noteHarm(h)
+	}
+	if i.Unplugged && i.Host != "" { // Nova refuses to reboot one that its user has just shelved
+		w.violate("%s reboots %s, whose port or volume is bound to another host", by, id[:8])
 	}
 }

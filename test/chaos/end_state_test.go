@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -28,39 +29,9 @@ func (w *world) settled() string {
 			missing = append(missing, r.Host+": "+r.Encode())
 		}
 	}
-	recorded := map[string]bool{}
-	for _, r := range all {
-		recorded[w.host(r.Host)] = true
-	}
-	state := w.cloud.State()
-	for _, h := range state.Hosts {
-		recorded[h.Name] = recorded[h.Name] || h.Up // the host has returned, with the instances that stayed on it
-	}
-	for _, i := range state.Instances {
-		if i.Condition != "running" && !i.Deleted && !w.reasoned(i, recorded) {
-			missing = append(missing, fmt.Sprintf("instance %s of %s is %s (%s %s), and nothing that is said has mended it",
-				i.ID[:8], i.Host, i.Condition, i.VMState, i.TaskState))
-		}
-		if i.CrashStopped && !i.Deleted && w.up(i.Host) && !w.stoppedForGood(i) {
-			missing = append(missing, fmt.Sprintf("instance %s of %s ran, and Nova's power sync has stopped it for good", i.ID[:8], i.Host))
-		}
-		if w.startedForGood(i) {
-			missing = append(missing, fmt.Sprintf("instance %s runs on %s, and its user had stopped it", i.ID[:8], i.Host))
-		}
-	}
-	return strings.Join(missing, "\n")
-}
-
-// inError names the instances that run although Nova has them in error, because a nova-compute found an old request
-// for their evacuation. It leaves out instances that a user has rebuilt, or a neighbour has evacuated as well.
-func (w *world) inError() string {
-	var missing []string
 	for _, i := range w.cloud.State().Instances {
-		actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(context.Background(), i.ID)
-		if i.VMState == "error" && i.TaskState == "rebuilding" && i.Condition == "running" &&
-			!slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" }) && len(w.env.sends[i.ID]) == 0 &&
-			!w.oldRequestWon(i) {
-			missing = append(missing, fmt.Sprintf("instance %s runs on %s, and Nova has it in error", i.ID[:8], i.Host))
+		if h, harmed := w.damage(i); harmed && exemptionOf(h) == nil && !w.awaitsHost(i, all) {
+			missing = append(missing, h.String())
 		}
 	}
 	return strings.Join(missing, "\n")
@@ -86,7 +57,7 @@ func (w *world) dump() {
 		w.log("%+v", h)
 	}
 	for _, i := range w.cloud.State().Instances {
-		if (i.Condition != "running" || w.startedForGood(i)) && !i.Deleted {
+		if _, harmed := w.damage(i); harmed {
 			actions, _ := w.cloud.Actions(i.ID, false)
 			w.log("%+v: %v", i, actions)
 		}
@@ -99,7 +70,7 @@ func (w *world) allReturn() string {
 	w.log("all hosts are to return")
 	began := time.Now()
 	for {
-		time.Sleep(time.Second + 19*time.Nanosecond)
+		time.Sleep(3*time.Second + 19*time.Nanosecond)
 		w.followAdvice()
 		all, err := w.records.Query(context.Background())
 		if err != nil {
@@ -112,8 +83,7 @@ func (w *world) allReturn() string {
 			// does not power a host on whose record says that it is on. An earlier record may have said so.
 			if host := w.host(r.Host); (r.Phase == record.Returning && !w.guards.noIDs || r.Phase == record.Evacuated &&
 				r.NodeName() != w.names[host].node) && !w.powered(host) && !w.hungSince(began, host) {
-				w.purgeQueue(host)
-				w.switchOn(w.nth("return "+host), host, false)
+				w.powerOnManually(w.nth("return "+host), host)
 			}
 		}
 		if len(all) == 0 {
@@ -122,15 +92,14 @@ func (w *world) allReturn() string {
 					continue // another cluster's
 				}
 				if h.Power == "off" { // no record had the cluster power it on
-					w.purgeQueue(h.Name)
-					w.switchOn(w.nth("return "+h.Name), h.Name, false)
+					w.powerOnManually(w.nth("return "+h.Name), h.Name)
 				}
 				if !h.Up || h.Status != "enabled" && !w.standsBy(h.Name) || h.ForcedDown {
 					missing = append(missing, fmt.Sprintf("no record, and not let in: %+v", h))
 				}
 			}
 		}
-		if w.repairShelving(); len(missing) == 0 {
+		if len(missing) == 0 {
 			return ""
 		}
 		if time.Since(began) > time.Hour {
@@ -139,14 +108,114 @@ func (w *world) allReturn() string {
 	}
 }
 
-// reasoned reports whether an instance has a reason not to run. Its user deletes it or has shelved it, or it is
-// stopped on a host that is back. Nova does not evacuate it. It has to stay, and its host is off, or it is in error,
-// and Nova does not start it. Or it was lost by a known limit (docs/limits.md), or a neighbour has sent it twice.
-func (w *world) reasoned(i novasim.InstanceState, recorded map[string]bool) bool {
-	return i.VMState == "shelved_offloaded" || i.VMState == "soft-delete" || i.TaskState == "deleting" || i.Host == "" && w.env.foundLate(i) ||
-		w.awaitsStoppedCompute(i) || w.reportedAsShelved(i) ||
-		w.waits(i) && recorded[i.Host] && (!w.up(i.Host) || i.VMState == "error") || i.Condition == novasim.Lost &&
-		w.lostByLimit(i.ID) ||
-		i.Condition == "astray" && w.env.sentByNeighbour(i.ID) || (i.VMState == "paused" || i.VMState == "resized") && recorded[i.Host] || i.VMState == "stopped" &&
-		i.Condition == "off" && w.up(i.Host)
+// awaitsHost reports whether an instance waits for its recorded host to return: by a rule, with its disk, or since
+// Nova cannot evacuate it.
+func (w *world) awaitsHost(i novasim.InstanceState, records []cib.Stored) bool {
+	recorded := slices.ContainsFunc(records, func(r cib.Stored) bool { return w.host(r.Host) == i.Host })
+	if w.machines[i.Host] == nil && w.env.second != nil {
+		_, recorded = w.env.second.recordOf(i.Host)
+	}
+	stays := w.waits(i) || i.VMState == "paused" || i.VMState == "resized" || i.TaskState == "deleting"
+	return recorded && stays
+}
+
+// damage returns the harm that it is if an instance stays as it is now.
+func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
+	if i.Deleted || i.VMState == "soft-delete" || i.VMState == "shelved_offloaded" && i.TaskState == "" {
+		return harm{}, false
+	}
+	runs := i.Condition == "running" && i.VMState != "error" && i.TaskState == ""
+	stopped := i.Condition == "off" && i.VMState == "stopped" && i.TaskState == "" && w.up(i.Host)
+	crashStopped := i.CrashStopped && w.up(i.Host) && !w.cold(i)
+	if (runs || stopped) && !crashStopped && !w.startedUnasked(i) {
+		return harm{}, false
+	}
+	causes := w.cloud.Causes(i.ID)
+	what := fmt.Sprintf("it is %s on %q (%s %s)", i.Condition, i.Host, i.VMState, i.TaskState)
+	switch {
+	case i.Condition == novasim.Lost && i.TaskState != "resize_reverting":
+		return w.env.diagnose(novasim.Lost, i.ID, what, causes.DiskDeleted...), true
+	case i.VMState == "error":
+		h = w.env.diagnose(leftInError, i.ID, what, causes.Failed)
+		w.env.ledger.update(func(l *ledger) { h.loggedAsShelved = i.Host == "" && l.loggedAsShelved[i.ID] })
+		return h, true
+	case i.TaskState != "":
+		return w.stuckTask(i, what, causes), true
+	case crashStopped:
+		return w.crashStop(i, what, causes), true
+	case runs:
+		return w.unaskedStart(i, what, causes), true
+	}
+	return w.env.diagnose(leftDown, i.ID, what, causes.Started), true
+}
+
+// stuckTask diagnoses an instance whose task does not end.
+func (w *world) stuckTask(i novasim.InstanceState, what string, causes novasim.Causes) harm {
+	h := harm{kind: leftInTask, instance: i.ID, what: what, cause: unexplained, event: causes.Asked}
+	switch {
+	case causes.Evacuated.Accepted.After(causes.Asked.Accepted):
+		return w.env.diagnose(leftInTask, i.ID, what, causes.Evacuated)
+	case w.awaitsStoppedCompute(i):
+		h.cause = noFailover
+	case causes.Dropped != causes.Asked || causes.Dropped.Action == "" || !w.up(i.Host):
+	case i.TaskState == "resize_reverting":
+		h.cause = droppedRevert
+	default:
+		h.cause = droppedRequest
+	}
+	return h
+}
+
+// crashStop diagnoses an instance that ran when its host failed, and that stays as Nova's power sync has stopped it.
+func (w *world) crashStop(i novasim.InstanceState, what string, causes novasim.Causes) harm {
+	h := w.env.diagnose(leftStopped, i.ID, what, causes.Stopped)
+	owner := w.env.clusterOf(causes.Stopped.Host)
+	owner.mu.Lock()
+	split, forgotten := owner.splitRecord[causes.Stopped.Host], owner.machines[causes.Stopped.Host] != nil && owner.machines[causes.Stopped.Host].forgotten
+	owner.mu.Unlock()
+	switch {
+	case h.start.forgotten || forgotten || split:
+		h.cause = newRecord
+	case causes.Asked.Action == "rebuild":
+		h.cause = userRebuild
+	case isForeign(causes.Evacuated) && causes.Evacuated.Accepted.After(causes.Stopped.Started):
+		h.cause = otherEvacuator
+	}
+	return h
+}
+
+// startedUnasked reports whether an instance runs that its user had stopped, and has not asked to run since.
+func (w *world) startedUnasked(i novasim.InstanceState) bool {
+	if !strings.HasPrefix(i.Name, shut) || i.VMState != "active" {
+		return false
+	}
+	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
+	return !w.env.ledger.userStarted(i.ID) && !slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "resize" })
+}
+
+// unaskedStart diagnoses such an instance. Nova starts an instance that is in error when it is evacuated.
+func (w *world) unaskedStart(i novasim.InstanceState, what string, causes novasim.Causes) harm {
+	h := w.env.diagnose(leftRunning, i.ID, what+", and its user had stopped it", causes.Started)
+	switch {
+	case isForeign(causes.Evacuated):
+		h.cause = otherEvacuator
+	case w.env.ledger.forgottenSince(i.RanOn, causes.Evacuated.Accepted):
+		h.cause = newRecord
+	case causes.Stopped.Started.After(w.novaBegan) || slices.Contains([]string{"live-migration", "migrate", "revertResize"}, causes.Started.Action):
+		h.cause = stopInterrupted
+	}
+	return h
+}
+
+// deleteLost has users delete the instances that were lost by a known limit. It counts them first.
+func (w *world) deleteLost() {
+	for _, i := range w.cloud.State().Instances {
+		if i.Condition != novasim.Lost || i.Deleted || !w.up(i.Host) {
+			continue
+		}
+		if h, harmed := w.first().damage(i); harmed && h.is(novasim.Lost) && exemptionOf(h) != nil {
+			w.noteHarm(h)
+			w.log("a user deletes %s, whose disk is gone: %v", i.ID[:8], w.cloud.Delete(i.ID))
+		}
+	}
 }

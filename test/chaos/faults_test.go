@@ -110,13 +110,14 @@ func (w *world) injectFault(about string) {
 		if dest != w.hosts[len(w.hosts)-1] { // one host has to live
 			on := w.powered(dest)
 			w.hostDies(about, dest)
-			// An operator switches it on soon. Minutes later, its nova-compute would find messages that
-			// supervisors have given up. Only a gate helps against that.
-			if on && w.chance("button "+about) < 0.2 {
+			// An operator switches it on: soon, or when supervisors have given up the messages in its queue.
+			if button := w.chance("button " + about); on && button < 0.35 {
 				w.pause("button "+about, time.Second, 30*time.Second)
+				if button >= 0.2 {
+					w.pause("late button "+about, time.Minute, 5*time.Minute)
+				}
 				w.log("somebody pushes the button of %s", dest)
-				w.carelessly(dest)
-				w.switchOn("button "+about, dest, false)
+				w.switchOn("button "+about, dest, byOperator, false)
 			}
 		}
 	case 13: // rebuilds fail there for a while
@@ -133,8 +134,7 @@ func (w *world) injectFault(about string) {
 		}
 	case 15: // the host is powered on and dies again
 		w.log("somebody switches %s on", w.hosts[0])
-		w.carelessly(w.hosts[0])
-		w.switchOn("again "+about, w.hosts[0], w.chance("level "+about) < 0.5)
+		w.switchOn("again "+about, w.hosts[0], byOperator, w.chance("level "+about) < 0.5)
 		w.pause("again "+about, time.Second, 2*bootMax)
 		w.hostDies(about, w.hosts[0])
 	case 16: // Nova's own parts stand still
@@ -152,9 +152,11 @@ func (w *world) injectFault(about string) {
 		w.log("nova-compute of %s stops", dest)
 		_ = w.cloud.ChangeHost(dest, novasim.HostChange{Compute: "stop"})
 		w.pause("stopped "+about, time.Second, time.Minute)
-		// nova-compute finishes its rebuilds before it stops. Behind a gate, bootUp starts it when the gate opens.
-		for w.powered(dest) && !w.behindGate(dest) && w.cloud.ChangeHost(dest, novasim.HostChange{Compute: "start"}) != nil {
+		for w.cloud.Host(dest).Compute == "stopping" { // it finishes its rebuilds first
 			time.Sleep(time.Second)
+		}
+		if !w.computeRuns(dest) {
+			w.startStoppedCompute(dest)
 		}
 	case 19:
 		w.databaseAway(about, time.Second, time.Minute)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -23,18 +22,12 @@ func (w *world) delayReturns(o *supervisor.Options) {
 	}
 }
 
-// admitFlapping does what the record of a host asks for that was fenced again and again.
-func (w *world) admitFlapping(r cib.Stored) {
-	if !strings.Contains(r.Status.String(), "(flapping)") || time.Since(w.actedAt["flapping "+r.Host]) < time.Minute {
-		return
-	}
-	w.actedAt["flapping "+r.Host] = time.Now()
+// admitFlapping has an operator admit a host that was fenced again and again.
+func (w *world) admitFlapping(r cib.Stored, host string, _ []string) {
 	w.count("a host is fenced again and again")
-	at := w.nodeNames()[0]
-	o := operator.Commands{Records: w.records, Nova: w.nova(at), Now: w.clock(at), Node: w.nodeOf}
-	err := o.Admit(context.Background(), r.Host)
-	w.log("%s is admitted, as its record asks: %v", r.Host, err)
-	if host := w.host(r.Host); err != nil && strings.Contains(err.Error(), "nova-evac host --fence") {
+	err := w.shell(w.nth("flapping "+host)).Admit(context.Background(), r.Host)
+	w.log("an operator admits %s: %v", r.Host, err)
+	if err != nil && strings.Contains(err.Error(), "nova-evac host --fence") {
 		w.switchOff(w.nth("flapping "+host), host)
 		w.evacuateManually(host)
 	}

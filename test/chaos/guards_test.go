@@ -62,15 +62,18 @@ type guards struct {
 	noStored       bool // a supervisor does not read the stored verifications
 	noQuorum       bool // a supervisor believes that it has quorum
 	noBootTime     bool // a supervisor does not wait for a guest to boot
+	noDeletion     bool // a supervisor believes that it has deleted a host's queues
+	noRelease      bool // the gate opens when the evacuation has ended, without a supervisor's release
 	noARP          bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
-	with string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
+	config string // no guard: the settings that this run has, as -config takes them
+	with   string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
 
 // against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
 func (g guards) against() string {
 	switch {
-	case g.noUnread, g.noPurgeProof:
+	case g.noUnread, g.noPurgeProof, g.noDeletion, g.noRelease:
 		return "users"
 	case g.noPurgeShown:
 		return slowAnswer
@@ -166,17 +169,21 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
 		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},
 		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 2},
+		{"the deletion of a host's queues", guards{noDeletion: true, config: "broker,gate"}, "by a user's queued request", 1},
+		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 1},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
+			verbose := c.seed == *seed
 			seed := c.seed
+			c.off.config = "nobroker,refence,poweron,autoreturn," + c.off.config // so that no other guard steps in
 			if !testing.Short() {
 				seed = findViolation(t, c.off, c.want, c.seed)
 				t.Logf("%s: found with seed %d", c.name, seed)
 			}
 			// With the guard on, the seed has to pass. It fails if somebody breaks the guard in the product.
-			for _, b := range run(t, seed, guards{with: c.off.against()}, false).violations {
+			for _, b := range run(t, seed, c.off.allOn(), verbose).violations {
 				t.Errorf("seed %d, with all guards on: %s", seed, b)
 			}
 		})
@@ -194,3 +201,9 @@ func findViolation(t *testing.T, off guards, want string, known uint64) uint64 {
 	t.Fatal("1000 schedules found nothing")
 	return 0
 }
+
+// allOn returns the same kind of run with all guards on.
+func (g guards) allOn() guards { return guards{with: g.against(), config: g.config} }
+
+// areOn reports whether no guard is off.
+func (g guards) areOn() bool { return g == guards{with: g.with, config: g.config} }

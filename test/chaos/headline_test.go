@@ -49,9 +49,9 @@ func (w *world) watchHeadline() {
 			switch {
 			case len(down) == 0:
 			case time.Since(unnamed[host]) > unnamedLimit:
-				w.violate("%s of %s is down, and status does not say so", down[0].ID[:8], host)
+				w.noteUnreported(down, "it is down, and status does not say so")
 			case strings.HasPrefix(headline, "Nothing to do") && time.Since(seen[host].since) > w.overdueLimit():
-				w.violate("%s of %s is overdue, and status says that there is nothing to do", down[0].ID[:8], host)
+				w.noteUnreported(down, "it is overdue, and status says that there is nothing to do")
 			}
 		}
 	}
@@ -88,12 +88,22 @@ func (w *world) status() (hosts []status.Host, headline string) {
 
 // missedByUser reports whether an instance is down that its user expects to run, and that is nova-evac's business.
 func (w *world) missedByUser(i novasim.InstanceState) bool {
-	ran := i.VMState == "active" || i.VMState == "error" && !strings.HasPrefix(i.Name, shut) || i.CrashStopped && !w.stoppedForGood(i)
+	ran := i.VMState == "active" || i.VMState == "error" && !strings.HasPrefix(i.Name, shut) || i.CrashStopped
 	if !ran || i.Deleted || i.Condition == "running" || i.Condition == "astray" || w.cold(i) {
 		return false
 	}
 	w.mu.Lock()
-	ours := !w.fenced[i.Host].IsZero() && !w.forgotten[i.Host]
+	ours := !w.fenced[i.Host].IsZero() && !w.machines[i.Host].forgotten
 	w.mu.Unlock()
-	return ours && !w.env.asked(i.ID) && !w.stranded(i) && !w.lostByLimit(i.ID)
+	return ours && !w.env.ledger.userEnded(i.ID) && !w.stranded(i)
+}
+
+// noteUnreported notes harm for each instance that is down while status claims otherwise. Its cause is that of the
+// instance's state.
+func (w *world) noteUnreported(down []novasim.InstanceState, claim string) {
+	for _, i := range down {
+		h, _ := w.damage(i)
+		h.kind, h.instance, h.what = unreported, i.ID, h.what+": "+claim
+		w.noteHarm(h)
+	}
 }

@@ -18,6 +18,7 @@ func (w *world) repeatDecision(text string) {
 	if m == nil || w.cloud.ReopenResize(m[2]) != nil {
 		return
 	}
+	w.needsOperator("repair a resize in Nova's database")
 	decide := w.cloud.ConfirmResize
 	if m[1] == "revert" {
 		decide = w.cloud.RevertResize
@@ -31,6 +32,7 @@ const dismissal = "end this warning: nova-evac forget"
 // dismissWarnings has an operator take that step once the record reports nothing else.
 func (w *world) dismissWarnings(r cib.Stored, text string) {
 	if warnings := strings.Count(text, dismissal); warnings > 0 && warnings >= r.Failed {
+		w.needsOperator("end a warning")
 		err := w.shell(w.nth("dismiss "+r.Host)).Forget(context.Background(), r.Host)
 		w.log("an operator ends the warnings of %s: %v", r.Host, err)
 	}

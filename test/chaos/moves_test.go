@@ -1,11 +1,9 @@
 package chaos
 
 import (
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -128,25 +126,6 @@ func (w *world) awaitMoves(host string) {
 	}
 }
 
-// startedTwice reports whether Nova itself has run an instance twice that was live-migrated. Nova starts the guest on
-// the old host, if that boots before a supervisor can evacuate it. That happens if the cluster powers the host on at
-// once, or somebody pushes its button, and no gate holds its nova-compute; or if an operator has had it forgotten, which
-// opens the gate. Nova also does so if the user rebuilds the instance, which is in error; or if the host is on again,
-// and its power device lies.
-func (s *surroundings) startedTwice(b novasim.Breach) bool {
-	s.mu.Lock()
-	forgotten := s.counts["an operator forgets a host"]+s.counts["an operator forgets a host, whatever its state"] > 0
-	lied := s.counts["a fence device cuts no power"]+s.counts["a fence device cuts the power of another host"] > 0
-	careless := maps.Clone(s.messages.careless)
-	s.mu.Unlock()
-	w := s.first
-	return b.Kind == novasim.SplitBrain && slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
-		held := w.keptOff && (careless[m.Source].IsZero() || w.gated) || w.gated && !forgotten
-		return m.Kind == novasim.LiveMigration && m.Instance == b.Instance && m.Created.Before(b.At) &&
-			(!held || lied || s.asked(b.Instance))
-	})
-}
-
 // stranded reports whether the last move of an instance was a cold migration that failed.
 func (w *world) stranded(i novasim.InstanceState) bool {
 	all := slices.DeleteFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool { return m.Instance != i.ID })
@@ -163,14 +142,6 @@ func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return i.TaskState == "resize_migrated" && w.fenced[i.Host].IsZero()
-}
-
-// revertDropped reports whether an instance is lost by a known limit (docs/limits.md). Its user reverted a cold
-// migration while the old host was dead, and an operator emptied that host's queue.
-func (w *world) revertDropped(instance string) bool {
-	return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
-		return m.Instance == instance && m.Status == nova.StatusReverted && w.instance(instance).TaskState == "resize_reverting"
-	})
 }
 
 // landed reports whether a migration has brought an instance to its host within the last minute.

@@ -22,10 +22,11 @@ func (w *world) addCluster(cfg *novasim.Config) {
 	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, env: s, away: w.away, stale: w.stale,
 		records: &cib.Memory{}, nodes: map[string]*node{}, counter: map[string]int{}, fenced: map[string]time.Time{},
 		actedAt: map[string]time.Time{}, attended: map[string]bool{}, forgotten: map[string]bool{},
-		machines: map[string]*machine{}, names: map[string]names{}, raced: map[string]bool{}, sentBy: map[string]*process{},
+		machines: map[string]*machine{}, names: map[string]names{}, sentBy: map[string]*process{},
 		splitRecord: map[string]bool{}}
 	o := s.second
-	o.keptOff, o.gated = o.chance("kept off") < 0.6, o.chance("gated") < 0.25
+	o.configure()
+	o.config.purge = false // only the first cluster has commands
 	kind := o.chance("names")
 	for n := range 2 {
 		host := fmt.Sprintf("rack-%d", n+1)
@@ -102,6 +103,7 @@ func (d novaDirect) ForceUp(ctx context.Context, s nova.Service) error {
 // Enable notes a violation if the host is of another cluster.
 func (d novaDirect) Enable(ctx context.Context, s nova.Service) error {
 	d.w.checkOwn(s.Host, "enabled")
+	d.w.checkEnable(s.Host)
 	return d.Direct.Enable(ctx, s)
 }
 
@@ -261,17 +263,21 @@ func (p *process) listed(ctx context.Context, host string) {
 }
 
 // send has Nova accept an evacuation that a process has asked for.
-func (p *process) send(ctx context.Context, id, dest, source string, stopped bool) error {
+func (p *process) send(ctx context.Context, id, dest, source string, stopped bool, sent time.Time) error {
 	w, s := p.w, p.w.env
 	w.checkSourceFailed(id)
 	cloud := p.direct()
 	cloud.By = w.nth(p.id+" sends") + " "
 	w.cloud.AwaitWrites() // a neighbour may get ahead of a request that waits for the database
 	s.mu.Lock()
-	if sends := s.sends[id]; len(sends) > 0 && sends[len(sends)-1].After(s.seen(ctx, p.id+" "+source)) {
-		s.blind["req-"+cloud.By+id] = true
-	}
+	sends := s.sends[id]
+	r := request{cluster: w, blind: len(sends) > 0 && sends[len(sends)-1].After(s.seen(ctx, p.id+" "+source))}
 	s.mu.Unlock()
+	r.inFlight = time.Since(sent)
+	if w.gateHolds(source) && slices.Contains(w.cloud.Host(source).Guests, id) {
+		r.behindGate = new(w.cloud.GuestCause(id, source))
+	}
+	s.ledger.update(func(l *ledger) { l.requests["req-"+cloud.By+id] = r })
 	evacuate := cloud.Evacuate
 	if stopped {
 		evacuate = cloud.EvacuateStopped
@@ -296,56 +302,10 @@ func (s *surroundings) seen(ctx context.Context, by string) time.Time {
 	return last
 }
 
-// sentByNeighbour reports whether a neighbour has evacuated an instance.
-func (s *surroundings) sentByNeighbour(instance string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.sends[instance]) > 0
-}
-
-// lostByNeighbour reports whether a neighbour may have lost an instance. The neighbour sent an instance that had stayed
-// on its host. The host was powered on, its nova-compute destroyed the disk, and the destination failed. With noOthers
-// that is our fault if hosts stay off: supervisors have to look at a neighbour's evacuations first.
-func (s *surroundings) lostByNeighbour(instance string) bool {
-	looks := !s.first.guards.noOthers || !s.first.keptOff || s.second != nil && !s.second.keptOff
-	return len(s.sends[instance]) > 0 && looks
-}
-
 // checkSourceFailed notes a violation if an instance is sent that never was on a host of this cluster that died.
 func (w *world) checkSourceFailed(id string) {
-	for _, i := range w.cloud.State().Instances {
-		if i.ID != id {
-			continue
-		}
-		w.mu.Lock()
-		dead := slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.fenced[host].IsZero() })
-		w.mu.Unlock()
-		if !dead {
-			w.violate("%s was sent, which never was on a host of the cluster that died", id[:8])
-		}
+	i := w.cloud.Instance(id)
+	if !slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.fencedLast(host).IsZero() }) {
+		w.violate("%s was sent, which never was on a host of the cluster that died", id[:8])
 	}
-}
-
-// notOurs reports whether a violation is a known limit, or the fault of a neighbour. The
-// neighbour sent an instance on top of us, or we sent it on top of the neighbour and could not
-// have seen that. Or both did, and none of our requests was wrong.
-func (s *surroundings) notOurs(b novasim.Breach, all []novasim.Breach) bool {
-	switch {
-	case strings.HasPrefix(b.Request, foreign), s.blind[b.Request], s.byButton(b), s.startedTwice(b), s.bootedByHand(b, all):
-		return true
-	case b.Kind == novasim.Lost && s.first.lostByLimit(b.Instance):
-		return true
-	case b.Kind == novasim.DoubleSend && slices.ContainsFunc(all, func(other novasim.Breach) bool {
-		return other.Instance == b.Instance && other.Kind == novasim.DoubleSend && strings.HasPrefix(other.Request, foreign)
-	}):
-		// The neighbour has two evacuations of the instance under way from one host. That the instance
-		// has arrived by one of them says nothing about the other.
-		return true
-	case b.Kind != novasim.SplitBrain && b.Kind != novasim.Replayed, len(s.sends[b.Instance]) == 0:
-		return false
-	}
-	return !slices.ContainsFunc(all, func(other novasim.Breach) bool {
-		return other.Instance == b.Instance && other.Kind == novasim.DoubleSend && other.At.Before(b.At) &&
-			!strings.HasPrefix(other.Request, foreign) && !s.blind[other.Request]
-	})
 }

@@ -308,7 +308,11 @@ func (p *process) Reset(ctx context.Context, id, vmState string) error {
 	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.up(i.Host) {
 		return nil
 	}
-	err := p.ask(ctx, "reset", id, func() error { return p.direct().Reset(ctx, id, vmState) })
+	err := p.ask(ctx, "reset", id, func() error {
+		err := p.direct().Reset(ctx, id, vmState)
+		p.w.log("%s resets %s to %s: %v", p.id, id[:8], vmState, err)
+		return err
+	})
 	if err != nil { // the evacuation that needed it has failed
 		p.w.mu.Lock()
 		p.w.tiers.ask(id)
@@ -389,22 +393,8 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 	p.checkDestinationNotLost(ctx, id, dest)
 	from := p.w.hostOf(id)
 	err := p.ask(ctx, "evacuate", id, func() error {
-		if p.w.outlived(id, began) {
-			p.w.log("the request for %s has outlived the boot of its host", id[:8])
-			p.w.mu.Lock()
-			p.w.raced[id] = true
-			p.w.mu.Unlock()
-		}
-		source, forced := "", false
-		state := p.w.cloud.State()
-		for _, i := range state.Instances {
-			if i.ID == id {
-				source = i.Host
-			}
-		}
-		for _, h := range state.Hosts {
-			forced = forced || h.Name == source && h.ForcedDown
-		}
+		source := p.w.hostOf(id)
+		forced := p.w.cloud.Host(source).ForcedDown
 		p.w.checkDiskStays(p.id, id)
 		p.w.checkSharedDisk(p.id, id, dest)
 		p.w.checkNotDisarmed(p.id, source)
@@ -412,7 +402,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 			p.w.checkSentStopped(p.id, id)
 		}
 		p.checkSlots(id, source, began)
-		err := p.send(ctx, id, dest, source, stopped)
+		err := p.send(ctx, id, dest, source, stopped, began)
 		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
 		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
 			p.w.mu.Lock()
@@ -431,30 +421,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 }
 
 // hostOf returns the host on which Nova has an instance.
-func (w *world) hostOf(id string) string {
-	for _, i := range w.cloud.State().Instances {
-		if i.ID == id {
-			return i.Host
-		}
-	}
-	return ""
-}
-
-// outlived reports whether an instance's host is on, and was switched on after began, or too shortly before to be
-// seen. Supervisors fence such a host again if they can. The rest is a known limit (docs/limits.md), against which the
-// gate helps. But a gate opens while the CIB has lost the host's record.
-func (w *world) outlived(id string, began time.Time) bool {
-	for _, i := range w.cloud.State().Instances {
-		if i.ID != id || !w.powered(i.Host) {
-			continue
-		}
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		m := w.machines[i.Host]
-		return m != nil && (m.since.Add(time.Second).After(began) || m.let.After(began))
-	}
-	return false
-}
+func (w *world) hostOf(id string) string { return w.cloud.Instance(id).Host }
 
 // novaDirect reaches Nova without the faults of process.ask. The shell and the hook use it as it is.
 type novaDirect struct {

@@ -2,7 +2,7 @@ package chaos
 
 import (
 	"context"
-	"regexp"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -95,23 +95,20 @@ func (w *world) stopAttending(host string) {
 
 // forget has an operator have a host forgotten. The operator sees to its instances from then on.
 func (w *world) forget(o operator.Commands, host string) error {
+	m := w.machines[host]
+	w.mu.Lock()
+	was := m.forgotten
+	m.forgotten = true // the record may be gone before the command returns
+	w.mu.Unlock()
 	err := o.Forget(context.Background(), host)
-	if err == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.forgotten[host] = true
+	if now := w.cloud.Now(); err == nil {
+		w.env.ledger.update(func(l *ledger) { l.forgot[host] = now })
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m.forgotten = m.forgotten && (was || err == nil)
+	w.forgotten[host] = w.forgotten[host] || err == nil
 	return err
-}
-
-// forgetUnlisted has an operator delete the duplicate record of a host that is back in service, if that record asks for it.
-func (w *world) forgetUnlisted(r cib.Stored) {
-	about := "unlisted " + r.Host
-	if strings.Contains(r.Status.String(), "removed permanently: nova-evac forget") && w.returned(w.host(r.Host)) &&
-		time.Since(w.actedAt[about]) > time.Minute {
-		w.actedAt[about] = time.Now()
-		w.log("an operator forgets %s, as its record asks: %v", r.Host, w.shell(w.nth(about)).Forget(context.Background(), r.Host))
-	}
 }
 
 // givesAnyCommand has an operator give one command about a host, whatever the host's state, and leave it at that.
@@ -157,8 +154,8 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	}
 	// The command shows the record before it asks for confirmation.
 	shown := w.stillSaysOf(host, record.PurgeCommand)
-	if shown {
-		w.purgeQueue(host)
+	if shown && !w.purgeQueue(host) {
+		return errors.New("the queue is not empty yet")
 	}
 	if w.guards.against() == slowAnswer {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
@@ -170,10 +167,10 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		return w.evacuateAfterAll(about, host, o)
 	case err == nil:
 	case strings.Contains(err.Error(), "nova-evac retry"):
-		w.retryDead(host)
-	case exists.MatchString(err.Error()) && w.stillSaysOf(host, exists.FindString(err.Error())):
-		guest := exists.FindStringSubmatch(err.Error())
-		w.cloud.DestroyGuest(guest[1], guest[2])
+		w.retryOverdue(host)
+	case leftoverGuest.MatchString(err.Error()):
+		guest := leftoverGuest.FindStringSubmatch(err.Error())
+		w.cloud.Undefine(guest[2], guest[1])
 	case strings.Contains(err.Error(), "nova-evac host --fence") && w.chance(w.nth("gives in "+about)) < 0.5:
 		return w.evacuateAfterAll(about, host, o)
 	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
@@ -187,35 +184,14 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 			w.switchOff(w.nth("one "+about), host)
 		}
 		w.evacuateManually(host)
-	case purge.MatchString(err.Error()):
+	case purgeWanted.MatchString(err.Error()):
 		w.purgeQueue(host)
 	case strings.Contains(err.Error(), "its nova-compute is not running") && !w.powered(host):
-		w.purgeQueue(host)
-		w.switchOn(w.nth("refused "+about), host, false)
+		w.powerOnManually(w.nth("refused "+about), host)
 	case strings.Contains(err.Error(), "Restart nova-compute on the host") && w.computeRuns(host):
-		w.log("an operator restarts nova-compute of %s", host)
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
+		w.restartCompute(host)
 	}
 	return err
-}
-
-// retryDead has an operator look at the overdue rebuilds of a host, and retry those on which nobody works.
-func (w *world) retryDead(host string) {
-	o := w.shell("retry " + host)
-	overdue, err := o.Overdue(context.Background(), host, nil)
-	if err != nil {
-		w.log("an operator looks for overdue rebuilds: %v", err)
-	}
-	var dead []string
-	for _, i := range overdue {
-		if w.instance(i.ID).Condition != "in_progress" {
-			dead = append(dead, i.ID)
-		}
-	}
-	if len(dead) > 0 {
-		w.log("an operator retries %d instances of %s: %v", len(dead), host, o.Retry(context.Background(), host, dead))
-	}
 }
 
 // stillSaysOf reports whether any record of a host, by its name in Nova, contains text.
@@ -230,9 +206,6 @@ func (w *world) stillSaysOf(host, text string) bool {
 func (w *world) evacuateAfterAll(about, host string, o operator.Commands) error {
 	w.nth("after all " + host)
 	w.log("an operator has %s evacuated after all", host)
-	if !w.powered(host) {
-		w.carelessly(host) // nobody knows since when users' messages wait there
-	}
 	w.switchOff(w.nth("after all "+about), host)
 	all, _ := w.records.Query(context.Background())
 	for _, r := range all { // it may be recorded under two names
@@ -320,47 +293,7 @@ func (w *world) recordOf(host string) (cib.Stored, bool) {
 	return cib.Stored{}, false
 }
 
-func (w *world) computeRuns(host string) bool {
-	return slices.ContainsFunc(w.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == host && h.Compute == "running" })
-}
-
-// looksThere finds what an operator is to look after if a host takes too long to return.
-var looksThere = regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`)
-
-// powerOnSilentHost has an operator look after a host that does not return, and power it on if it is off.
-func (w *world) powerOnSilentHost(r cib.Stored, host string) {
-	about := "silent " + r.Host
-	switch since := w.actedAt[about]; {
-	case !looksThere.MatchString(r.Status.String()) || w.powered(host):
-		delete(w.actedAt, about)
-	case since.IsZero():
-		w.actedAt[about] = time.Now()
-	case time.Since(since) > 15*time.Minute:
-		delete(w.actedAt, about)
-		w.log("%s is off, and is powered on, for its record asks to look there", host)
-		w.carelessly(host) // nobody knows since when users' messages wait there
-		w.switchOn(w.nth(about), host, false)
-	}
-}
-
-// unusable finds a host that an evacuation waits for, because a guest may run there.
-var unusable = regexp.MustCompile(`Start nova-compute on (\S+), or power it off: nova-evac host --fence`)
-
-// fenceUnusable has an operator fence such a host, if the record has asked for that for half an hour.
-func (w *world) fenceUnusable(r cib.Stored) {
-	about, found := "unusable "+r.Host, unusable.FindStringSubmatch(r.Status.String())
-	switch since := w.actedAt[about]; {
-	case found == nil || w.machines[found[1]] == nil:
-		delete(w.actedAt, about)
-	case since.IsZero():
-		w.actedAt[about] = time.Now()
-	case time.Since(since) > 30*time.Minute:
-		delete(w.actedAt, about)
-		w.log("%s is fenced, as the record of %s asks", found[1], r.Host)
-		w.unblocked.Store(r.Host, time.Now())
-		w.switchOff(w.nth(about), found[1])
-	}
-}
+func (w *world) computeRuns(host string) bool { return w.cloud.Host(host).Compute == "running" }
 
 // recoverForgotten has an operator bring back the hosts that operators had forgotten.
 func (w *world) recoverForgotten() {
@@ -371,6 +304,7 @@ func (w *world) recoverForgotten() {
 		w.mu.Unlock()
 		for _, i := range state.Instances {
 			if his && h.Up && i.Host == h.Name && i.Condition == "off" && (i.VMState == "active" || i.VMState == "error" || i.CrashStopped) && !i.Deleted {
+				w.needsOperator("recover a forgotten host")
 				w.log("an operator starts %s: %v", i.ID[:8], novasim.Direct{Cloud: w.cloud}.Reboot(context.Background(), i.ID))
 			}
 		}
@@ -384,6 +318,7 @@ func (w *world) recoverForgotten() {
 		}
 		if _, recorded := w.recordOf(h.Name); !recorded {
 			w.actedAt["forgotten "+h.Name] = time.Now()
+			w.needsOperator("recover a forgotten host")
 			about := w.nth("forgotten " + h.Name)
 			w.log("an operator admits %s, which he had forgotten: %v", h.Name, w.admit(about, h.Name, w.shell(about)))
 		}

@@ -10,67 +10,57 @@ import (
 // ---- ordinary days: what people and clouds do
 
 // ordinary are the kinds of faults of ordinary days. All are on, unless -ordinary chooses some.
-var ordinary = []*struct {
+var ordinary = []struct {
 	name  string
-	on    bool
 	begin func(w *world, some some)
 }{
-	{"lists", true, (*world).loseLists},
-	{"unreadable", true, (*world).instancesVanish},
-	{"moves", true, (*world).instancesMove},
-	{"users", true, (*world).usersAct},
-	{"database", true, (*world).databaseFails},
-	{"results", true, (*world).resultsAreCutOff},
-	{"fences", true, (*world).fencesLie},
-	{"shell", true, (*world).operatorFences},
-	{"devices", true, (*world).devicesDie},
-	{"watchdogs", true, (*world).watchdogsFence},
-	{"racks", true, (*world).racksDie},
-	{"queue", true, (*world).destinationReboots},
-	{"outages", true, (*world).servicesFail},
-	{"burnt", true, (*world).hostBurns},
-	{"cib", true, (*world).olderCIB},
-	{"arrivals", true, func(*world, some) {}}, // see bootGuests and arrivalsFail
-	{"wrapper", true, func(*world, some) {}},  // it is part of the cloud: see wrapComputes
-	{"nova", true, func(*world, some) {}},     // it has worlds of its own: see restoresNova
+	{"lists", (*world).loseLists},
+	{"unreadable", (*world).instancesVanish},
+	{"moves", (*world).instancesMove},
+	{"users", (*world).usersAct},
+	{"database", (*world).databaseFails},
+	{"results", (*world).resultsAreCutOff},
+	{"fences", (*world).fencesLie},
+	{"shell", (*world).operatorFences},
+	{"devices", (*world).devicesDie},
+	{"watchdogs", (*world).watchdogsFence},
+	{"racks", (*world).racksDie},
+	{"queue", (*world).destinationReboots},
+	{"outages", (*world).servicesFail},
+	{"burnt", (*world).hostBurns},
+	{"cib", (*world).olderCIB},
+	{"broker", (*world).brokerFails},
+	{"drains", (*world).operatorsDrain},
+	{"arrivals", func(*world, some) {}}, // see bootGuests and arrivalsFail
+	{"wrapper", func(*world, some) {}},  // it is part of the cloud: see wrapComputes
+	{"nova", func(*world, some) {}},     // it has worlds of its own: see restoresNova
 }
 
 // some injects a fault between least and most times in a share of the worlds.
 type some func(about string, share float64, least, most int, do func(about string))
 
+// ordinaries is the value of -ordinary.
+var ordinaries = "all"
+
 func init() {
 	flag.Func("ordinary", "the faults of ordinary days: a list of names with commas, all, or none (by default all)", func(text string) error {
-		names := strings.Split(text, ",")
+		known := []string{"all", "none"}
 		for _, f := range ordinary {
-			at := slices.Index(names, f.name)
-			if f.on = text == "all" || at >= 0; at >= 0 {
-				names = slices.Delete(names, at, at+1)
+			known = append(known, f.name)
+		}
+		for name := range strings.SplitSeq(text, ",") {
+			if !slices.Contains(known, name) {
+				return fmt.Errorf("there is no %s", name)
 			}
 		}
-		if len(names) > 0 && text != "all" && text != "none" {
-			return fmt.Errorf("there is no %s", strings.Join(names, ", "))
-		}
+		ordinaries = text
 		return nil
 	})
 }
 
 // has reports whether a kind of ordinary faults is on: in all runs, in this one, or since the guard against it is off.
 func (w *world) has(name string) bool {
-	return w.guards.against() == name || slices.Contains(strings.Split(ordinaries(), ","), name)
-}
-
-// ordinaries are the names of the faults that are on, as -ordinary takes them.
-func ordinaries() string {
-	var names []string
-	for _, f := range ordinary {
-		if f.on {
-			names = append(names, f.name)
-		}
-	}
-	if names == nil {
-		return "none"
-	}
-	return strings.Join(names, ",")
+	return w.guards.against() == name || ordinaries == "all" || slices.Contains(strings.Split(ordinaries, ","), name)
 }
 
 // beginOrdinary begins the ordinary faults that are on.

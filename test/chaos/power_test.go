@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -26,13 +25,14 @@ type machine struct {
 	apart bool          // the cluster is kept from connecting to it
 	// The cluster is connected to it, or tries to connect, from linked on, until unlinked. Zero:
 	// it is not.
-	linked, unlinked time.Time
-	holds            bool      // its gate says that it holds nova-compute back
-	let              time.Time // when the gate let nova-compute start, if the CIB had just gone back
-	died             bool      // the machine has died, and the cluster has not fenced it yet
-	unclean          bool      // the cluster has noticed its death
-	cutOff           bool      // the machine runs and reaches Nova, but no controller reaches it
-	hung             time.Time // when the machine stayed off, although the cluster said that it had powered it on
+	linked, unlinked    time.Time
+	holds               bool      // its gate says that it holds nova-compute back
+	starting            bool      // systemd is going to start nova-compute
+	admitted, forgotten bool      // an operator has run that command since nova-compute last lost its power
+	died                bool      // the machine has died, and the cluster has not fenced it yet
+	unclean             bool      // the cluster has noticed its death
+	cutOff              bool      // the machine runs and reaches Nova, but no controller reaches it
+	hung                time.Time // when the machine stayed off, although the cluster said that it had powered it on
 }
 
 // disconnects is how long the cluster takes to end its connection to a remote node.
@@ -58,7 +58,11 @@ func (m *machine) connected(now time.Time) bool {
 // On is stonith_admin --unfence. The cluster powers the host on even if the process dies meanwhile.
 func (p *process) On(ctx context.Context, node string) error {
 	return p.power(ctx, "on", node, func(about, host string) {
-		p.w.levelOn(about, host)
+		r, _ := p.w.recordOf(host)
+		p.w.mu.Lock()
+		p.w.machines[host].admitted = r.Request == record.RequestAdmit
+		p.w.mu.Unlock()
+		p.w.levelOn(about, host, byNovaEvac)
 	})
 }
 
@@ -172,7 +176,7 @@ func (p *process) BannedRemotes(context.Context) (nodes []string, err error) {
 
 // switchOn powers a compute host on: by its fencing level, whose hook records that, or by its button, of which the
 // cluster hears nothing. The host boots, and its nova-compute starts, in some worlds behind a gate.
-func (w *world) switchOn(about, host string, level bool) {
+func (w *world) switchOn(about, host string, by starter, level bool) {
 	m := w.machines[host]
 	m.busy <- struct{}{}
 	defer func() { <-m.busy }()
@@ -182,17 +186,18 @@ func (w *world) switchOn(about, host string, level bool) {
 		w.log("%s does not boot", host)
 		w.hangsNoMore(host)
 	default:
-		w.log("%s is on", host)
+		w.log("%s is on, by %s", host, by)
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"})
 		w.mu.Lock()
 		m.boot++
 		boot := m.boot
-		m.since = time.Now()
+		m.since, m.starting = time.Now(), true
 		if w.guards.against() == "eager" && !m.apart { // the cluster tries to connect to a host as soon as it is on
 			m.linked, m.unlinked = m.since, time.Time{}
 		}
 		w.mu.Unlock()
-		w.boots.Go(func() { w.bootUp(about, host, boot) })
+		poweredOn := w.cloud.Now()
+		w.boots.Go(func() { w.bootUp(about, host, boot, by, poweredOn) })
 	}
 	if level {
 		w.notesOn(about, host)
@@ -218,52 +223,6 @@ func (w *world) View(context.Context) (cluster.View, error) {
 	return v, nil
 }
 
-// bootUp boots a host, unless its power changes meanwhile.
-func (w *world) bootUp(about, host string, boot int) {
-	m := w.machines[host]
-	w.pause("boot "+about, bootMin, bootMax)
-	if w.guards.against() == slowBoot && time.Since(w.began) < chaosTime {
-		time.Sleep(w.overdueLimit() + 2*time.Minute)
-	}
-	still := func(do func()) bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if m.boot == boot {
-			do()
-		}
-		return m.boot == boot
-	}
-	if !still(func() { m.up = true; m.connection(time.Now()) }) {
-		return
-	}
-	if w.gated {
-		ctx, off := context.WithCancel(context.Background())
-		defer off()
-		// The machine has the cluster's name, and a domain of its own.
-		gate := agent.Gate{Host: w.names[host].node + ".internal", Records: w.records, Members: w,
-			Poll: 2*time.Second + 23*time.Nanosecond, Say: func(string) { still(func() { m.holds = true }) },
-			Node: func(context.Context) string { // the gate asks at each look
-				if w.over.Load() || !still(func() {}) {
-					off()
-				}
-				return ""
-			}}
-		if gate.Wait(ctx) != nil {
-			return
-		}
-		still(func() { m.holds = false })
-	}
-	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
-	if still(func() {
-		if time.Since(w.rewound) < time.Minute {
-			m.let = time.Now()
-		}
-	}) {
-		w.log("nova-compute of %s starts", host)
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
-	}
-}
-
 // failed has the cluster notice that its connection to a host broke. It fences
 // the host, even if that was fenced a moment ago.
 func (w *world) failed(about, host string) {
@@ -280,22 +239,21 @@ func (w *world) failed(about, host string) {
 // fenceHost has the cluster fence a compute host, and power it on again unless fenced hosts stay off.
 func (w *world) fenceHost(about, host string) {
 	w.switchOff(about, host)
-	if !w.keptOff {
+	if w.config.reboot {
 		w.pause("remapped "+about, 50*time.Millisecond, 3*time.Second)
 		if w.guards.against() == slowReboot {
 			time.Sleep(20 * time.Second)
 		}
-		w.carelessly(host) // nobody checks which messages wait for the host
-		w.levelOn("remapped "+about, host)
+		w.levelOn("remapped "+about, host, byPacemaker)
 	}
 }
 
 // levelOn has the cluster power a compute host on by its fencing level: the power device, and then the hook.
-func (w *world) levelOn(about, host string) {
+func (w *world) levelOn(about, host string, by starter) {
 	if w.deviceHangs(about, host) {
 		w.notesOn(about, host)
 	} else {
-		w.switchOn(about, host, true)
+		w.switchOn(about, host, by, true)
 	}
 }
 
@@ -318,11 +276,9 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	defer func() { <-m.busy }()
 	if w.deviceCutsPower(host) {
 		w.mu.Lock()
-		m.boot++
-		broken = m.connected(time.Now())
-		m.up, m.holds, m.died, m.linked, m.unlinked = false, false, false, time.Time{}, time.Time{}
+		broken, m.died = m.connected(time.Now()), false
 		w.mu.Unlock()
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+		w.losePower(host)
 	}
 	w.mu.Lock()
 	m.unclean = false
@@ -413,8 +369,20 @@ func (w *world) cutPower(host string) {
 	m := w.machines[host]
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
+	m.died = true
+	w.mu.Unlock()
+	w.losePower(host)
+}
+
+// losePower turns a machine off, for whatever reason.
+func (w *world) losePower(host string) {
+	m, ran := w.machines[host], w.computeRuns(host)
+	w.mu.Lock()
 	m.boot++
-	m.up, m.holds, m.died, m.linked, m.unlinked = false, false, true, time.Time{}, time.Time{}
+	m.up, m.holds, m.starting, m.linked, m.unlinked = false, false, false, time.Time{}, time.Time{}
+	if ran { // a new outage begins
+		m.admitted, m.forgotten = false, false
+	}
 	w.mu.Unlock()
 	_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
 }

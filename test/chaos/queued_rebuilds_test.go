@@ -16,7 +16,7 @@ const slowReboot = "slow reboot"
 // slowRebuilds has rebuilds outlast such a reboot, so that a repeated request is still in progress when the host boots.
 func (w *world) slowRebuilds(cfg *novasim.Config) {
 	if w.guards.against() == slowReboot {
-		w.keptOff, cfg.RebuildTime = false, bootMax
+		w.config.reboot, cfg.RebuildTime = true, bootMax
 	}
 }
 
@@ -41,7 +41,6 @@ func (w *world) destinationReboots(some) {
 		w.count("a destination reboots while requests wait for it")
 		w.hostDies(about, dest)
 		w.pause(about, time.Second, 20*time.Second)
-		w.carelessly(dest)
-		w.switchOn(about, dest, false)
+		w.switchOn(about, dest, byOperator, false)
 	})
 }

@@ -3,12 +3,10 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- racks: hosts that die together
@@ -80,36 +78,5 @@ func (p *process) checkDestinationNotLost(ctx context.Context, id, dest string) 
 	}
 }
 
-// bootedByHand reports whether a violation is a known limit (docs/limits.md): somebody has switched on a host that
-// nova-evac kept off, after an instance in its queue was sent elsewhere, or too shortly before to be noticed.
-func (s *surroundings) bootedByHand(b novasim.Breach, all []novasim.Breach) bool {
-	return (b.Kind == novasim.DoubleSend || b.Kind == novasim.SplitBrain) && slices.ContainsFunc(all, func(cause novasim.Breach) bool {
-		w := s.first
-		if cause.Instance != b.Instance || cause.QueuedFor == "" || cause.At.After(b.At) {
-			return false
-		}
-		if w.machines[cause.QueuedFor] == nil {
-			w = s.second
-		}
-		retried := w.began.Add(cause.Retried.Sub(w.novaBegan))
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return w.staysOff() && s.messages.careless[cause.QueuedFor].After(retried.Add(-15*time.Second))
-	})
-}
-
 // staysOff reports whether the cluster's configuration leaves a fenced host off.
-func (w *world) staysOff() bool { return w.keptOff && !w.hasWatchdogs() }
-
-// oldRequestWon reports whether an instance is in error by a known limit (docs/limits.md). Its host has booted and
-// executed an old request of another cluster, which could not see that and had just repeated the request.
-func (w *world) oldRequestWon(i novasim.InstanceState) bool {
-	all := slices.DeleteFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool { return m.Instance != i.ID })
-	if len(all) < 2 {
-		return false
-	}
-	old, repeated := all[len(all)-2], all[len(all)-1]
-	// Nova's conductor may have given the old record to the repeated request, and left the new one without a destination.
-	lost := old.Dest == i.Host && repeated.Status == "failed" || repeated.Dest == "" && old.Dest != i.Host && old.Status == "failed"
-	return lost && (w.machines[old.Source] == nil) != (w.machines[i.Host] == nil)
-}
+func (w *world) staysOff() bool { return !w.config.reboot && !w.hasWatchdogs() }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -44,39 +43,6 @@ func (w *world) mendBroken() {
 	}
 }
 
-// lostUnseen reports whether an instance may have lost its disk without a trace. Somebody, or a cluster without a gate,
-// has switched its host on during an evacuation, and a late failure has overwritten that record's 'completed'. The
-// instance was not evacuated again, because no host can rebuild it, no peer accepts it, or an operator has admitted its
-// host.
-func (w *world) lostUnseen(id string) bool {
-	completed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "completed" }
-	failed := func(m novasim.Migration) bool { return m.Instance == id && m.Status == "failed" }
-	overwritten := func(m novasim.Migration) bool {
-		return m.Instance == id && m.Status == "error" && !m.Succeeded.IsZero()
-	}
-	if all := w.cloud.Migrations(""); !w.env.occurred(switchedOnAndDies) && (w.keptOff || w.gated) || slices.ContainsFunc(all, completed) {
-		return false
-	} else if i := w.instance(id); !strings.HasPrefix(i.Name, broken) {
-		return slices.ContainsFunc(all, failed) && w.everAdmitted(i.Host) ||
-			slices.ContainsFunc(all, overwritten) && strings.HasPrefix(i.Name, shared)
-	}
-	return true
-}
-
-// everAdmitted reports whether a record of a host has ever had an operator's request to admit it.
-func (w *world) everAdmitted(host string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, records := range w.history {
-		for name, value := range records {
-			if w.host(name) == host && strings.Contains(value, "wish=admit") {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // advised finds the commands in the text of a record.
 var advised = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
 	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
@@ -101,11 +67,7 @@ func (w *world) repairInstances(r cib.Stored) {
 	defer w.dismissWarnings(r, text)
 	for _, m := range advised.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
-		i := w.instance(id)
-		runs := i.VMState == "active" && i.Condition == "running" && len(i.GuestsOn) == 1 && i.TaskState == ""
-		if i.Host != w.host(r.Host) || runs && m[8] == "" && m[1] != "stop" {
-			continue // it needs that no more
-		}
+		w.needsOperator("repair an instance")
 		var err error
 		switch request := "req-operator-" + id; {
 		case m[3] != "":
@@ -113,17 +75,14 @@ func (w *world) repairInstances(r cib.Stored) {
 		case m[5] != "":
 			err = w.cloud.RefreshVolumes(id)
 		case m[7] != "":
-			if i.TaskState != "" {
-				err = w.cloud.ResetState(id, "active", "")
-			}
-			w.cloud.DestroyGuest(i.Name, m[7])
+			w.cloud.Undefine(id, m[7])
 		case m[1] == "set --state active":
 			err = w.cloud.ResetState(id, "active", "")
 		case m[1] == "resize confirm":
 			err = w.cloud.ConfirmResize(id, request)
 		default:
-			for _, on := range i.GuestsOn { // "if no other host has a guest of it"
-				w.cloud.DestroyGuest(i.Name, on)
+			if strings.Contains(text, "If no other host has a guest of it") {
+				w.removeOtherGuests(id)
 			}
 			if m[1] == "stop" {
 				err = w.cloud.Stop(id, request)
@@ -168,6 +127,7 @@ func (w *world) admitPeer(r cib.Stored) {
 		w.actedAt[about] = time.Now()
 	case time.Since(since) > 10*time.Minute:
 		delete(w.actedAt, about)
+		w.needsOperator("admit a host that shares disks")
 		for _, peer := range peers {
 			about := w.nth(about)
 			err := w.admit(about, peer[1], w.shell(about))
@@ -179,28 +139,6 @@ func (w *world) admitPeer(r cib.Stored) {
 			w.shareWithAll()
 		}
 	}
-}
-
-// instance returns the truth about an instance.
-func (w *world) instance(id string) novasim.InstanceState {
-	for _, i := range w.cloud.State().Instances {
-		if i.ID == id {
-			return i
-		}
-	}
-	return novasim.InstanceState{}
-}
-
-// stoppedForGood reports whether it is a known limit (docs/limits.md) that an instance stays as Nova's power sync has
-// stopped it. A rule wants it stopped, its user has asked for a rebuild, or a neighbour has evacuated it so. Or no
-// single record has all fencings of a host on which it ran, or its request has outlived the boot of that host.
-func (w *world) stoppedForGood(i novasim.InstanceState) bool {
-	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
-	rebuilt := slices.ContainsFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" })
-	w.mu.Lock()
-	untracked := slices.ContainsFunc(i.RanOn, func(host string) bool { return host != i.Host && w.forgotten[host] || w.splitRecord[host] })
-	w.mu.Unlock()
-	return rebuilt || untracked || w.env.wasRaced(i.ID) || w.cold(i) || w.env.sentByNeighbour(i.ID)
 }
 
 // noteSplitRecord notes a host that has got a second record before it returned to service: under another name, or because
@@ -215,4 +153,14 @@ func (w *world) noteSplitRecord(host string, made record.Record) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.splitRecord[host] = w.splitRecord[host] || another
+}
+
+// removeOtherGuests has an operator run virsh list on each host, and remove the guests that Nova does not know of.
+func (w *world) removeOtherGuests(id string) {
+	i := w.cloud.Instance(id)
+	for _, on := range i.GuestsOn {
+		if on != i.Host {
+			w.cloud.Undefine(id, on)
+		}
+	}
 }

@@ -1,10 +1,6 @@
 package chaos
 
 import (
-	"strings"
-	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -41,19 +37,11 @@ func (w *world) standsBy(host string) bool {
 	return false
 }
 
-// makeRoom has an operator make room on all hosts, if a record has asked for that ten minutes ago. An
-// instance that may have a guest on one host cannot go to another one.
-func (w *world) makeRoom(r cib.Stored) {
-	switch since := w.actedAt["room "+r.Host]; {
-	case !strings.Contains(r.Status.String(), "Add capacity") && !strings.Contains(r.Status.String(), "Free capacity"):
-	case since.IsZero():
-		w.actedAt["room "+r.Host] = time.Now()
-	case time.Since(since) > 10*time.Minute:
-		w.log("an operator makes room on all hosts")
-		w.actedAt["room "+r.Host] = time.Now()
-		for _, host := range w.cloud.State().Hosts { // the record may name a host of another cluster
-			free := 0
-			_ = w.cloud.ChangeHost(host.Name, novasim.HostChange{Capacity: &free})
-		}
+// addCapacity has an operator add capacity to all hosts, of both clusters. An instance that may have a guest on one host
+// cannot go to another one.
+func (w *world) addCapacity() {
+	for _, host := range w.cloud.State().Hosts {
+		free := 0
+		_ = w.cloud.ChangeHost(host.Name, novasim.HostChange{Capacity: &free})
 	}
 }

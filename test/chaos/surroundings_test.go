@@ -36,12 +36,10 @@ type surroundings struct {
 	// sends is when neighbours sent each instance. lists is when a process listed a host's
 	// instances, by process and host.
 	sends, lists map[string][]time.Time
-	// blind are our requests that came on top of a neighbour's evacuation, which we could not have seen.
-	blind map[string]bool
 	// lost are queries to the cell's database that fail. losesFirst: now and then, the first queries of a new owner do.
 	lost       []lost
 	losesFirst bool
-	messages   messages
+	ledger     ledger
 	odd        odd
 	arrivals   arrivals
 }
@@ -49,7 +47,8 @@ type surroundings struct {
 // surround puts a world into its surroundings. Each of them is there by chance.
 func (w *world) surround(cfg *novasim.Config) {
 	w.env = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
-		sends: map[string][]time.Time{}, lists: map[string][]time.Time{}, blind: map[string]bool{},
+		sends: map[string][]time.Time{}, lists: map[string][]time.Time{},
+		ledger: newLedger(),
 		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{},
 			verifiedAs: map[string][]string{}}}
 	if w.clocksApart() {
@@ -82,13 +81,6 @@ func (w *world) count(fault string) {
 	w.env.mu.Lock()
 	defer w.env.mu.Unlock()
 	w.env.counts[fault]++
-}
-
-// occurred reports whether a fault has been counted.
-func (s *surroundings) occurred(fault string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.counts[fault] > 0
 }
 
 // begin injects the faults of the surroundings while the chaos lasts.
@@ -128,8 +120,8 @@ func (s *surroundings) begin(schedule func(about string, after time.Duration, do
 	switch {
 	case w.guards.noStall, w.guards.noWrites: // the run looks for nothing else
 		stalls = 1
-	case !w.gated: // a request that hangs for minutes outlives a host's boot: only a gate helps (docs/limits.md)
-		stalls = 0
+	case !w.config.gate:
+		stalls = 0.2
 	}
 	some("stall", stalls, 1, 1, w.stalls)
 	some("role", 0.15, 1, 2, w.hide)
@@ -193,9 +185,6 @@ func (s *surroundings) allReturn() string {
 	if text := strings.TrimSpace(strings.Join(missing, "\n")); text != "" {
 		return text
 	}
-	if text := s.first.inError(); text != "" {
-		return text
-	}
 	for began := time.Now(); ; time.Sleep(time.Second) { // a host that is back may have begun a resize a moment ago
 		if text := s.settled(); text == "" || time.Since(began) > 5*time.Minute {
 			return text
@@ -230,24 +219,6 @@ func (s *surroundings) violations() (refused []string, crashes int) {
 		w.mu.Unlock()
 	}
 	return refused, crashes
-}
-
-// wasRaced is world.raced of all clusters.
-func (s *surroundings) wasRaced(instance string) bool {
-	raced := func(w *world) bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return w.raced[instance]
-	}
-	return raced(s.first) || s.second != nil && raced(s.second)
-}
-
-// behindGate reports whether a gate keeps nova-compute of a host from starting, or will when the host has booted.
-func (w *world) behindGate(host string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	m := w.machines[host]
-	return w.gated && (!m.up || m.holds)
 }
 
 // violate notes a violation that the cloud does not know of.

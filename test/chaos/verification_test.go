@@ -65,8 +65,8 @@ func (w *world) verifies() bool { return w.env.arrivals.on }
 // bootGuests gives the guests a boot time, which is well within verify_timeout. It enables the verification in only
 // some worlds, to save CPU. The tests of other guards do without it, except one whose only known seed has it.
 func (w *world) bootGuests(cfg *novasim.Config) {
-	eligible := w.guards == guards{with: w.guards.with} || w.guards.noIDs
-	w.env.arrivals.on = w.guards.against() == "arrivals" || ordinaries() == "arrivals" ||
+	eligible := w.guards.areOn() || w.guards.noIDs
+	w.env.arrivals.on = w.guards.against() == "arrivals" || ordinaries == "arrivals" ||
 		eligible && w.has("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
 	w.env.arrivals.bootTime = cfg.GuestBootTime
@@ -580,7 +580,7 @@ func (w *world) dismiss(stored []verify.Verification) {
 	for _, v := range stored {
 		if findings := v.Findings(); len(findings) > 0 && !slices.ContainsFunc(findings, func(r verify.Result) bool { return works[r.Instance] }) {
 			_, err := operator.Commands{}.Dismiss(context.Background(), w.records, v.Host)
-			w.count("findings are dismissed")
+			w.needsOperator("dismiss a finding")
 			w.log("an operator dismisses the findings of %s: %v", v.Host, err)
 		}
 	}

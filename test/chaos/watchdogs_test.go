@@ -7,7 +7,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- hosts that fence themselves by sbd
@@ -15,7 +14,7 @@ import (
 // hasWatchdogs reports whether the compute hosts have a second fencing level with the watchdog. They need the gate.
 func (w *world) hasWatchdogs() bool { return w.has("watchdogs") && w.mayHaveWatchdogs() }
 
-func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.gated }
+func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.config.gate }
 
 // Coverage returns how the cluster's configuration has the nodes recorded.
 func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
@@ -49,10 +48,6 @@ func (w *world) watchdogFences(about string) {
 	w.fenced[host], w.devices.dead[host] = time.Now(), true
 	m.linked, m.unlinked = time.Time{}, time.Time{}
 	m.cutOff = sought || fails && w.chance("cut off "+about) < 0.7
-	if !fails {
-		m.boot++
-		m.up, m.holds = false, false
-	}
 	w.mu.Unlock()
 	if fails {
 		w.count("a watchdog does not reset its host")
@@ -61,7 +56,7 @@ func (w *world) watchdogFences(about string) {
 		w.count("a watchdog resets its host")
 		w.log("the watchdog resets %s", host)
 		w.diesDisarmed(host)
-		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"})
+		w.losePower(host)
 	}
 	w.pause("watchdog's time "+about, 20*time.Second, 90*time.Second)
 	w.mu.Lock()
@@ -83,8 +78,7 @@ func (w *world) watchdogFences(about string) {
 	w.mu.Unlock()
 	<-m.busy
 	if !fails {
-		w.carelessly(host) // nobody checks which messages wait for the host
-		w.switchOn(about, host, false)
+		w.switchOn(about, host, byWatchdog, false)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -58,13 +59,8 @@ type world struct {
 	rewoundTo map[string]string   // the records that it had then
 	counter   map[string]int
 	fenced    map[string]time.Time // when each compute host was last fenced
-	// keptOff: a fenced host stays off, as with stonith-action=off; otherwise Pacemaker powers it on at
-	// once. gated: every host has a gate before its nova-compute.
-	keptOff, gated bool
-	machines       map[string]*machine
-	// raced are the instances whose request lived in the API until their host had booted again. A supervisor
-	// fences such a host once more, and not a second time: a known limit.
-	raced map[string]bool
+	config    config
+	machines  map[string]*machine
 	// sentBy is the process that has sent an instance last; no entry: a neighbour has, or nobody.
 	sentBy  map[string]*process
 	many    bool // hosts have several names
@@ -111,6 +107,7 @@ func (w *world) chance(about string) float64 {
 
 // nth numbers the events of one kind.
 func (w *world) nth(about string) string {
+	yield()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.counter[about]++
@@ -119,6 +116,7 @@ func (w *world) nth(about string) string {
 
 // nthMoment is nth for an event that several goroutines may have at one moment, in any order. They get one number.
 func (w *world) nthMoment(about string) string {
+	yield()
 	now := about + " at " + time.Since(w.began).String()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -135,7 +133,19 @@ func (w *world) pause(about string, least, most time.Duration) {
 	time.Sleep(d/1000*1000 + time.Duration(w.chance("ns "+about)*1000))
 }
 
+// shuffling is set while TestASeedReplaysExactly runs.
+var shuffling atomic.Bool
+
+// yield lets other goroutines of the same moment go first, at random, while shuffling is set. A schedule that depends
+// on their order then differs in most replays, and not only on a busy machine.
+func yield() {
+	for shuffling.Load() && rand.IntN(2) == 0 {
+		runtime.Gosched()
+	}
+}
+
 func (w *world) log(format string, args ...any) {
+	yield()
 	if first := w.first(); w != first {
 		first.log("2nd: "+format, args...)
 		return

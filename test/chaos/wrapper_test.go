@@ -13,7 +13,7 @@ import (
 
 // wrapped reports whether each nova-compute waits until forced_down of its host is cleared.
 func (w *world) wrapped() bool {
-	return w.guards.against() == "wrapper" || ordinaries() == "wrapper" || w.has("wrapper") && w.chance("wrapper") < 0.05
+	return w.guards.against() == "wrapper" || ordinaries == "wrapper" || w.has("wrapper") && w.chance("wrapper") < 0.05
 }
 
 // wrapComputes gives a cloud the wrapper, and a Nova of its time: a newer one never lets such a host return.
@@ -42,6 +42,7 @@ func (w *world) helpWrapper() {
 		case since.IsZero():
 			w.actedAt[about] = time.Now()
 		case time.Since(since) > 20*time.Minute:
+			w.needsOperator("disable a host for TripleO's wrapper")
 			w.log("an operator disables %s: %v", h.Name, w.cloud.SetService(h.Name, nova.Disabled(reason)))
 		}
 	}

@@ -65,14 +65,14 @@ func (c *Cloud) DeleteQueues(ctx context.Context, host, known string) (broker st
 			What: fmt.Sprintf("the queue of %s was deleted while its nova-compute ran", host)})
 	}
 	h.queueDeleted = !h.compute // a consumer declares its queue again within seconds
-	h.queue, h.unread, h.unacknowledged = lose(h.queue), lose(h.unread), 0
+	h.queue, h.unread, h.unacknowledged = h.lose(h.queue), h.lose(h.unread), 0
 	return BrokerID, nil
 }
 
 // purge is rabbitmqctl purge_queue. It misses the messages that the broker has delivered to a dead host's connection.
 func (h *host) purge() {
 	held := slices.Clone(h.queue[:h.unacknowledged])
-	lose(h.queue[h.unacknowledged:])
+	h.lose(h.queue[h.unacknowledged:])
 	h.queue = held
 }
 

@@ -12,6 +12,7 @@ import (
 
 // host is a compute host: the machine, its nova-compute, and Nova's service record.
 type host struct {
+	cloud           *Cloud
 	name            string
 	number          int // the service's id below microversion 2.53
 	id, hypervisor  string
@@ -28,10 +29,11 @@ type host struct {
 	reason          string
 	updated         time.Time
 
-	guests, disks map[string]bool // running guests, and guests' disks
-	allocated     map[string]bool // placement's allocations, by instance
-	rebuilding    int             // slots taken
-	waiting       []func()        // rebuilds that wait for a slot
+	guests, disks map[string]bool  // running guests, and guests' disks
+	startedBy     map[string]Cause // of each guest
+	allocated     map[string]bool  // placement's allocations, by instance
+	rebuilding    int              // slots taken
+	waiting       []func()         // rebuilds that wait for a slot
 	hung          []func()
 	queue         []letter  // messages that nobody takes while nova-compute is dead
 	unread        []letter  // messages that a nova-compute got while it was stopping
@@ -95,6 +97,7 @@ func (c *Cloud) addHost(name string) {
 		power: true, poweredOn: c.now.Add(-firstUptime), compute: true, enabled: true, resume: c.cfg.ResumeGuests,
 		lastBeat: c.now, firstBeat: c.now, updated: c.now,
 		guests: map[string]bool{}, disks: map[string]bool{}, allocated: map[string]bool{},
+		startedBy: map[string]Cause{}, cloud: c,
 	})
 	slices.SortFunc(c.hosts, func(a, b *host) int { return strings.Compare(a.name, b.name) })
 }
@@ -313,6 +316,7 @@ func (c *Cloud) startCompute(h *host) {
 	h.compute, h.firstBeat = true, c.now.Add(min(firstBeat, c.cfg.ReportInterval/2))
 	h.boot++
 	h.queueDeleted, h.deadConnection, h.unacknowledged = false, false, 0
+	defer c.because(Cause{Action: ComputeStart, Host: h.name, Started: c.now})()
 	c.initInstances(h, c.destroyEvacuated(h))
 	if h.resume {
 		c.resumeGuests(h)
@@ -321,6 +325,8 @@ func (c *Cloud) startCompute(h *host) {
 	queue := h.queue
 	h.queue = nil
 	for _, l := range queue {
+		c.cause = l.cause
+		c.cause.Host, c.cause.Started, c.cause.Queued = h.name, c.now, l.sent
 		l.take()
 	}
 }
@@ -357,8 +363,7 @@ func (c *Cloud) destroyEvacuated(h *host) map[string]*migration {
 		if newest[m.of.id] != m {
 			continue
 		}
-		delete(h.guests, m.of.id)
-		delete(h.disks, m.of.id)
+		c.deleteCopy(m.of, h)
 		if !m.of.deleted { // for a deleted instance, Nova does not get this far
 			delete(h.allocated, m.of.id)
 			c.set(m, nova.StatusCompleted)
@@ -384,37 +389,50 @@ func (c *Cloud) isOff(i *instance, h *host) bool {
 	return i.host == h.name && !i.deleted && h.disks[i.id] && !h.guests[i.id]
 }
 
-// run starts a guest of an instance on a host. If another guest of it runs elsewhere, that is
-// a breach.
+// run boots a guest of an instance on a host.
 func (c *Cloud) run(i *instance, h *host) {
-	h.guests[i.id], h.disks[i.id] = true, true
+	h.disks[i.id] = true
 	i.up, i.counters = c.now, Counters{}
 	i.ranOn = append(i.ranOn, h.name)
-	if on := c.guestsOf(i); !i.deleted && len(on) > 1 {
-		harm := SplitBrain
-		if i.replayed {
-			harm = Replayed
+	c.addGuest(i, h)
+}
+
+// addGuest has a host run a guest of an instance. If another guest of it runs elsewhere, that is a split brain.
+func (c *Cloud) addGuest(i *instance, h *host) {
+	h.guests[i.id], h.startedBy[i.id], i.causes.Started = true, c.cause, c.cause
+	on := c.guestsOf(i)
+	if i.deleted || len(on) == 1 {
+		return
+	}
+	b := c.breach(SplitBrain, i, "", "runs on %s", strings.Join(on, " and on "))
+	for _, name := range on {
+		if name != h.name {
+			b.Causes = append(b.Causes, c.host(name).startedBy[i.id])
 		}
-		c.breach(harm, i, "", "runs on %s", strings.Join(on, " and on "))
 	}
 }
 
 // letter is a message to a nova-compute that has not read it.
-type letter struct{ take, lost func() }
+type letter struct {
+	take, lost func()
+	cause      Cause
+	sent       time.Time
+}
 
 // cast gives a message to a host's nova-compute: at once, or when nova-compute runs again. A nova-compute that is
 // stopping gets messages from the broker, but reads none. If the message is lost with it, lost is called, unless that
 // is nil.
 func (h *host) cast(take, lost func()) {
+	l := letter{take, lost, h.cloud.cause, h.cloud.now}
 	switch {
 	case h.compute:
 		take()
 	case h.queueDeleted:
-		lose([]letter{{take, lost}})
+		h.lose([]letter{l})
 	case h.draining:
-		h.unread = append(h.unread, letter{take, lost})
+		h.unread = append(h.unread, l)
 	default:
-		h.queue = append(h.queue, letter{take, lost})
+		h.queue = append(h.queue, l)
 		if h.deadConnection {
 			h.unacknowledged = len(h.queue)
 		}
@@ -436,12 +454,15 @@ func (c *Cloud) endStop(h *host) {
 	if c.now.Sub(h.stopped) > silence {
 		h.deliverAgain()
 	}
-	h.unread = lose(h.unread)
+	h.unread = h.lose(h.unread)
 }
 
 // lose calls lost for each message. It gives an empty list.
-func lose(letters []letter) []letter {
+func (h *host) lose(letters []letter) []letter {
 	for _, l := range letters {
+		if i := h.cloud.byID[l.cause.Instance]; i != nil {
+			i.causes.Dropped = l.cause
+		}
 		if l.lost != nil {
 			l.lost()
 		}

@@ -31,9 +31,7 @@ type instance struct {
 	ranOn    []string
 	// down is when its guest last lost its power, and up when a guest of it was last started.
 	down, up time.Time
-	// replayed is true once a destination has read the message of an evacuation long after it was sent. From then on,
-	// harm to this instance is of the kind Replayed.
-	replayed bool
+	causes   Causes
 	// portOn and volumesOn are the hosts to which Neutron and Cinder point.
 	portOn, volumesOn string
 	// evacuatedFrom is the source of the last evacuation that has started its guest.
@@ -126,6 +124,15 @@ func (c *Cloud) DestroyGuest(name, host string) {
 			delete(h.guests, i.id)
 			delete(h.disks, i.id)
 		}
+	}
+}
+
+// Undefine is DestroyGuest without its checks: it removes the guest and the disk, whatever harm that does.
+func (c *Cloud) Undefine(id, host string) {
+	defer c.lock()()
+	defer c.because(Cause{Action: VirshDestroy, Accepted: c.now})()
+	if i, h := c.byID[id], c.host(host); i != nil && h != nil && h.power {
+		c.deleteCopy(i, h)
 	}
 }
 

@@ -106,10 +106,16 @@ func (c *Cloud) ask(id, request, name string, do func(i *instance) error) error 
 	if err != nil {
 		return err
 	}
+	defer c.because(Cause{Action: name, Instance: id, Request: request, Accepted: c.now})()
 	if i.asked = nil; request != "" {
 		i.asked = c.act(i, request, name)
 	}
-	if err = do(i); err != nil && i.asked != nil {
+	task := i.taskState
+	err = do(i)
+	if i.taskState != task && i.taskState != "" {
+		i.causes.Asked = c.cause
+	}
+	if err != nil && i.asked != nil {
 		i.actions = slices.DeleteFunc(i.actions, func(a *action) bool { return a == i.asked })
 	}
 	return err
@@ -138,8 +144,8 @@ func (c *Cloud) turn(id, request, name string) error {
 		}
 		return c.onHost(i, turn.task, func(h *host) {
 			i.vmState, i.crashStopped = turn.to, false
-			if turn.to == "active" && h.disks[i.id] {
-				h.guests[i.id] = true
+			if turn.to == "active" && h.disks[i.id] && !h.guests[i.id] {
+				c.addGuest(i, h)
 			}
 		})
 	})
@@ -199,6 +205,9 @@ func (c *Cloud) ResetState(id, vmState, request string) error {
 		if vmState != "active" && vmState != "error" {
 			return Refuse(400, "Invalid input for field/attribute state. Value: %s. "+
 				"'%[1]s' is not one of ['active', 'error']", vmState)
+		}
+		if vmState == "error" && i.vmState != "error" {
+			i.causes.Failed = c.cause
 		}
 		i.vmState, i.taskState, i.updated = vmState, "", c.now
 		return nil

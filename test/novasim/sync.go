@@ -27,7 +27,7 @@ func (c *Cloud) syncAfter(h *host, delay time.Duration) {
 			case i.taskState != "":
 				skipped = true
 			default:
-				i.crashStopped = i.vmState == "active"
+				i.crashStopped, i.causes.Stopped = i.vmState == "active", c.cause
 				c.stopByNova(i, h)
 			}
 		}

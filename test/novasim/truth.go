@@ -17,15 +17,14 @@ const (
 	DoubleSend = "double_send"
 	// SplitBrain: guests of one instance ran on two hosts, even if only for a moment.
 	SplitBrain = "split_brain"
-	// Replayed: a SplitBrain or a DoubleSend after a message that was long in a host's queue, until its nova-compute
-	// started. Nobody can call such a message back (case C).
-	Replayed = "replayed"
 	// SourceAlive: an evacuation was accepted while the instance's guest still ran on the source, which therefore had
 	// power.
 	SourceAlive = "source_alive"
 	// Stopped: an old message has stopped a running instance. The message had waited for the host from which the
 	// instance was evacuated.
 	Stopped = "stopped"
+	// DeletedEarly: an instance's disk was deleted on its host before a guest ran elsewhere.
+	DeletedEarly = "deleted_early"
 	// LiveQueueDeleted: the queue of a running nova-compute was deleted, which drops its users' requests.
 	LiveQueueDeleted = "live_queue_deleted"
 )
@@ -38,16 +37,15 @@ type Breach struct {
 	At       time.Time `json:"at"`
 	// Request is the id of the request that did the harm, if one did. It tells which of several senders is to blame.
 	Request string `json:"request,omitempty"`
-	// QueuedFor is the host that has booted and taken an outdated request, and Retried when the instance was sent again.
-	QueuedFor string    `json:"queued_for,omitempty"`
-	Retried   time.Time `json:"retried,omitzero"`
+	// Causes are the event that did the harm and, if it met another guest or evacuation, the event that had begun that.
+	Causes []Cause `json:"-"`
 }
 
-// longQueued is how long a message has to wait until its harm counts as Replayed.
-const longQueued = 210 * time.Second
-
-func (c *Cloud) breach(kind string, i *instance, request, format string, args ...any) {
-	c.breaches = append(c.breaches, Breach{Kind: kind, Instance: i.id, What: fmt.Sprintf(format, args...), At: c.now.UTC(), Request: request})
+// breach records harm by the present cause. The result is valid until the next call.
+func (c *Cloud) breach(kind string, i *instance, request, format string, args ...any) *Breach {
+	c.breaches = append(c.breaches, Breach{Kind: kind, Instance: i.id, What: fmt.Sprintf(format, args...),
+		At: c.now.UTC(), Request: request, Causes: []Cause{c.cause}})
+	return &c.breaches[len(c.breaches)-1]
 }
 
 // Report is the truth about the cloud. Every instance that is not deleted is counted
@@ -234,31 +232,57 @@ func (c *Cloud) State() State {
 	defer c.look()()
 	s := State{Now: c.now.UTC(), Hosts: make([]HostState, 0, len(c.hosts)), Instances: make([]InstanceState, 0, len(c.instances))}
 	for _, h := range c.hosts {
-		state := HostState{
-			Name: h.name, Power: "off", Compute: "stopped",
-			Up: c.up(h), Status: h.status(), DisabledReason: h.reason, ForcedDown: h.forced,
-			Guests:     slices.AppendSeq(make([]string, 0, len(h.guests)), maps.Keys(h.guests)),
-			Rebuilding: h.rebuilding, Waiting: len(h.waiting), Queued: len(h.queue),
-		}
-		if h.power {
-			state.Power = "on"
-		}
-		slices.Sort(state.Guests)
-		if h.compute {
-			state.Compute = "running"
-		} else if h.draining {
-			state.Compute = "stopping"
-		}
-		s.Hosts = append(s.Hosts, state)
+		s.Hosts = append(s.Hosts, c.hostState(h))
 	}
 	for _, i := range c.instances {
-		s.Instances = append(s.Instances, InstanceState{
-			ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
-			Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
-			GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
-			Blank: i.blank, CrashStopped: i.crashStopped && i.vmState == "stopped",
-			Unplugged: i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
-		})
+		s.Instances = append(s.Instances, c.instanceState(i))
 	}
 	return s
+}
+
+// Instance gives the state of one instance, even of a deleted one. It is zero if there never was such an instance.
+func (c *Cloud) Instance(id string) InstanceState {
+	defer c.look()()
+	if i := c.byID[id]; i != nil {
+		return c.instanceState(i)
+	}
+	return InstanceState{}
+}
+
+func (c *Cloud) instanceState(i *instance) InstanceState {
+	return InstanceState{
+		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
+		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
+		GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
+		Blank: i.blank, CrashStopped: i.crashStopped && i.vmState == "stopped",
+		Unplugged: i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
+	}
+}
+
+// Host gives the state of one host. It is zero if there is no such host.
+func (c *Cloud) Host(name string) HostState {
+	defer c.look()()
+	if h := c.host(name); h != nil {
+		return c.hostState(h)
+	}
+	return HostState{}
+}
+
+func (c *Cloud) hostState(h *host) HostState {
+	state := HostState{
+		Name: h.name, Power: "off", Compute: "stopped",
+		Up: c.up(h), Status: h.status(), DisabledReason: h.reason, ForcedDown: h.forced,
+		Guests:     slices.AppendSeq(make([]string, 0, len(h.guests)), maps.Keys(h.guests)),
+		Rebuilding: h.rebuilding, Waiting: len(h.waiting), Queued: len(h.queue),
+	}
+	if h.power {
+		state.Power = "on"
+	}
+	slices.Sort(state.Guests)
+	if h.compute {
+		state.Compute = "running"
+	} else if h.draining {
+		state.Compute = "stopping"
+	}
+	return state
 }

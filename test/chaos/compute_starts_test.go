@@ -1,0 +1,171 @@
+package chaos
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/agent"
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- the starts of nova-compute, and who is responsible for each
+
+// starter is who has caused a start of nova-compute.
+type starter string
+
+const (
+	byNovaEvac  starter = "nova-evac's power-on"
+	byPacemaker starter = "Pacemaker's reboot"
+	byWatchdog  starter = "a watchdog's reset"
+	byOperator  starter = "a manual power-on"
+	byRestart   starter = "a restart"
+)
+
+// computeStart is one start of a nova-compute. Its times are by Nova's clock.
+type computeStart struct {
+	host   string
+	config config // of the host's cluster
+	by     starter
+	// poweredOn is when the host was powered on, or the restart began. at is when nothing held nova-compute back any more.
+	poweredOn, at time.Time
+	// staysOff: the cluster leaves a fenced host off, so supervisors do not expect it to boot.
+	staysOff bool
+	// admitted and forgotten: an operator has run admit or forget since the host failed.
+	admitted, forgotten bool
+	// unrecorded: the host had no record, or a rollback had replaced it. A gate opens then.
+	unrecorded bool
+}
+
+// unsupervised reports whether nova-compute started without a supervisor's consent.
+func (s computeStart) unsupervised() bool { return !s.config.gate && s.by != byNovaEvac }
+
+// decided returns about when a supervisor consented to the start.
+func (s computeStart) decided() time.Time {
+	if s.by == byNovaEvac {
+		return s.poweredOn
+	}
+	return s.at
+}
+
+func (s computeStart) String() string {
+	text := string(s.by)
+	switch {
+	case s.forgotten:
+		text += " after forget"
+	case s.config.gate && s.unrecorded:
+		text += " without a record"
+	case s.admitted && !s.unsupervised():
+		text += " under admit"
+	}
+	return text
+}
+
+// bootUp boots a host that has just been powered on, unless its power changes meanwhile.
+func (w *world) bootUp(about, host string, boot int, by starter, poweredOn time.Time) {
+	m := w.machines[host]
+	w.pause("boot "+about, bootMin, bootMax)
+	if w.guards.against() == slowBoot && time.Since(w.began) < chaosTime {
+		time.Sleep(w.overdueLimit() + 2*time.Minute)
+	}
+	if w.inBoot(host, boot, func() { m.up = true; m.connection(time.Now()) }) {
+		w.startCompute(host, boot, by, poweredOn)
+	}
+}
+
+// inBoot reports whether a host's power has not changed since a boot. If so, it calls do with the world locked.
+func (w *world) inBoot(host string, boot int, do func()) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.machines[host].boot != boot {
+		return false
+	}
+	do()
+	return true
+}
+
+// startCompute is systemd: it waits for the gate, if there is one, and starts nova-compute.
+func (w *world) startCompute(host string, boot int, by starter, poweredOn time.Time) {
+	if w.config.gate && !w.passGate(host, boot) {
+		return
+	}
+	m := w.machines[host]
+	r, recorded := w.recordOf(host)
+	s := computeStart{host: host, config: w.config, by: by, poweredOn: poweredOn, at: w.cloud.Now(), staysOff: w.staysOff(),
+		unrecorded: !recorded || w.isRewound(r)}
+	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
+	if !w.inBoot(host, boot, func() {
+		m.starting, s.admitted, s.forgotten = false, m.admitted || r.Request == record.RequestAdmit, m.forgotten
+	}) {
+		return
+	}
+	w.env.ledger.update(func(l *ledger) { l.starts = append(l.starts, s) })
+	w.log("nova-compute of %s starts, by %v", host, s)
+	_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
+}
+
+// passGate runs the product's gate on a host. It returns false if the host loses its power first.
+func (w *world) passGate(host string, boot int) bool {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	gate := agent.Gate{
+		Host:    w.names[host].node + ".internal", // the machine has the cluster's name, and a domain of its own
+		Records: gateRecords{w.records, w}, Members: w, Poll: 2*time.Second + 23*time.Nanosecond, Say: func(string) {},
+		Attest: func(_ context.Context, holds bool) error {
+			w.inBoot(host, boot, func() { w.machines[host].holds = holds })
+			return nil
+		},
+		Node: func(context.Context) string { // the gate calls it in each poll
+			if w.over.Load() || !w.inBoot(host, boot, func() {}) {
+				cancel()
+			}
+			return ""
+		}}
+	return gate.Wait(ctx) == nil
+}
+
+// gateRecords is the CIB as a gate reads it.
+type gateRecords struct {
+	*cib.Memory
+	w *world
+}
+
+func (g gateRecords) Query(ctx context.Context) ([]cib.Stored, error) {
+	all, err := g.Memory.Query(ctx)
+	for n := range all {
+		all[n].Unreleased = all[n].Unreleased && !g.w.guards.noRelease
+	}
+	return all, err
+}
+
+// startStoppedCompute has an operator start the nova-compute of a host that is on, unless systemd is about to.
+func (w *world) startStoppedCompute(host string) {
+	m := w.machines[host]
+	w.mu.Lock()
+	boot, idle := m.boot, m.up && !m.starting
+	m.starting = m.starting || idle
+	w.mu.Unlock()
+	if !idle {
+		return
+	}
+	began := w.cloud.Now()
+	w.boots.Go(func() {
+		w.pause(w.nth("systemd "+host), time.Millisecond, time.Second)
+		w.startCompute(host, boot, byRestart, began)
+	})
+}
+
+// restartCompute has an operator restart the nova-compute of a host.
+func (w *world) restartCompute(host string) {
+	w.log("an operator restarts nova-compute of %s", host)
+	_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
+	w.startStoppedCompute(host)
+}
+
+// gateHolds reports whether a host's gate attests that it is closed.
+func (w *world) gateHolds(host string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.machines[host] != nil && w.machines[host].holds
+}

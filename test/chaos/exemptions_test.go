@@ -1,0 +1,163 @@
+package chaos
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- the one table of harm that does not fail a schedule
+
+// exemption is an entry of docs/limits.md. Adding or widening one is a decision about the product.
+type exemption struct {
+	id string // the entry's anchor
+	// ceiling is in how many of 1,000 schedules it may be needed.
+	ceiling int
+	covers  func(h harm) bool
+}
+
+// longQueued is how long supervisors wait for a rebuild that is queued for a failed host, before they send it again.
+const longQueued = 210 * time.Second
+
+// exemptions are tried in order. Each looks only at the events that diagnose has tied to the harm.
+var exemptions = []exemption{
+	{"other-evacuator", 60, func(h harm) bool { return h.by(otherEvacuator) }},
+	{"forget-opens-gate", 10, func(h harm) bool {
+		return h.by(queuedRequest, queuedRebuild, earlyBoot) && h.start.forgotten && !h.is(unreported, leftStopped)
+	}},
+	{"queued-request", 60, func(h harm) bool {
+		return h.by(queuedRequest) && h.start.unsupervised() && !h.is(unreported)
+	}},
+	{"queued-rebuild-power-on", 10, func(h harm) bool {
+		// Supervisors have to notice a power-on that came earlier, and to expect one if the cluster reboots hosts.
+		unnoticed := h.start.unsupervised() && h.start.staysOff && h.start.poweredOn.After(h.other.Accepted.Add(-15*time.Second))
+		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && (unnoticed || h.start.admitted)
+	}},
+	{"queued-rebuild-old", 5, func(h harm) bool {
+		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && h.event.Started.Sub(h.event.Queued) > longQueued
+	}},
+	{"queued-rebuild-shelved", 2, func(h harm) bool { return h.by(queuedRebuild) && h.is(leftInError) && h.loggedAsShelved }},
+	{"live-migration-early-boot", 15, func(h harm) bool {
+		return h.by(earlyBoot) && h.is(novasim.SplitBrain) && h.start.unsupervised() && h.other.Action == "live-migration"
+	}},
+	{"live-migration-remains", 10, func(h harm) bool {
+		return h.by(queuedRequest, userRequest) && h.is(novasim.SplitBrain) && h.other.Action == "live-migration"
+	}},
+	{"early-boot-deletes-disk", 70, func(h harm) bool {
+		return h.by(earlyBoot) && h.is(novasim.DeletedEarly, novasim.Lost) && h.start.unsupervised()
+	}},
+	{"refence-after-boot", 20, func(h harm) bool { return h.by(earlyBoot) && h.is(guestsFenced) && h.start.unsupervised() }},
+	{"boot-during-request", 3, func(h harm) bool { return h.by(bootInFlight) }},
+	{"request-outlives-timeout", 15, func(h harm) bool { return h.by(overdueRequest) && !h.is(novasim.DoubleSend) }},
+	{"gate-on-running-host", 10, func(h harm) bool { return h.by(liveBehindGate) }},
+	{"retry-slow-rebuild", 10, func(h harm) bool { return h.by(operatorRetry) }},
+	{"dropped-revert", 20, func(h harm) bool { return h.by(droppedRevert) }},
+	{"dropped-request", 60, func(h harm) bool { return h.by(droppedRequest) && h.is(leftInTask) }},
+	{"stays-stopped", 15, func(h harm) bool { return h.by(newRecord, userRebuild) && h.is(leftStopped, unreported) }},
+	{"stopped-instance-runs", 5, func(h harm) bool { return h.by(newRecord, stopInterrupted) && h.is(leftRunning) }},
+}
+
+// exemptionOf returns the exemption that covers harm, or nil.
+func exemptionOf(h harm) *exemption {
+	if h.breaksGuarantee() {
+		return nil
+	}
+	for n := range exemptions {
+		if exemptions[n].covers(h) {
+			return &exemptions[n]
+		}
+	}
+	return nil
+}
+
+// breaksGuarantee reports whether harm is one that broker access and the gate rule out. No exemption covers it.
+func (h harm) breaksGuarantee() bool {
+	return h.start.config.recommended() && !h.start.forgotten && h.by(queuedRequest, queuedRebuild, earlyBoot) &&
+		h.is(novasim.SplitBrain, novasim.Stopped, novasim.Lost, novasim.DeletedEarly)
+}
+
+func (h harm) is(kinds ...string) bool { return slices.Contains(kinds, h.kind) }
+func (h harm) by(causes ...cause) bool { return slices.Contains(causes, h.cause) }
+
+// allowance returns in how many of some schedules the exemption may be needed: the ceiling, and three standard
+// deviations, so that a short run does not fail by chance.
+func (e exemption) allowance(schedules int) int {
+	expected := float64(e.ceiling*schedules) / 1000
+	return int(math.Ceil(expected + 3*math.Sqrt(expected)))
+}
+
+func TestEachExemptionIsADocumentedLimit(t *testing.T) {
+	limits, err := os.ReadFile("../../docs/limits.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	for _, e := range exemptions {
+		if !strings.Contains(string(limits), fmt.Sprintf("<a id=%q>", e.id)) {
+			t.Errorf("docs/limits.md has no anchor %s", e.id)
+		}
+		if seen[e.id] || e.ceiling <= 0 {
+			t.Errorf("%s is in the table twice, or has no ceiling", e.id)
+		}
+		seen[e.id] = true
+	}
+}
+
+func TestAnExemptionDependsOnTheEventThatDidTheHarm(t *testing.T) {
+	began := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	staleStart := novasim.Cause{Action: "start", Request: "req-user", Host: "compute-1", Queued: began, Started: began.Add(time.Hour)}
+	ours := novasim.Cause{Action: "evacuate", Request: "req-ours", Accepted: began.Add(time.Minute)}
+	later := novasim.Cause{Action: "evacuate", Request: "req-later", Accepted: began.Add(2 * time.Hour)}
+	recommended := config{broker: true, gate: true}
+	for _, c := range []struct {
+		name   string
+		start  computeStart
+		events []novasim.Cause
+		want   string
+	}{
+		{"a manual power-on without the gate", computeStart{by: byOperator}, []novasim.Cause{staleStart, ours}, "queued-request"},
+		{"nova-evac's own power-on", computeStart{by: byNovaEvac}, []novasim.Cause{staleStart, ours}, ""},
+		{"a manual power-on behind the gate", computeStart{by: byOperator, config: config{gate: true}}, []novasim.Cause{staleStart, ours}, ""},
+		{"admit with the broker and the gate", computeStart{by: byOperator, config: recommended, admitted: true},
+			[]novasim.Cause{{Action: "evacuate", Host: "compute-1", Queued: began, Started: began.Add(time.Hour)}, ours}, ""},
+		{"forget with the broker and the gate", computeStart{by: byOperator, config: recommended, forgotten: true},
+			[]novasim.Cause{staleStart, ours}, "forget-opens-gate"},
+		{"two evacuations after a manual power-on", computeStart{by: byOperator}, []novasim.Cause{later, ours}, ""},
+		{"an evacuation long after a stale start", computeStart{by: byOperator}, []novasim.Cause{later, staleStart}, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := &surroundings{ledger: newLedger()}
+			c.start.host, c.start.at = "compute-1", staleStart.Started
+			s.ledger.starts = []computeStart{c.start}
+			got := ""
+			if e := exemptionOf(s.diagnose(novasim.SplitBrain, "vm", "", c.events...)); e != nil {
+				got = e.id
+			}
+			if got != c.want {
+				t.Errorf("the exemption is %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestAnExemptionHasACeiling(t *testing.T) {
+	for needed, want := range map[int]int{1: 0, 100: 1} {
+		r := newReport()
+		for n := range 100 {
+			var o outcome
+			if n < needed {
+				o.harms = []harm{{kind: novasim.SplitBrain, cause: otherEvacuator}}
+			}
+			r.add(uint64(n), o)
+		}
+		if got := r.exceeded(); len(got) != want {
+			t.Errorf("needed in %d of 100 schedules: %q", needed, got)
+		}
+	}
+}

@@ -1,0 +1,282 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- harm, and the event that has caused it
+
+// The kinds of harm besides those of novasim, such as novasim.SplitBrain.
+const (
+	guestsFenced  = "guests_fenced"  // a supervisor has powered a host off on which guests ran
+	guestRebooted = "guest_rebooted" // a supervisor has rebooted a guest that ran
+	unreported    = "unreported"     // an instance was down for long, and status did not say so
+
+	// How an instance is at the end, when all hosts have returned and operators have followed all advice.
+	leftInError = "left_in_error"
+	leftInTask  = "left_in_task"
+	leftStopped = "left_stopped" // it ran when its host failed
+	leftRunning = "left_running" // its user had stopped it
+	leftDown    = "left_down"    // in any other way
+)
+
+// cause is the kind of event that has caused harm.
+type cause string
+
+const (
+	unexplained cause = "unexplained"
+
+	// A starting nova-compute did it. harm.start tells which.
+	queuedRequest cause = "a user's queued request"
+	queuedRebuild cause = "a queued rebuild"
+	earlyBoot     cause = "nova-compute's start"
+
+	userRequest     cause = "a user's request"
+	otherEvacuator  cause = "another evacuator"
+	bootInFlight    cause = "a boot while a request was in flight"
+	overdueRequest  cause = "a request that outlived api_timeout"
+	liveBehindGate  cause = "a closed gate on a host that never lost its power"
+	operatorRetry   cause = "retry of a live rebuild"
+	droppedRequest  cause = "a dropped request"
+	droppedRevert   cause = "a dropped revert"
+	newRecord       cause = "a forgotten or replaced record"
+	userRebuild     cause = "a user's rebuild"
+	stopInterrupted cause = "a fault before the stop"
+	justStarted     cause = "a guest that had just started"
+	noFailover      cause = "a stopped nova-compute"
+)
+
+// harm is something that nova-evac exists to prevent, whoever is to blame.
+type harm struct {
+	kind, instance, what string
+	cause                cause
+	// event is the request or the start of nova-compute that did it. other is the one that it has collided with.
+	event, other novasim.Cause
+	// start is the start of nova-compute behind event, if there is one.
+	start computeStart
+	// loggedAsShelved: the instance is shelved, and a supervisor has logged how to repair it.
+	loggedAsShelved bool
+}
+
+func (h harm) String() string {
+	return fmt.Sprintf("%s: %.8s: %s; by %s (%v; other event: %v)", h.kind, h.instance, h.what, h.origin(), h.event, h.other)
+}
+
+// origin names the cause, and who has started the nova-compute behind it.
+func (h harm) origin() string {
+	if h.start.host == "" {
+		return string(h.cause)
+	}
+	return fmt.Sprintf("%s, after %v", h.cause, h.start)
+}
+
+// request is what the simulation knows of an evacuation that a supervisor has requested.
+type request struct {
+	cluster *world
+	// inFlight is how long it took until Nova accepted it.
+	inFlight time.Duration
+	// blind: a neighbour had sent the instance after the list on which the request rests.
+	blind bool
+	// behindGate is what had started the instance's guest, if that ran on the source although its gate was closed.
+	behindGate *novasim.Cause
+}
+
+// ledger holds a run's harm, and the events that can explain it. Its times are by Nova's clock.
+type ledger struct {
+	mu       *sync.Mutex
+	harms    []harm
+	starts   []computeStart
+	requests map[string]request     // by id
+	retried  map[string][]time.Time // when operators ran retry, by instance
+	forgot   map[string]time.Time   // when an operator last ran forget, by host
+	asked    map[string][]string    // the requests of users, by instance
+	// loggedAsShelved are the instances for which a supervisor has logged supervisor.ShelvedInError.
+	loggedAsShelved map[string]bool
+	needed          map[string]bool // what operators had to do
+}
+
+func newLedger() ledger {
+	return ledger{mu: &sync.Mutex{}, requests: map[string]request{}, retried: map[string][]time.Time{}, forgot: map[string]time.Time{},
+		asked: map[string][]string{}, loggedAsShelved: map[string]bool{}, needed: map[string]bool{}}
+}
+
+func (l *ledger) update(change func(*ledger)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	change(l)
+}
+
+// startOf returns the last start of a host's nova-compute up to a moment.
+func (l *ledger) startOf(host string, until time.Time) computeStart {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range slices.Backward(l.starts) {
+		if s.host == host && !s.at.After(until) {
+			return s
+		}
+	}
+	return computeStart{}
+}
+
+func (l *ledger) request(c novasim.Cause) request {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.requests[c.Request]
+}
+
+// retriedBetween reports whether an operator ran retry for an instance between two moments.
+func (l *ledger) retriedBetween(id string, a, b time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.retried[id], func(at time.Time) bool { return at.After(a) != at.After(b) })
+}
+
+// forgottenSince reports whether an operator has run forget for one of some hosts since about a moment.
+func (l *ledger) forgottenSince(hosts []string, since time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(hosts, func(host string) bool { return l.forgot[host].After(since.Add(-apiTime)) })
+}
+
+// userStarted reports whether a user has asked for an instance to run.
+func (l *ledger) userStarted(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Contains(l.asked[id], "start") || slices.Contains(l.asked[id], "reboot")
+}
+
+// userEnded reports whether a user's last request for an instance was to end its guest.
+func (l *ledger) userEnded(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	asked := l.asked[id]
+	return len(asked) > 0 && slices.Contains([]string{"stop", "shelve", "delete"}, asked[len(asked)-1])
+}
+
+// noteHarm records harm, once for each kind, instance and cause.
+func (w *world) noteHarm(h harm) {
+	known := false
+	w.env.ledger.update(func(l *ledger) {
+		known = slices.ContainsFunc(l.harms, func(o harm) bool {
+			return o.kind == h.kind && o.instance == h.instance && o.origin() == h.origin() && exemptionOf(o) == exemptionOf(h)
+		})
+		if !known {
+			l.harms = append(l.harms, h)
+		}
+	})
+	if !known {
+		w.log("HARM: %v", h)
+	}
+}
+
+// needsOperator notes that an operator had to do something before all was well.
+func (w *world) needsOperator(what string) {
+	w.env.ledger.update(func(l *ledger) { l.needed[what] = true })
+}
+
+// allHarm returns the harm of a run. If the run has finished, that includes the state in which instances are left.
+func (w *world) allHarm(finished bool) (all []harm) {
+	for _, b := range slices.Concat(w.cloud.Report().Breaches, w.cloud.EarlyDeletions()) {
+		if b.Kind != novasim.Lost { // see damage
+			what := fmt.Sprintf("%s, at %.3f s", b.What, b.At.Sub(w.novaBegan).Seconds())
+			w.noteHarm(w.env.diagnose(b.Kind, b.Instance, what, b.Causes...))
+		}
+	}
+	for _, i := range w.cloud.State().Instances {
+		if h, harmed := w.damage(i); harmed && (finished || h.kind == novasim.Lost) {
+			w.noteHarm(h)
+		}
+	}
+	w.env.ledger.update(func(l *ledger) { all = slices.Clone(l.harms) })
+	return all
+}
+
+// reactionTime is how long before its request a supervisor may have read the facts on which it rests.
+const reactionTime = time.Minute
+
+func isForeign(c novasim.Cause) bool { return strings.HasPrefix(c.Request, foreign) }
+
+// diagnose finds the cause of harm. events are the event that did it and, if there is one, the event that had started
+// the other guest or evacuation. Nothing else of the instance's past counts.
+func (s *surroundings) diagnose(kind, instance, what string, events ...novasim.Cause) harm {
+	events = append(slices.Clone(events), novasim.Cause{}, novasim.Cause{})
+	h := harm{kind: kind, instance: instance, what: what, event: events[0], other: events[1]}
+	// An evacuation has met what a starting nova-compute did too late for the sender to see it.
+	if h.event.Action == "evacuate" && h.event.Host == "" && h.other.Host != "" && kind != novasim.SourceAlive &&
+		h.other.Started.After(h.event.Accepted.Add(-reactionTime)) {
+		h.event, h.other = h.other, h.event
+	}
+	if h.event.Host != "" {
+		h.start = s.ledger.startOf(h.event.Host, h.event.Started)
+	}
+	h.cause = s.causeOf(h)
+	return h
+}
+
+func (s *surroundings) causeOf(h harm) cause {
+	ours, others := s.ledger.request(h.event), s.ledger.request(h.other)
+	evacuations := h.event.Action == "evacuate" && h.other.Action == "evacuate"
+	switch {
+	case s.metNeighbour(h):
+		return otherEvacuator
+	case h.event.Action == "resetState" && s.ledger.retriedBetween(h.instance, h.event.Accepted.Add(-time.Second), h.event.Accepted):
+		return operatorRetry
+	case evacuations && h.event.Host == "" && s.ledger.retriedBetween(h.instance, h.event.Accepted, h.other.Accepted):
+		return operatorRetry
+	case ours.behindGate != nil && *ours.behindGate == h.other:
+		return liveBehindGate
+	case max(ours.inFlight, others.inFlight) > apiTime:
+		return overdueRequest
+	case ours.cluster != nil && s.bootedInFlight(h, ours):
+		return bootInFlight
+	case h.event.Host == "" && strings.HasPrefix(h.event.Request, "req-user-"):
+		return userRequest
+	case h.event.Host == "":
+		return unexplained
+	case h.event.Action == novasim.ComputeStart:
+		return earlyBoot
+	case h.event.Action == "evacuate":
+		return queuedRebuild
+	}
+	return queuedRequest
+}
+
+// metNeighbour reports whether harm comes from a neighbour's evacuation that no supervisor could have allowed for.
+func (s *surroundings) metNeighbour(h harm) bool {
+	switch {
+	case isForeign(h.event), s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
+		return true
+	case !isForeign(h.other):
+		return false
+	case h.event.Action == novasim.ComputeStart:
+		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
+	case h.kind == novasim.DoubleSend && h.event.Host == "":
+		// If the neighbour has two evacuations in progress, the arrival of one says nothing about the other.
+		return slices.ContainsFunc(s.first.cloud.Report().Breaches, func(b novasim.Breach) bool {
+			return b.Kind == novasim.DoubleSend && b.Instance == h.instance && isForeign(b.Causes[0]) &&
+				slices.ContainsFunc(b.Causes, func(c novasim.Cause) bool { return c.Accepted.Equal(h.other.Accepted) })
+		})
+	}
+	return h.event.Action == "evacuate"
+}
+
+// bootedInFlight reports whether the other guest was started on a host without a gate that was powered on while the
+// request was in flight, or too shortly before to be seen.
+func (s *surroundings) bootedInFlight(h harm, r request) bool {
+	start := s.ledger.startOf(h.other.Host, h.other.Started)
+	return start.unsupervised() && start.poweredOn.After(h.event.Accepted.Add(-r.inFlight-time.Second))
+}
+
+// clusterOf returns the cluster that a host belongs to.
+func (s *surroundings) clusterOf(host string) *world {
+	if s.second != nil && s.second.machines[host] != nil {
+		return s.second
+	}
+	return s.first
+}
