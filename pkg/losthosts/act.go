@@ -57,6 +57,7 @@ const (
 	vetoNoUptime     veto = "Nova does not provide the machine's uptime"
 	vetoOldBoot      veto = "the boot was more than an hour ago"
 	vetoManualReturn veto = "manual_return is set"
+	vetoOnce         veto = "this boot has had a record already"
 	vetoMigration    veto = "a migration or an evacuation from it is open"
 	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
 )

@@ -49,6 +49,9 @@ type inspection struct {
 	// clearedAt is when the host's guests were last proven to be as they should be. An earlier boot does not matter.
 	clearedAt time.Time
 
+	// wasRecorded is true if the session's boot has had a record.
+	wasRecorded bool
+
 	// complete is true if off is valid. next is when the inspection is repeated; zero if never.
 	complete bool
 	next     time.Time
@@ -116,12 +119,16 @@ func (h host) noteSession(monitorBegan time.Time) {
 	if h.novaKnows() {
 		now.up = h.isUp()
 	}
-	switch {
-	case h.record != nil:
-		*g = inspection{session: now, began: h.now, unseenSince: h.now, clearedAt: h.now, complete: true}
-	case g.began.IsZero():
+	if g.began.IsZero() {
 		*g = inspection{session: now, began: h.now,
 			unseenSince: monitorBegan.Add(-unseenOutage), clearedAt: monitorBegan.Add(-oldestBoot)}
+	}
+	switch {
+	case h.record != nil && h.record.IsReboot() && h.record.Failed == 0 && h.record.Request == "":
+		// Nova has no marker from which this record could be restored, so its end proves nothing.
+		*g = inspection{session: now, began: g.began, unseenSince: g.unseenSince, clearedAt: g.clearedAt, wasRecorded: true}
+	case h.record != nil:
+		*g = inspection{session: now, began: h.now, unseenSince: h.now, clearedAt: h.now, complete: true}
 	case now != g.session:
 		if g.complete && len(g.off) == 0 && !h.healthyAt.IsZero() {
 			g.unseenSince = h.healthyAt
@@ -131,8 +138,9 @@ func (h host) noteSession(monitorBegan time.Time) {
 			began = now.connectedAt
 		}
 		g.session, g.began, g.complete, g.next, g.states = now, began, false, time.Time{}, nil
+		g.wasRecorded = false
 	}
-	if g.complete || !h.isUp() {
+	if g.complete || !h.isUp() || h.record != nil {
 		g.dueSince = time.Time{}
 	} else {
 		g.dueSince = cmp.Or(g.dueSince, h.now)
@@ -144,7 +152,7 @@ func (h host) noteSession(monitorBegan time.Time) {
 func (h host) needsInspection() bool {
 	g := h.guests
 	due := !g.complete || !g.next.IsZero() && !h.now.Before(g.next)
-	return due && h.isUp() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
+	return due && h.record == nil && h.isUp() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
 }
 
 // needsCount reports whether the host's condition depends on its instances, and their number has to be read.

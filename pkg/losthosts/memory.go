@@ -200,7 +200,7 @@ func (h host) noteAbsence() {
 			h.healthyAt = h.now
 		}
 		return
-	case h.isHealthy() && !(h.leftCleanly && h.probe != cluster.Connectable && h.node.Remote):
+	case h.isHealthy() && h.probe != cluster.Reachable: // otherwise the cluster only tries to connect
 		h.healthyAt = h.now
 		h.offlineSince, h.leftCleanly, h.shutDown = time.Time{}, false, false
 		if h.guests.complete && len(h.guests.off) == 0 {

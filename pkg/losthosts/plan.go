@@ -110,6 +110,8 @@ func (h host) startVeto() veto {
 		return vetoMaintenance
 	case h.manualReturn:
 		return vetoManualReturn
+	case h.guests.wasRecorded:
+		return vetoOnce
 	case h.guests.migrating:
 		return vetoMigration
 	}

@@ -739,3 +739,17 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 		})
 	}
 }
+
+func TestLostRecordOfABootIsNamed(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.healthy = time.Hour
+		s.supervise()
+		quickReboot(s)
+		time.Sleep(5 * time.Minute)
+		all, err := s.records.Query(s.Context())
+		s.must(err)
+		s.must(s.records.Delete(s.Context(), all[0]))
+		time.Sleep(2 * time.Minute)
+		s.expect("compute-1 unfenced rebooted")
+	})
+}
