@@ -105,7 +105,8 @@ func (a Agent) Metadata() string {
 		data.Entries = append(data.Entries, entriesOf(p, a.template)...)
 	}
 	var text strings.Builder
-	if err := template.Must(template.ParseFS(templates, "*.tmpl")).ExecuteTemplate(&text, a.template, data); err != nil {
+	parsed := template.Must(template.ParseFS(templates, "*.tmpl"))
+	if err := parsed.ExecuteTemplate(&text, a.template, data); err != nil {
 		panic(err) // the templates are embedded, and the tests execute them
 	}
 	return text.String()

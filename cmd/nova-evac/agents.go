@@ -27,7 +27,7 @@ func runOCF(ctx context.Context, as agents.Agent, args []string) int {
 	if as.Name == agents.NovaEvacuate.Name {
 		command = append(command, "--mirror")
 	}
-	a := agent.ResourceAgent{As: as, Given: agent.Given(os.Environ()), Command: command, Stdout: printed{os.Stdout},
+	a := agent.ResourceAgent{As: as, Parameters: agent.ParametersFromEnv(os.Environ()), Command: command, Stdout: printed{os.Stdout},
 		Stderr: printed{os.Stderr}}
 	return a.Run(ctx, args)
 }

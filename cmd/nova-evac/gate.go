@@ -56,11 +56,11 @@ func gateCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			g.OpenUnknown = spanOf(c, "open-if-unknown")
+			g.OpenIfUnknown = spanOf(c, "open-if-unknown")
 			if dir := c.String("state-dir"); dir != "" {
-				g.Stamp, g.Override = agent.NewStamp(dir, host), overrideCommand(c)
+				g.Stamp, g.OverrideCommand = agent.NewStamp(dir, host), overrideCommand(c)
 			}
-			g.Say = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
+			g.Notify = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
 			ctx := c.Context
 			if limit := spanOf(c, "timeout"); limit > 0 {
 				var cancel context.CancelFunc
@@ -111,7 +111,7 @@ func newGate(c *cli.Context, host string) (agent.Gate, error) {
 
 // gate returns a gate that never asks Nova.
 func (b backend) gate(host string) agent.Gate {
-	g := agent.Gate{Host: host, Records: b.records, Members: b.members, Poll: gatePoll}
+	g := agent.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePoll}
 	if b.power != nil {
 		g.Node, g.Attest = thisNode, attestGate
 	}
@@ -135,11 +135,11 @@ func attestGate(ctx context.Context, holds bool) error {
 // runGateAgent is the OCF agent nova-evac-gate. It asks only the cluster, never Nova.
 func runGateAgent(ctx context.Context, args []string) int {
 	a := agent.GateAgent{
-		Look: func(ctx context.Context, host string) (string, error) {
+		Check: func(ctx context.Context, host string) (string, error) {
 			b, _ := openBackend("") // only a records file can fail to open
-			return b.gate(host).Look(ctx)
+			return b.gate(host).Check(ctx)
 		},
-		Given: agent.Given(os.Environ()), Update: agent.UpdateAttribute, Attest: attestGate,
+		Parameters: agent.ParametersFromEnv(os.Environ()), Update: agent.UpdateGateAttribute, Attest: attestGate,
 		Stdout: printed{os.Stdout}, Stderr: printed{os.Stderr},
 	}
 	return a.Run(ctx, args)

@@ -121,7 +121,7 @@ func TestLook(t *testing.T) {
 			if c.nova {
 				g.Nova = direct
 			}
-			held, err := g.Look(t.Context())
+			held, err := g.Check(t.Context())
 			if (err != nil) != c.unknown || (held == "") != (c.held == "") || !strings.Contains(held, c.held) {
 				t.Errorf("held %q, %v", held, err)
 			}
@@ -133,16 +133,16 @@ func TestTheAgentSetsTheAttributeAndNeverWaits(t *testing.T) {
 	dir, attribute := t.TempDir(), "none"
 	held, unknown := "", error(nil)
 	gate := GateAgent{
-		Look: func(_ context.Context, host string) (string, error) {
+		Check: func(_ context.Context, host string) (string, error) {
 			if host != "compute-1" {
 				t.Errorf("asked for %s", host)
 			}
 			return held, unknown
 		},
-		Given:  map[string]string{"host": "compute-1", "state_dir": dir},
-		Update: func(_ context.Context, value string) error { attribute = value; return nil },
-		Attest: func(context.Context, bool) error { return nil },
-		Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{},
+		Parameters: map[string]string{"host": "compute-1", "state_dir": dir},
+		Update:     func(_ context.Context, value string) error { attribute = value; return nil },
+		Attest:     func(context.Context, bool) error { return nil },
+		Stdout:     &bytes.Buffer{}, Stderr: &bytes.Buffer{},
 	}
 	for n, step := range []struct {
 		action    string
@@ -186,9 +186,9 @@ type ticket struct {
 func waiting() *ticket {
 	g := &ticket{records: &cib.Memory{}}
 	g.records.Restore(map[string]string{"compute-1": record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}).Encode()})
-	g.Gate = Gate{Host: "compute-1", Records: g.records, Members: g, Poll: time.Second,
+	g.Gate = Gate{Host: "compute-1", Records: g.records, Members: g, PollInterval: time.Second,
 		Attest: func(_ context.Context, holds bool) error { g.attested = append(g.attested, holds); return g.trouble },
-		Say:    func(text string) { g.said = append(g.said, text) }}
+		Notify: func(text string) { g.said = append(g.said, text) }}
 	return g
 }
 
@@ -204,7 +204,7 @@ func (g *ticket) View(context.Context) (cluster.View, error) {
 // passes runs the gate's Wait, for a minute or two at most, while the steps happen.
 func (g *ticket) passes(t *testing.T, steps ...func()) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second+g.Poll/2)
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second+g.PollInterval/2)
 	defer cancel()
 	g.steps = steps
 	return g.Wait(ctx)
@@ -260,7 +260,7 @@ func TestAGateThatDoesNotKnowAttestsNothing(t *testing.T) {
 func TestAGateThatOpensUnknowingWithdrawsItsAttestation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := waiting()
-		g.OpenUnknown = time.Minute
+		g.OpenIfUnknown = time.Minute
 		if err := g.passes(t, func() { g.away = cluster.ErrUnavailable }); err != nil {
 			t.Error(err)
 		}
@@ -302,8 +302,8 @@ func TestAGateWhoseRecordVanishesStaysClosedForAMinute(t *testing.T) {
 		again   time.Duration // when the record is written again
 		want    error
 	}{
-		"a supervisor writes it again":                   {nil, lostTime - 5*time.Second, ErrHeld},
-		"an older CIB has the end of another evacuation": {map[string]string{"compute-1": earlier.Encode()}, lostTime / 2, ErrHeld},
+		"a supervisor writes it again":                   {nil, lostRecordDelay - 5*time.Second, ErrHeld},
+		"an older CIB has the end of another evacuation": {map[string]string{"compute-1": earlier.Encode()}, lostRecordDelay / 2, ErrHeld},
 		"the host was forgotten":                         {nil, time.Hour, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -359,11 +359,11 @@ func TestTheAgentAttestsOnlyAfterALook(t *testing.T) {
 	var attested []bool
 	trouble := error(nil)
 	gate := GateAgent{
-		Look:   func(context.Context, string) (string, error) { return held, unknown },
-		Given:  map[string]string{"state_dir": dir},
-		Update: func(context.Context, string) error { return nil },
-		Attest: func(_ context.Context, holds bool) error { attested = append(attested, holds); return trouble },
-		Stdout: &bytes.Buffer{}, Stderr: &stderr,
+		Check:      func(context.Context, string) (string, error) { return held, unknown },
+		Parameters: map[string]string{"state_dir": dir},
+		Update:     func(context.Context, string) error { return nil },
+		Attest:     func(_ context.Context, holds bool) error { attested = append(attested, holds); return trouble },
+		Stdout:     &bytes.Buffer{}, Stderr: &stderr,
 	}
 	away := errors.New("nobody answers")
 	for n, step := range []struct {
@@ -405,7 +405,7 @@ func TestGateWaitsForTheCluster(t *testing.T) {
 		fenced  bool
 		want    time.Duration
 	}{
-		{"a fenced node", cluster.ErrUnavailable, true, joinTime},
+		{"a fenced node", cluster.ErrUnavailable, true, joinTimeout},
 		{"a node that is not fenced", cluster.ErrUnavailable, false, 0},
 		{"a fenced host without Pacemaker", exec.ErrNotFound, true, 0},
 	} {
@@ -420,7 +420,7 @@ func TestGateWaitsForTheCluster(t *testing.T) {
 					}
 				}
 				g := Gate{Host: "compute-1", Records: &cib.Memory{}, Members: view{err: c.cluster},
-					Nova: novasim.Direct{Cloud: cloud}, Poll: time.Second, Say: func(string) {},
+					Nova: novasim.Direct{Cloud: cloud}, PollInterval: time.Second, Notify: func(string) {},
 					Attest: func(context.Context, bool) error { return c.cluster }}
 				began := time.Now()
 				if err := g.Wait(t.Context()); err != nil || time.Since(began) != c.want {

@@ -20,119 +20,122 @@ import (
 )
 
 const (
-	// busyPause is the time between two looks while a host has a record, or an attribute asks for something.
-	busyPause = 2 * time.Second
-	// idlePause is that time otherwise. Each look starts processes, and NovaEvacuate looked no more often.
-	idlePause = 10 * time.Second
+	// busyInterval is the time between polls while a host has a record, or an attribute calls for an evacuation.
+	busyInterval = 2 * time.Second
+	// idleInterval is the time between polls otherwise. Each poll starts processes, and NovaEvacuate polled no more
+	// often.
+	idleInterval = 10 * time.Second
 )
 
-// Attributes have a value for each node. *cluster.Attribute is one.
+// Attributes reads and writes a node attribute. It is implemented by cluster.Attribute.
 type Attributes interface {
 	Values(ctx context.Context) (map[string]string, error)
 	Set(ctx context.Context, node, value string) error
 }
 
-// Mirror keeps EvacuateAttribute in step with the records. It runs beside a supervisor.
+// Mirror keeps EvacuateAttribute in sync with the records. It runs alongside a supervisor.
 type Mirror struct {
-	// Me is the node of this process.
-	Me         string
+	// Node is the name of the local node.
+	Node       string
 	Attributes Attributes
 	Members    supervisor.Membership
-	// Hand records the hosts that an attribute asks for. It refuses a host that may be on.
-	Hand operator.ManualEvacuation
-	Log  *logrus.Entry
+	// Manual records the hosts whose attribute requests an evacuation. It refuses a host that may be on.
+	Manual operator.ManualEvacuation
+	Log    *logrus.Entry
 
-	names    map[string]string // Nova's name by the name in the record, if Nova has said it
-	recorded map[string]bool   // the hosts on record at the last look, by Nova's names
-	logged   map[string]string // the last message by host
+	novaNames map[string]string // Nova's host names, by the name in the record, once resolved
+	recorded  map[string]bool   // the hosts that had a record at the previous poll, by Nova's name
+	logged    map[string]string // the last message, by host
 }
 
-// Run looks at the attribute again and again, until ctx ends.
+// Run polls until ctx ends.
 func (m *Mirror) Run(ctx context.Context) {
-	m.names, m.logged = map[string]string{}, map[string]string{}
+	m.novaNames, m.logged = map[string]string{}, map[string]string{}
 	for {
-		pause, err := m.look(ctx)
+		interval, err := m.poll(ctx)
 		if err != nil && ctx.Err() == nil {
 			m.warn("", "cannot maintain the attribute %s: %v", EvacuateAttribute, err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(interval):
 		}
 	}
 }
 
-// look looks once, and does what there is to do. pause is the time until the next look.
-func (m *Mirror) look(ctx context.Context) (pause time.Duration, err error) {
+// poll syncs the attribute with the records, and returns the time until the next poll.
+func (m *Mirror) poll(ctx context.Context) (interval time.Duration, err error) {
 	values, err := m.Attributes.Values(ctx)
 	if err != nil {
-		return busyPause, err
+		return busyInterval, err
 	}
-	records, err := m.Hand.Records.Query(ctx)
+	records, err := m.Manual.Records.Query(ctx)
 	if err != nil {
-		return busyPause, err
+		return busyInterval, err
 	}
-	if len(records) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(values)), asksForWork) {
+	if len(records) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(values)), needsEvacuation) {
 		m.recorded = nil
-		return idlePause, nil
+		return idleInterval, nil
 	}
 	view, err := m.Members.View(ctx)
 	if err != nil || !view.Quorum {
-		return busyPause, err
+		return busyInterval, err
 	}
-	hosts := map[string]mirrored{}
+	hosts := map[string]mirroredHost{}
 	for name, value := range values {
-		hosts[name] = mirrored{value: value, letIn: m.recorded[name]}
+		hosts[name] = mirroredHost{value: value, returned: m.recorded[name]}
 	}
-	recorded, unclear := map[string]bool{}, ""
+	recorded, unidentified := map[string]bool{}, ""
 	for _, r := range records {
 		name, err := m.nameInNova(ctx, r.Record)
 		if err != nil {
-			return busyPause, err
+			return busyInterval, err
 		}
 		if name == "" {
-			unclear = r.Host
+			unidentified = r.Host
 			continue
 		}
-		hosts[name] = mirrored{value: values[name], recorded: true, unfinished: r.Err != nil || r.Unfinished()}
+		unfinished := r.Err != nil || r.Unfinished()
+		hosts[name] = mirroredHost{value: values[name], recorded: true, unfinished: unfinished}
 		recorded[name] = true
 	}
 	for name, h := range hosts {
-		err = errors.Join(err, m.act(ctx, name, h, view, unclear))
+		err = errors.Join(err, m.syncHost(ctx, name, h, view, unidentified))
 	}
 	m.recorded = recorded
-	return busyPause, err
+	return busyInterval, err
 }
 
-// nameInNova is Nova's name of a record's host; empty if Nova does not say which host that is.
+// nameInNova returns Nova's name for the host of r, or "" if Nova cannot identify the host.
 func (m *Mirror) nameInNova(ctx context.Context, r record.Record) (string, error) {
-	if name := m.names[r.Host]; name != "" {
+	if name := m.novaNames[r.Host]; name != "" {
 		return name, nil
 	}
 	service, err := m.service(ctx, r)
 	if err == nil && service.Host != "" {
-		m.names[r.Host] = service.Host
+		m.novaNames[r.Host] = service.Host
 	}
 	return service.Host, err
 }
 
-// act does what there is to do about a host. unclear names a record
-// of which nobody knows the host; it is empty if there is none.
-func (m *Mirror) act(ctx context.Context, host string, h mirrored, view cluster.View, unclear string) error {
-	now := m.Hand.Now()
-	switch mirrorAction(h, m.Me, view, now) {
-	case sayBegun:
-		return m.Attributes.Set(ctx, host, begunValue(m.Me, now))
-	case sayFinished:
+// syncHost performs the mirrorAction of one host. unidentified names a record whose host Nova cannot identify, and is
+// empty if there is none.
+func (m *Mirror) syncHost(ctx context.Context, host string, h mirroredHost, view cluster.View,
+	unidentified string) error {
+	now := m.Manual.Now()
+	switch mirrorAction(h, m.Node, view, now) {
+	case writeInProgress:
+		return m.Attributes.Set(ctx, host, inProgressValue(m.Node, now))
+	case writeFinished:
 		return m.Attributes.Set(ctx, host, valueFinished)
 	case recordHost:
-		if unclear == "" {
+		if unidentified == "" {
 			return m.record(ctx, host, h.value)
 		}
-		// That record may be of this host. A second record would have the host evacuated twice.
+		// The unidentified record may be this host's, and a second record would get the host evacuated twice.
 		m.warn(host, "%s=%s, but the host is not evacuated until an operator identifies the host of the record %s",
-			EvacuateAttribute, h.value, unclear)
+			EvacuateAttribute, h.value, unidentified)
 	case awaitAgent:
 		m.warn(host, "an older agent is evacuating the host (%s=%s); "+
 			"nova-evac waits for it to finish", EvacuateAttribute, h.value)
@@ -140,15 +143,17 @@ func (m *Mirror) act(ctx context.Context, host string, h mirrored, view cluster.
 	return nil
 }
 
-// record records a host whose attribute has this value, so that the supervisors evacuate it.
+// record creates a record for a host whose attribute has the given value, so that the supervisors evacuate it.
 func (m *Mirror) record(ctx context.Context, host, value string) error {
-	hand := m.Hand
-	hand.Unconfirmed = true // an older agent may have sent instances: it writes yes again if it fails half-way
-	recorded, err := hand.Record(ctx, host)
+	manual := m.Manual
+	// An older agent may already have sent evacuation requests: it writes yes again if it fails halfway.
+	manual.Unconfirmed = true
+	recorded, err := manual.Record(ctx, host)
 	var up *operator.HostUpError
 	switch {
-	case errors.As(err, &up) && value != valueWanted:
-		return m.Attributes.Set(ctx, host, valueFinished) // the host was let in, so the older agent has finished
+	case errors.As(err, &up) && value != valueRequested:
+		// The host is back in service, so the older agent has finished.
+		return m.Attributes.Set(ctx, host, valueFinished)
 	case err != nil:
 		m.warn(host, "%s=%s, but the host is not evacuated: %v", EvacuateAttribute, value, err)
 		return nil
@@ -158,33 +163,33 @@ func (m *Mirror) record(ctx context.Context, host, value string) error {
 	if err != nil || service.Host == "" {
 		return err
 	}
-	// fence_compute disables a service without a reason. With our reason, the service is enabled when the host
-	// is let in. A reason of an operator's stays.
+	// fence_compute disables a service without a reason. Adding ours gets the service enabled when the host returns to
+	// service. An operator's reason is preserved.
 	if service.ForcedDown && !service.Enabled && service.DisabledReason == "" {
-		if err := m.Hand.Nova.ForceDown(ctx, service, recorded.NovaMarker().DisabledReason()); err != nil {
+		if err := m.Manual.Nova.ForceDown(ctx, service, recorded.NovaMarker().DisabledReason()); err != nil {
 			return err
 		}
 	}
-	if service.Host != host { // somebody has used another name of the host; from here on Nova's name has the value
+	if service.Host != host { // the attribute was set under an alias; from now on, Nova's name holds the value
 		return m.Attributes.Set(ctx, host, "")
 	}
 	return nil
 }
 
-// service is the nova-compute of a record's host. It has no name if Nova does not say which one it is.
+// service returns the nova-compute service of r's host, or the zero Service if Nova cannot identify the host.
 func (m *Mirror) service(ctx context.Context, r record.Record) (nova.Service, error) {
-	services, err := m.Hand.Nova.Services(ctx)
+	services, err := m.Manual.Nova.Services(ctx)
 	if err != nil {
 		return nova.Service{}, err
 	}
-	match := hostname.NewDirectory(services, m.Hand.Domain, history.ClockOf(m.Hand.Nova.Skew())).Of(r)
+	match := hostname.NewDirectory(services, m.Manual.Domain, history.ClockOf(m.Manual.Nova.Skew())).Of(r)
 	if match.State != hostname.Unique {
 		return nova.Service{}, nil
 	}
 	return match.Service, nil
 }
 
-// warn logs a message about a host, unless it was the last one.
+// warn logs a warning about a host, unless it repeats the previous one.
 func (m *Mirror) warn(host, format string, args ...any) {
 	log := m.Log
 	if host != "" {

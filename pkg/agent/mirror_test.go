@@ -28,37 +28,37 @@ func TestWhatBecomesOfTheAttribute(t *testing.T) {
 	view := cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl1": true, "ctl2": true},
 		Nodes: map[string]cluster.Node{
 			"ctl1": {Online: true}, "ctl2": {Online: true}, "ctl3": {Online: true}, "ctl4": {}, "ctl5": {Unclean: true}}}
-	at := func(node string, ago time.Duration) string { return begunValue(node, now.Add(-ago)) }
+	at := func(node string, ago time.Duration) string { return inProgressValue(node, now.Add(-ago)) }
 	for _, c := range []struct {
 		name string
-		host mirrored
+		host mirroredHost
 		want attributeAction
 	}{
-		{"nobody has said anything", mirrored{}, doNothing},
-		{"a request of fence_compute or of a person", mirrored{value: "yes"}, recordHost},
-		{"a host of long ago", mirrored{value: "no"}, doNothing},
-		{"some other text", mirrored{value: "perhaps"}, doNothing},
-		{"a host that was recorded", mirrored{recorded: true, unfinished: true}, sayBegun},
-		{"a request that was recorded", mirrored{value: "yes", recorded: true, unfinished: true}, sayBegun},
-		{"a host that is fenced again", mirrored{value: "no", recorded: true, unfinished: true}, sayBegun},
-		{"a host that is being evacuated", mirrored{value: at("ctl1", 10*time.Second), recorded: true,
+		{"nobody has said anything", mirroredHost{}, doNothing},
+		{"a request of fence_compute or of a person", mirroredHost{value: "yes"}, recordHost},
+		{"a host of long ago", mirroredHost{value: "no"}, doNothing},
+		{"some other text", mirroredHost{value: "perhaps"}, doNothing},
+		{"a host that was recorded", mirroredHost{recorded: true, unfinished: true}, writeInProgress},
+		{"a request that was recorded", mirroredHost{value: "yes", recorded: true, unfinished: true}, writeInProgress},
+		{"a host that is fenced again", mirroredHost{value: "no", recorded: true, unfinished: true}, writeInProgress},
+		{"a host that is being evacuated", mirroredHost{value: at("ctl1", 10*time.Second), recorded: true,
 			unfinished: true}, doNothing},
 		{"before an older agent believes that we are dead",
-			mirrored{value: at("ctl1", 21*time.Second), recorded: true, unfinished: true}, sayBegun},
-		{"a host that is evacuated", mirrored{value: at("ctl1", 10*time.Second), recorded: true}, sayFinished},
-		{"and that was said", mirrored{value: "no", recorded: true}, doNothing},
-		{"fence_compute fenced it again after that", mirrored{value: "yes", recorded: true}, recordHost},
-		{"a host that was let in since the last look", mirrored{value: at("ctl1", 10*time.Second), letIn: true},
-			sayFinished},
-		{"an older agent is at work elsewhere", mirrored{value: at("ctl2", 10*time.Second)}, awaitAgent},
-		{"for long", mirrored{value: at("ctl2", time.Hour)}, awaitAgent},
-		{"it was stopped", mirrored{value: at("ctl3", time.Second)}, recordHost},
-		{"its node was fenced", mirrored{value: at("ctl4", time.Second)}, recordHost},
-		{"its node is to be fenced", mirrored{value: at("ctl5", time.Second)}, awaitAgent},
-		{"it was replaced by this very process", mirrored{value: at("ctl1", time.Second)}, recordHost},
-		{"it wrote a longer name of its node", mirrored{value: at("ctl3.example.org", time.Second)}, recordHost},
-		{"nobody knows its node", mirrored{value: at("ctl9", 9*time.Minute)}, awaitAgent},
-		{"nobody knows its node, and its monitor was ended", mirrored{value: at("ctl9", 11*time.Minute)}, recordHost},
+			mirroredHost{value: at("ctl1", 21*time.Second), recorded: true, unfinished: true}, writeInProgress},
+		{"a host that is evacuated", mirroredHost{value: at("ctl1", 10*time.Second), recorded: true}, writeFinished},
+		{"and that was said", mirroredHost{value: "no", recorded: true}, doNothing},
+		{"fence_compute fenced it again after that", mirroredHost{value: "yes", recorded: true}, recordHost},
+		{"a host that was let in since the last look", mirroredHost{value: at("ctl1", 10*time.Second), returned: true},
+			writeFinished},
+		{"an older agent is at work elsewhere", mirroredHost{value: at("ctl2", 10*time.Second)}, awaitAgent},
+		{"for long", mirroredHost{value: at("ctl2", time.Hour)}, awaitAgent},
+		{"it was stopped", mirroredHost{value: at("ctl3", time.Second)}, recordHost},
+		{"its node was fenced", mirroredHost{value: at("ctl4", time.Second)}, recordHost},
+		{"its node is to be fenced", mirroredHost{value: at("ctl5", time.Second)}, awaitAgent},
+		{"it was replaced by this very process", mirroredHost{value: at("ctl1", time.Second)}, recordHost},
+		{"it wrote a longer name of its node", mirroredHost{value: at("ctl3.example.org", time.Second)}, recordHost},
+		{"nobody knows its node", mirroredHost{value: at("ctl9", 9*time.Minute)}, awaitAgent},
+		{"nobody knows its node, and its monitor was ended", mirroredHost{value: at("ctl9", 11*time.Minute)}, recordHost},
 	} {
 		if got := mirrorAction(c.host, "ctl1", view, now); got != c.want {
 			t.Errorf("%s: %d, expected %d", c.name, got, c.want)
@@ -85,7 +85,7 @@ func (a *attributes) Set(_ context.Context, node, value string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.values[node] = value
-	if by, _, begun := parseBegun(value); begun {
+	if by, _, begun := parseInProgress(value); begun {
 		value = by
 	}
 	if node == "compute-1" && (len(a.said) == 0 || a.said[len(a.said)-1] != value) {
@@ -156,8 +156,8 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 					Settings: supervisor.Settings{Policy: evacuate.DefaultPolicy},
 					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
-				m := Mirror{Me: "ctl1", Attributes: a, Members: members{view}, Log: log,
-					Hand: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
+				m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: log,
+					Manual: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
 				ctx, cancel := context.WithCancel(t.Context())
 				var running sync.WaitGroup
 				running.Go(func() { _ = s.Run(ctx) })
@@ -197,9 +197,9 @@ func TestARequestWaitsWhileItIsNotClearWhichHostARecordIsOf(t *testing.T) {
 		}
 		logger, said := logtest.NewNullLogger()
 		records := &cib.Memory{}
-		m := Mirror{Me: "ctl1", Attributes: &attributes{values: map[string]string{services[0].Host: "yes"}},
+		m := Mirror{Node: "ctl1", Attributes: &attributes{values: map[string]string{services[0].Host: "yes"}},
 			Members: members{cluster.View{Quorum: true}},
-			Log:     logrus.NewEntry(logger), Hand: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
+			Log:     logrus.NewEntry(logger), Manual: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
 		stored, err := records.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}))
 		if err != nil {
 			t.Fatal(err)
@@ -231,8 +231,8 @@ func TestWhereNothingIsGoingOnItLooksSeldom(t *testing.T) {
 			a := &attributes{values: map[string]string{"compute-1": value}}
 			view := cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl2": true},
 				Nodes: map[string]cluster.Node{"ctl2": {Online: true}}}
-			m := Mirror{Me: "ctl1", Attributes: a, Members: members{view}, Log: logrus.NewEntry(logger),
-				Hand: operator.ManualEvacuation{Nova: direct, Records: &cib.Memory{}, Now: time.Now}}
+			m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: logrus.NewEntry(logger),
+				Manual: operator.ManualEvacuation{Nova: direct, Records: &cib.Memory{}, Now: time.Now}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Second)
 			defer cancel()
 			m.Run(ctx)

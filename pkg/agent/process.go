@@ -19,8 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// process is a supervisor's process. Its start time tells it from a later process with the
-// same pid.
+// process identifies a supervisor's process. The start time distinguishes it from a later process with the same pid.
 type process struct {
 	pid     int
 	started string
@@ -28,9 +27,8 @@ type process struct {
 
 func (a *ResourceAgent) pidFile() string { return filepath.Join(a.stateDir(), "supervisor.pid") }
 
-// processes gives the live supervisors of this state_dir. A supervisor that holds
-// the presence is found even if the pid file or the whole directory is gone. One
-// that has just started may not hold the presence yet, but the pid file names it.
+// processes returns the live supervisors of this state_dir. One that holds the presence lock is found even if the pid
+// file or the whole directory is gone. One that has just started may not hold the lock yet, but the pid file names it.
 func (a *ResourceAgent) processes() ([]process, error) {
 	pids, err := cluster.Holders(a.stateDir(), cluster.SupervisorPresence)
 	if err != nil {
@@ -38,20 +36,20 @@ func (a *ResourceAgent) processes() ([]process, error) {
 	}
 	var all []process
 	for _, pid := range pids {
-		if _, started := stat(pid); started != "" {
+		if _, started := procStat(pid); started != "" {
 			all = append(all, process{pid, started})
 		}
 	}
-	if p, alive := a.noted(); alive && !slices.Contains(all, p) {
+	if p, alive := a.readPidFile(); alive && !slices.Contains(all, p) {
 		all = append(all, p)
 	}
 	return all, nil
 }
 
-// noted reads the pid file. alive is false if the file is missing, is
-// another user's, or names a process that is dead or not the supervisor.
-func (a *ResourceAgent) noted() (p process, alive bool) {
-	if a.foreign() != nil {
+// readPidFile returns the process that the pid file names. alive is false if the file is missing or belongs to another
+// user, or if the process is dead or is not the supervisor.
+func (a *ResourceAgent) readPidFile() (p process, alive bool) {
+	if a.checkStateDir() != nil {
 		return p, false
 	}
 	data, err := safefile.ReadOwned(a.pidFile())
@@ -66,10 +64,10 @@ func (a *ResourceAgent) noted() (p process, alive bool) {
 	return p, p.alive()
 }
 
-// alive reports whether the process lives, and its pid is not that of a later process. A zombie
-// has ended, unless other threads of the process live: they still hold its files and its socket.
+// alive reports whether the process exists and its pid has not been reused. A zombie counts as dead unless it has other
+// live threads, which still hold its files and its socket.
 func (p process) alive() bool {
-	state, started := stat(p.pid)
+	state, started := procStat(p.pid)
 	if started != p.started {
 		return false
 	}
@@ -80,14 +78,14 @@ func (p process) alive() bool {
 	return err == nil && len(threads) > 1
 }
 
-// stat reads a process's state and start time, in clock ticks since the boot
-// (proc(5), /proc/pid/stat, fields 3 and 22). Both are empty if the process is gone.
-func stat(pid int) (state, started string) {
+// procStat returns a process's state, and its start time in clock ticks since boot (proc(5), /proc/pid/stat, fields 3
+// and 22). Both are empty if the process is gone.
+func procStat(pid int) (state, started string) {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return "", ""
 	}
-	// The second field, the command, may hold spaces and parentheses.
+	// The second field, the command, may contain spaces and parentheses.
 	fields := strings.Fields(string(data[strings.LastIndexByte(string(data), ')')+1:]))
 	if len(fields) < 20 {
 		return "", ""
@@ -95,11 +93,11 @@ func stat(pid int) (state, started string) {
 	return fields[0], fields[19]
 }
 
-// LogMode is the mode of a log file that is made anew.
+// LogMode is the mode of a newly created log file.
 const LogMode = 0o640
 
-// launch starts the supervisor in a session of its own, and hands it the parameters through a pipe:
-// neither its arguments nor its environment hold a secret. exited is closed when the supervisor ends.
+// launch starts the supervisor in its own session. It passes the parameters through a pipe, to keep secrets out of the
+// arguments and the environment. exited is closed when the supervisor exits.
 func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) {
 	if err := os.MkdirAll(filepath.Dir(a.logFile()), 0o750); err != nil {
 		return p, nil, failed(ErrPerm, "log_file: %w", err)
@@ -110,7 +108,7 @@ func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) 
 	}
 	defer log.Close()
 	args := append(a.Command[1:len(a.Command):len(a.Command)], "--state-dir", a.stateDir())
-	if node := a.Given["CRM_meta_on_node"]; node != "" {
+	if node := a.Parameters["CRM_meta_on_node"]; node != "" {
 		args = append(args, "--node", node)
 	}
 	cmd := exec.Command(a.Command[0], args...)
@@ -118,7 +116,7 @@ func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) 
 	cmd.Dir = "/"
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	in, stdin, err := os.Pipe() // not cmd's own, which is closed as soon as the supervisor ends
+	in, stdin, err := os.Pipe() // not cmd.StdinPipe, which is closed as soon as the supervisor exits
 	if err != nil {
 		return p, nil, fmt.Errorf("start the supervisor: %w", err)
 	}
@@ -131,17 +129,18 @@ func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) 
 	}
 	done := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // its log says how it ended
+		_ = cmd.Wait() // the log shows why it exited
 		close(done)
 	}()
 	p.pid = cmd.Process.Pid
-	_, p.started = stat(p.pid)
+	_, p.started = procStat(p.pid)
 	err = a.sources().Encode(stdin)
 	if errors.Is(err, syscall.EPIPE) {
-		err = nil // it has ended already: its log says why
+		err = nil // it has already exited, and the log shows why
 	}
-	if err = cmp.Or(err, stdin.Close()); err == nil {
-		err = writePid(a.pidFile(), p)
+	err = cmp.Or(err, stdin.Close())
+	if err == nil {
+		err = writePidFile(a.pidFile(), p)
 	}
 	if err != nil {
 		p.kill()
@@ -150,8 +149,7 @@ func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) 
 	return p, done, nil
 }
 
-// childEnv is the supervisor's environment. It includes the proxies of the cluster's own
-// environment.
+// childEnv returns the supervisor's environment, which inherits the cluster's proxy settings.
 func childEnv() []string {
 	env := append(pacemaker.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root")
 	for _, name := range []string{"http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"} {
@@ -162,44 +160,46 @@ func childEnv() []string {
 	return env
 }
 
-func writePid(path string, p process) error {
+// writePidFile atomically replaces the pid file.
+func writePidFile(path string, p process) error {
 	tmp := path + ".tmp"
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	file, err := os.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // O_EXCL follows no link
+	file, err := os.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // O_EXCL does not follow links
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(file, "%d %s\n", p.pid, p.started)
-	if err = errors.Join(err, file.Close()); err != nil {
+	err = errors.Join(err, file.Close())
+	if err != nil {
 		return err
 	}
 	return os.Rename(tmp, path)
 }
 
-// terminate asks the process to end, even if it was stopped by SIGSTOP.
+// terminate sends SIGTERM, followed by SIGCONT in case the process is stopped.
 func (p process) terminate() {
 	if p.alive() {
-		_ = syscall.Kill(p.pid, syscall.SIGTERM) // it may end by itself just now
+		_ = syscall.Kill(p.pid, syscall.SIGTERM) // it may just have exited
 		_ = syscall.Kill(p.pid, syscall.SIGCONT)
 	}
 }
 
-// kill kills the process and, if the process leads a group, the whole group.
+// kill sends SIGKILL to the process, or to its whole group if it is the leader.
 func (p process) kill() {
 	if !p.alive() {
 		return
 	}
-	whom := p.pid
+	target := p.pid
 	if group, err := syscall.Getpgid(p.pid); err == nil && group == p.pid {
-		whom = -p.pid
+		target = -p.pid
 	}
-	_ = syscall.Kill(whom, syscall.SIGKILL) // it may end by itself just now
+	_ = syscall.Kill(target, syscall.SIGKILL) // it may just have exited
 }
 
-// gone waits until the process or ctx ends, and reports whether the process has ended.
-func (p process) gone(ctx context.Context) bool {
+// awaitExit waits until the process exits or ctx ends, and reports whether it has exited.
+func (p process) awaitExit(ctx context.Context) bool {
 	for p.alive() {
 		select {
 		case <-time.After(20 * time.Millisecond):

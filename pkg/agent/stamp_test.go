@@ -137,9 +137,9 @@ func TestGateWithStamp(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				records, said := &cib.Memory{}, ""
 				records.Restore(c.records)
-				g := Gate{Host: "compute-1", Records: records, Members: c.members, Poll: time.Second,
-					Stamp: stampInFakeBoot(t), Override: "OVERRIDE", OpenUnknown: c.openUnknown,
-					Say: func(text string) { said += text + "\n" }}
+				g := Gate{Host: "compute-1", Records: records, Members: c.members, PollInterval: time.Second,
+					Stamp: stampInFakeBoot(t), OverrideCommand: "OVERRIDE", OpenIfUnknown: c.openUnknown,
+					Notify: func(text string) { said += text + "\n" }}
 				if c.nova != nil {
 					g.Nova = c.nova
 				}

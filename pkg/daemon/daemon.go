@@ -105,7 +105,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	if d.Mirror != nil && inCluster {
 		manual := *d.Mirror
 		manual.Records = options.Records
-		m := agent.Mirror{Me: node, Attributes: agent.EvacuateAttribute, Members: options.Members, Log: log, Hand: manual}
+		m := agent.Mirror{Node: node, Attributes: agent.EvacuateAttribute, Members: options.Members, Log: log, Manual: manual}
 		go m.Run(ctx)
 	}
 	remotes := reconnect.New(reconnect.Pacemaker{}, log)

@@ -111,7 +111,8 @@ func (w *world) passGate(host string, boot int) bool {
 	defer cancel()
 	gate := agent.Gate{
 		Host:    w.names[host].node + ".internal", // the machine has the cluster's name, and a domain of its own
-		Records: gateRecords{w.records, w}, Members: w, Poll: 2*time.Second + 23*time.Nanosecond, Say: func(string) {},
+		Records: gateRecords{w.records, w}, Members: w,
+		PollInterval: 2*time.Second + 23*time.Nanosecond, Notify: func(string) {},
 		Attest: func(_ context.Context, holds bool) error {
 			w.inBoot(host, boot, func() { w.machines[host].holds = holds })
 			return nil

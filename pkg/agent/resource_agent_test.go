@@ -113,7 +113,7 @@ func (i *instance) agent(stdout, stderr *bytes.Buffer) *ResourceAgent {
 	for name, value := range i.env {
 		environ = append(environ, name+"="+value)
 	}
-	return &ResourceAgent{As: agents.Supervisor, Given: Given(environ), Command: []string{os.Args[0], "supervise", i.temper},
+	return &ResourceAgent{As: agents.Supervisor, Parameters: ParametersFromEnv(environ), Command: []string{os.Args[0], "supervise", i.temper},
 		CloudsDirs: []string{i.dir}, Stdout: stdout, Stderr: stderr}
 }
 
@@ -236,7 +236,7 @@ func TestASupervisorThatEndsAtOnceFailsStartWithItsLastLogLine(t *testing.T) {
 
 func TestALeftoverPidFileHarmsNothing(t *testing.T) {
 	self, started := os.Getpid(), ""
-	_, started = stat(self)
+	_, started = procStat(self)
 	for name, content := range map[string]string{
 		"of a dead process":             "2147483646 12345\n",
 		"of a process that is not ours": strconv.Itoa(self) + " 1\n",
@@ -257,7 +257,7 @@ func TestALeftoverPidFileHarmsNothing(t *testing.T) {
 			i.does("stop", Success)
 		})
 	}
-	if _, now := stat(self); now != started {
+	if _, now := procStat(self); now != started {
 		t.Error("this very process was replaced")
 	}
 }
@@ -280,7 +280,7 @@ func TestStopEndsASupervisorWhoseFilesAreGone(t *testing.T) {
 			i := newInstance(t, "good")
 			i.does("start", Success)
 			pid := i.pid()
-			_, started := stat(pid)
+			_, started := procStat(pid)
 			if err := harm(i.env["OCF_RESKEY_state_dir"]); err != nil {
 				t.Fatal(err)
 			}
@@ -295,7 +295,7 @@ func TestStopEndsASupervisorWhoseFilesAreGone(t *testing.T) {
 			}
 			i.does("stop", Success)
 			// One look decides: a zombie may be reaped between two.
-			if state, now := stat(pid); now == started && state != "Z" && state != "X" {
+			if state, now := procStat(pid); now == started && state != "Z" && state != "X" {
 				t.Errorf("process %d lives on, in state %s", pid, state)
 			}
 			i.does("monitor", NotRunning)
@@ -316,8 +316,8 @@ func TestWhatAnotherUserPutsIntoStateDirIsIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = victim.Process.Kill(); _ = victim.Wait() }()
-	_, started := stat(victim.Process.Pid)
-	if err := writePid(filepath.Join(dir, "supervisor.pid"), process{victim.Process.Pid, started}); err != nil {
+	_, started := procStat(victim.Process.Pid)
+	if err := writePidFile(filepath.Join(dir, "supervisor.pid"), process{victim.Process.Pid, started}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -345,7 +345,7 @@ func TestWhatAnotherUserPutsIntoStateDirIsIgnored(t *testing.T) {
 	i.does("start", ErrPerm)
 	i.says("is owned by user 65534")
 	i.does("stop", Success)
-	if state, now := stat(victim.Process.Pid); now != started || state == "Z" {
+	if state, now := procStat(victim.Process.Pid); now != started || state == "Z" {
 		t.Error("his pid file had our process killed")
 	}
 }
@@ -513,7 +513,7 @@ func TestWhatIsWrongOnThisNodeAloneStopsTheResourceOnThisNodeAlone(t *testing.T)
 func TestAFileThatMayNotBeReadIsErrPerm(t *testing.T) { // by name: root may read every file
 	var known *actionError
 	err := errors.Join(safefile.Errorf("cert: %w", fs.ErrNotExist), safefile.Errorf("key: %w", fs.ErrPermission))
-	if !errors.As(notValid(err), &known) || known.code != ErrPerm {
+	if !errors.As(configError(err), &known) || known.code != ErrPerm {
 		t.Error(known)
 	}
 }
@@ -574,7 +574,7 @@ func TestOtherActions(t *testing.T) {
 
 func TestTheTimeoutOfAnActionComesFromPacemaker(t *testing.T) {
 	i := newInstance(t, "good")
-	for ms, want := range map[string]time.Duration{"": defaultTime, "90000": 90 * time.Second, "10": 2 * margin, "x": defaultTime} {
+	for ms, want := range map[string]time.Duration{"": defaultTimeout, "90000": 90 * time.Second, "10": 2 * timeoutMargin, "x": defaultTimeout} {
 		i.env["OCF_RESKEY_CRM_meta_timeout"] = ms
 		if got := i.agent(nil, nil).timeout(); got != want {
 			t.Errorf("%q: %v", ms, got)
