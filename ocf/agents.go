@@ -71,12 +71,12 @@ var (
 		Probes: true,
 		Parameters: []config.Parameter{
 			{
-				Name: "action", Letter: "o", Default: "off", Value: "action",
+				Name: "action", Letter: "o", Default: "off", Placeholder: "action",
 				Short: "off, status, monitor, list, list-status, metadata or validate-all",
 				Long:  "The fencing action: off, status, monitor, list, list-status, metadata or validate-all.",
 			},
 			{
-				Name: "plug", Old: "port", Letter: "n", Required: true, Value: "node",
+				Name: "plug", DeprecatedAlias: "port", Letter: "n", Required: true, Placeholder: "node",
 				Short: "node name", Long: "The compute host's node name in the cluster.",
 			},
 			PatienceParameter,
@@ -87,7 +87,7 @@ var (
 
 // PatienceParameter sets the grace period. It is the only parameter that is specific to Patience.
 var PatienceParameter = config.Parameter{
-	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Value: "seconds",
+	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Placeholder: "seconds",
 	Short: "grace period for hosts that become unreachable together",
 	Long: "Grace period in seconds: how long hosts that became unreachable together are probed before their power is " +
 		"cut. It must be long enough for a switch to reboot. Meanwhile the cluster recovers nothing else. Set " +
@@ -126,7 +126,7 @@ type parameterXML struct {
 
 // entriesOf returns one entry for each name under which an agent with the given template lists p.
 func entriesOf(p config.Parameter, template string) []parameterXML {
-	e := parameterXML{Name: p.Name, Obsoletes: p.Old, Getopt: getopt(p, p.Name), Long: p.Long}
+	e := parameterXML{Name: p.Name, Obsoletes: p.DeprecatedAlias, Getopt: getopt(p, p.Name), Long: p.Long}
 	e.Short = strings.ToUpper(p.Short[:1]) + p.Short[1:]
 	e.Type, e.Default = typeAndDefault(p, template)
 	if p.Required {
@@ -139,14 +139,14 @@ func entriesOf(p config.Parameter, template string) []parameterXML {
 		e.Reloadable = p.Reloadable
 	}
 	entries := []parameterXML{e}
-	if p.Equal != "" {
+	if p.Alias != "" {
 		alias := e
-		alias.Name, alias.Getopt = p.Equal, getopt(p, p.Equal)
-		entries = []parameterXML{alias.withAlias(p.Name), e.withAlias(p.Equal)}
+		alias.Name, alias.Getopt = p.Alias, getopt(p, p.Alias)
+		entries = []parameterXML{alias.withAlias(p.Name), e.withAlias(p.Alias)}
 	}
-	if p.Old != "" && template == fenceTemplate {
+	if p.DeprecatedAlias != "" && template == fenceTemplate {
 		old := e
-		old.Name, old.Obsoletes, old.Deprecated = p.Old, "", true
+		old.Name, old.Obsoletes, old.Deprecated = p.DeprecatedAlias, "", true
 		entries = append(entries, old)
 	}
 	for n := range entries {
@@ -194,7 +194,7 @@ func getopt(p config.Parameter, name string) string {
 		option = fmt.Sprintf("-%s, %s", p.Letter, option)
 	}
 	if p.Kind != config.YesNo {
-		option += fmt.Sprintf("=[%s]", p.Value)
+		option += fmt.Sprintf("=[%s]", p.Placeholder)
 	}
 	return option
 }

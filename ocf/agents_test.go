@@ -39,10 +39,10 @@ func TestTheMetadataListsTheAgentsParameters(t *testing.T) {
 }
 
 func TestAnEntryTellsOfItsOtherNames(t *testing.T) {
-	user := config.Parameter{Name: "username", Old: "login", Silent: "who",
-		Letter: "l", Value: "name", Short: "the user", Long: "The user & more."}
-	project := config.Parameter{Name: "project_name", Equal: "tenant_name",
-		Value: "name", Unique: true, Required: true, Short: "the project", Long: "The project."}
+	user := config.Parameter{Name: "username", DeprecatedAlias: "login", HiddenAlias: "who",
+		Letter: "l", Placeholder: "name", Short: "the user", Long: "The user & more."}
+	project := config.Parameter{Name: "project_name", Alias: "tenant_name",
+		Placeholder: "name", Unique: true, Required: true, Short: "the project", Long: "The project."}
 	for _, tt := range []struct {
 		name     string
 		p        config.Parameter

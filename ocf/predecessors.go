@@ -57,7 +57,7 @@ func olderFenceParameters(defaults map[string]string, except ...string) []config
 		p.Default = cmp.Or(defaults[p.Name], p.Default)
 		// The older agents also list these two names with a dash.
 		if p.Name == "user_domain" || p.Name == "project_domain" {
-			p.Old = strings.ReplaceAll(p.Name, "_", "-")
+			p.DeprecatedAlias = strings.ReplaceAll(p.Name, "_", "-")
 		}
 		parameters = append(parameters, p)
 	}
@@ -69,9 +69,9 @@ const noEffect = "no effect"
 // compatibilityParameters are those that fence agents inherit from their library, and those whose job Nova or nova-evac
 // now does.
 var compatibilityParameters = []config.Parameter{
-	{Name: "compute_domain", Old: "compute-domain", Value: "domain",
+	{Name: "compute_domain", DeprecatedAlias: "compute-domain", Placeholder: "domain",
 		Short: "alias of domain", Long: "An alias of domain."},
-	{Name: "password_script", Old: "passwd_script", Letter: "S", Value: "script",
+	{Name: "password_script", DeprecatedAlias: "passwd_script", Letter: "S", Placeholder: "script",
 		Short: "command that prints the password",
 		Long: "A command that prints the password, used if no password is set. It runs without a shell, " +
 			"with a timeout of 3 seconds."},
@@ -79,31 +79,31 @@ var compatibilityParameters = []config.Parameter{
 		Long: "Has no effect: the resource's parameters select the instances to evacuate."},
 	noSharedStorage,
 	{Name: "quiet", Letter: "q", Kind: config.YesNo, Short: noEffect, Long: "Has no effect."},
-	{Name: "verbose_level", Kind: config.Number, Value: "level", Short: noEffect, Long: "Has no effect."},
-	{Name: "debug_file", Old: "debug", Letter: "D", Value: "debugfile",
+	{Name: "verbose_level", Kind: config.Number, Placeholder: "level", Short: noEffect, Long: "Has no effect."},
+	{Name: "debug_file", DeprecatedAlias: "debug", Letter: "D", Placeholder: "debugfile",
 		Short: noEffect, Long: "Has no effect: messages go to standard error, which Pacemaker logs."},
 	{Name: "version", Letter: "V", Kind: config.YesNo, Short: "print the version",
 		Long: "Print the version and exit."},
 	{Name: "help", Letter: "h", Kind: config.YesNo, Short: "print the help", Long: "Print the help and exit."},
-	{Name: "plug_separator", Default: ",", Value: "char", Short: noEffect,
+	{Name: "plug_separator", Default: ",", Placeholder: "char", Short: noEffect,
 		Long: "Has no effect: each call is for one host."},
-	{Name: "separator", Letter: "C", Default: ",", Value: "char", Short: noEffect,
+	{Name: "separator", Letter: "C", Default: ",", Placeholder: "char", Short: noEffect,
 		Long: "Has no effect: the list is for Pacemaker, which expects a comma."},
-	{Name: "delay", Kind: config.Seconds, Default: "0", Value: "seconds", Short: noEffect,
+	{Name: "delay", Kind: config.Seconds, Default: "0", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect: the power is off before this agent is called."},
-	{Name: "disable_timeout", Value: "true/false", Short: noEffect,
+	{Name: "disable_timeout", Placeholder: "true/false", Short: noEffect,
 		Long: "Has no effect: nova_timeout limits the requests to Nova."},
-	{Name: "login_timeout", Kind: config.Seconds, Default: "5", Value: "seconds", Short: noEffect,
+	{Name: "login_timeout", Kind: config.Seconds, Default: "5", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect: see nova_timeout."},
-	{Name: "power_timeout", Kind: config.Seconds, Default: "20", Value: "seconds", Short: noEffect,
+	{Name: "power_timeout", Kind: config.Seconds, Default: "20", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect: see nova_timeout."},
-	{Name: "power_wait", Kind: config.Seconds, Default: "0", Value: "seconds", Short: noEffect,
+	{Name: "power_wait", Kind: config.Seconds, Default: "0", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect."},
-	{Name: "shell_timeout", Kind: config.Seconds, Default: "180", Value: "seconds", Short: noEffect,
+	{Name: "shell_timeout", Kind: config.Seconds, Default: "180", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect: see nova_timeout."},
-	{Name: "stonith_status_sleep", Kind: config.Seconds, Default: "1", Value: "seconds", Short: noEffect,
+	{Name: "stonith_status_sleep", Kind: config.Seconds, Default: "1", Placeholder: "seconds", Short: noEffect,
 		Long: "Has no effect."},
-	{Name: "retry_on", Kind: config.Number, Default: "1", Value: "attempts", Short: noEffect,
+	{Name: "retry_on", Kind: config.Number, Default: "1", Placeholder: "attempts", Short: noEffect,
 		Long: "Has no effect: Pacemaker retries failed actions."},
 }
 

@@ -14,7 +14,7 @@ import (
 // UnknownParameters returns a warning for each parameter that none of our agents accepts, since it would otherwise be
 // ignored without anyone noticing. Pacemaker's own parameters are exempt.
 func UnknownParameters(given map[string]string) (warnings []string) {
-	known := config.Known()
+	known := config.AllSpellings()
 	for _, p := range slices.Concat(compatibilityParameters, Patience.Parameters) {
 		known = append(known, p.Spellings()...)
 	}

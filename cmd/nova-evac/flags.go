@@ -50,7 +50,7 @@ func (f *parameterFlag) String() string {
 	p := f.parameter
 	line := "--" + f.Name
 	if f.TakesValue() {
-		line += " " + strings.ToUpper(p.Value)
+		line += " " + strings.ToUpper(p.Placeholder)
 	}
 	line += "\t" + p.Short
 	if p.Values != nil {
@@ -62,8 +62,8 @@ func (f *parameterFlag) String() string {
 	case p.Kind == config.YesNo:
 	case p.Default != "":
 		line += " (default: " + p.Default + ")"
-	case p.Otherwise != "":
-		line += " (default: " + p.Otherwise + ")"
+	case p.WhenUnset != "":
+		line += " (default: " + p.WhenUnset + ")"
 	}
 	return line
 }

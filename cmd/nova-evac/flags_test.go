@@ -21,7 +21,7 @@ func TestACommandHasNoFlagOfItsOwnForAParameter(t *testing.T) {
 				if f.parameter.Kind == config.Password {
 					t.Errorf("%s: a command line may not hold %s", command.Name, name)
 				}
-			} else if len(config.Parameters(map[string]string{name: "given"})) > 0 {
+			} else if len(config.Canonicalize(map[string]string{name: "given"})) > 0 {
 				t.Errorf("%s --%s: %s is a parameter", command.Name, flag.Names()[0], name)
 			}
 		}
@@ -107,12 +107,12 @@ func TestTheHelpOfAFlagShowsItsTrueDefault(t *testing.T) {
 		p    config.Parameter
 		want string
 	}{
-		{"a number", config.Parameter{Name: "max_in_flight", Kind: config.Number, Default: "16", Value: "number",
+		{"a number", config.Parameter{Name: "max_in_flight", Kind: config.Number, Default: "16", Placeholder: "number",
 			Short: "at once"}, "--max-in-flight NUMBER\tat once (default: 16)"},
-		{"what holds otherwise", config.Parameter{Name: "records", Otherwise: "the CIB", Value: "file", Short: "a file"},
+		{"what holds otherwise", config.Parameter{Name: "records", WhenUnset: "the CIB", Placeholder: "file", Short: "a file"},
 			"--records FILE\ta file (default: the CIB)"},
 		{"what can be given", config.Parameter{Name: "p", Kind: config.OneOf, Values: []string{"a", "b"}, Default: "a",
-			Value: "word", Short: "which"}, "--p WORD\twhich: a, b (default: a)"},
+			Placeholder: "word", Short: "which"}, "--p WORD\twhich: a, b (default: a)"},
 		{"a switch that is off", config.Parameter{Name: "insecure", Kind: config.YesNo, Short: "trust all"}, "--insecure\ttrust all"},
 		{"a switch that is on", config.Parameter{Name: "p", Kind: config.YesNo, Default: "yes", Short: "fence"}, "--p\tfence (default: yes; --p=no)"},
 	} {

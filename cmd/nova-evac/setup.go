@@ -189,7 +189,7 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 		files = setup.FindTransportFiles()
 	}
 	in.Brokers = check.InspectQueues(s.ctx, files, in.Services).Brokers
-	var named []config.Named
+	var named []config.NamedValue
 	named, in.Lacking = config.ForAgents(sources(s.Context))
 	if in.Lacking == nil && cfg.Cloud != "" {
 		if _, _, err := config.Load(config.Sources{Given: map[string]string{"cloud": cfg.Cloud}}); err != nil {

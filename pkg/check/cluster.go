@@ -59,7 +59,7 @@ func (ck *checker) hooks(c Cluster) {
 	for _, hook := range hooks {
 		ck.device(c, Hook, hook)
 		ck.password(hook)
-		parameters := config.Parameters(hook.Parameters)
+		parameters := config.Canonicalize(hook.Parameters)
 		if config.DisablesHook(parameters["record_only"]) {
 			ck.add(Broken, Hook, hook.ID,
 				"record_only="+parameters["record_only"]+" disables it: no host is recorded or evacuated",
@@ -77,7 +77,7 @@ func (ck *checker) hooks(c Cluster) {
 // password reports the secrets of a resource that are stored in the CIB.
 func (ck *checker) password(p cibconfig.Primitive) {
 	const exposed = " is stored in the CIB, where every member of the group haclient can read it"
-	parameters := config.Parameters(p.Parameters)
+	parameters := config.Canonicalize(p.Parameters)
 	stored := func(name string) bool { return parameters[name] != "" && parameters[name] != "lrm://" }
 	if stored("password") {
 		ck.add(Hint, Password, p.ID, "Its password"+exposed, "store it in a file on each controller, and set password_file")

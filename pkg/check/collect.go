@@ -97,7 +97,7 @@ type login struct {
 
 // loginOf returns the login of one of nova-evac's resources or fence devices.
 func loginOf(p cibconfig.Primitive) login {
-	given, secret := config.Revealed(p, config.SecretsDir)
+	given, secret := config.ResolveSecrets(p, config.SecretsDir)
 	if secret != nil {
 		given = p.Parameters // its other parameters still count
 	}

@@ -23,14 +23,14 @@ func TestTheAgentsParametersHaveNoSecret(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		from Sources
-		want []Named
+		want []NamedValue
 		err  string
 	}{
 		{"a cloud", Sources{Given: map[string]string{"cloud": "prod", "region_name": "two"}, Env: shell},
-			[]Named{{"region_name", "two"}, {"cloud", "prod"}}, ""},
-		{"a cloud of the environment", Sources{Env: env("OS_CLOUD", "prod")}, []Named{{"cloud", "prod"}}, ""},
+			[]NamedValue{{"region_name", "two"}, {"cloud", "prod"}}, ""},
+		{"a cloud of the environment", Sources{Env: env("OS_CLOUD", "prod")}, []NamedValue{{"cloud", "prod"}}, ""},
 		{"a file for the password, and all else from the environment", Sources{Given: map[string]string{"password_file": "/etc/pw"}, Env: shell},
-			[]Named{{"auth_url", "https://k:5000/v3"}, {"username", "evac"}, {"password_file", "/etc/pw"}, {"tenant_name", "service"}}, ""},
+			[]NamedValue{{"auth_url", "https://k:5000/v3"}, {"username", "evac"}, {"password_file", "/etc/pw"}, {"tenant_name", "service"}}, ""},
 		{"a file without its directory", Sources{Given: map[string]string{"password_file": "pw"}, Env: shell}, nil,
 			"^password_file pw: expected an absolute path"},
 		{"a password in the environment", Sources{Env: shell}, nil, "^password: cannot be stored in the cluster's configuration"},
@@ -42,7 +42,7 @@ func TestTheAgentsParametersHaveNoSecret(t *testing.T) {
 		{"no password", Sources{Given: map[string]string{"auth_url": "x", "username": "u", "project_name": "p"}}, nil, "the agents have no password"},
 		{"nothing", Sources{}, nil, "the agents have no cloud credentials"},
 		{"the cluster's own resource", Sources{Resource: resource("auth_url", "x", "username", "u", "tenant_name", "p",
-			"password_file", "/etc/pw", "max_in_flight", "3")}, []Named{{"auth_url", "x"}, {"username", "u"}, {"password_file", "/etc/pw"}, {"tenant_name", "p"}}, ""},
+			"password_file", "/etc/pw", "max_in_flight", "3")}, []NamedValue{{"auth_url", "x"}, {"username", "u"}, {"password_file", "/etc/pw"}, {"tenant_name", "p"}}, ""},
 		{"the cluster's own resource cannot be read",
 			Sources{Resource: func() Resource { return UnreadableResource(errors.New("two of them")) }}, nil, "two of them"},
 	} {

@@ -18,120 +18,120 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// cloudEntry is one cloud of clouds.yaml, secure.yaml or clouds-public.yaml. Its keys have
-// underscores, even if the file has dashes.
+// cloudEntry is one cloud in clouds.yaml, secure.yaml or clouds-public.yaml. Dashes in its keys are normalized to
+// underscores.
 type cloudEntry struct {
-	// values has the texts by key. A key inside auth, where credentials are,
-	// begins with inAuth: openstacksdk takes credentials outside of auth, too.
-	values map[string]value
-	// regions are those of the cloud, which may have values of their own.
+	// values holds the values by key. Keys of the auth section, which holds the credentials, start with authPrefix.
+	// openstacksdk also accepts credentials outside that section.
+	values map[string]scalar
+	// regions are the cloud's regions, which may override values.
 	regions []region
-	// err is why the entry could not be read. It matters only if somebody needs the entry.
+	// err is why the entry could not be parsed. It matters only if the entry is used.
 	err error
 }
 
-const inAuth = "auth."
+const authPrefix = "auth."
 
-// region is one of an entry's list of regions, with the values that are its own.
+// region is an element of an entry's regions list.
 type region struct {
-	name string
-	own  cloudEntry
+	name      string
+	overrides cloudEntry
 }
 
-// UnmarshalYAML reads a name, or a mapping with a name and values. It ignores anything else.
+// UnmarshalYAML accepts a name, or a mapping with a name and values. It ignores anything else.
 func (r *region) UnmarshalYAML(unmarshal func(any) error) error {
 	if unmarshal(&r.name) == nil {
 		return nil
 	}
-	var shape struct {
+	var raw struct {
 		Name   string     `yaml:"name"`
 		Values cloudEntry `yaml:"values"`
 	}
-	if unmarshal(&shape) == nil {
-		r.name, r.own = shape.Name, shape.Values
+	if unmarshal(&raw) == nil {
+		r.name, r.overrides = raw.Name, raw.Values
 	}
 	return nil
 }
 
-// ofRegion gives the entry with the region's values over its own. The region is the first name that is not empty, or
-// else the first of the entry, as in openstacksdk (_get_region in openstack/config/loader.py).
-func (e cloudEntry) ofRegion(names ...string) (cloudEntry, error) {
+// forRegion returns the entry with a region's overrides applied. The region is the first of names that is not empty, or
+// else the entry's first region, as in openstacksdk (_get_region in openstack/config/loader.py).
+func (e cloudEntry) forRegion(names ...string) (cloudEntry, error) {
 	if len(e.regions) == 0 {
 		return e, nil
 	}
 	var known []string
-	special := false
+	hasOverrides := false
 	name := cmp.Or(append(names, e.regions[0].name)...)
 	for _, r := range e.regions {
 		if r.name == name {
-			merged := r.own.over(e)
-			merged.values["region_name"] = value{text: name}
+			merged := r.overrides.overlaidOn(e)
+			merged.values["region_name"] = scalar{text: name}
 			return merged, nil
 		}
 		known = append(known, r.name)
-		special = special || len(r.own.values) > 0
+		hasOverrides = hasOverrides || len(r.overrides.values) > 0
 	}
-	if !special { // Keystone's catalogue says whether there is such a region
+	if !hasOverrides { // Keystone's catalog decides whether the region exists
 		return e, nil
 	}
 	return e, fmt.Errorf("region %s is not among its regions %s: correct region_name",
 		name, strings.Join(known, ", "))
 }
 
-// value is a key's text as it stands in the file: a password of digits stays a text. odd is true for a list or a
-// mapping.
-type value struct {
-	text string
-	odd  bool
+// scalar is a value exactly as written in the file, so that a numeric password remains a string. notScalar is true if
+// the file has a list or a mapping instead.
+type scalar struct {
+	text      string
+	notScalar bool
 }
 
-// UnmarshalYAML never fails, since nobody may need the value.
-func (v *value) UnmarshalYAML(unmarshal func(any) error) error {
-	v.odd = unmarshal(&v.text) != nil
+// UnmarshalYAML never fails, since the value may never be used.
+func (v *scalar) UnmarshalYAML(unmarshal func(any) error) error {
+	v.notScalar = unmarshal(&v.text) != nil
 	return nil
 }
 
-// UnmarshalYAML keeps the error with the entry. Regions that are no list are ignored.
+// UnmarshalYAML stores any error in the entry. It ignores a regions key that is not a list.
 func (e *cloudEntry) UnmarshalYAML(unmarshal func(any) error) error {
-	var shape struct {
-		Auth map[string]value `yaml:"auth"`
-		Rest map[string]value `yaml:",inline"`
+	var raw struct {
+		Auth map[string]scalar `yaml:"auth"`
+		Rest map[string]scalar `yaml:",inline"`
 	}
-	e.err = unmarshal(&shape)
-	e.values = map[string]value{}
-	for key, v := range shape.Rest {
+	e.err = unmarshal(&raw)
+	e.values = map[string]scalar{}
+	for key, v := range raw.Rest {
 		e.values[underscored(key)] = v
 	}
-	for key, v := range shape.Auth {
-		e.values[inAuth+underscored(key)] = v
+	for key, v := range raw.Auth {
+		e.values[authPrefix+underscored(key)] = v
 	}
-	var more struct{ Regions []region }
-	if unmarshal(&more) == nil {
-		e.regions = more.Regions
+	var list struct{ Regions []region }
+	if unmarshal(&list) == nil {
+		e.regions = list.Regions
 	}
 	return nil
 }
 
 func underscored(key string) string { return strings.ReplaceAll(key, "-", "_") }
 
-// over lays an entry over a weaker one.
-func (e cloudEntry) over(weaker cloudEntry) cloudEntry {
-	values := map[string]value{}
-	maps.Copy(values, weaker.values)
+// overlaidOn merges e with base. The values of e take precedence.
+func (e cloudEntry) overlaidOn(base cloudEntry) cloudEntry {
+	values := map[string]scalar{}
+	maps.Copy(values, base.values)
 	maps.Copy(values, e.values)
 	regions := e.regions
 	if regions == nil {
-		regions = weaker.regions
+		regions = base.regions
 	}
-	return cloudEntry{values, regions, cmp.Or(e.err, weaker.err)}
+	return cloudEntry{values, regions, cmp.Or(e.err, base.err)}
 }
 
-// get gives the text of the first key that is there. It looks into auth first.
+// get returns the value of the first key that is set. The auth section takes precedence.
 func (e cloudEntry) get(keys ...string) (string, error) {
-	for _, in := range []string{inAuth, ""} {
+	for _, prefix := range []string{authPrefix, ""} {
 		for _, key := range keys {
-			switch v := e.values[in+key]; {
-			case v.odd:
+			switch v := e.values[prefix+key]; {
+			case v.notScalar:
 				return "", fmt.Errorf("%s is a list or a mapping: expected a single value", key)
 			case v.text != "":
 				return v.text, nil
@@ -141,7 +141,7 @@ func (e cloudEntry) get(keys ...string) (string, error) {
 	return "", nil
 }
 
-// parameters gives the values of an entry by the names of the parameters.
+// parameters returns the entry's values by parameter name.
 func (e cloudEntry) parameters() (map[string]string, error) {
 	var problems []error
 	get := func(keys ...string) string {
@@ -157,24 +157,23 @@ func (e cloudEntry) parameters() (map[string]string, error) {
 			found[p.Name] = text
 		}
 	}
-	// domain_name and domain_id stand for both domains. default_domain is an id for those
-	// that are still missing.
-	for _, of := range []string{"user_domain", "project_domain"} {
-		if found[of] != "" || found[of+"_id"] != "" {
+	// domain_name and domain_id apply to both domains. default_domain is the ID for those that are still unset.
+	for _, domain := range []string{"user_domain", "project_domain"} {
+		if found[domain] != "" || found[domain+"_id"] != "" {
 			continue
 		}
-		found[of], found[of+"_id"] = get("domain_name"), get("domain_id")
-		if found[of] == "" && found[of+"_id"] == "" {
-			found[of+"_id"] = get("default_domain")
+		found[domain], found[domain+"_id"] = get("domain_name"), get("domain_id")
+		if found[domain] == "" && found[domain+"_id"] == "" {
+			found[domain+"_id"] = get("default_domain")
 		}
 	}
-	// verify is the contrary of insecure. insecure counts if it is yes.
+	// verify is the inverse of insecure. If insecure is true, it wins.
 	verify := get("verify")
-	on, err := Parameter{Name: "verify"}.yesNo(verify)
+	on, err := Parameter{Name: "verify"}.parseBool(verify)
 	if err != nil {
 		problems = append(problems, err)
 	}
-	insecure, _ := Parameter{}.yesNo(found["insecure"])
+	insecure, _ := Parameter{}.parseBool(found["insecure"])
 	if verify != "" && !insecure {
 		found["insecure"] = strconv.FormatBool(!on)
 	}
@@ -182,17 +181,16 @@ func (e cloudEntry) parameters() (map[string]string, error) {
 	return found, errors.Join(problems...)
 }
 
-// fromClouds gives the parameters of one entry of clouds.yaml, with secure.yaml over it and its profile under it.
-// region may be empty. It finds and reads the files as openstacksdk does.
+// loadCloud returns the parameters of one entry of clouds.yaml. secure.yaml overrides them, and the entry's profile
+// supplies defaults. region may be empty. The files are found and read as in openstacksdk.
 //
-// gophercloud's clouds.Parse would not do: it fails for every cloud on one odd entry, panics on
-// an entry without `auth`, mixes OS_REGION_NAME and OS_INTERFACE into every cloud, and does
-// not know the older spellings.
-func fromClouds(name, region string, from Sources) (found map[string]string, warnings []string, err error) {
+// gophercloud's clouds.Parse is not suitable: one malformed entry makes it fail for every cloud, it panics on an entry
+// without `auth`, it mixes OS_REGION_NAME and OS_INTERFACE into every cloud, and it does not know the older spellings.
+func loadCloud(name, region string, sources Sources) (found map[string]string, warnings []string, err error) {
 	fail := func(err error) (map[string]string, []string, error) {
 		return nil, warnings, safefile.Errorf("cloud %s: %w", name, err)
 	}
-	path, entries, err := from.readClouds("clouds", "OS_CLIENT_CONFIG_FILE", "")
+	path, entries, err := sources.readClouds("clouds", "OS_CLIENT_CONFIG_FILE", "")
 	if err != nil {
 		return fail(err)
 	}
@@ -200,23 +198,23 @@ func fromClouds(name, region string, from Sources) (found map[string]string, war
 	if !ok {
 		return fail(fmt.Errorf("there is no such entry in %s", path))
 	}
-	beside := filepath.Dir(path)
-	secret, entries, err := from.readClouds("secure", "OS_CLIENT_SECURE_FILE", beside)
+	siblingDir := filepath.Dir(path)
+	securePath, entries, err := sources.readClouds("secure", "OS_CLIENT_SECURE_FILE", siblingDir)
 	if err != nil {
 		return fail(err)
 	}
 	if secure, ok := entries[name]; ok {
 		if secure.err != nil {
-			return fail(fmt.Errorf("%s: %w", secret, masked(secure.err)))
+			return fail(fmt.Errorf("%s: %w", securePath, redactValues(secure.err)))
 		}
-		e = secure.over(e)
+		e = secure.overlaidOn(e)
 	}
 	profile, err := e.get("profile", "cloud")
 	if err != nil {
 		return fail(fmt.Errorf("%s: %w", path, err))
 	}
 	if profile != "" {
-		_, entries, err := from.readClouds("clouds-public", "OS_CLIENT_VENDOR_FILE", beside)
+		_, entries, err := sources.readClouds("clouds-public", "OS_CLIENT_VENDOR_FILE", siblingDir)
 		if err != nil {
 			return fail(err)
 		}
@@ -225,13 +223,13 @@ func fromClouds(name, region string, from Sources) (found map[string]string, war
 			warnings = append(warnings, fmt.Sprintf("cloud %s: its profile %s was not found in any "+
 				"clouds-public.yaml, and is ignored: add auth_url and the other settings to the entry", name, profile))
 		}
-		e = e.over(public)
+		e = e.overlaidOn(public)
 	}
 	if e.err != nil {
-		return fail(fmt.Errorf("%s: %w", path, masked(e.err)))
+		return fail(fmt.Errorf("%s: %w", path, redactValues(e.err)))
 	}
-	own, _ := e.get("region_name") // parameters gives its error
-	if e, err = e.ofRegion(region, own); err != nil {
+	entryRegion, _ := e.get("region_name") // e.parameters reports the error
+	if e, err = e.forRegion(region, entryRegion); err != nil {
 		return fail(fmt.Errorf("%s: %w", path, err))
 	}
 	if found, err = e.parameters(); err != nil {
@@ -240,11 +238,12 @@ func fromClouds(name, region string, from Sources) (found map[string]string, war
 	return found, warnings, nil
 }
 
-// readClouds finds a file by its name without the suffix, and reads its entries. variable is the environment variable
-// that may name the file. beside is a directory to look in first. With it, the file need not be there.
-func (s Sources) readClouds(name, variable, beside string) (path string, entries map[string]cloudEntry, err error) {
-	switch path, err = s.findClouds(name, variable, beside); {
-	case err != nil && beside != "":
+// readClouds finds the file with the given base name, and reads its entries. variable is the environment variable that
+// may name the file. If siblingDir is set, it is searched first, and the file is optional.
+func (s Sources) readClouds(name, variable, siblingDir string) (path string, entries map[string]cloudEntry, err error) {
+	path, err = s.findClouds(name, variable, siblingDir)
+	switch {
+	case err != nil && siblingDir != "":
 		return "", nil, nil
 	case err != nil:
 		return "", nil, err
@@ -258,7 +257,7 @@ func (s Sources) readClouds(name, variable, beside string) (path string, entries
 		Public map[string]cloudEntry `yaml:"public-clouds"`
 	}
 	if err := yaml.Unmarshal(text, &file); err != nil {
-		return path, nil, fmt.Errorf("%s: %w", path, masked(err))
+		return path, nil, fmt.Errorf("%s: %w", path, redactValues(err))
 	}
 	if file.Public != nil {
 		return path, file.Public, nil
@@ -266,10 +265,11 @@ func (s Sources) readClouds(name, variable, beside string) (path string, entries
 	return path, file.Clouds, nil
 }
 
-// findClouds looks beside another file, then where openstacksdk looks (CONFIG_FILES in openstack/config/loader.py).
-func (s Sources) findClouds(name, variable, beside string) (string, error) {
+// findClouds returns the path in variable, or else searches siblingDir and then openstacksdk's directories
+// (CONFIG_FILES in openstack/config/loader.py).
+func (s Sources) findClouds(name, variable, siblingDir string) (string, error) {
 	if path := s.env(variable); path != "" {
-		return s.expand(path), nil
+		return s.expandPath(path), nil
 	}
 	dirs := s.CloudsDirs
 	if dirs == nil {
@@ -283,13 +283,13 @@ func (s Sources) findClouds(name, variable, beside string) (string, error) {
 		}
 		dirs = append(dirs, "/etc/openstack")
 	}
-	if beside != "" && !slices.Contains(dirs, beside) {
-		dirs = append([]string{beside}, dirs...)
+	if siblingDir != "" && !slices.Contains(dirs, siblingDir) {
+		dirs = append([]string{siblingDir}, dirs...)
 	}
 	for _, dir := range dirs {
 		for _, suffix := range []string{".yaml", ".yml", ".json"} { // JSON is YAML
 			path := filepath.Join(dir, name+suffix)
-			// A file that is there and may not be read is found, so that the error names it.
+			// An unreadable file counts as found, so that the error names it.
 			if _, err := os.Stat(path); err == nil || errors.Is(err, fs.ErrPermission) {
 				return path, nil
 			}
@@ -298,10 +298,9 @@ func (s Sources) findClouds(name, variable, beside string) (string, error) {
 	return "", fmt.Errorf("no %s.yaml in %s", name, strings.Join(dirs, ", "))
 }
 
-var quoted = regexp.MustCompile("`[^`]*`")
+var quotedValue = regexp.MustCompile("`[^`]*`")
 
-// masked removes the values that an error of the YAML reader quotes: one may be a password in
-// the wrong place.
-func masked(err error) error {
-	return errors.New(strings.Join(strings.Fields(quoted.ReplaceAllString(err.Error(), "`***`")), " "))
+// redactValues removes the values that a YAML error quotes, since one of them may be a misplaced password.
+func redactValues(err error) error {
+	return errors.New(strings.Join(strings.Fields(quotedValue.ReplaceAllString(err.Error(), "`***`")), " "))
 }

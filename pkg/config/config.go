@@ -1,30 +1,26 @@
-// Package config gathers credentials and options, for the agents, the supervisor and the
-// shell alike.
+// Package config loads the credentials and options of the agents, the supervisor and the command line.
 //
-// A value comes from the first of these sources that has it:
+// Each value comes from the first of these sources that has it:
 //
-//  1. Explicit values: flags of the shell, parameters of the OCF agent, lines on the
-//     fence agent's standard input.
-//  2. The OS_* variables of the environment, in the shell only, and only if no cloud
-//     was named explicitly: stray variables do not change a cloud named with `cloud`.
-//  3. The parameters of the cluster's own nova-evacuate resource. Its settings always
-//     count: a sourced openrc must not switch off local_disks=leave. Its credentials
-//     count only if neither 1 nor 2 says where the cloud is (no auth_url, no cloud).
-//     Then 2 is left out altogether, so that a stray OS_PASSWORD does not mix with them.
-//  4. The entry of clouds.yaml, with secure.yaml on top of it, that 1, 2 or 3 names.
-//  5. The defaults of the table in parameters.go.
+//  1. Explicit values: command-line flags, parameters of the OCF agent, or lines on the fence agent's standard input.
+//  2. The OS_* environment variables. They apply only on the command line, and only if no cloud was named explicitly,
+//     so that stray variables cannot alter a cloud selected with `cloud`.
+//  3. The parameters of the cluster's own nova-evacuate resource. Its settings always apply: a sourced openrc must not
+//     disable local_disks=leave. Its credentials apply only if neither 1 nor 2 identifies the cloud (by auth_url or
+//     cloud). Source 2 is then ignored entirely, so that a stray OS_PASSWORD cannot mix with them.
+//  4. The entry of clouds.yaml that 1, 2 or 3 names, overridden by secure.yaml.
+//  5. The defaults in the table in parameters.go.
 //
-// So an explicit single value overrides the named cloud's (--cloud prod
-// --region-name two), and with OS_CLOUD the other OS_* variables override the
-// entry's, as they do for the openstack command.
+// An explicit value therefore overrides that of the named cloud (--cloud prod --region-name two). With OS_CLOUD, the
+// other OS_* variables override the entry, as they do for the openstack command.
 //
-// Two parameters may say the same thing in two ways. Then the stronger source counts: a
-// project_name from above hides a project_id from below, a user and password hide an application
-// credential. Within one source the id wins over the name. auth_type says whether the application
-// credential or the password counts; without it, the application credential does.
+// Some parameters are alternative ways to specify the same thing. The source with higher precedence then wins: its
+// project_name overrides a lower source's project_id, and its user and password override an application credential.
+// Within one source, an ID wins over a name. auth_type selects between the application credential and the password;
+// without it, the application credential wins.
 //
-// Errors about the files of this machine are a safefile.Error. So an agent can tell them from
-// mistakes in the cluster's configuration.
+// Errors about files on this machine are of type *safefile.Error, so that an agent can distinguish them from mistakes
+// in the cluster's configuration.
 package config
 
 import (
@@ -46,60 +42,58 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// Secret is a password or the like; printed, logged or marshalled it is "***".
+// Secret is a password or a similar value. It is printed, logged and marshalled as "***".
 type Secret = nova.Secret
 
-// Config is the configuration of a command or an agent. It can be logged: its secrets print
-// as "***". The table in parameters.go says what each field means.
+// Config is the configuration of a command or an agent. It is safe to log, because its secrets print as "***". The
+// table in parameters.go documents each field.
 type Config struct {
-	// Nova holds the cloud's address, the credentials, and how to connect.
+	// Nova holds the cloud's address, the credentials and the connection options.
 	Nova nova.Options
-	// Cloud is the name of the clouds.yaml entry that was used, empty for none.
+	// Cloud names the clouds.yaml entry that was used, if any.
 	Cloud string
-	// AuthType is one of auth_type's values, empty if none is given.
+	// AuthType is the value of auth_type, if set.
 	AuthType string
-	// PasswordFile is the file whose first line became Nova.Password, empty for none.
+	// PasswordFile is the file whose first line became Nova.Password, if any.
 	PasswordFile string
 
-	// Supervisor holds what an operator has chosen about the work of the supervisors.
+	// Supervisor holds the operator's settings for the supervisors.
 	Supervisor supervisor.Settings
 	// PowerOn is "evacuated" or powerOnNever.
 	PowerOn string
-	// BeforeEvacuation and AfterEvacuation are an operator's own commands, which may take
-	// CommandTimeout.
+	// BeforeEvacuation and AfterEvacuation are the operator's own commands. Each may run for CommandTimeout.
 	BeforeEvacuation, AfterEvacuation pacemaker.Line
 	CommandTimeout                    time.Duration
-	// TransportURLFiles have the addresses and credentials of the cells' RabbitMQ brokers.
+	// TransportURLFiles contain the addresses and credentials of the cells' RabbitMQ brokers.
 	TransportURLFiles []string
 
-	// Metrics, Webhook and WebhookSecretFile are empty for none.
+	// Metrics, Webhook and WebhookSecretFile are empty if not configured.
 	Metrics, Webhook, WebhookSecretFile string
-	// Records is the path of a records file, empty for the cluster's CIB.
+	// Records is the path of a records file. Empty selects the cluster's CIB.
 	Records  string
 	StateDir string
 	Verbose  bool
 
-	// UnknownPolicy is nil unless the configuration lacks a part of the resource's policy. A command that would itself
-	// evacuate must then refuse.
+	// UnknownPolicy is non-nil if part of the resource's policy is missing from the configuration. A command that would
+	// evacuate by itself must then refuse.
 	UnknownPolicy *UnknownPolicyError
 }
 
-// powerOnNever is the value of power_on that leaves it to operators.
+// powerOnNever is the value of power_on that leaves powering on to the operator.
 const powerOnNever = "never"
 
-// Sources is where Load looks, besides clouds.yaml. An agent's sources go to its supervisor
-// through a pipe with Encode and DecodeSources, never in argv or in the environment, where
-// others can read them. The supervisor reads them again when a secret was changed.
+// Sources are the inputs of Load, apart from clouds.yaml. An agent passes them to its supervisor through a pipe, with
+// Encode and DecodeSources, and never in argv or the environment, where others could read them. The supervisor loads
+// them again when a secret has changed.
 type Sources struct {
-	// Given are explicit parameters under any name that Parameters knows.
+	// Given holds the explicit parameters, in any spelling that Canonicalize accepts.
 	Given map[string]string `json:"given"`
-	// Env looks up an environment variable (os.Getenv); nil is no environment, and
-	// then clouds.yaml is looked for in /etc/openstack only.
+	// Env looks up an environment variable, like os.Getenv. If it is nil, there is no environment, and only
+	// /etc/openstack is searched for clouds.yaml.
 	Env func(name string) string `json:"-"`
-	// Resource reads the cluster's own nova-evacuate resource, see FromResource; nil is no cluster.
+	// Resource reads the cluster's own nova-evacuate resource: see FromResource. It is nil if there is no cluster.
 	Resource func() Resource `json:"-"`
-	// CloudsDirs are the directories to look for clouds.yaml in, instead of the usual
-	// ones.
+	// CloudsDirs are the directories to search for clouds.yaml. Nil selects the standard ones.
 	CloudsDirs []string `json:"clouds_dirs,omitempty"`
 }
 
@@ -110,12 +104,12 @@ func (s Sources) env(name string) string {
 	return s.Env(name)
 }
 
-// expand makes the path of a file absolute. ~ is the user's home directory.
-func (s Sources) expand(path string) string {
+// expandPath makes path absolute, and expands a leading ~ to the user's home directory.
+func (s Sources) expandPath(path string) string {
 	if rest, found := strings.CutPrefix(path, "~"); found && (rest == "" || rest[0] == '/') {
 		home := s.env("HOME")
-		if who, err := user.Current(); home == "" && err == nil {
-			home = who.HomeDir
+		if current, err := user.Current(); home == "" && err == nil {
+			home = current.HomeDir
 		}
 		return filepath.Join(home, rest)
 	}
@@ -125,15 +119,15 @@ func (s Sources) expand(path string) string {
 	return path
 }
 
-// The kinds of login: names of auth_type.
+// Values of auth_type.
 const (
 	authPassword              = "password"
 	authApplicationCredential = "v3applicationcredential"
 )
 
-// meant removes from a source the credentials that its auth_type
-// excludes: in the shell, variables of an earlier login may still be set.
-func meant(source map[string]string) map[string]string {
+// selectAuthType deletes from source the credentials that its auth_type excludes, and returns source. A shell may still
+// have variables from an earlier login.
+func selectAuthType(source map[string]string) map[string]string {
 	var excluded []string
 	switch kind := strings.ToLower(source["auth_type"]); {
 	case kind == authApplicationCredential && source["application_credential_id"] != "":
@@ -149,65 +143,67 @@ func meant(source map[string]string) map[string]string {
 	return source
 }
 
-// Load puts the configuration together in the order of the package comment. The warnings are
-// lines for the log. The error joins one line for each value that cannot be read. The Config
-// holds all other values, so that a caller can join Validate's error to it.
-func Load(from Sources) (cfg Config, warnings []string, err error) {
-	layers, settings, err := from.layers()
-	var entry map[string]string // of clouds.yaml
-	above := merge(layers)
-	if cloud := above["cloud"]; cloud != "" {
+// Load assembles the configuration with the precedence that the package comment describes. The warnings are lines for
+// the log. The error joins one line for each invalid value. cfg still holds all other values, so that the caller can
+// add the errors of Validate.
+func Load(sources Sources) (cfg Config, warnings []string, err error) {
+	layers, settings, err := sources.layers()
+	var entry map[string]string // from clouds.yaml
+	explicit := merge(layers)
+	if cloud := explicit["cloud"]; cloud != "" {
 		var cloudErr error
-		entry, warnings, cloudErr = fromClouds(cloud, above["region_name"], from)
+		entry, warnings, cloudErr = loadCloud(cloud, explicit["region_name"], sources)
 		err = errors.Join(err, cloudErr)
-		layers = append(layers, meant(entry))
+		layers = append(layers, selectAuthType(entry))
 	}
-	values := merge(append(layers, texts(func(p Parameter) string { return p.Default })))
+	values := merge(append(layers, collectValues(func(p Parameter) string { return p.Default })))
 	cfg.Supervisor.Policy = evacuate.DefaultPolicy
 	for _, p := range table(&cfg) {
-		if p.into == nil {
+		if p.dest == nil {
 			continue
 		}
 		text := values[p.Name]
 		if p.Kind == File {
-			text = from.expand(text)
+			text = sources.expandPath(text)
 		}
-		bad := p.fill(text)
-		if bad == nil {
+		invalid := p.set(text)
+		if invalid == nil {
 			if warning := p.LimitWarning(text); warning != "" {
 				warnings = append(warnings, warning)
 			}
 			continue
 		}
-		_ = p.fill(p.Default)    // a test reads every default
-		if p.Name == "verbose" { // no fencing must ever fail on it
-			warnings = append(warnings, bad.Error()+"; treated as no")
+		_ = p.set(p.Default)     // cannot fail: a test parses every default
+		if p.Name == "verbose" { // must never fail a fencing
+			warnings = append(warnings, invalid.Error()+"; treated as no")
 			continue
 		}
-		if settings.Parameters[p.Name] != "" { // it must not keep an operator from looking, or from disarming
-			settings.Unreadable[p.Name] = bad
-			warnings = append(warnings, "the cluster's resource is invalid: "+bad.Error())
+		// An invalid resource must not keep an operator from inspecting the cluster, or from disarming it.
+		if settings.Parameters[p.Name] != "" {
+			settings.Unreadable[p.Name] = invalid
+			warnings = append(warnings, "the cluster's resource is invalid: "+invalid.Error())
 			continue
 		}
-		if entry[p.Name] != "" && above[p.Name] == "" {
-			bad = safefile.Errorf("cloud %s: %w", above["cloud"], bad)
+		if entry[p.Name] != "" && explicit[p.Name] == "" {
+			invalid = safefile.Errorf("cloud %s: %w", explicit["cloud"], invalid)
 		}
-		err = errors.Join(err, bad)
+		err = errors.Join(err, invalid)
 	}
 	for i, path := range cfg.TransportURLFiles {
-		cfg.TransportURLFiles[i] = from.expand(path)
+		cfg.TransportURLFiles[i] = sources.expandPath(path)
 	}
 	cfg.UnknownPolicy = settings.unknownPolicy()
 	cfg.Nova.Renew = func() (nova.Options, error) {
-		again, _, err := Load(from)
-		return again.Nova, err
+		renewed, _, err := Load(sources)
+		return renewed.Nova, err
 	}
 	cfg.Supervisor.Domain = strings.Trim(cfg.Supervisor.Domain, ".")
 	cfg.Supervisor.KeepOff = cfg.PowerOn == powerOnNever
 	cfg.Supervisor.Policy.APITimeout = cfg.Nova.Timeout
-	cfg.Nova.EndpointType, _ = nova.Endpoint(cfg.Nova.EndpointType) // one of the parameter's values
+	cfg.Nova.EndpointType, _ = nova.Endpoint(cfg.Nova.EndpointType) // cannot fail: the value was validated above
 	if cfg.PasswordFile != "" {
-		switch password, warning, fileErr := ReadSecret("password_file", cfg.PasswordFile); {
+		password, warning, fileErr := ReadSecret("password_file", cfg.PasswordFile)
+		switch {
 		case cfg.Nova.Password != "":
 			warnings = append(warnings, "password_file "+cfg.PasswordFile+" is ignored: a password is also set")
 			cfg.PasswordFile = ""
@@ -223,29 +219,29 @@ func Load(from Sources) (cfg Config, warnings []string, err error) {
 	return cfg, warnings, err
 }
 
-// layers returns the sources without clouds.yaml and the defaults, the strongest first. settings is the part of the
-// cluster's resource that is among them in any case.
-func (from Sources) layers() (layers []map[string]string, settings Resource, err error) {
-	given, env := meant(Parameters(from.Given)), meant(environment(from.env))
+// layers returns the sources in order of precedence, without clouds.yaml and the defaults. settings is the part of the
+// cluster's resource that is always among them.
+func (s Sources) layers() (layers []map[string]string, settings Resource, err error) {
+	given, env := selectAuthType(Canonicalize(s.Given)), selectAuthType(environment(s.env))
 	var resource Resource
-	if from.Resource != nil {
-		resource = from.Resource()
+	if s.Resource != nil {
+		resource = s.Resource()
 	}
 	var login map[string]string
 	switch {
 	case given["cloud"] != "":
-		// The named cloud alone, see the package comment.
-	case given["auth_url"] != "" || env["auth_url"] != "" || env["cloud"] != "" || from.Resource == nil:
+		// Only the named cloud applies: see the package comment.
+	case given["auth_url"] != "" || env["auth_url"] != "" || env["cloud"] != "" || s.Resource == nil:
 		login = env
 	default:
 		login, err = resource.login(given)
 	}
-	settings = resource.settings(from.Given)
+	settings = resource.settings(s.Given)
 	return []map[string]string{given, login, settings.Parameters}, settings, err
 }
 
-// rivals are the parameters that say the same thing as another one, in another way.
-var rivals = map[string][]string{
+// alternatives maps a parameter to those that specify the same thing in another way.
+var alternatives = map[string][]string{
 	"username":      {"user_id", "application_credential_id"},
 	"user_id":       {"username", "application_credential_id"},
 	"password":      {"password_file", "application_credential_id", "application_credential_name"},
@@ -264,19 +260,19 @@ var rivals = map[string][]string{
 	"project_domain_id": {"project_domain"},
 }
 
-// hidden reports whether a stronger source has a parameter, or one of its rivals.
-func hidden(name string, above map[string]string) bool {
-	has := func(name string) bool { return above[name] != "" }
-	return has(name) || slices.ContainsFunc(rivals[name], has)
+// isOverridden reports whether a source of higher precedence sets the named parameter, or one of its alternatives.
+func isOverridden(name string, higher map[string]string) bool {
+	has := func(name string) bool { return higher[name] != "" }
+	return has(name) || slices.ContainsFunc(alternatives[name], has)
 }
 
-// merge lays sources over one another, the strongest first.
+// merge combines layers, which are in order of precedence.
 func merge(layers []map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, layer := range layers {
-		above := maps.Clone(merged)
+		higher := maps.Clone(merged)
 		for name, value := range layer {
-			if !hidden(name, above) {
+			if !isOverridden(name, higher) {
 				merged[name] = value
 			}
 		}
@@ -284,9 +280,8 @@ func merge(layers []map[string]string) map[string]string {
 	return merged
 }
 
-// Validate checks whether Nova could be asked with this configuration. It touches files
-// (certificates) but not the network. The error joins one line for each problem: the
-// parameter, the mistake, the remedy.
+// Validate checks that the configuration is sufficient to query Nova. It reads certificate files, but does not use the
+// network. The error joins one line for each problem, with the parameter, the mistake and the remedy.
 func (c Config) Validate() error {
 	var problems []error
 	missing := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
@@ -311,7 +306,7 @@ func (c Config) Validate() error {
 		if n.Username == "" && n.UserID == "" {
 			missing("username is missing: set a user with the admin role (username or OS_USERNAME)")
 		}
-		if n.Password == "" && c.PasswordFile == "" { // Load has reported a file without a password
+		if n.Password == "" && c.PasswordFile == "" { // Load has already reported a file without a password
 			missing("password is missing: set a file that contains it (password_file), or the password itself " +
 				"(password or OS_PASSWORD)")
 		}
@@ -334,8 +329,8 @@ func (c Config) Validate() error {
 	return err
 }
 
-// ReadSecret reads a secret from the first line of a file or a pipe. parameter is the name of the parameter that gives
-// the path. The warning is about a file that everybody can read.
+// ReadSecret reads a secret from the first line of a file or a pipe. parameter names the parameter that specifies path.
+// warning is set if the file is world-readable.
 func ReadSecret(parameter, path string) (secret Secret, warning string, err error) {
 	content, mode, err := safefile.ReadFileOrPipe(path)
 	if err != nil {
@@ -352,8 +347,8 @@ func ReadSecret(parameter, path string) (secret Secret, warning string, err erro
 	return Secret(line), warning, nil
 }
 
-// Encode writes the sources as one line of JSON, with the real secrets. Use
-// it only on a pipe to a child process. It leaves out Env and Resource.
+// Encode writes the sources as one line of JSON, without Env and Resource. Secrets are not redacted, so use it only on
+// a pipe to a child process.
 func (s Sources) Encode(w io.Writer) error {
 	if err := json.NewEncoder(w).Encode(s); err != nil {
 		return fmt.Errorf("pass the configuration to the supervisor: %w", err)

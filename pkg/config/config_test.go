@@ -48,7 +48,7 @@ func resource(pairs ...string) func() Resource {
 		for i := 0; i < len(pairs); i += 2 {
 			m[pairs[i]] = pairs[i+1]
 		}
-		return Resource{Parameters: Parameters(m)}
+		return Resource{Parameters: Canonicalize(m)}
 	}
 }
 

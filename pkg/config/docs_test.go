@@ -19,8 +19,8 @@ func markdown() [][]string {
 			continue
 		}
 		name := "`" + p.Name + "`"
-		if p.Equal != "" {
-			name = "`" + p.Equal + "` = " + name
+		if p.Alias != "" {
+			name = "`" + p.Alias + "` = " + name
 		}
 		or := ""
 		switch {
@@ -28,8 +28,8 @@ func markdown() [][]string {
 			or = "`" + p.Default + "`"
 		case p.Kind == YesNo:
 			or = "`no`"
-		case p.Otherwise != "":
-			or = p.Otherwise
+		case p.WhenUnset != "":
+			or = p.WhenUnset
 		}
 		about := whose(p) + p.Long
 		if limit := p.Limit(); limit != "" {

@@ -11,22 +11,21 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Groups of parameters. Agents and commands say which groups they take, and which single parameters besides: see
-// Offered.
+// Groups of parameters. Each agent and command lists the groups and individual parameters that it accepts: see Offered.
 const (
-	// Login says where the cloud is, and who asks it.
+	// Login is the cloud's address and credentials.
 	Login = "login"
-	// Planning says how instances are evacuated, as far as a forecast can tell what comes of it.
+	// Planning is the part of the evacuation policy whose effect a forecast can predict.
 	Planning = "planning"
-	// Evacuation is for the supervisors, and for the command host, which evacuates if no supervisor runs.
+	// Evacuation is for the supervisors and for the host command, which evacuates if no supervisor is running.
 	Evacuation = "evacuation"
-	// Supervision is for supervisors alone.
+	// Supervision is for the supervisors only.
 	Supervision = "supervision"
-	// Hook is for the fence hook alone.
+	// Hook is for the fence hook only.
 	Hook = "hook"
 )
 
-// The groups and single parameters that each agent takes.
+// The groups and individual parameters that each agent accepts.
 var (
 	OCFAgent = []string{Login, "password", "domain", "records", Planning, Evacuation, Supervision,
 		"state_dir", "log_file"}
@@ -34,24 +33,24 @@ var (
 	GateAgent  = []string{"host", "state_dir"}
 )
 
-// Parameter is the one definition of a parameter.
+// Parameter is the single definition of a parameter.
 type Parameter struct {
-	// Name is its name in the agents. As a flag it has dashes.
+	// Name is the canonical name, as the agents spell it. The flag has dashes instead of underscores.
 	Name string
-	// Equal, Old and Silent are other names of the parameter, empty for none. The agents list
-	// Equal before Name. Fence agents list Old after Name, as deprecated. No agent lists Silent.
-	Equal, Old, Silent string
-	// Group is the group with which the parameter is offered. If Group is
-	// empty, only agents and commands that name the parameter offer it.
+	// Alias, DeprecatedAlias and HiddenAlias are optional other names. The agents list Alias before Name. Fence agents
+	// list DeprecatedAlias after Name. No agent lists HiddenAlias.
+	Alias, DeprecatedAlias, HiddenAlias string
+	// Group is the group that offers the parameter. If it is empty, agents and commands must list the parameter by
+	// name.
 	Group string
-	// Letter is its short option on the command line of a fence agent, empty for none.
+	// Letter is the short option of a fence agent, if any.
 	Letter string
-	// Env are the environment variables that give it. The first that is set counts.
+	// Env are the environment variables that set the parameter. The first one that is set wins.
 	Env []string
-	// Clouds are the keys of an entry of clouds.yaml that give it. The first that is there counts.
+	// Clouds are the keys of a clouds.yaml entry that set the parameter. The first one that is present wins.
 	Clouds []string
 
-	// Kind is how its text is read. Values are the words that OneOf and SomeOf take.
+	// Kind determines how the value is parsed. Values are the choices of OneOf and SomeOf.
 	Kind   Kind
 	Values []string
 	// Max is the upper limit of a Number, and MaxDuration that of Seconds. A higher value is lowered to the limit
@@ -62,22 +61,22 @@ type Parameter struct {
 	zeroDisables bool
 	// StrictMax makes a Number above Max an error instead.
 	StrictMax bool
-	// Default is the text that counts if none is given. If Default is empty, Otherwise tells people what happens then.
-	Default, Otherwise string
+	// Default is the value if none is given. If there is no default, WhenUnset describes the behaviour to the user.
+	Default, WhenUnset string
 	// Required and Unique are attributes of the agents' metadata.
 	Required, Unique bool
-	// Reloadable parameters reach a supervisor while it runs, by the OCF agent's action reload-agent.
+	// Reloadable parameters are passed to a running supervisor by the OCF agent's reload-agent action.
 	Reloadable bool
 
-	// Value is the word that stands for the value in a help text.
-	Value string
-	// Short is the line of a help text, without a full stop. It is empty
-	// if nothing offers the parameter. Long is a whole sentence or more.
+	// Placeholder stands for the value in help texts.
+	Placeholder string
+	// Short is the one-line help text, without a full stop; it is empty if nothing offers the parameter. Long is one or
+	// more complete sentences.
 	Short, Long string
 
-	// into points to the field of the Config that the parameter fills; fill has the possible
-	// types. If into is nil, the agents and commands that offer the parameter read it themselves.
-	into any
+	// dest points to the Config field that receives the value; see set for the supported types. If dest is nil, the
+	// agents and commands that offer the parameter parse it themselves.
+	dest any
 }
 
 // Upper limits of parameters. They are far above any useful value. They keep allocations small, and sums and
@@ -93,120 +92,123 @@ const (
 	maxDelay = 365 * 24 * time.Hour
 )
 
-// parameters is the table for all code that only reads about parameters, and fills no Config.
+// parameters is the table for code that only needs the definitions, and fills no Config.
 var parameters = table(new(Config))
 
-// table defines all parameters. They fill c. Its order is that of the metadata, of the help texts and of the
-// documentation.
+// table defines all parameters, and binds them to the fields of c. Its order is that of the metadata, the help texts
+// and the documentation.
 func table(c *Config) []Parameter {
 	return []Parameter{
 		{
-			Name: "action", Group: Hook, Letter: "o", Default: "off", Value: "action",
+			Name: "action", Group: Hook, Letter: "o", Default: "off", Placeholder: "action",
 			Short: "off, on, status, monitor, list, list-status, metadata or validate-all",
 			Long:  "The fencing action: off, on, status, monitor, list, list-status, metadata or validate-all.",
 		},
 		{
-			Name: "plug", Old: "port", Group: Hook, Letter: "n", Value: "host", Required: true,
+			Name: "plug", DeprecatedAlias: "port", Group: Hook, Letter: "n", Placeholder: "host", Required: true,
 			Short: "the host's name in Nova",
 			Long:  "The compute host's name in Nova.",
 		},
 		{
-			Name: "auth_url", Group: Login, Letter: "k", Value: "url", into: &c.Nova.AuthURL,
+			Name: "auth_url", Group: Login, Letter: "k", Placeholder: "url", dest: &c.Nova.AuthURL,
 			Env: []string{"OS_AUTH_URL"}, Clouds: []string{"auth_url"},
 			Short: "Keystone URL",
 			Long: "The URL of Keystone, such as https://keystone:5000/v3, with or without /v3. Required unless cloud " +
 				"selects an entry of clouds.yaml.",
 		},
 		{
-			Name: "username", Old: "login", Group: Login, Letter: "l", Value: "name", into: &c.Nova.Username,
-			Env: []string{"OS_USERNAME"}, Clouds: []string{"username", "user_name"},
+			Name: "username", DeprecatedAlias: "login", Group: Login, Letter: "l", Placeholder: "name",
+			dest: &c.Nova.Username,
+			Env:  []string{"OS_USERNAME"}, Clouds: []string{"username", "user_name"},
 			Short: "user name",
 			Long:  "The user name. The user needs the admin role, which Nova's default policy requires to evacuate.",
 		},
 		{
-			Name: "user_id", into: &c.Nova.UserID,
+			Name: "user_id", dest: &c.Nova.UserID,
 			Env: []string{"OS_USER_ID"}, Clouds: []string{"user_id"},
 			Long: "The user's ID, instead of username.",
 		},
 		{
-			Name: "password", Old: "passwd", Letter: "p", Kind: Password, Value: "password", into: &c.Nova.Password,
-			Env: []string{"OS_PASSWORD"}, Clouds: []string{"password"},
+			Name: "password", DeprecatedAlias: "passwd", Letter: "p", Kind: Password, Placeholder: "password",
+			dest: &c.Nova.Password,
+			Env:  []string{"OS_PASSWORD"}, Clouds: []string{"password"},
 			Short: "password",
 			Long:  "The user's password. Use password_file instead to keep it out of the cluster's configuration.",
 		},
 		{
-			Name: "password_file", Group: Login, Kind: File, Value: "file", into: &c.PasswordFile,
+			Name: "password_file", Group: Login, Kind: File, Placeholder: "file", dest: &c.PasswordFile,
 			Short: "file that contains the password",
 			Long: "A file on every controller whose first line is the password. " +
 				"It is reread when Keystone refuses the password.",
 		},
 		{
-			Name: "project_name", Equal: "tenant_name", Group: Login, Letter: "t", Value: "name",
-			into: &c.Nova.ProjectName,
+			Name: "project_name", Alias: "tenant_name", Group: Login, Letter: "t", Placeholder: "name",
+			dest: &c.Nova.ProjectName,
 			Env:  []string{"OS_PROJECT_NAME", "OS_TENANT_NAME"}, Clouds: []string{"project_name", "tenant_name"},
 			Short: "project name",
 			Long:  "The project name.",
 		},
 		{
-			Name: "project_id", Silent: "tenant_id", into: &c.Nova.ProjectID,
+			Name: "project_id", HiddenAlias: "tenant_id", dest: &c.Nova.ProjectID,
 			Env: []string{"OS_PROJECT_ID", "OS_TENANT_ID"}, Clouds: []string{"project_id", "tenant_id"},
 			Long: "The project's ID, instead of project_name.",
 		},
 		{
-			Name: "user_domain", Silent: "user_domain_name", Group: Login, Letter: "u", Default: nova.DefaultDomain,
-			Value: "domain", into: &c.Nova.UserDomain,
+			Name: "user_domain", HiddenAlias: "user_domain_name", Group: Login, Letter: "u",
+			Default:     nova.DefaultDomain,
+			Placeholder: "domain", dest: &c.Nova.UserDomain,
 			Env: []string{"OS_USER_DOMAIN_NAME"}, Clouds: []string{"user_domain_name"},
 			Short: "Keystone domain of the user",
 			Long:  "The Keystone domain of the user.",
 		},
 		{
-			Name: "user_domain_id", into: &c.Nova.UserDomainID,
+			Name: "user_domain_id", dest: &c.Nova.UserDomainID,
 			Env: []string{"OS_USER_DOMAIN_ID"}, Clouds: []string{"user_domain_id"},
 			Long: "The ID of the user's domain, instead of user_domain.",
 		},
 		{
-			Name: "project_domain", Silent: "project_domain_name", Group: Login, Letter: "P",
-			Default: nova.DefaultDomain, Value: "domain", into: &c.Nova.ProjectDomain,
+			Name: "project_domain", HiddenAlias: "project_domain_name", Group: Login, Letter: "P",
+			Default: nova.DefaultDomain, Placeholder: "domain", dest: &c.Nova.ProjectDomain,
 			Env: []string{"OS_PROJECT_DOMAIN_NAME"}, Clouds: []string{"project_domain_name"},
 			Short: "Keystone domain of the project",
 			Long:  "The Keystone domain of the project.",
 		},
 		{
-			Name: "project_domain_id", into: &c.Nova.ProjectDomainID,
+			Name: "project_domain_id", dest: &c.Nova.ProjectDomainID,
 			Env: []string{"OS_PROJECT_DOMAIN_ID"}, Clouds: []string{"project_domain_id"},
 			Long: "The ID of the project's domain, instead of project_domain.",
 		},
 		{
-			Name: "application_credential_id", into: &c.Nova.ApplicationCredentialID,
+			Name: "application_credential_id", dest: &c.Nova.ApplicationCredentialID,
 			Env: []string{"OS_APPLICATION_CREDENTIAL_ID"}, Clouds: []string{"application_credential_id"},
 			Long: "The ID of an application credential, instead of a user and a project.",
 		},
 		{
-			Name: "application_credential_name", into: &c.Nova.ApplicationCredentialName,
+			Name: "application_credential_name", dest: &c.Nova.ApplicationCredentialName,
 			Env: []string{"OS_APPLICATION_CREDENTIAL_NAME"}, Clouds: []string{"application_credential_name"},
 			Long: "The name of an application credential. The user who owns it must be set too.",
 		},
 		{
-			Name: "application_credential_secret", Kind: Password, into: &c.Nova.ApplicationCredentialSecret,
+			Name: "application_credential_secret", Kind: Password, dest: &c.Nova.ApplicationCredentialSecret,
 			Env: []string{"OS_APPLICATION_CREDENTIAL_SECRET"}, Clouds: []string{"application_credential_secret"},
 			Long: "The secret of the application credential.",
 		},
 		{
-			Name: "auth_type", Kind: OneOf, Otherwise: "whichever is set", into: &c.AuthType,
+			Name: "auth_type", Kind: OneOf, WhenUnset: "whichever is set", dest: &c.AuthType,
 			Values: []string{authPassword, "v3password", "v2password", authApplicationCredential},
 			Env:    []string{"OS_AUTH_TYPE"}, Clouds: []string{"auth_type"},
 			Long: "Which credentials to use if several are set: password (or v3password), or " +
 				"v3applicationcredential. Other kinds of credentials, such as tokens, are not supported.",
 		},
 		{
-			Name: "region_name", Group: Login, Otherwise: "the only one", Value: "name", into: &c.Nova.Region,
+			Name: "region_name", Group: Login, WhenUnset: "the only one", Placeholder: "name", dest: &c.Nova.Region,
 			Env: []string{"OS_REGION_NAME"}, Clouds: []string{"compute_region_name", "region_name"},
 			Short: "region name",
 			Long:  "The region, if the cloud has several.",
 		},
 		{
-			Name: "endpoint_type", Group: Login, Letter: "e", Kind: OneOf, Default: "internalURL", Value: "type",
-			into:   &c.Nova.EndpointType,
+			Name: "endpoint_type", Group: Login, Letter: "e", Kind: OneOf, Default: "internalURL", Placeholder: "type",
+			dest:   &c.Nova.EndpointType,
 			Values: []string{"internalURL", "publicURL", "adminURL", "internal", "public", "admin"},
 			Env:    []string{"OS_INTERFACE", "OS_ENDPOINT_TYPE"},
 			Clouds: []string{"compute_interface", "endpoint_type", "interface"},
@@ -214,93 +216,96 @@ func table(c *Config) []Parameter {
 			Long:   "Which OpenStack endpoints to use: internalURL, publicURL or adminURL. The suffix URL is optional.",
 		},
 		{
-			Name: "compute_endpoint_override", into: &c.Nova.ComputeEndpoint,
+			Name: "compute_endpoint_override", dest: &c.Nova.ComputeEndpoint,
 			Env: []string{"OS_COMPUTE_ENDPOINT_OVERRIDE"}, Clouds: []string{"compute_endpoint_override"},
 			Long: "The URL of Nova, instead of the one in the service catalogue.",
 		},
 		{
-			Name: "insecure", Group: Login, Kind: YesNo, into: &c.Nova.Insecure,
+			Name: "insecure", Group: Login, Kind: YesNo, dest: &c.Nova.Insecure,
 			Env: []string{"OS_INSECURE"}, Clouds: []string{"insecure"},
 			Short: "do not verify TLS certificates",
 			Long:  "Accept any TLS certificate, without verification.",
 		},
 		{
-			Name: "cacert", Group: Login, Kind: File, Otherwise: "the system's CAs", Value: "file", into: &c.Nova.CACert,
-			Env: []string{"OS_CACERT"}, Clouds: []string{"cacert"},
+			Name: "cacert", Group: Login, Kind: File, WhenUnset: "the system's CAs", Placeholder: "file",
+			dest: &c.Nova.CACert,
+			Env:  []string{"OS_CACERT"}, Clouds: []string{"cacert"},
 			Short: "CA certificate bundle",
 			Long:  "A file with the CA certificates that verify the cloud's TLS certificates.",
 		},
 		{
-			Name: "cert", Kind: File, into: &c.Nova.ClientCert,
+			Name: "cert", Kind: File, dest: &c.Nova.ClientCert,
 			Env: []string{"OS_CERT"}, Clouds: []string{"cert"},
 			Long: "A file with the TLS client certificate.",
 		},
 		{
-			Name: "key", Kind: File, into: &c.Nova.ClientKey,
+			Name: "key", Kind: File, dest: &c.Nova.ClientKey,
 			Env: []string{"OS_KEY"}, Clouds: []string{"key"},
 			Long: "A file with the private key of cert.",
 		},
 		{
-			Name: "cloud", Group: Login, Value: "name", into: &c.Cloud,
+			Name: "cloud", Group: Login, Placeholder: "name", dest: &c.Cloud,
 			Env:   []string{"OS_CLOUD"},
 			Short: "entry of clouds.yaml",
 			Long:  "The entry of clouds.yaml (in /etc/openstack on every controller) that holds the credentials.",
 		},
 		{
-			Name: "domain", Silent: "compute_domain", Letter: "d", Value: "domain", into: &c.Supervisor.Domain,
+			Name: "domain", HiddenAlias: "compute_domain", Letter: "d", Placeholder: "domain",
+			dest:  &c.Supervisor.Domain,
 			Short: "DNS domain of the compute hosts",
 			Long:  "The DNS domain of the compute hosts' names in Nova, if the cluster uses short names.",
 		},
 		{
 			Name: "api_timeout", Group: Login, Kind: Seconds, MaxDuration: MaxTimeout,
-			Default: strconv.Itoa(int(nova.DefaultTimeout / time.Second)), Value: "seconds", into: &c.Nova.Timeout,
+			Default: strconv.Itoa(int(nova.DefaultTimeout / time.Second)), Placeholder: "seconds",
+			dest:  &c.Nova.Timeout,
 			Short: "timeout of one request to Nova",
 			Long: "Timeout in seconds for one request to Nova. It is also how long an unanswered request may still " +
 				"take effect, so set it to the longest timeout of the cloud's proxies and API workers.",
 		},
-		{Name: "max_microversion", into: &c.Nova.MaxMicroversion}, // read, and offered nowhere
+		{Name: "max_microversion", dest: &c.Nova.MaxMicroversion}, // accepted, but offered nowhere
 		{
-			Name: "records", Otherwise: "the CIB", Value: "file", into: &c.Records,
+			Name: "records", WhenUnset: "the CIB", Placeholder: "file", dest: &c.Records,
 			Short: "file that stores the records",
 			Long: "Store the records in this file instead of the cluster's CIB. " +
 				"Intended for machines without a cluster, and for trials.",
 		},
 		{
-			Name: "verbose", Group: Evacuation, Letter: "v", Kind: YesNo, Reloadable: true, into: &c.Verbose,
+			Name: "verbose", Group: Evacuation, Letter: "v", Kind: YesNo, Reloadable: true, dest: &c.Verbose,
 			Short: "log debug messages",
 			Long:  "Log debug messages, for developers. The fence agent ignores it.",
 		},
 		{
-			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Value: "number",
-			into:  &c.Supervisor.Policy.MaxInFlight,
+			Name: "max_in_flight", Group: Planning, Kind: Number, Max: maxPerHost, Default: "16", Placeholder: "number",
+			dest:  &c.Supervisor.Policy.MaxInFlight,
 			Short: "maximum concurrent evacuations per failed host",
 			Long: "The maximum number of instances that are evacuated concurrently from one host. Overdue rebuilds " +
 				"do not count, so up to twice as many may run.",
 		},
 		{
-			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256", Value: "number",
-			into:  &c.Supervisor.Policy.Total,
+			Name: "max_in_flight_total", Group: Planning, Kind: Number, Max: maxCount, Default: "256",
+			Placeholder: "number", dest: &c.Supervisor.Policy.Total,
 			Short: "maximum concurrent evacuations across all failed hosts",
 			Long: "The limit on instances that are evacuated concurrently from all failed hosts together. Each host " +
 				"gets at least one slot, and overdue rebuilds do not count.",
 		},
 		{
-			Name: "max_per_destination", Group: Planning, Kind: Number, Max: maxPerHost, Default: "10", Value: "number",
-			into:  &c.Supervisor.Policy.PerDestination,
+			Name: "max_per_destination", Group: Planning, Kind: Number, Max: maxPerHost, Default: "10",
+			Placeholder: "number", dest: &c.Supervisor.Policy.PerDestination,
 			Short: "maximum concurrent evacuations per destination host, on average",
 			Long: "The limit on concurrent evacuations per available destination host. This is an average, " +
 				"because Nova's scheduler chooses the destinations.",
 		},
 		{
-			Name: "leave_error", Group: Planning, Kind: YesNo, into: &c.Supervisor.Policy.LeaveError,
+			Name: "leave_error", Group: Planning, Kind: YesNo, dest: &c.Supervisor.Policy.LeaveError,
 			Short: "do not evacuate instances in the error state",
 			Long: "Do not evacuate instances that were in the error state when their host failed. This does " +
-				"not apply if the host was fenced again, and the error came from an evacuation in the hour before that. By default, " +
-				"instances in error are evacuated, and run afterwards unless they had been stopped.",
+				"not apply if the host was fenced again, and the error came from an evacuation in the hour before " +
+				"that. By default, instances in error are evacuated, and run afterwards unless they had been stopped.",
 		},
 		{
-			Name: "reset_states", Group: Planning, Kind: SomeOf, Otherwise: "none", Value: "states",
-			into:   &c.Supervisor.Policy.ResetStates,
+			Name: "reset_states", Group: Planning, Kind: SomeOf, WhenUnset: "none", Placeholder: "states",
+			dest:   &c.Supervisor.Policy.ResetStates,
 			Values: []string{"paused", "rescued", "suspended"},
 			Short:  "instance states to reset so that Nova evacuates them",
 			Long: "Also evacuate instances in these states: any of paused, suspended and rescued. nova-evac first " +
@@ -308,8 +313,8 @@ func table(c *Config) []Parameter {
 				"with the failed host in any case.",
 		},
 		{
-			Name: "instance_rules", Group: Evacuation, Kind: Rules, Otherwise: "all", Value: "rules",
-			into:  &c.Supervisor.Policy.Rules.Instances,
+			Name: "instance_rules", Group: Evacuation, Kind: Rules, WhenUnset: "all", Placeholder: "rules",
+			dest:  &c.Supervisor.Policy.Rules.Instances,
 			Short: "rules that select the instances to evacuate",
 			Long: "Comma-separated rules that select which instances are evacuated, and which of those are stopped " +
 				"afterwards. The first matching rule applies, and an instance that matches none is evacuated. " +
@@ -317,8 +322,8 @@ func table(c *Config) []Parameter {
 				"all'.",
 		},
 		{
-			Name: "instance_tiers", Group: Planning, Kind: Tiers, Otherwise: "a single tier", Value: "rules",
-			into:  &c.Supervisor.Policy.Rules.Tiers,
+			Name: "instance_tiers", Group: Planning, Kind: Tiers, WhenUnset: "a single tier", Placeholder: "rules",
+			dest:  &c.Supervisor.Policy.Rules.Tiers,
 			Short: "rules that set the order of evacuation",
 			Long: "Comma-separated rules that set the order in which a host's instances are evacuated. The first " +
 				"matching rule assigns a priority tier from 0 to 1000, and an instance that matches none is in tier " +
@@ -326,15 +331,15 @@ func table(c *Config) []Parameter {
 				"twice or are stuck. Example: '1 tag:database, tier flavor:ha:tier, 900 project:ID'.",
 		},
 		{
-			Name: "tier_delay", Group: Planning, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
-			into:  &c.Supervisor.Policy.TierDelay,
+			Name: "tier_delay", Group: Planning, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.Policy.TierDelay,
 			Short: "delay between tiers",
 			Long: "The minimum delay in seconds between the recovery of a tier's last instance and the start of the " +
 				"next tier. It gives the applications in the instances time to start.",
 		},
 		{
-			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: rules.Evacuate, Value: "what",
-			into:   &c.Supervisor.Policy.Rules.LocalDisks,
+			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: rules.Evacuate, Placeholder: "what",
+			dest:   &c.Supervisor.Policy.Rules.LocalDisks,
 			Values: []string{rules.Evacuate, rules.Leave},
 			Short:  "what to do with instances that have local disks",
 			Long: "What to do with an instance whose root or ephemeral disk is not a volume, unless an aggregate " +
@@ -343,102 +348,102 @@ func table(c *Config) []Parameter {
 				"host returns.",
 		},
 		{
-			Name: "storm_share", Group: Supervision, Kind: Number, Max: 100, StrictMax: true, Default: "50", Value: "percent",
-			into:  &c.Supervisor.Guard.Share,
+			Name: "storm_share", Group: Supervision, Kind: Number, Max: 100, StrictMax: true, Default: "50",
+			Placeholder: "percent", dest: &c.Supervisor.Guard.Share,
 			Short: "hold new evacuations if more than this percentage of hosts is down",
 			Long: "If more than this percentage of the compute hosts is down, new evacuations are held until fewer " +
-				"are. In such a mass failure, the hosts themselves are probably not at fault. Hosts that are reserved " +
-				"or disabled by an operator are not counted, nor are hosts without a heartbeat for a day, unless fenced. " +
-				"100 disables the limit.",
+				"are. In such a mass failure, the hosts themselves are probably not at fault. " +
+				"Hosts that are reserved or disabled by an operator are not counted, " +
+				"nor are hosts without a heartbeat for a day, unless fenced. 100 disables the limit.",
 		},
 		{
-			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
-			into:  &c.Supervisor.Guard.Hosts,
+			Name: "storm_hosts", Group: Supervision, Kind: Number, Max: maxCount, WhenUnset: "no limit",
+			Placeholder: "number", dest: &c.Supervisor.Guard.Hosts,
 			Short: "hold new evacuations if more than this number of hosts is down",
 			Long:  "Like storm_share, but as a number of hosts. Empty means no limit.",
 		},
 		{
-			Name: "storm_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
-			into:  &c.Supervisor.Guard.Cooldown,
+			Name: "storm_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.Guard.Cooldown,
 			Short: "delay before evacuations start after a mass failure",
 			Long: "How many seconds new evacuations remain held after a mass failure (storm) ends. It gives hosts " +
 				"time to boot when their power returns.",
 		},
 		{
-			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
-			into:  &c.Supervisor.EvacuateDelay,
+			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.EvacuateDelay,
 			Short: "delay between a fencing and the evacuation",
 			Long: "The minimum delay in seconds between a host's fencing and the start of its evacuation. It gives " +
 				"the storage time to release the failed host's locks. Resuming a held host skips the delay.",
 		},
 		{
-			Name: "transport_url_file", Group: Evacuation, Kind: Files, Otherwise: "none", Value: "files",
-			into:  &c.TransportURLFiles,
+			Name: "transport_url_file", Group: Evacuation, Kind: Files, WhenUnset: "none", Placeholder: "files",
+			dest:  &c.TransportURLFiles,
 			Short: "files with Nova's transport_url, to delete a fenced host's RPC queues",
 			Long: "A file on every controller that has Nova's transport_url, such as /etc/nova/nova.conf. Name one " +
 				"file for each cell, separated by commas. nova-evac then deletes a fenced host's RPC queues in " +
 				"RabbitMQ, so that the host executes no stale request when it returns.",
 		},
 		{
-			Name: "before_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
-			into:  &c.BeforeEvacuation,
+			Name: "before_evacuation", Group: Evacuation, Kind: Command, WhenUnset: "none", Placeholder: "command",
+			dest:  &c.BeforeEvacuation,
 			Short: "command that must succeed before a host is evacuated",
 			Long: "A program on every controller, with its arguments, that must succeed before any instance of a " +
 				"fenced host is evacuated. It can, for example, break the host's storage locks. It runs without a " +
 				"shell.",
 		},
 		{
-			Name: "after_evacuation", Group: Evacuation, Kind: Command, Otherwise: "none", Value: "command",
-			into:  &c.AfterEvacuation,
+			Name: "after_evacuation", Group: Evacuation, Kind: Command, WhenUnset: "none", Placeholder: "command",
+			dest:  &c.AfterEvacuation,
 			Short: "command that must succeed after a host is evacuated",
 			Long: "Like before_evacuation, but it runs after the instances have moved, before the host " +
 				"is powered on. If it prints the line 'nova-evac: queue purged', the host's RPC queue counts as " +
 				"empty.",
 		},
 		{
-			Name: "command_timeout", Group: Evacuation, Kind: Seconds, MaxDuration: MaxTimeout, Default: "60", Value: "seconds",
-			into:  &c.CommandTimeout,
+			Name: "command_timeout", Group: Evacuation, Kind: Seconds, MaxDuration: MaxTimeout, Default: "60",
+			Placeholder: "seconds", dest: &c.CommandTimeout,
 			Short: "timeout of the commands before and after an evacuation",
 			Long: "Timeout in seconds for before_evacuation and after_evacuation. " +
 				"A command that exceeds it is killed and retried.",
 		},
 		{
-			Name: "manual_return", Group: Supervision, Kind: YesNo, into: &c.Supervisor.ManualReturn,
+			Name: "manual_return", Group: Supervision, Kind: YesNo, dest: &c.Supervisor.ManualReturn,
 			Short: "return hosts to service only with 'nova-evac admit'",
 			Long: "Do not re-enable a recovered host in Nova automatically. When it is on and ready, it waits until " +
 				"an operator runs 'nova-evac admit'.",
 		},
 		{
-			Name: "flapping", Group: Supervision, Kind: Number, Max: maxCount, Otherwise: "no limit", Value: "number",
-			into:  &c.Supervisor.Flapping.Fencings,
+			Name: "flapping", Group: Supervision, Kind: Number, Max: maxCount, WhenUnset: "no limit",
+			Placeholder: "number", dest: &c.Supervisor.Flapping.Fencings,
 			Short: "number of fencings after which a host returns to service only manually",
 			Long: "A host that is fenced this many times within flapping_time is evacuated, and then stays out of " +
 				"service until an operator runs 'nova-evac admit'. Only fencings that led to an evacuation count. " +
 				"Empty means no limit.",
 		},
 		{
-			Name: "flapping_time", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "24h", Value: "seconds",
-			into:  &c.Supervisor.Flapping.Within,
+			Name: "flapping_time", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "24h",
+			Placeholder: "seconds", dest: &c.Supervisor.Flapping.Within,
 			Short: "period in which fencings count as flapping",
 			Long:  "The period in which a host's fencings count towards flapping.",
 		},
 		{
-			Name: "healthy_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0", Value: "seconds",
-			into:  &c.Supervisor.HealthyDelay,
+			Name: "healthy_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.HealthyDelay,
 			Short: "how long a host must be healthy before it returns to service",
 			Long: "How many seconds a recovered host must be continuously healthy, in the cluster and in Nova, " +
 				"before it returns to service.",
 		},
 		{
-			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180", Value: "seconds",
-			into: &c.Supervisor.VerifyTimeout, zeroDisables: true,
+			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180",
+			Placeholder: "seconds", dest: &c.Supervisor.VerifyTimeout, zeroDisables: true,
 			Short: "seconds before an evacuated guest without a sign of life is reported",
-			Long: "How many seconds an evacuated guest may take to write to a disk and to exchange packets before it is " +
-				"reported as a suspect. 0 disables the verification of evacuated instances.",
+			Long: "How many seconds an evacuated guest may take to write to a disk and to exchange packets " +
+				"before it is reported as a suspect. 0 disables the verification of evacuated instances.",
 		},
 		{
-			Name: "power_on", Group: Evacuation, Kind: OneOf, Default: "evacuated", Value: "when",
-			into:   &c.PowerOn,
+			Name: "power_on", Group: Evacuation, Kind: OneOf, Default: "evacuated", Placeholder: "when",
+			dest:   &c.PowerOn,
 			Values: []string{"evacuated", powerOnNever},
 			Short:  "when to power a fenced host on",
 			Long: "When the cluster powers a fenced host on again. With evacuated, it does so after the host's " +
@@ -446,91 +451,95 @@ func table(c *Config) []Parameter {
 				"instances that fail to evacuate are retried indefinitely.",
 		},
 		{
-			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", into: &c.Supervisor.Refence,
+			Name: "refence", Group: Evacuation, Kind: YesNo, Default: "yes", dest: &c.Supervisor.Refence,
 			Short: "fence a host again if it powers on too early",
-			Long: "Fence a host again, once, if it is found booting before its instances have moved and no gate holds back " +
-				"its nova-compute. If such a host is not fenced again, the remaining evacuations are held until an " +
-				"operator decides. If none was requested yet, it keeps its instances instead.",
+			Long: "Fence a host again, once, " +
+				"if it is found booting before its instances have moved and no gate holds back its nova-compute. " +
+				"If such a host is not fenced again, the remaining evacuations are held until an operator decides. " +
+				"If none was requested yet, it keeps its instances instead.",
 		},
 		{
-			Name: "reserve", Group: Supervision, Otherwise: "none", Value: "aggregate", into: &c.Supervisor.Reserve,
+			Name: "reserve", Group: Supervision, WhenUnset: "none", Placeholder: "aggregate",
+			dest:  &c.Supervisor.Reserve,
 			Short: "host aggregate of the reserved (spare) hosts",
 			Long: "The host aggregate of the reserved (spare) hosts. They stay disabled in Nova until an evacuation " +
 				"lacks capacity elsewhere. They are disabled again when they are empty and no evacuation is pending.",
 		},
 		{
-			Name: "metrics", Group: Supervision, Kind: Loopback, Otherwise: "none", Value: "address", into: &c.Metrics,
+			Name: "metrics", Group: Supervision, Kind: Loopback, WhenUnset: "none", Placeholder: "address",
+			dest:  &c.Metrics,
 			Short: "listen address for metrics and the status page, such as 127.0.0.1:9817",
 			Long: "A loopback address and port, such as 127.0.0.1:9817, on which the supervisor serves Prometheus " +
 				"metrics at /metrics and a status page at /. There is no authentication. Empty disables both.",
 		},
 		{
-			Name: "webhook", Group: Supervision, Kind: Web, Otherwise: "none", Value: "url", into: &c.Webhook,
+			Name: "webhook", Group: Supervision, Kind: URL, WhenUnset: "none", Placeholder: "url", dest: &c.Webhook,
 			Short: "URL that receives event notifications",
 			Long: "A URL that receives a JSON notification for each event, such as a host being fenced, evacuated, " +
 				"held or returned to service. Empty disables it.",
 		},
 		{
-			Name: "webhook_secret_file", Group: Supervision, Kind: File, Otherwise: "no signature", Value: "file",
-			into:  &c.WebhookSecretFile,
+			Name: "webhook_secret_file", Group: Supervision, Kind: File, WhenUnset: "no signature", Placeholder: "file",
+			dest:  &c.WebhookSecretFile,
 			Short: "file with the key that signs webhook notifications",
 			Long: "A file on every controller whose first line is the key that signs the notifications to webhook. " +
 				"It is reread for each event.",
 		},
 		{
-			Name: "host", Otherwise: "this machine's host name", Value: "name",
+			Name: "host", WhenUnset: "this machine's host name", Placeholder: "name",
 			Short: "the host's name in Nova",
 			Long:  "The host's name in Nova. The default is this machine's host name.",
 		},
 		{
-			Name: "state_dir", Default: "/run/nova-evac", Value: "directory", Unique: true, into: &c.StateDir,
+			Name: "state_dir", Default: "/run/nova-evac", Placeholder: "directory", Unique: true, dest: &c.StateDir,
 			Short: "directory for the control socket and pid file",
 			Long: "The directory for the supervisor's control socket, pid file and journal. The gate agent also " +
 				"records there that it was started.",
 		},
 		{
-			Name: "log_file", Default: "/var/log/nova-evac.log", Value: "file", Unique: true,
+			Name: "log_file", Default: "/var/log/nova-evac.log", Placeholder: "file", Unique: true,
 			Short: "log file of the supervisor",
 			Long:  "The file that the supervisor logs to, in addition to syslog.",
 		},
 		{
-			Name: "nova_timeout", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "5", Value: "seconds",
-			Short: "timeout for marking the host as down in Nova",
+			Name: "nova_timeout", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "5",
+			Placeholder: "seconds",
+			Short:       "timeout for marking the host as down in Nova",
 			Long: "How many seconds the off action may spend marking the host as down in Nova. The record is written " +
 				"first and is sufficient, so off never fails because Nova is unreachable.",
 		},
 		{
-			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Value: "seconds",
+			Name: "on_wait", Group: Hook, Kind: Seconds, MaxDuration: MaxTimeout, Default: "0", Placeholder: "seconds",
 			Short: "how long the on action waits for the evacuation",
 			Long: "How many seconds the on action waits for the evacuation to finish before it fails. With 0 it " +
 				"succeeds without waiting. The whole cluster's next transition is blocked while it waits. " +
 				"Under the name fence_compute, the default is 30.",
 		},
 		{
-			Name: "record_only", Group: Hook, Letter: "r", Value: "mode",
+			Name: "record_only", Group: Hook, Letter: "r", Placeholder: "mode",
 			Short: "disable the device",
-			Long:  "With 2, Disabled or disabled, the device does nothing, as in fence_compute. Any other value is ignored.",
+			Long: "With 2, Disabled or disabled, the device does nothing, as in fence_compute. " +
+				"Any other value is ignored.",
 		},
 	}
 }
 
-// Offered gives parameters in the order of the table. Each wanted one is the name of a group or of a parameter.
-func Offered(wanted ...string) []Parameter {
+// Offered returns the named parameters and those in the named groups, in table order.
+func Offered(groupsOrNames ...string) []Parameter {
 	return slices.DeleteFunc(slices.Clone(parameters), func(p Parameter) bool {
-		return !slices.Contains(wanted, p.Name) && (p.Group == "" || !slices.Contains(wanted, p.Group))
+		return !slices.Contains(groupsOrNames, p.Name) && (p.Group == "" || !slices.Contains(groupsOrNames, p.Group))
 	})
 }
 
-// FromEnvironment gives the parameters that the shell also takes from variables.
+// FromEnvironment returns the parameters that commands also read from environment variables.
 func FromEnvironment() []Parameter {
 	return slices.DeleteFunc(slices.Clone(parameters), func(p Parameter) bool { return p.Env == nil })
 }
 
-// Default gives the text that counts if none is given for a parameter. It panics if there is no such parameter.
+// Default returns the default of the named parameter. It panics if there is no such parameter.
 func Default(name string) string { return lookup(name).Default }
 
-// lookup finds a parameter by its name. It panics if there is
-// none, because only the program's own code names parameters here.
+// lookup returns the named parameter. It panics if there is none, because the name always comes from our own code.
 func lookup(name string) Parameter {
 	for _, p := range parameters {
 		if p.Name == name {
@@ -540,13 +549,14 @@ func lookup(name string) Parameter {
 	panic("there is no parameter " + name)
 }
 
-// Spellings gives all names that the parameter is read under.
+// Spellings returns all names under which the parameter is accepted.
 func (p Parameter) Spellings() []string {
-	return slices.DeleteFunc([]string{p.Equal, p.Name, p.Old, p.Silent}, func(name string) bool { return name == "" })
+	return slices.DeleteFunc([]string{p.Alias, p.Name, p.DeprecatedAlias, p.HiddenAlias},
+		func(name string) bool { return name == "" })
 }
 
-// names maps every spelling, with underscores, to the name of its parameter.
-var names = func() map[string]string {
+// canonicalNames maps every spelling, with underscores, to the name of its parameter.
+var canonicalNames = func() map[string]string {
 	names := map[string]string{}
 	for _, p := range parameters {
 		for _, spelling := range p.Spellings() {
@@ -556,19 +566,19 @@ var names = func() map[string]string {
 	return names
 }()
 
-// Known gives every name that a parameter is read under, sorted.
-func Known() []string { return slices.Sorted(maps.Keys(names)) }
+// AllSpellings returns every spelling of every parameter, sorted.
+func AllSpellings() []string { return slices.Sorted(maps.Keys(canonicalNames)) }
 
-// Parameters takes parameters as users write them, and gives them under their own names. `-` and `_` are the same.
-// If a parameter is given under its name and under another spelling, the name counts. An empty value counts as not
-// given. Unknown parameters are left out without an error: Pacemaker and other agents add parameters of their own.
-func Parameters(given map[string]string) map[string]string {
+// Canonicalize returns the given parameters under their canonical names. Dashes and underscores are equivalent, the
+// canonical name wins over an alias, and an empty value counts as unset. Unknown parameters are dropped silently,
+// because Pacemaker and other agents add their own.
+func Canonicalize(given map[string]string) map[string]string {
 	known := map[string]string{}
-	for _, other := range []bool{false, true} { // first the names, then the other spellings
+	for _, wantAlias := range []bool{false, true} { // canonical names first
 		for spelling, value := range given {
 			spelling = strings.ReplaceAll(spelling, "-", "_")
-			name, ours := names[spelling]
-			if !ours || other != (spelling != name) || known[name] != "" {
+			name, ok := canonicalNames[spelling]
+			if !ok || wantAlias != (spelling != name) || known[name] != "" {
 				continue
 			}
 			if lookup(name).Kind != Password {
@@ -582,16 +592,16 @@ func Parameters(given map[string]string) map[string]string {
 	return known
 }
 
-// DisablesHook reports whether this value of record_only makes the fence hook do nothing, as it does fence_compute.
+// DisablesHook reports whether this value of record_only turns the fence hook into a no-op, as it does fence_compute.
 func DisablesHook(recordOnly string) bool {
 	return recordOnly == "2" || recordOnly == "Disabled" || recordOnly == "disabled"
 }
 
-// texts gives a text for each parameter that has one.
-func texts(of func(Parameter) string) map[string]string {
+// collectValues returns the non-empty results of valueOf, by parameter name.
+func collectValues(valueOf func(Parameter) string) map[string]string {
 	found := map[string]string{}
 	for _, p := range parameters {
-		if text := of(p); text != "" {
+		if text := valueOf(p); text != "" {
 			found[p.Name] = text
 		}
 	}
@@ -600,7 +610,7 @@ func texts(of func(Parameter) string) map[string]string {
 
 // environment reads the OS_* variables.
 func environment(env func(string) string) map[string]string {
-	return texts(func(p Parameter) string {
+	return collectValues(func(p Parameter) string {
 		for _, variable := range p.Env {
 			if value := env(variable); value != "" {
 				return value

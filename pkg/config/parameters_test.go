@@ -34,7 +34,7 @@ func TestParametersKnowsTheFieldsNames(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.known, Parameters(tt.given)); diff != "" {
+			if diff := cmp.Diff(tt.known, Canonicalize(tt.given)); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -63,7 +63,7 @@ func TestEveryParameterHasOneDefinition(t *testing.T) {
 			once(letters, p.Letter, p.Name)
 		}
 	}
-	for name, rivals := range rivals {
+	for name, rivals := range alternatives {
 		for _, rival := range append(rivals, name) {
 			if spellings[rival] != rival {
 				t.Errorf("%s is no parameter", rival)
@@ -76,13 +76,13 @@ func TestEveryFieldOfAConfigIsFilledByOneParameter(t *testing.T) {
 	var c Config
 	filled := map[any]string{}
 	for _, p := range table(&c) {
-		if p.into == nil {
+		if p.dest == nil {
 			continue
 		}
-		if other, twice := filled[p.into]; twice {
+		if other, twice := filled[p.dest]; twice {
 			t.Errorf("%s and %s fill the same field", other, p.Name)
 		}
-		filled[p.into] = p.Name
+		filled[p.dest] = p.Name
 	}
 	policy := &c.Supervisor.Policy
 	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping, policy, &policy.Rules} {
@@ -104,26 +104,26 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 				(offered(p) || p.Env != nil) && !strings.HasSuffix(p.Long, ".") {
 				t.Errorf("one line %q, sentence %q", p.Short, p.Long)
 			}
-			if (p.Value == "") == (offered(p) && p.Kind != YesNo) {
-				t.Errorf("the word for its value is %q", p.Value)
+			if (p.Placeholder == "") == (offered(p) && p.Kind != YesNo) {
+				t.Errorf("the word for its value is %q", p.Placeholder)
 			}
 			if (p.Values == nil) == (p.Kind == OneOf || p.Kind == SomeOf) {
 				t.Errorf("it can be any of %q", p.Values)
 			}
-			if p.Default != "" && p.Otherwise != "" {
+			if p.Default != "" && p.WhenUnset != "" {
 				t.Error("it has a default, and words for where there is none")
 			}
-			if p.into == nil {
+			if p.dest == nil {
 				return
 			}
-			if err := p.fill(p.Default); err != nil {
+			if err := p.set(p.Default); err != nil {
 				t.Error("its default cannot be read:", err)
 			}
 			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Loopback: new(string),
-				Files: new([]string), Web: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
-			if reflect.TypeOf(p.into) != reflect.TypeOf(want) {
-				t.Errorf("it fills a %T, its kind needs a %T", p.into, want)
+				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
+			if reflect.TypeOf(p.dest) != reflect.TypeOf(want) {
+				t.Errorf("it fills a %T, its kind needs a %T", p.dest, want)
 			}
 		})
 	}
@@ -137,11 +137,11 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 func TestZeroIsAValidDelayInAnyUnit(t *testing.T) {
 	for name, valid := range map[string]bool{"evacuate_delay": true, "verify_timeout": true, "command_timeout": false} {
 		for _, text := range []string{"0", "0s", "0m", "0.0"} {
-			if d, err := lookup(name).duration(text); (err == nil) != valid || d != 0 {
+			if d, err := lookup(name).parseSeconds(text); (err == nil) != valid || d != 0 {
 				t.Errorf("%s=%s gives %v, %v", name, text, d, err)
 			}
 		}
-		if _, err := lookup(name).duration("-1s"); err == nil {
+		if _, err := lookup(name).parseSeconds("-1s"); err == nil {
 			t.Errorf("%s may be negative", name)
 		}
 	}
@@ -150,7 +150,7 @@ func TestZeroIsAValidDelayInAnyUnit(t *testing.T) {
 func TestASwitchThatIsOnByDefaultCanBeSwitchedOff(t *testing.T) {
 	for text, want := range map[string]bool{"yes": true, "no": false, "0": false, "on": true} {
 		on := !want
-		if err := (Parameter{Name: "p", Kind: YesNo, Default: "yes", into: &on}).fill(text); err != nil || on != want {
+		if err := (Parameter{Name: "p", Kind: YesNo, Default: "yes", dest: &on}).set(text); err != nil || on != want {
 			t.Errorf("%q gives %v, %v", text, on, err)
 		}
 	}

@@ -35,8 +35,8 @@ func TestLimitsCoverEveryNumberAndDuration(t *testing.T) {
 				t.Error("its default, or the limit itself, is above the limit")
 			}
 			const huge = "999999999"
-			n, numberErr := p.number(huge)
-			d, durationErr := p.duration(huge)
+			n, numberErr := p.parseNumber(huge)
+			d, durationErr := p.parseSeconds(huge)
 			switch {
 			case p.StrictMax:
 				if numberErr == nil {
@@ -49,7 +49,7 @@ func TestLimitsCoverEveryNumberAndDuration(t *testing.T) {
 			case p.LimitWarning(huge) == "":
 				t.Error("it is lowered without a warning")
 			}
-			if got := startupProblems(map[string]string{p.Name: huge}); p.into != nil && !strings.Contains(got, p.Name) {
+			if got := startupProblems(map[string]string{p.Name: huge}); p.dest != nil && !strings.Contains(got, p.Name) {
 				t.Errorf("the start does not name it: %q", got)
 			}
 		})
@@ -64,7 +64,7 @@ func TestStartupChecksEveryParameter(t *testing.T) {
 	}
 	missing := filepath.Join(t.TempDir(), "missing", "file")
 	byKind := map[Kind]string{YesNo: "perhaps", Number: "0", Seconds: "soon", OneOf: "sideways", SomeOf: "sideways",
-		Loopback: "0.0.0.0:80", Web: "here", Rules: "leave", Tiers: "here", File: missing, Files: missing,
+		Loopback: "0.0.0.0:80", URL: "here", Rules: "leave", Tiers: "here", File: missing, Files: missing,
 		Command: missing}
 	byName := map[string]string{"auth_url": "here", "compute_endpoint_override": "here", "max_microversion": "1",
 		"cloud": "unknown", "records": missing}

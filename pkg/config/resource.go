@@ -11,23 +11,23 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// SecretsDir is where Pacemaker keeps the values of parameters that are secrets
-// (cibsecret), one file under the resource's id for each.
+// SecretsDir is where Pacemaker stores the values of secret parameters (cibsecret), one file each, under the resource's
+// ID.
 const SecretsDir = "/var/lib/pacemaker/lrm/secrets"
 
-// secretValue stands in the CIB in place of a secret (Pacemaker, lib/pacemaker-internal's
+// secretPlaceholder replaces the value of a secret in the CIB (Pacemaker, lib/pacemaker-internal's
 // pcmk__substitute_secrets).
-const secretValue = "lrm://"
+const secretPlaceholder = "lrm://"
 
-// Resource holds the parameters of the cluster's own nova-evacuate resource, under their own names. It is zero if the
-// cluster has no such resource.
+// Resource holds the parameters of the cluster's own nova-evacuate resource, under their canonical names. It is zero if
+// the cluster has no such resource.
 type Resource struct {
 	Parameters map[string]string
-	// Unreadable has the cause for each parameter whose value is not known here. The others count regardless.
+	// Unreadable holds the cause for each parameter whose value is unavailable here. The other parameters still apply.
 	Unreadable map[string]error
 }
 
-// UnreadableResource stands for the resource of a cluster whose configuration cannot be read.
+// UnreadableResource returns the Resource of a cluster whose configuration cannot be read.
 func UnreadableResource(cause error) Resource {
 	r := Resource{Unreadable: map[string]error{}}
 	for _, p := range parameters {
@@ -36,8 +36,8 @@ func UnreadableResource(cause error) Resource {
 	return r
 }
 
-// FromResource reads the cluster's own nova-evacuate resource, or else an older NovaEvacuate. If there are several,
-// the parameters in which they differ are unreadable: a choice between them would be a guess. secretsDir is SecretsDir,
+// FromResource reads the cluster's own nova-evacuate resource, or else an older NovaEvacuate. If there are several, the
+// parameters in which they differ count as unreadable, because choosing one would be a guess. secretsDir is SecretsDir,
 // except in tests.
 func FromResource(c cibconfig.Config, secretsDir string) Resource {
 	for _, kind := range []string{"nova-evacuate", "NovaEvacuate"} {
@@ -64,22 +64,23 @@ func FromResource(c cibconfig.Config, secretsDir string) Resource {
 func readResource(primitive cibconfig.Primitive, secretsDir string) Resource {
 	values, unreadable := maps.Clone(primitive.Parameters), map[string]error{}
 	for spelling, value := range values {
-		name, ours := names[strings.ReplaceAll(spelling, "-", "_")]
-		if !ours || value != secretValue {
+		name, known := canonicalNames[strings.ReplaceAll(spelling, "-", "_")]
+		if !known || value != secretPlaceholder {
 			continue
 		}
 		var err error
-		if values[spelling], err = readSecret(secretsDir, primitive.ID, spelling); err != nil {
+		values[spelling], err = readCIBSecret(secretsDir, primitive.ID, spelling)
+		if err != nil {
 			unreadable[name] = err
 		}
 	}
-	return Resource{Parameters(values), unreadable}
+	return Resource{Canonicalize(values), unreadable}
 }
 
-// isLogin reports whether a parameter says where the cloud is, or who asks it. All others are settings.
+// isLogin reports whether p is part of the cloud's address or credentials. All other parameters are settings.
 func (p Parameter) isLogin() bool { return p.Env != nil || p.Name == "password_file" }
 
-// login returns the resource's credentials. The error is about one that is unreadable, and that given does not replace.
+// login returns the resource's credentials. It returns an error if one is unreadable and not overridden by given.
 func (r Resource) login(given map[string]string) (map[string]string, error) {
 	login := map[string]string{}
 	var err error
@@ -90,15 +91,15 @@ func (r Resource) login(given map[string]string) (map[string]string, error) {
 		if value := r.Parameters[p.Name]; value != "" {
 			login[p.Name] = value
 		}
-		if cause := r.Unreadable[p.Name]; cause != nil && err == nil && !hidden(p.Name, given) {
+		if cause := r.Unreadable[p.Name]; cause != nil && err == nil && !isOverridden(p.Name, given) {
 			err = fmt.Errorf("%w; give the credentials with OS_* variables, or select the cloud with --cloud", cause)
 		}
 	}
-	return meant(login), err
+	return selectAuthType(login), err
 }
 
-// settings returns the resource without its credentials, and without the parameters that given names. So an option
-// with an empty value selects the default.
+// settings returns the resource without its credentials, and without the parameters in given. An option with an empty
+// value therefore selects the default.
 func (r Resource) settings(given map[string]string) Resource {
 	settings := Resource{map[string]string{}, map[string]error{}}
 	for _, p := range parameters {
@@ -113,23 +114,23 @@ func (r Resource) settings(given map[string]string) Resource {
 	return settings
 }
 
-// Revealed gives the parameters of a resource. It reads those that are CIB secrets from secretsDir.
-func Revealed(resource cibconfig.Primitive, secretsDir string) (map[string]string, error) {
-	revealed := map[string]string{}
+// ResolveSecrets returns the parameters of a resource, with its CIB secrets read from secretsDir.
+func ResolveSecrets(resource cibconfig.Primitive, secretsDir string) (map[string]string, error) {
+	resolved := map[string]string{}
 	for name, value := range resource.Parameters {
-		if value == secretValue {
-			secret, err := readSecret(secretsDir, resource.ID, name)
+		if value == secretPlaceholder {
+			secret, err := readCIBSecret(secretsDir, resource.ID, name)
 			if err != nil {
 				return nil, err
 			}
 			value = secret
 		}
-		revealed[name] = value
+		resolved[name] = value
 	}
-	return revealed, nil
+	return resolved, nil
 }
 
-func readSecret(dir, resource, parameter string) (string, error) {
+func readCIBSecret(dir, resource, parameter string) (string, error) {
 	if !filepath.IsLocal(resource) || !filepath.IsLocal(parameter) {
 		return "", fmt.Errorf("%s of the resource %s: not a valid name for a CIB secret", parameter, resource)
 	}
@@ -138,17 +139,17 @@ func readSecret(dir, resource, parameter string) (string, error) {
 		return "", fmt.Errorf("%s of the resource %s is a CIB secret that cannot be read here (run this as root on a "+
 			"cluster node): %w", parameter, resource, err)
 	}
-	// Pacemaker strips white space at the end too.
+	// Pacemaker strips trailing white space, too.
 	return strings.TrimRight(string(text), " \t\r\n"), nil
 }
 
-// Policy are the groups and single parameters that govern an evacuation.
+// Policy lists the groups and individual parameters that govern an evacuation.
 var Policy = []string{"domain", "api_timeout", Planning, Evacuation}
 
-// UnknownPolicyError says that parameters of Policy have their defaults only because the values of the cluster's
-// resource are unreadable or invalid. An evacuation under them might destroy disks that the resource protects.
+// UnknownPolicyError means that parameters of Policy have their defaults only because their values in the cluster's
+// resource are unreadable or invalid. An evacuation with those defaults might destroy disks that the resource protects.
 type UnknownPolicyError struct {
-	// Parameters are in the order of the table. Cause is about the first.
+	// Parameters are in table order. Cause applies to the first.
 	Parameters []Parameter
 	Cause      error
 }

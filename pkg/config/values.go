@@ -14,80 +14,82 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Kind is how a parameter's text is read.
+// Kind determines how a parameter's value is parsed.
 type Kind int
 
+// The kinds of parameters.
 const (
 	Text     Kind = iota
-	Password      // a text whose spaces count, and that no command line may hold
+	Password      // like Text, but white space is significant, and it must not appear on a command line
 	YesNo         // 1, yes, on, true, or 0, no, off, false, in any case
-	Number        // a whole number from 1 up
-	Seconds       // a time above zero: seconds, or a number with a unit
+	Number        // a positive integer
+	Seconds       // a positive duration, in seconds or with a unit
 	OneOf         // one of Parameter.Values, in any case
-	SomeOf        // some of Parameter.Values, with spaces or commas between
-	Loopback      // an address of the loopback with a port, as 127.0.0.1:9817
-	Web           // an address that begins with http:// or https://
+	SomeOf        // any of Parameter.Values, separated by spaces or commas
+	Loopback      // a loopback address with a port, such as 127.0.0.1:9817
+	URL           // an http:// or https:// URL
 	File          // the path of a file; ~ is the user's home directory
-	Files         // paths of files, with spaces or commas between
-	Rules         // rules about instances, see rules.Parse
-	Tiers         // rules about their order, see rules.ParseTiers
+	Files         // file paths, separated by spaces or commas
+	Rules         // rules that select instances, see rules.Parse
+	Tiers         // rules that order instances, see rules.ParseTiers
 	Command       // a program and its arguments, see pacemaker.ParseLine
 )
 
-// Duration reads the text of a parameter that is a time: a number of seconds ("60", "0.5") or a number with a unit
-// ("60s", "2m"); empty is the default. The result is at most the parameter's MaxDuration. The error names the
-// parameter. It panics if there is no such parameter.
+// Duration parses text as the value of the named parameter: a number of seconds ("60", "0.5"), or a number with a unit
+// ("60s", "2m"). An empty text selects the default. The result is capped at the parameter's MaxDuration, and the error
+// names the parameter. Duration panics if there is no such parameter.
 func Duration(name, text string) (time.Duration, error) { return lookup(name).Duration(text) }
 
-// Duration reads such a text for any parameter, even for one that is not in the table.
+// Duration is like the function Duration, but also works for a parameter that is not in the table.
 func (p Parameter) Duration(text string) (time.Duration, error) {
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		text = p.Default
 	}
-	return p.duration(text)
+	return p.parseSeconds(text)
 }
 
-// fill reads a text as the parameter's kind wants it, and puts the value into the
-// field of the Config. An empty text gives the zero value: "", no, 0. If there is an
-// error, it names the parameter and says what to give, and the field is unchanged.
-func (p Parameter) fill(text string) error {
-	switch into := p.into.(type) {
+// set parses text according to the parameter's kind, and stores the result in its field of the Config. An empty text
+// yields the zero value. On failure the field is unchanged, and the error names the parameter and the expected format.
+func (p Parameter) set(text string) error {
+	switch dest := p.dest.(type) {
 	case *string:
-		return read(into, text, p.text)
+		return parseInto(dest, text, p.parseString)
 	case *Secret:
-		*into = Secret(text)
+		*dest = Secret(text)
 		return nil
 	case *bool:
-		return read(into, text, p.yesNo)
+		return parseInto(dest, text, p.parseBool)
 	case *int:
-		return read(into, text, p.number)
+		return parseInto(dest, text, p.parseNumber)
 	case *time.Duration:
-		return read(into, text, p.duration)
+		return parseInto(dest, text, p.parseSeconds)
 	case *[]string:
 		if p.Kind == Files {
-			*into = words(text)
+			*dest = splitList(text)
 			return nil
 		}
-		return read(into, text, p.someOf)
+		return parseInto(dest, text, p.parseSomeOf)
 	case *rules.List:
-		return p.wrap(read(into, text, rules.Parse))
+		return p.wrap(parseInto(dest, text, rules.Parse))
 	case *rules.Tiers:
-		return p.wrap(read(into, text, rules.ParseTiers))
+		return p.wrap(parseInto(dest, text, rules.ParseTiers))
 	case *pacemaker.Line:
-		return p.wrap(read(into, text, pacemaker.ParseLine))
+		return p.wrap(parseInto(dest, text, pacemaker.ParseLine))
 	}
-	panic(fmt.Sprintf("parameter %s fills a %T", p.Name, p.into))
+	panic(fmt.Sprintf("parameter %s fills a %T", p.Name, p.dest))
 }
 
-func read[T any](into *T, text string, parse func(string) (T, error)) error {
+// parseInto stores the result of parse in dest, unless it fails.
+func parseInto[T any](dest *T, text string, parse func(string) (T, error)) error {
 	value, err := parse(text)
 	if err == nil {
-		*into = value
+		*dest = value
 	}
 	return err
 }
 
-// wrap names the parameter in an error of a parser that does not know it.
+// wrap adds the parameter's name to the error of a parser from another package.
 func (p Parameter) wrap(err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Name, err)
@@ -95,20 +97,20 @@ func (p Parameter) wrap(err error) error {
 	return nil
 }
 
-func (p Parameter) text(text string) (string, error) {
+func (p Parameter) parseString(text string) (string, error) {
 	switch {
 	case text == "":
 	case p.Kind == OneOf:
-		return p.oneOf(text)
+		return p.parseOneOf(text)
 	case p.Kind == Loopback:
-		return text, p.loopback(text)
-	case p.Kind == Web:
-		return text, p.web(text)
+		return text, p.checkLoopback(text)
+	case p.Kind == URL:
+		return text, p.checkURL(text)
 	}
 	return text, nil
 }
 
-func (p Parameter) yesNo(text string) (bool, error) {
+func (p Parameter) parseBool(text string) (bool, error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "1", "yes", "on", "true":
 		return true, nil
@@ -118,7 +120,7 @@ func (p Parameter) yesNo(text string) (bool, error) {
 	return false, fmt.Errorf("%s is %q: expected 1, yes, on, true, or 0, no, off, false", p.Name, text)
 }
 
-func (p Parameter) number(text string) (int, error) {
+func (p Parameter) parseNumber(text string) (int, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -132,8 +134,8 @@ func (p Parameter) number(text string) (int, error) {
 	return 0, fmt.Errorf("%s is %q: expected a whole number of 1 or more", p.Name, text)
 }
 
-// duration accepts zero and less only as the parameter's default, and zero also if it disables a feature.
-func (p Parameter) duration(text string) (time.Duration, error) {
+// parseSeconds rejects negative durations. It accepts zero only if that is the default, or disables a feature.
+func (p Parameter) parseSeconds(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -167,15 +169,16 @@ func (p Parameter) Limit() string {
 // LimitWarning returns a warning if the value in text is lowered to the parameter's limit, and "" otherwise.
 func (p Parameter) LimitWarning(text string) string {
 	text = strings.TrimSpace(text)
-	n, notNumber := strconv.Atoi(text)
+	n, numberErr := strconv.Atoi(text)
 	d, _ := parseDuration(text)
-	if p.Kind == Number && !p.StrictMax && notNumber == nil && n > p.Max || p.Kind == Seconds && d > p.MaxDuration {
+	isAboveMax := p.Kind == Number && !p.StrictMax && numberErr == nil && n > p.Max
+	if isAboveMax || p.Kind == Seconds && d > p.MaxDuration {
 		return fmt.Sprintf("%s is %s, above its limit: %s is used", p.Name, text, p.Limit())
 	}
 	return ""
 }
 
-func (p Parameter) oneOf(text string) (string, error) {
+func (p Parameter) parseOneOf(text string) (string, error) {
 	for _, value := range p.Values {
 		if strings.EqualFold(value, strings.TrimSpace(text)) {
 			return value, nil
@@ -184,38 +187,38 @@ func (p Parameter) oneOf(text string) (string, error) {
 	return "", fmt.Errorf("%s is %q: expected one of %s", p.Name, text, strings.Join(p.Values, ", "))
 }
 
-// loopback refuses any address outside the loopback: other machines could read what is shown there.
-func (p Parameter) loopback(text string) error {
+// checkLoopback rejects any address but a loopback one, since other machines could read what is served there.
+func (p Parameter) checkLoopback(text string) error {
 	host, port, err := net.SplitHostPort(text)
-	number, bad := strconv.ParseUint(port, 10, 16)
-	if ip := net.ParseIP(host); err != nil || bad != nil || number == 0 || ip == nil || !ip.IsLoopback() {
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	if ip := net.ParseIP(host); err != nil || portErr != nil || number == 0 || ip == nil || !ip.IsLoopback() {
 		return fmt.Errorf("%s: %q is not a loopback address with a port, such as 127.0.0.1:9817",
 			p.Name, text)
 	}
 	return nil
 }
 
-// web refuses a text that is no web address. The error does not repeat the text, which may have a token in it.
-func (p Parameter) web(text string) error {
-	if at, err := url.Parse(text); err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Hostname() == "" {
+// checkURL rejects anything but an HTTP or HTTPS URL. The error does not quote text, which may contain a token.
+func (p Parameter) checkURL(text string) error {
+	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return fmt.Errorf("%s is not a valid URL: expected one such as https://alerts.example.org/hook", p.Name)
 	}
 	return nil
 }
 
-func (p Parameter) someOf(text string) ([]string, error) {
-	var some []string
-	for _, word := range words(text) {
-		value, err := p.oneOf(word)
+func (p Parameter) parseSomeOf(text string) ([]string, error) {
+	var values []string
+	for _, word := range splitList(text) {
+		value, err := p.parseOneOf(word)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %q: expected one or more of %s", p.Name, word, strings.Join(p.Values, ", "))
 		}
-		some = append(some, value)
+		values = append(values, value)
 	}
-	return some, nil
+	return values, nil
 }
 
-// words splits a list at commas and white space. An empty list is nil.
-func words(text string) []string {
+// splitList splits text at commas and white space. It returns nil for an empty list.
+func splitList(text string) []string {
 	return slices.Collect(strings.FieldsFuncSeq(text, func(c rune) bool { return unicode.IsSpace(c) || c == ',' }))
 }

@@ -53,7 +53,7 @@ func (p Protocol) parseRequest(args []string, stdin io.Reader) (r request, code 
 	if err != nil {
 		return r, p.fail(err), true
 	}
-	r.given = p.As.WithDefaults(config.Parameters(r.raw))
+	r.given = p.As.WithDefaults(config.Canonicalize(r.raw))
 	r.action = cmp.Or(r.given["action"], config.Default("action"))
 	r.action = cmp.Or(actionAliases[r.action], r.action)
 	switch {
@@ -114,7 +114,7 @@ func (p Protocol) usage() {
 			option = "-" + parameter.Letter + ", " + option[4:]
 		}
 		if parameter.Kind != config.YesNo {
-			option += "=" + strings.ToUpper(parameter.Value)
+			option += "=" + strings.ToUpper(parameter.Placeholder)
 		}
 		text := parameter.Short
 		if parameter.Default != "" {
