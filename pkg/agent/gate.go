@@ -78,6 +78,9 @@ const lostRecordDelay = time.Minute
 // node can reach Nova before a controller has connected to it.
 const joinTimeout = 2 * time.Minute
 
+// notRebooted explains why a closed gate does not attest.
+const notRebooted = "the host has not rebooted since nova-compute last started, so guests may be running here"
+
 // Wait blocks until nova-compute may start, and then returns nil. If ctx ends first, it returns an error that wraps
 // ErrHeld or ErrUnknown.
 func (g Gate) Wait(ctx context.Context) error {
@@ -90,6 +93,7 @@ func (g Gate) Wait(ctx context.Context) error {
 	var heldBy *cib.Stored // the record that last held the gate, at heldAt
 	var heldAt time.Time
 	stampRevoked := false // the stamp should be gone, but could not be removed
+	guestsMayRun := g.Stamp.guestsMayRun()
 	for {
 		state, err := g.poll(ctx)
 		reason := state.reason
@@ -123,7 +127,10 @@ func (g Gate) Wait(ctx context.Context) error {
 			g.open(ctx, stampApplies)
 			return nil
 		case err == nil:
-			if failure := g.attest(ctx, true); failure != lastAttestFailure && ctx.Err() == nil {
+			if guestsMayRun {
+				reason += "; " + notRebooted
+			}
+			if failure := g.attest(ctx, !guestsMayRun); failure != lastAttestFailure && ctx.Err() == nil {
 				lastAttestFailure = failure
 				if failure != "" {
 					g.Notify(failure)
@@ -147,14 +154,18 @@ func (g Gate) Wait(ctx context.Context) error {
 	}
 }
 
-// open withdraws the attestation, and optionally writes the stamp. Failing to write it is harmless: a missing stamp
-// only makes a later start wait.
+// open withdraws the attestation, and optionally writes the stamp. A failure to write does not keep
+// nova-compute from starting.
 func (g Gate) open(ctx context.Context, writeStamp bool) {
 	g.attest(ctx, false)
-	if !writeStamp || g.Stamp == nil {
+	if g.Stamp == nil {
 		return
 	}
-	if err := g.Stamp.write(); err != nil {
+	err := g.Stamp.history().write()
+	if writeStamp {
+		err = cmp.Or(g.Stamp.write(), err)
+	}
+	if err != nil {
 		g.Notify(fmt.Sprintf("warning: cannot record that the gate has opened: %v", err))
 	}
 }
@@ -164,8 +175,12 @@ func (g Gate) removeStamp() bool {
 	if g.Stamp == nil {
 		return true
 	}
+	var historyErr error
+	if g.Stamp.isCurrent() { // the package may have written it, and no history
+		historyErr = g.Stamp.history().write()
+	}
 	err := g.Stamp.remove()
-	if err != nil {
+	if err := cmp.Or(err, historyErr); err != nil {
 		g.Notify(fmt.Sprintf("warning: cannot record that the gate is closed: %v", err))
 	}
 	return err == nil

@@ -103,7 +103,7 @@ func (a *GateAgent) refresh(ctx context.Context, fallback string) error {
 		value = "closed"
 	}
 	if err == nil {
-		if err := a.Attest(ctx, value == "closed"); err != nil {
+		if err := a.attest(ctx, host, value == "closed"); err != nil {
 			fmt.Fprintf(a.Stderr, "WARNING: %v\n", err)
 		}
 	}
@@ -111,6 +111,18 @@ func (a *GateAgent) refresh(ctx context.Context, fallback string) error {
 		return nil
 	}
 	return a.Update(ctx, value)
+}
+
+// attest reports to the cluster that the gate is closed, unless it has been open in this boot.
+func (a *GateAgent) attest(ctx context.Context, host string, closed bool) error {
+	stamp := NewStamp(filepath.Dir(a.stateFile()), host)
+	switch {
+	case !closed:
+		return errors.Join(stamp.history().write(), a.Attest(ctx, false))
+	case stamp.guestsMayRun():
+		return errors.Join(errors.New(notRebooted), a.Attest(ctx, false))
+	}
+	return a.Attest(ctx, true)
 }
 
 // stateFile returns the path of the file that exists while the resource is started.

@@ -378,9 +378,10 @@ func TestTheAgentAttestsOnlyAfterALook(t *testing.T) {
 		{"monitor", "3 instances", nil, nil, []bool{true}},
 		{"monitor", "3 instances", nil, nil, []bool{true}}, // each monitor proves anew that the gate lives
 		{"monitor", "", away, nil, nil},
-		{"monitor", "", nil, nil, []bool{false}},
 		{"start", "3 instances", nil, nil, []bool{true}},
 		{"monitor", "3 instances", nil, errors.New("attrd is away"), []bool{true}},
+		{"monitor", "", nil, nil, []bool{false}},
+		{"monitor", "3 instances", nil, nil, []bool{false}}, // it has been open in this boot, so guests may be running
 	} {
 		held, unknown, trouble, attested = step.held, step.unknown, step.trouble, nil
 		stderr.Reset()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -203,5 +204,36 @@ func TestGateDoesNotOpenOnAnInterruptedPoll(t *testing.T) {
 	cancel()
 	if err := g.Wait(ctx); !errors.Is(err, ErrUnknown) {
 		t.Errorf("Wait() = %v, said: %q", err, g.said)
+	}
+}
+
+// A fence device has missed the host, and somebody restarts its nova-compute. An attestation would have its running
+// guests evacuated.
+func TestGateDoesNotAttestWithoutAReboot(t *testing.T) {
+	for name, openedBefore := range map[string]func(t *testing.T, s *Stamp){
+		"the gate has opened": func(t *testing.T, s *Stamp) {
+			must(t, Gate{Host: "compute-1", Records: &cib.Memory{}, Members: joined, PollInterval: time.Second, Stamp: s}.Wait(t.Context()))
+		},
+		"the package has stamped it": func(t *testing.T, s *Stamp) { must(t, s.write()) },
+		"it was overridden despite a fencing": func(t *testing.T, s *Stamp) {
+			Gate{Stamp: s}.open(t.Context(), false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := waiting()
+				g.Stamp = stampInFakeBoot(t)
+				openedBefore(t, g.Stamp)
+				for range 2 { // the first wait removes the stamp
+					if err := g.passes(t); !errors.Is(err, ErrHeld) || slices.Contains(g.attested, true) {
+						t.Errorf("Wait() = %v, attested: %v", err, g.attested)
+					}
+				}
+				g.Stamp = stampInFakeBoot(t) // a reboot has emptied /run
+				if err := g.passes(t); !errors.Is(err, ErrHeld) || !slices.Contains(g.attested, true) {
+					t.Errorf("after a reboot: Wait() = %v, attested: %v", err, g.attested)
+				}
+			})
+		})
 	}
 }
