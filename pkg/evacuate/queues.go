@@ -88,7 +88,9 @@ func (e *Engine) queuesToDelete(plan Plan, h history.History) map[string][]histo
 			hosts[request.Host] = append(hosts[request.Host], request)
 		}
 	}
-	if (plan.Count(Waiting) > 0 || h.EvacuationStarted) && !e.QueueDeleted() {
+	// A live migration may have taken a guest elsewhere, even if its instance remains on the host.
+	migrated := slices.ContainsFunc(h.Instances, func(i history.Instance) bool { return i.Guest.LiveMigrating })
+	if (plan.Count(Waiting) > 0 || h.EvacuationStarted || migrated) && !e.QueueDeleted() {
 		hosts[e.Host] = nil
 	}
 	return hosts

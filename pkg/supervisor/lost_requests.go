@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -102,6 +103,45 @@ func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (remedy, blocker) {
 		return byStop, beingRepaired(i, r.action, serverCommand(i, "stop"))
 	}
 	return byOperator, requestLost(i, r.action)
+}
+
+// lostOnArrival returns the instances that were evacuated from the host, and whose user's request was lost with its
+// queue. A destination ends the rebuild's task before it changes the instance's host, and Nova casts a request of that
+// moment to the old host. Instances in healthy are skipped, and those without such a request are added to it.
+func (in inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migration, healthy map[string]bool) ([]downInstance, error) {
+	var stuck []downInstance
+	newest := newestFrom(in.host, evacuations)
+	for _, id := range slices.Sorted(maps.Keys(newest)) {
+		if healthy[id] || !in.fencing.FirstPossiblyBefore(history.Stamp(newest[id].Created)) {
+			continue
+		}
+		i, err := in.nova.Server(ctx, id)
+		switch {
+		case nova.IsUnreachable(err):
+			return nil, err
+		case err != nil, i.Host == in.host: // it was deleted, or is inspected with the others on the host
+			continue
+		}
+		if remedy, why := in.arrivalRemedy(ctx, i); remedy != 0 {
+			stuck = append(stuck, downInstance{i, remedy, why})
+		} else {
+			healthy[id] = true
+		}
+	}
+	return stuck, nil
+}
+
+// arrivalRemedy returns the remedy for an instance on another host, or 0 if it is not known to have a lost request. A
+// query fails if that host is down, which must not keep this one from returning.
+func (in inspection) arrivalRemedy(ctx context.Context, i nova.Server) (remedy, blocker) {
+	delivery, runs, err := in.delivery(ctx, i)
+	switch {
+	case err != nil, delivery == delivered:
+		return 0, blocker{}
+	case delivery == inTransit:
+		return byWaiting, requestInTransit(i, requests[i.TaskState].action, i.Host)
+	}
+	return lostRemedy(i, runs, false)
 }
 
 // failureDetectionTime is an upper estimate of the time from a host's failure to its fencing.

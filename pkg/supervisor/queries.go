@@ -1,16 +1,12 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -63,7 +59,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 	case queryInboundMigrations:
 		res.blocker, err = w.s.inboundMigration(ctx, name)
 	case queryQueuedRPCs:
-		res.blocker, err = w.s.queuedRPC(ctx, h.Host, name, &memory.queueEmptyAt)
+		res.blocker, err = w.s.queuedRPC(ctx, h.Record, h.match.Service, &memory.queueEmptyAt)
 	case queryEvacuations:
 		res.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
 	case queryInboundEvacuations:
@@ -269,56 +265,4 @@ func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
 		}
 	}
 	return found, false, nil
-}
-
-// actionQueryConcurrency is the maximum number of instances whose actions are queried concurrently.
-const actionQueryConcurrency = 8
-
-// queuedRPC returns a blocker if a user requested an action on an instance between its host's death and its evacuation.
-// Nova put that request into the host's RPC queue, and never withdraws one. When the host is powered on, its
-// nova-compute stops the instance on its new host, or starts a second guest of it (see nova.Client.PendingActions).
-//
-// Neither a clock nor a record limits the age of such a request: the host may since have been fenced twice, or
-// forgotten. But a starting nova-compute completes the newest evacuations from its host and then reads its queue, so no
-// request is queued for an instance whose newest evacuation is completed.
-//
-// The check costs one request per instance, so a negative result is cached in emptyAt until there is another evacuation.
-func (s *Supervisor) queuedRPC(ctx context.Context, recorded, host string, emptyAt *nova.Migration) (blocker, error) {
-	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
-	if err != nil || len(evacuations) == 0 || evacuations[0] == *emptyAt {
-		return blocker{}, err
-	}
-	newest := map[string]nova.Migration{}
-	for _, m := range evacuations {
-		if m.Source == host && m.ID > newest[m.Instance].ID {
-			newest[m.Instance] = m
-		}
-	}
-	ids := slices.Sorted(maps.Keys(newest))
-	messages := make([]blocker, len(ids))
-	group, queryCtx := errgroup.WithContext(ctx)
-	group.SetLimit(actionQueryConcurrency)
-	for n, id := range ids {
-		if newest[id].Status == nova.StatusCompleted {
-			continue
-		}
-		group.Go(func() error {
-			names, err := s.Nova.PendingActions(queryCtx, id, host)
-			if errors.Is(err, nova.ErrNotFound) { // it was deleted
-				return nil
-			}
-			if len(names) > 0 {
-				messages[n] = queuedUserRequest(recorded, host, id, names[0])
-			}
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return blocker{}, err
-	}
-	first := cmp.Or(messages...)
-	if first.IsZero() {
-		*emptyAt = evacuations[0]
-	}
-	return first, nil
 }

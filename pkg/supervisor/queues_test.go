@@ -352,3 +352,48 @@ func TestGateOfAHostWithTwoRecordsOpens(t *testing.T) {
 		w.letIn()
 	})
 }
+
+// The guest already runs on the migration's destination, and its local disk keeps the instance on the host.
+func TestQueuedRebootOfALiveMigratedInstanceIsNotExecuted(t *testing.T) {
+	for name, broker := range map[string]bool{"the queue is deleted": true, "the host stays off": false} {
+		t.Run(name, func(t *testing.T) {
+			powered(t, 0, func(w *world, h *hand) {
+				if w.choice = (rules.Set{LocalDisks: rules.Leave}); broker {
+					w.withBroker()
+				}
+				id := w.add(novasim.Batch{Host: "compute-1", FromImage: true})
+				w.start("ctl1")
+				w.must(w.cloud.LiveMigrate(id, "compute-2", "req-operator"))
+				time.Sleep(10500 * time.Millisecond)
+				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+				w.must(w.cloud.ResetState(id, "active", "req-reset"))
+				w.must(w.cloud.Reboot(id, "req-user"))
+				w.must(h.cut("compute-1"))
+				time.Sleep(20 * time.Minute)
+				w.requireNoViolations()
+				if w.cloud.Powered("compute-1") != broker {
+					w.Errorf("%s", w.record().Encode())
+				}
+			})
+		})
+	}
+}
+
+// Nova casts a request to the old host if it comes between the end of the rebuild and the change of the instance's host.
+func TestRequestThatIsLostOnArrivalIsRepaired(t *testing.T) {
+	powered(t, 1, func(w *world, h *hand) {
+		w.withBroker()
+		w.start("ctl1")
+		w.must(h.cut("compute-1"))
+		id := w.cloud.State().Instances[0].ID
+		w.until("arriving", func(record.Record) bool {
+			i := w.instance(id)
+			return i.Host == "compute-1" && len(i.GuestsOn) > 0 && i.TaskState == ""
+		})
+		w.must(w.cloud.Pause(id, "req-user"))
+		w.until("deleted", func(r record.Record) bool { return r.Host == "" })
+		if i := w.instance(id); i.TaskState != "" || i.Condition != "running" {
+			w.Errorf("%+v", i)
+		}
+	}, func(c *novasim.Config) { c.SettleTime = time.Second })
+}

@@ -142,9 +142,10 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 	if err != nil {
 		return false
 	}
-	cause, _, err := e.s.queuedRebuild(e.ctx, host, e.s.cloud(services))
+	cloud, r := e.s.cloud(services), e.current()
+	cause, _, err := e.s.queuedRebuild(e.ctx, host, cloud)
 	if err == nil && cause.IsZero() && !e.purged {
-		cause, err = e.s.queuedRPC(e.ctx, e.host, host, new(nova.Migration))
+		cause, err = e.s.queuedRPC(e.ctx, r, cloud.Of(r).Service, new(nova.Migration))
 	}
 	return err == nil && cause.IsZero()
 }
@@ -184,7 +185,7 @@ func (c *claim) powerOn(host string) {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if err == nil && !again { // planPowerOn has checked the conditions of a start
-			r.Unreleased = false
+			markReleased(r)
 		}
 		if !again && (r.Skipped == 0 || err != nil) {
 			r.Status = record.Join(message, instancesWait(*r))
@@ -197,16 +198,21 @@ func (c *claim) releaseGate(host string) {
 	noteDeletion := c.deleteStaleQueues(host)
 	released := c.release(sameGeneration, func(r *record.Record) {
 		noteDeletion(r)
-		r.Unreleased = false
-		if r.Status.Reason != record.ReasonQueuedRPC {
-			return
+		markReleased(r)
+		if r.Status.Reason == record.ReasonQueuedRPC {
+			r.Status = record.Join(notStarted(host), instancesWait(*r))
 		}
-		if r.Request == record.RequestAdmit { // the operator has confirmed the purge
-			r.PurgedUnder = r.Claim
-		}
-		r.Status = record.Join(notStarted(host), instancesWait(*r))
 	})
 	if released {
 		c.log.Info("its nova-compute may start: a gate on the host opens now")
+	}
+}
+
+// markReleased opens the gate in a record. It keeps an operator's confirmation of a purge, which the next status would
+// erase.
+func markReleased(r *record.Record) {
+	r.Unreleased = false
+	if r.Status.Reason == record.ReasonQueuedRPC && r.Request == record.RequestAdmit {
+		r.PurgedUnder = r.Claim
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file determines which instances that remain on a returned host do not run, and the remedy for each. It changes
@@ -52,16 +53,20 @@ type inspection struct {
 	fencing history.FencingTime
 	// first is true if no down instances have been reported to an operator yet.
 	first bool
-	now   func() history.Time
+	// queueDropped is true if the host's RPC queue was deleted or purged. Only then are the evacuated instances
+	// inspected, at one request each.
+	queueDropped bool
+	now          func() history.Time
 
 	evacuations map[string][]nova.Migration // from the host, by instance
 	moving      map[string]string           // the destinations of live migrations that the host's death interrupted
 }
 
-// inspect returns an inspection of a host whose nova-compute runs.
-func (s *Supervisor) inspect(host string, fencing history.FencingTime, first bool) inspection {
+// inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
+func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) inspection {
 	now := func() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
-	return inspection{nova: s.Nova, host: host, fencing: fencing, first: first, now: now}
+	return inspection{nova: s.Nova, host: host, fencing: fencing, first: first, now: now,
+		queueDropped: r.Broker != "" || r.PurgedUnder != ""}
 }
 
 // down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
@@ -76,12 +81,19 @@ func (in inspection) down(ctx context.Context, healthy map[string]bool) ([]downI
 	if err != nil {
 		return nil, err
 	}
-	if len(servers) == 0 {
-		return byUrgency(down), nil
-	}
 	evacuations, err := in.nova.Evacuations(ctx, in.host, time.Time{})
 	if err != nil {
 		return nil, err
+	}
+	if in.queueDropped {
+		moved, err := in.lostOnArrival(ctx, evacuations, healthy)
+		if err != nil {
+			return nil, err
+		}
+		down = append(down, moved...)
+	}
+	if len(servers) == 0 {
+		return byUrgency(down), nil
 	}
 	in.evacuations = map[string][]nova.Migration{}
 	for _, m := range evacuations {

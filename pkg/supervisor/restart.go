@@ -21,7 +21,7 @@ const (
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
-	in := c.s.inspect(host, fencing, c.stored().Failed == 0)
+	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
 	for range every(c.ctx, restartPoll, immediately) {
@@ -79,13 +79,13 @@ func (c *claim) apply(i downInstance) error {
 	if i.remedy == byReset {
 		return nil
 	}
-	request, became := c.s.Nova.Reboot, "is being started there"
+	request, became := c.s.Nova.Reboot, "is being started on "+i.Host
 	if i.remedy == byStop {
-		request, became = c.s.Nova.Stop, "is stopped there, as its user wants"
+		request, became = c.s.Nova.Stop, "is stopped, as its user wants"
 	}
 	err := request(ctx, i.ID)
 	if err == nil {
-		c.log.WithField("instance", i.ID).Info("it remained on the host, and " + became)
+		c.log.WithField("instance", i.ID).Info("it " + became)
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (c *claim) apply(i downInstance) error {
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
 	marker, _ := record.ParseMarker(service.DisabledReason)
 	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
-	return s.inspect(service.Host, fencing, false).down(ctx, map[string]bool{})
+	return s.inspect(r, service.Host, fencing, false).down(ctx, map[string]bool{})
 }
 
 // downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start
