@@ -153,7 +153,7 @@ const defaultTimeout = "20s"
 // connection looks at how the cluster notices that a remote node dies.
 func (ck *checker) connection(c cibconfig.Config, name string) {
 	connection, _ := c.Primitive(name)
-	if !connection.Connects() {
+	if !connection.IsConnection() {
 		return
 	}
 	if interval := connection.Parameters["reconnect_interval"]; interval != "" && interval != "0" {
@@ -177,6 +177,6 @@ func (ck *checker) connection(c cibconfig.Config, name string) {
 	if connection.Meta["failure-timeout"] == "" && c.RscDefaults["failure-timeout"] == "" {
 		ck.add(Hint, Timeout, name,
 			"It has no failure-timeout: if it boots for longer than Pacemaker retries the connection, it stays offline until you clean up the resource",
-			fmt.Sprintf("crm_resource --meta -r %s -p failure-timeout -v %.0fs", name, c.Round(connection).FailureTimeout().Seconds()))
+			fmt.Sprintf("crm_resource --meta -r %s -p failure-timeout -v %.0fs", name, c.ReconnectRound(connection).FailureTimeout().Seconds()))
 	}
 }

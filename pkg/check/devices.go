@@ -57,7 +57,7 @@ func (ck *checker) retries(c cibconfig.Config, h hosts) {
 func (ck *checker) restarts(c cibconfig.Config) {
 	var ids []string
 	for _, p := range c.Primitives {
-		if !c.StayPut(p).Complete() {
+		if !c.RestartProtection(p).Complete() {
 			ids = append(ids, p.ID)
 		}
 	}

@@ -119,11 +119,11 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 			}
 		}
 	}
-	option := c.Config.Option("stonith-action")
+	option := c.Config.OptionName("stonith-action")
 	action := c.Config.Property("stonith-action")
 	off := !c.Config.Reboots()
 	for _, name := range c.Config.Members() {
-		devices, asked := c.Config.PowerOf(name)
+		devices, asked := c.Config.PowerDevices(name)
 		devices = append(devices, asked...)
 		for _, device := range devices {
 			if !looked[device.ID] {
@@ -133,7 +133,7 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 		}
 		switch {
 		case compute[name]:
-		case len(devices) == 0 && !c.Config.FencesItself():
+		case len(devices) == 0 && !c.Config.HasWatchdogFencing():
 			ck.add(Warning, Power, name,
 				"This controller has no fence device: if it fails, no other controller takes over its evacuations",
 				"create a fence device for it (such as fence_ipmilan, with pcmk_host_list="+name+")")
@@ -183,7 +183,7 @@ var bmcs = strings.Fields(`
 func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
 	var names []string
 	for _, n := range nodes {
-		devices, _ := c.PowerOf(n.name)
+		devices, _ := c.PowerDevices(n.name)
 		another := slices.ContainsFunc(devices, func(p cibconfig.Primitive) bool { return !slices.Contains(bmcs, p.Type) }) ||
 			cluster.ByWatchdog(c, n.name)
 		if len(devices) > 0 && !another {

@@ -25,7 +25,7 @@ func (ck *checker) leftovers(c cibconfig.Config) {
 	}
 	for _, l := range c.OrphanedLevels() {
 		do := runSetup
-		if !c.IsOurs(l) {
+		if !c.HasOurDevice(l) {
 			do = fmt.Sprintf(ifRemoved+`cibadmin --delete --xml-text '<fencing-level id="%s"/>'`, l.ID)
 		}
 		ck.add(Hint, Level, l.Target,
@@ -39,7 +39,7 @@ func (ck *checker) leftovers(c cibconfig.Config) {
 		}
 	}
 	for _, device := range c.Primitives {
-		if !c.CutsPower(device) || device.HostCheck() != cibconfig.CheckList || inUse[device.ID] {
+		if !c.CutsPower(device) || device.HostCheck() != cibconfig.CheckStatic || inUse[device.ID] {
 			continue
 		}
 		if targets := device.Targets(); len(targets) > 0 && !slices.ContainsFunc(targets, nodes.Has) {

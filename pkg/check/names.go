@@ -53,7 +53,7 @@ func computeNodes(f Facts) hosts {
 			n.match = h.cloud.Fenced(n.plug, f.Now)
 			known = n.match.State != hostname.Unknown
 		}
-		if known || slices.ContainsFunc(hooks, func(p cibconfig.Primitive) bool { return p.Names(name) }) {
+		if known || slices.ContainsFunc(hooks, func(p cibconfig.Primitive) bool { return p.HasTarget(name) }) {
 			h.nodes = append(h.nodes, n)
 		}
 	}
@@ -71,7 +71,7 @@ func computeNodes(f Facts) hosts {
 // covers reports whether a device may be for a node. If the device asks its agent, only
 // Pacemaker knows, and covers returns true.
 func covers(device cibconfig.Primitive, node string) bool {
-	return device.HostCheck() != cibconfig.CheckList || device.Names(node)
+	return device.HostCheck() != cibconfig.CheckStatic || device.HasTarget(node)
 }
 
 // names looks whether each compute host of the cluster is one host in Nova, and the other way round.

@@ -35,7 +35,7 @@ var options = []struct {
 		"It is VALUE: on a busy controller Pacemaker throttles itself, and fences one host at a time", "0%"},
 }
 
-func untrue(value string) bool { return !cibconfig.Truth(value) }
+func untrue(value string) bool { return !cibconfig.IsTrue(value) }
 
 // leastFencing is what a power device and the hook need together: a BMC takes up to 15 seconds, and the
 // hook 5 seconds for Nova.
@@ -44,14 +44,14 @@ const leastFencing = 30 * time.Second
 // options looks at the options of the whole cluster, and at its state.
 func (ck *checker) options(c Cluster) {
 	for _, o := range options {
-		name, value := c.Config.Option(o.name), c.Config.Property(o.name)
+		name, value := c.Config.OptionName(o.name), c.Config.Property(o.name)
 		if o.wrong(value) {
 			ck.add(o.severity, o.topic, name,
 				strings.Replace(o.found, "VALUE", value, 1),
 				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.want))
 		}
 	}
-	if c.View.Maintenance || cibconfig.Truth(c.Config.Property("maintenance-mode")) {
+	if c.View.Maintenance || cibconfig.IsTrue(c.Config.Property("maintenance-mode")) {
 		ck.add(Broken, Stonith, "maintenance-mode",
 			"The cluster is in maintenance mode: no new evacuation starts",
 			"when the work is done: crm_attribute --name maintenance-mode --update false")

@@ -11,7 +11,7 @@ import (
 // package reconnect). A supervisor that survives prevents that, so it takes two. Only those of this version
 // count: nothing tells whether another version can do it.
 func (ck *checker) reconnect(c Cluster, h hosts, version string) {
-	if c.Config.Since(3, 20) || !slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
+	if c.Config.FeatureSetAtLeast(3, 20) || !slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
 		return // Pacemaker 3.0 has that feature set
 	}
 	resources := c.Config.OfType(agents.Supervisor.Name)

@@ -12,10 +12,10 @@ func (ck *checker) rounds(c cibconfig.Config, h hosts) {
 	var endless, slow []string
 	for _, n := range h.nodes {
 		connection, _ := c.Primitive(n.name)
-		if !connection.Connects() {
+		if !connection.IsConnection() {
 			continue
 		}
-		round := c.Round(connection)
+		round := c.ReconnectRound(connection)
 		expiry, _ := cibconfig.Duration(cmp.Or(connection.Meta["failure-timeout"], c.RscDefaults["failure-timeout"]))
 		switch {
 		case expiry > 0 && expiry < round.Length():

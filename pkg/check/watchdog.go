@@ -18,9 +18,9 @@ func (ck *checker) watchdogLevel(c cibconfig.Config, n node, level cibconfig.Lev
 			where+" calls the hook before the watchdog has reset the host: a running host may be evacuated (split brain)", without)
 	case hookAt >= 0:
 		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it", without)
-	case !c.FencesItself():
+	case !c.HasWatchdogFencing():
 		ck.add(Broken, Level, n.name, where+" always fails: watchdog fencing is not enabled in the cluster",
-			"run sbd on all nodes, and set "+c.Option("stonith-watchdog-timeout"))
+			"run sbd on all nodes, and set "+c.OptionName("stonith-watchdog-timeout"))
 	case n.hook == "":
 		ck.add(Broken, Level, n.name, where+" fences a host that no hook names: it is neither recorded nor evacuated",
 			"add "+n.name+" to pcmk_host_map of the hook")

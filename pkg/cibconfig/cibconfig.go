@@ -1,8 +1,7 @@
-// Package cibconfig reads the configuration of a cluster out of its CIB: nodes, resources with their
-// parameters, fencing levels, constraints and options.
+// Package cibconfig parses a cluster's configuration from its CIB: nodes, resources and their parameters, fencing
+// levels, constraints and options.
 //
-// The package is pure. It leaves out attributes under a rule: only Pacemaker can say whether they
-// apply.
+// The package does no I/O. It ignores attributes that depend on a rule, because only Pacemaker can evaluate those.
 package cibconfig
 
 import (
@@ -15,33 +14,33 @@ import (
 
 // Config is the configuration of a cluster.
 type Config struct {
-	// FeatureSet and ValidateWith are the versions that the CIB was written for.
+	// FeatureSet and ValidateWith are the feature set and the schema that the CIB was written for.
 	FeatureSet, ValidateWith string
-	// Properties are the cluster's options that somebody has set. Property knows the defaults, too.
+	// Properties are the cluster options that are set explicitly. The Property method also applies the defaults.
 	Properties map[string]string
-	// Nodes are the entries of the section nodes: all full members, and the remote nodes that have an
-	// attribute. Remotes gives all remote nodes.
+	// Nodes are the entries of the nodes section: all full members, and the remote nodes that have an attribute.
+	// Remotes returns all remote nodes.
 	Nodes []Node
-	// Primitives are all resources and fencing devices, also those in clones, groups and bundles, in
-	// the order of the CIB. What they have from a template is filled in.
+	// Primitives are all resources and fence devices in CIB order, including those in clones, groups and bundles.
+	// Templates are expanded.
 	Primitives []Primitive
 	Clones     []Clone
 	Levels     []Level
 	Locations  []Location
-	// Alerts are the paths of the programs that Pacemaker calls at events.
+	// Alerts are the paths of the alert agents.
 	Alerts []string
-	// RscDefaults are the defaults of resources' meta attributes, OpDefaults those of operations.
+	// RscDefaults and OpDefaults are the default meta attributes of resources and of operations.
 	RscDefaults, OpDefaults map[string]string
-	// IDs are all ids in the configuration. Each stands there once.
+	// IDs is the set of all IDs in the configuration, each of which is unique.
 	IDs map[string]bool
-	// Status is the section status, which has what runs where. It is nil if only the configuration was read.
+	// Status is the status section, which shows what runs where. It is nil if only the configuration was read.
 	Status *Element
-	// FenceActions are the actions that fence agents offer, by their types. The CIB does not have them:
-	// the caller asks the agents. CutsPower knows some agents without that.
+	// FenceActions lists the actions of each fence agent, by type. They are not in the CIB, so the caller must query
+	// the agents. CutsPower recognizes some agents without them.
 	FenceActions map[string][]string
 }
 
-// Node is an entry of the section nodes.
+// Node is an entry of the nodes section.
 type Node struct {
 	Name       string
 	Remote     bool
@@ -51,14 +50,14 @@ type Node struct {
 // Remote is a remote node: a machine that runs pacemaker_remote.
 type Remote struct {
 	Name string
-	// Resource is the id of the primitive that makes the node: its connection, or the virtual
-	// machine of a guest node. It is empty if only the section nodes still has the node.
+	// Resource is the ID of the primitive that defines the node: its connection, or the virtual machine of a guest
+	// node. It is empty if the node survives only in the nodes section.
 	Resource string
 	// Guest is true for a guest node.
 	Guest bool
 }
 
-// Primitive is a resource or a fencing device.
+// Primitive is a resource or a fence device.
 type Primitive struct {
 	ID string
 	// Class, Provider and Type name the agent: "stonith", "" and "fence_ipmilan", or "ocf", "pacemaker"
@@ -69,42 +68,42 @@ type Primitive struct {
 	Alias            string
 	Parameters, Meta map[string]string
 	Operations       []Operation
-	// SharesOperations is true if its list of operations is that of another resource, too (id-ref).
+	// SharesOperations is true if another resource uses the same list of operations (id-ref).
 	SharesOperations bool
-	// Clone and Group are the ids of the clone and the group around it, empty for none.
+	// Clone and Group are the IDs of the enclosing clone and group, if any.
 	Clone, Group string
 
-	cachedTargets *targets // of a fencing device that Parse has read
+	cachedTargets *targets // set by Parse for a fence device
 }
 
-// Operation is an action of a resource as it is configured.
+// Operation is a configured action of a resource.
 type Operation struct {
 	ID, Name string
-	// Interval and Timeout are texts that Duration reads, empty if nothing is configured.
+	// Interval and Timeout are in a format that Duration parses, or empty if not configured.
 	Interval, Timeout string
 	Disabled          bool
-	// OnFail is Pacemaker's response to a failure, empty if nothing is configured.
+	// OnFail is Pacemaker's response to a failure, or empty if not configured.
 	OnFail string
 }
 
-// Clone is a resource, or a group, that runs on many nodes.
+// Clone is a resource or group that runs on several nodes.
 type Clone struct {
 	ID   string
 	Meta map[string]string
 }
 
-// Level is a level of the fencing topology: all its devices have to succeed, in their order.
+// Level is a level of the fencing topology. It succeeds if all its devices do, in order.
 type Level struct {
 	ID    string
 	Index int
-	// A level is for the node Target, or for all nodes whose names match the regular expression
-	// Pattern, or for all nodes that have Attribute with Value.
+	// A level applies to the node Target, to all nodes whose names match the regular expression Pattern, or to all
+	// nodes whose Attribute has Value.
 	Target, Pattern, Attribute, Value string
 	Devices                           []string
 }
 
-// Location is a location constraint. It is for Resources, by id, or for all whose ids match the
-// regular expression Pattern.
+// Location is a location constraint. It applies to the resources whose IDs are in Resources, or match the regular
+// expression Pattern.
 type Location struct {
 	ID        string
 	Resources []string
@@ -113,25 +112,25 @@ type Location struct {
 	Rules     []ConstraintRule
 }
 
-// For reports whether the constraint is for a resource.
-func (l Location) For(resource string) bool {
+// AppliesTo reports whether the constraint applies to a resource.
+func (l Location) AppliesTo(resource string) bool {
 	return l.Pattern != "" && matches(l.Pattern, resource) || slices.Contains(l.Resources, resource)
 }
 
-// ConstraintRule is a rule of a constraint, with its conditions about node attributes.
+// ConstraintRule is a rule of a constraint, with its conditions on node attributes.
 type ConstraintRule struct {
 	Score string
-	// Or is true if one of the conditions is enough.
+	// Or is true if any one condition suffices.
 	Or          bool
 	Expressions []Expression
-	// Other is true if the rule has conditions that are not in Expressions, such as dates and rules within the rule.
-	Other bool
+	// HasOtherConditions is true if the rule has conditions beyond Expressions, such as dates or nested rules.
+	HasOtherConditions bool
 }
 
-// Expression is a condition about a node attribute.
+// Expression is a condition on a node attribute.
 type Expression struct{ Attribute, Operation, Value string }
 
-// Agent is the full name of a primitive's agent, as crmsh has it: ocf:pacemaker:remote.
+// Agent returns the full name of the primitive's agent in crmsh's notation, such as ocf:pacemaker:remote.
 func (p Primitive) Agent() string {
 	if p.Provider == "" {
 		return p.Class + ":" + p.ConfiguredType()
@@ -139,61 +138,62 @@ func (p Primitive) Agent() string {
 	return p.Class + ":" + p.Provider + ":" + p.ConfiguredType()
 }
 
-// ConfiguredType is the type of the primitive's agent as the CIB has it.
+// ConfiguredType returns the agent's type as it appears in the CIB.
 func (p Primitive) ConfiguredType() string { return cmp.Or(p.Alias, p.Type) }
 
 // UseAgentsOf copies what is known about the installed agents from an earlier configuration of the same cluster.
 func (c *Config) UseAgentsOf(earlier Config) {
 	c.FenceActions = earlier.FenceActions
 	for n, p := range c.Primitives {
-		if was, _ := earlier.Primitive(p.ID); was.Alias != "" && was.Alias == p.Type {
-			c.Primitives[n].Alias, c.Primitives[n].Type = was.Alias, was.Type
+		if old, _ := earlier.Primitive(p.ID); old.Alias != "" && old.Alias == p.Type {
+			c.Primitives[n].Alias, c.Primitives[n].Type = old.Alias, old.Type
 		}
 	}
 }
 
-// Fences reports whether the primitive is a fencing device.
-func (p Primitive) Fences() bool { return p.Class == "stonith" }
+// IsFenceDevice reports whether the primitive is a fence device.
+func (p Primitive) IsFenceDevice() bool { return p.Class == "stonith" }
 
-// Connects reports whether the primitive is the cluster's connection to a remote node.
-func (p Primitive) Connects() bool {
+// IsConnection reports whether the primitive is the cluster's connection to a remote node.
+func (p Primitive) IsConnection() bool {
 	return p.Class == "ocf" && p.Provider == "pacemaker" && p.Type == "remote"
 }
 
-// Operation gives the first operation with a name.
+// Operation returns the first operation with the given name.
 func (p Primitive) Operation(name string) (Operation, bool) {
 	return find(p.Operations, func(o Operation) bool { return o.Name == name })
 }
 
-func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
-	i := slices.IndexFunc(all, fits)
+func find[T any](all []T, match func(T) bool) (found T, ok bool) {
+	i := slices.IndexFunc(all, match)
 	if i < 0 {
 		return found, false
 	}
 	return all[i], true
 }
 
-// Primitive gives the resource or fencing device with an id.
+// Primitive returns the resource or fence device with the given ID.
 func (c Config) Primitive(id string) (Primitive, bool) {
 	return find(c.Primitives, func(p Primitive) bool { return p.ID == id })
 }
 
-// Clone gives the clone with an id.
+// Clone returns the clone with the given ID.
 func (c Config) Clone(id string) (Clone, bool) {
 	return find(c.Clones, func(clone Clone) bool { return clone.ID == id })
 }
 
-// manyRemotes is the number of remote nodes above which a clone of the controllers needs clone-max. Its default is the
-// number of all nodes, and the scheduler scores each instance on each node. That is a third of its CPU time at 60
-// remote nodes (crm_simulate 2.1.5), and too little to matter below this limit.
-const manyRemotes = 16
+// cloneMaxThreshold is the number of remote nodes above which a clone of the controllers needs clone-max. Its default
+// is the number of all nodes, and the scheduler scores each instance on each node. That is a third of its CPU time at
+// 60 remote nodes (crm_simulate 2.1.5), and too little to matter below this limit.
+const cloneMaxThreshold = 16
 
-// NeedsCloneMax reports whether a clone that runs only on controllers slows the scheduler down for want of clone-max.
+// NeedsCloneMax reports whether a clone that runs only on controllers slows down the scheduler because it lacks
+// clone-max.
 func (c Config) NeedsCloneMax(clone Clone) bool {
-	return clone.Meta["clone-max"] == "" && c.RscDefaults["clone-max"] == "" && len(c.Remotes()) > manyRemotes
+	return clone.Meta["clone-max"] == "" && c.RscDefaults["clone-max"] == "" && len(c.Remotes()) > cloneMaxThreshold
 }
 
-// OfType gives the primitives of a type of agent, from any provider.
+// OfType returns the primitives with the given agent type, from any provider.
 func (c Config) OfType(kind string) (found []Primitive) {
 	for _, p := range c.Primitives {
 		if p.Type == kind {
@@ -203,7 +203,7 @@ func (c Config) OfType(kind string) (found []Primitive) {
 	return found
 }
 
-// IDs gives the ids of primitives.
+// IDs returns the IDs of primitives.
 func IDs(primitives []Primitive) (ids []string) {
 	for _, p := range primitives {
 		ids = append(ids, p.ID)
@@ -211,7 +211,7 @@ func IDs(primitives []Primitive) (ids []string) {
 	return ids
 }
 
-// Members are the names of the cluster's full members.
+// Members returns the names of the cluster's full members.
 func (c Config) Members() (names []string) {
 	for _, n := range c.Nodes {
 		if !n.Remote {
@@ -221,13 +221,13 @@ func (c Config) Members() (names []string) {
 	return names
 }
 
-// Remotes are all remote nodes. A connection (ocf:pacemaker:remote) gives its own id to the node. The
-// resource of a guest node names it in the meta attribute remote-node.
+// Remotes returns all remote nodes. A node with a connection (ocf:pacemaker:remote) is named after that resource's ID,
+// and a guest node by its resource's meta attribute remote-node.
 func (c Config) Remotes() (remotes []Remote) {
 	for _, p := range c.Primitives {
 		if guest := p.Meta["remote-node"]; guest != "" {
 			remotes = append(remotes, Remote{Name: guest, Resource: p.ID, Guest: true})
-		} else if p.Connects() {
+		} else if p.IsConnection() {
 			remotes = append(remotes, Remote{Name: p.ID, Resource: p.ID})
 		}
 	}
@@ -244,49 +244,47 @@ func (c Config) Remotes() (remotes []Remote) {
 	return remotes
 }
 
-// defaults are Pacemaker's defaults of the cluster's options, except for those that are false or 0.
-var defaults = map[string]string{
+// propertyDefaults holds Pacemaker's defaults for cluster options, except those that are false or 0.
+var propertyDefaults = map[string]string{
 	"stonith-enabled": "true", "startup-fencing": "true", "symmetric-cluster": "true",
 	"stonith-action": "reboot", "stonith-timeout": "60s", "no-quorum-policy": "stop", "load-threshold": "80%",
 }
 
-// Property gives an option of the cluster, or else Pacemaker's default.
+// Property returns the value of a cluster option, or Pacemaker's default.
 func (c Config) Property(name string) string {
-	unset := defaults[name]
-	if name == "concurrent-fencing" && c.Since(3, 20) {
-		unset = "true" // since Pacemaker 3.0
+	fallback := propertyDefaults[name]
+	if name == "concurrent-fencing" && c.FeatureSetAtLeast(3, 20) {
+		fallback = "true" // since Pacemaker 3.0
 	}
-	return cmp.Or(c.Properties[c.Option(name)], unset)
+	return cmp.Or(c.Properties[c.OptionName(name)], fallback)
 }
 
-// Option gives the name under which an option of the cluster is set, or has to be set. Since 3.0.2
-// Pacemaker calls all stonith- options fencing-, such as fencing-action. It still takes an old name,
-// with a warning, unless the new one is set as well (seen on 3.0.3, whose feature set is 3.20.5).
-// Older versions ignore the new names.
-func (c Config) Option(name string) string {
-	now := strings.Replace(name, "stonith-", "fencing-", 1)
-	if c.Since(3, 20, 5) && (c.Properties[now] != "" || c.Properties[name] == "") {
-		return now
+// OptionName returns the name under which a cluster option is set, or should be set. Pacemaker 3.0.2 renamed all
+// stonith- options to fencing-, as in fencing-action. It still accepts an old name with a warning, unless the new one
+// is also set (seen on 3.0.3, whose feature set is 3.20.5). Older versions ignore the new names.
+func (c Config) OptionName(name string) string {
+	newName := strings.Replace(name, "stonith-", "fencing-", 1)
+	if c.FeatureSetAtLeast(3, 20, 5) && (c.Properties[newName] != "" || c.Properties[name] == "") {
+		return newName
 	}
 	return name
 }
 
-// Since reports whether the CIB is of a Pacemaker with this feature set, or a later one.
-func (c Config) Since(set ...int) bool {
-	var is []int
+// FeatureSetAtLeast reports whether the CIB has the given feature set, or a later one.
+func (c Config) FeatureSetAtLeast(want ...int) bool {
+	var actual []int
 	for part := range strings.SplitSeq(c.FeatureSet, ".") {
 		n, err := strconv.Atoi(part)
 		if err != nil {
 			return false
 		}
-		is = append(is, n)
+		actual = append(actual, n)
 	}
-	return slices.Compare(is, set) >= 0
+	return slices.Compare(actual, want) >= 0
 }
 
-// LevelsOf gives the fencing levels of a node, sorted by index. If some levels name the node, Pacemaker
-// ignores those by a pattern or an attribute (fenced: find_topology_for_host). Only attributes in the
-// section nodes count.
+// LevelsOf returns the fencing levels of a node, sorted by index. If any level names the node, Pacemaker ignores those
+// that match it by pattern or attribute (fenced: find_topology_for_host). Only attributes in the nodes section count.
 func (c Config) LevelsOf(node string) []Level {
 	var named, others []Level
 	for _, l := range c.Levels {
@@ -304,22 +302,22 @@ func (c Config) LevelsOf(node string) []Level {
 	return named
 }
 
-// covers reports whether a level is for a node by its pattern or attribute.
+// covers reports whether a level matches a node by pattern or attribute.
 func (c Config) covers(l Level, node string) bool {
 	switch {
 	case l.Pattern != "":
 		return matches(l.Pattern, node)
 	case l.Attribute != "":
 		return slices.ContainsFunc(c.Nodes, func(n Node) bool {
-			value, has := n.Attributes[l.Attribute]
-			return strings.EqualFold(n.Name, node) && has && value == l.Value
+			value, ok := n.Attributes[l.Attribute]
+			return strings.EqualFold(n.Name, node) && ok && value == l.Value
 		})
 	}
 	return false
 }
 
-// matches reports whether a POSIX extended regular expression matches a part of a name.
-// Pacemaker's C library also knows \w, \s and \b, which Go has in its own expressions.
+// matches reports whether a POSIX extended regular expression matches part of name. Pacemaker's C library also supports
+// \w, \s and \b, for which matches falls back to Go's own syntax.
 func matches(pattern, name string) bool {
 	expression, err := regexp.CompilePOSIX(pattern)
 	if err != nil {

@@ -43,7 +43,7 @@ func TestItReadsTheConfigurationOfARealCluster(t *testing.T) {
 		}
 	}
 	hook, ok := c.Primitive("fence-nova")
-	if !ok || !hook.Fences() || hook.Agent() != "stonith:fence_nova_evac" || hook.Plug("compute-2") != "compute-2" {
+	if !ok || !hook.IsFenceDevice() || hook.Agent() != "stonith:fence_nova_evac" || hook.Plug("compute-2") != "compute-2" {
 		t.Errorf("the hook: %+v", hook)
 	}
 	if got := hook.Targets(); !slices.Equal(got, []string{"compute-1", "compute-2", "compute-3"}) {
@@ -63,7 +63,7 @@ func TestItReadsTheConfigurationOfARealCluster(t *testing.T) {
 		t.Errorf("levels: %+v", got)
 	}
 	rules := []ConstraintRule{{Score: "-INFINITY", Expressions: []Expression{{"#kind", "eq", "remote"}}}}
-	if got := c.Locations; len(got) != 1 || !got[0].For("nova-evacuate-clone") || !reflect.DeepEqual(got[0].Rules, rules) {
+	if got := c.Locations; len(got) != 1 || !got[0].AppliesTo("nova-evacuate-clone") || !reflect.DeepEqual(got[0].Rules, rules) {
 		t.Errorf("locations: %+v", got)
 	}
 }
@@ -199,7 +199,7 @@ func TestProperties(t *testing.T) {
 			`<cib crm_feature_set="`+test.set+`"><configuration><crm_config>`+
 				`<cluster_property_set id="cib-bootstrap-options">`+test.options+`</cluster_property_set></crm_config>`+
 				`</configuration></cib>`)
-		if name, value := c.Option("stonith-action"), c.Property("stonith-action"); name != test.name ||
+		if name, value := c.OptionName("stonith-action"), c.Property("stonith-action"); name != test.name ||
 			value != test.value {
 			t.Errorf("%s: %s=%s", test.sentence, name, value)
 		}
@@ -255,11 +255,11 @@ func TestHostCheck(t *testing.T) {
 		params   map[string]string
 		want     HostCheck
 	}{
-		{"a list is one", map[string]string{"pcmk_host_list": "a"}, CheckList},
-		{"a map is one", map[string]string{"pcmk_host_map": "a:b"}, CheckList},
+		{"a list is one", map[string]string{"pcmk_host_list": "a"}, CheckStatic},
+		{"a map is one", map[string]string{"pcmk_host_map": "a:b"}, CheckStatic},
 		{"what is said goes first", map[string]string{"pcmk_host_list": "a", "pcmk_host_check": "none"}, CheckNone},
-		{"an agent is asked", map[string]string{"pcmk_host_check": "dynamic-list"}, CheckAsked},
-		{"nothing may be said", nil, CheckUnsaid},
+		{"an agent is asked", map[string]string{"pcmk_host_check": "dynamic-list"}, CheckDynamic},
+		{"nothing may be said", nil, CheckUnset},
 	} {
 		if got := (Primitive{Parameters: test.params}).HostCheck(); got != test.want {
 			t.Errorf("%s: %v", test.sentence, got)

@@ -9,33 +9,35 @@ const (
 	// StartTimeout is the longest that the start of a remote node's connection should take. Pacemaker begins no other
 	// recovery meanwhile. It is Pacemaker's default; pcs writes 60 s.
 	StartTimeout = 20 * time.Second
-	// betweenStarts allows for the stop and the transition after a failed start, on a busy cluster.
-	betweenStarts = 10 * time.Second
+	// startGap allows for the stop and the transition that follow a failed start, on a busy cluster.
+	startGap = 10 * time.Second
 )
 
-// Round is how Pacemaker gives up on a remote node whose monitor has not failed: one that has shut down, or has died
-// with the controller that held its connection. It starts the connection on one member after another, and fences the
-// node only when all of those failures count at once (get_remote_node_state). If the first one expires before the
-// last one happens, the round never ends.
-type Round struct {
+// ReconnectRound is how Pacemaker gives up on a remote node whose monitor has not failed: one that has shut down, or
+// has died with the controller that held its connection. It starts the connection on one member after another, and
+// fences the node only when all of those failures count at the same time (get_remote_node_state). If the first one
+// expires before the last one happens, the round never ends.
+type ReconnectRound struct {
 	// Members counts the full members, including those on which a constraint bans the connection.
 	Members int
 	// Start is the timeout of each start.
 	Start time.Duration
 }
 
-// Round returns the round of a connection as it is configured.
-func (c Config) Round(connection Primitive) Round {
+// ReconnectRound returns the round of a connection as it is configured.
+func (c Config) ReconnectRound(connection Primitive) ReconnectRound {
 	op, _ := connection.Operation("start")
-	start, known := Duration(cmp.Or(op.Timeout, c.OpDefaults["timeout"]))
-	if !known || start == 0 {
+	start, ok := Duration(cmp.Or(op.Timeout, c.OpDefaults["timeout"]))
+	if !ok || start == 0 {
 		start = StartTimeout
 	}
-	return Round{Members: len(c.Members()), Start: start}
+	return ReconnectRound{Members: len(c.Members()), Start: start}
 }
 
-// Length is how long the round may take. A shorter failure-timeout may keep it from ending.
-func (r Round) Length() time.Duration { return time.Duration(r.Members) * (r.Start + betweenStarts) }
+// Length returns how long the round may take. A shorter failure-timeout may keep it from ending.
+func (r ReconnectRound) Length() time.Duration {
+	return time.Duration(r.Members) * (r.Start + startGap)
+}
 
-// FailureTimeout is the failure-timeout to recommend.
-func (r Round) FailureTimeout() time.Duration { return max(2*time.Minute, r.Length()) }
+// FailureTimeout returns the recommended failure-timeout.
+func (r ReconnectRound) FailureTimeout() time.Duration { return max(2*time.Minute, r.Length()) }

@@ -1,19 +1,19 @@
 package cibconfig
 
-// ActionLimit is the parameter for how many actions of a fence device Pacemaker runs concurrently, by default one.
-// NoActionLimit is its value for any number.
+// ActionLimit is the parameter that limits how many actions of a fence device Pacemaker runs concurrently. The default
+// is one, and NoActionLimit removes the limit.
 const (
 	ActionLimit   = "pcmk_action_limit"
 	NoActionLimit = "-1"
 )
 
-// Hooks are the fence devices that record a fenced host: those of nova-evac's
-// own agent, and those of fence_compute, which nova-evac replaces.
+// Hooks returns the fence devices that record a fenced host: those of nova-evac's own agent, and those of
+// fence_compute, which nova-evac replaces.
 func (c Config) Hooks() []Primitive {
 	return append(c.OfType("fence_nova_evac"), c.OfType("fence_compute")...)
 }
 
-// NodeNames are the full members and the remote nodes of the cluster, by name.
+// NodeNames returns the names of all full members and remote nodes.
 func (c Config) NodeNames() []string {
 	nodes := c.Members()
 	for _, r := range c.Remotes() {

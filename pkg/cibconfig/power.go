@@ -5,40 +5,40 @@ import (
 	"strings"
 )
 
-// Patience is the type of the fence device that asks silent hosts before their power
-// is cut. If a host answers, the device succeeds, and the host keeps its power.
+// Patience is the type of the fence device that probes unreachable hosts before their power is cut. If a host responds,
+// the device succeeds, and the host keeps its power.
 const Patience = "fence_nova_patience"
 
-// powerless are fence agents that succeed while the machine may still run: they wait for a
-// kernel dump, cut the machine off from its network or storage, ask something else, or
-// only take note. The metadata of most agents says so, but only if the agent is installed.
-var powerless = []string{
+// nonPowerAgents are fence agents that succeed while the machine may still be running. They wait for a kernel dump,
+// isolate the machine from its network or storage, probe something, or only record the fencing. The metadata of most
+// agents reveals this, but only if the agent is installed.
+var nonPowerAgents = []string{
 	"fence_nova_evac", "fence_compute", "fence_evacuate", Patience,
 	"fence_kdump", "external/kdumpcheck", "fence_heuristics_ping",
 	"fence_scsi", "fence_mpath", "fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_sanbox2",
 }
 
-// unreliable are fence agents that look like power devices, and what is wrong with each. Charmed OpenStack uses both.
-var unreliable = map[string]string{
+// unreliableAgents maps fence agents that resemble power devices to their flaws. Charmed OpenStack uses both.
+var unreliableAgents = map[string]string{
 	"null":          "does nothing, and succeeds",
 	"external/maas": "succeeds without waiting until the machine is off",
 }
 
-// Unreliable says why the success of a device that looks like a power device proves nothing, as the predicate of a
-// sentence. It is empty for all other devices.
+// Unreliable returns why the success of an apparent power device proves nothing, phrased as the predicate of a
+// sentence. It returns "" for all other devices.
 func (p Primitive) Unreliable() string {
-	if !p.Fences() {
+	if !p.IsFenceDevice() {
 		return ""
 	}
-	return unreliable[p.Type]
+	return unreliableAgents[p.Type]
 }
 
-// CutsPower reports whether a fencing device cuts the power of a machine. An agent
-// that does not must not offer the action reboot (fence-agents, doc/FenceAgentAPI.md).
+// CutsPower reports whether a fence device cuts a machine's power. Only such an agent may offer the reboot action
+// (fence-agents, doc/FenceAgentAPI.md).
 func (c Config) CutsPower(device Primitive) bool {
 	actions := c.FenceActions[device.Type]
 	switch {
-	case !device.Fences() || slices.Contains(powerless, device.Type) || device.Unreliable() != "":
+	case !device.IsFenceDevice() || slices.Contains(nonPowerAgents, device.Type) || device.Unreliable() != "":
 		return false
 	case slices.Contains(actions, "off"):
 		return slices.Contains(actions, "reboot")
@@ -46,8 +46,8 @@ func (c Config) CutsPower(device Primitive) bool {
 	return true
 }
 
-// MaySpare reports whether a fencing of a node may succeed although
-// the node keeps running: one of its levels has a Patience device.
+// MaySpare reports whether fencing a node may succeed while the node keeps running, because one of its levels has a
+// Patience device.
 func (c Config) MaySpare(node string) bool {
 	return slices.ContainsFunc(c.LevelsOf(node), func(l Level) bool {
 		return slices.ContainsFunc(l.Devices, func(id string) bool {
@@ -57,21 +57,22 @@ func (c Config) MaySpare(node string) bool {
 	})
 }
 
-// Single reports whether Pacemaker starts a resource on another node when the resource's
-// node is lost. It does not start a clone that is the same on each node. Fence devices
-// and connections to remote nodes do not count: they run on full members only.
-func (c Config) Single(p Primitive) bool {
-	if p.Fences() || p.Connects() {
+// IsSingleton reports whether Pacemaker restarts p on another node when its node is lost. That does not happen to a
+// clone that is the same on every node. Fence devices and connections to remote nodes do not count, since they run only
+// on full members.
+func (c Config) IsSingleton(p Primitive) bool {
+	if p.IsFenceDevice() || p.IsConnection() {
 		return false
 	}
 	clone, cloned := c.Clone(p.Clone)
 	return !cloned || clone.Meta["clone-max"] != "" ||
-		Truth(clone.Meta["promotable"]) || Truth(clone.Meta["globally-unique"])
+		IsTrue(clone.Meta["promotable"]) || IsTrue(clone.Meta["globally-unique"])
 }
 
-// PowerOf gives the devices that cut the power of a node: those in its fencing levels or, if it has no level, those
-// that name it in their host lists. asked are devices that may also be for the node: Pacemaker asks their agents.
-func (c Config) PowerOf(node string) (devices, asked []Primitive) {
+// PowerDevices returns the devices that cut a node's power: those in its fencing levels or, if it has none, those whose
+// host lists include it. candidates are devices that may also cover the node, which Pacemaker determines by querying
+// their agents.
+func (c Config) PowerDevices(node string) (devices, candidates []Primitive) {
 	levels := c.LevelsOf(node)
 	for _, l := range levels {
 		for _, id := range l.Devices {
@@ -87,43 +88,44 @@ func (c Config) PowerOf(node string) (devices, asked []Primitive) {
 	for _, p := range c.Primitives {
 		switch {
 		case !c.CutsPower(p):
-		case p.HostCheck() == CheckNone || p.Names(node):
+		case p.HostCheck() == CheckNone || p.HasTarget(node):
 			devices = append(devices, p)
-		case p.HostCheck() != CheckList:
-			asked = append(asked, p)
+		case p.HostCheck() != CheckStatic:
+			candidates = append(candidates, p)
 		}
 	}
-	return devices, asked
+	return devices, candidates
 }
 
-// FencesItself reports whether the cluster relies on each controller's watchdog to reset the
-// controller. Then a controller needs no fence device (Pacemaker Explained, stonith-watchdog-timeout).
-func (c Config) FencesItself() bool {
-	limit := c.Property("stonith-watchdog-timeout")
-	d, known := Duration(limit)
-	return Truth(c.Property("have-watchdog")) && (strings.HasPrefix(limit, "-") || known && d > 0)
+// HasWatchdogFencing reports whether the cluster relies on each controller's watchdog to reset it. A controller then
+// needs no fence device (Pacemaker Explained, stonith-watchdog-timeout).
+func (c Config) HasWatchdogFencing() bool {
+	timeout := c.Property("stonith-watchdog-timeout")
+	d, known := Duration(timeout)
+	return IsTrue(c.Property("have-watchdog")) && (strings.HasPrefix(timeout, "-") || known && d > 0)
 }
 
-// MayFenceEachOther reports whether the cluster has two members that would fence each other at the same moment when the
-// link between them breaks: no power device of theirs has a delay. A quorum device prevents that, too, but the CIB does
-// not show one.
+// MayFenceEachOther reports whether the cluster has two members that would fence each other simultaneously if their
+// link failed, because none of their power devices has a delay. A quorum device also prevents that, but is not visible
+// in the CIB.
 func (c Config) MayFenceEachOther() bool {
 	members := c.Members()
 	if len(members) != 2 {
 		return false
 	}
-	first, _ := c.PowerOf(members[0])
-	second, _ := c.PowerOf(members[1])
-	return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(append(first, second...), delayed)
+	first, _ := c.PowerDevices(members[0])
+	second, _ := c.PowerDevices(members[1])
+	return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(append(first, second...), hasDelay)
 }
 
-// delayed reports whether Pacemaker or the agent waits before a device fences.
-func delayed(device Primitive) bool {
+// hasDelay reports whether Pacemaker or the agent waits before the device fences.
+func hasDelay(device Primitive) bool {
 	return slices.ContainsFunc([]string{"pcmk_delay_base", "pcmk_delay_max", "delay"}, func(name string) bool {
 		delay, known := Duration(device.Parameters[name]) // pcmk_delay_base may also be a map of hosts
 		return delay > 0 || !known && device.Parameters[name] != ""
 	})
 }
 
-// FenceDelay is the delay that decides the race of two members. It is longer than a BMC takes to cut the power.
+// FenceDelay is the delay that decides a fencing race between two members. It exceeds the time that a BMC needs to cut
+// the power.
 const FenceDelay = "15s"

@@ -29,11 +29,13 @@ func (c Config) ConfiguredNodes() NodeSet {
 // OrphanedLevels returns the fencing levels that name a node which the cluster does not have.
 func (c Config) OrphanedLevels() []Level {
 	nodes := c.ConfiguredNodes()
-	return slices.DeleteFunc(slices.Clone(c.Levels), func(l Level) bool { return l.Target == "" || nodes.Has(l.Target) })
+	return slices.DeleteFunc(slices.Clone(c.Levels), func(l Level) bool {
+		return l.Target == "" || nodes.Has(l.Target)
+	})
 }
 
-// IsOurs reports whether a fencing level has one of nova-evac's devices: a hook, or the grace period device.
-func (c Config) IsOurs(l Level) bool {
+// HasOurDevice reports whether a fencing level has one of nova-evac's devices: a hook, or the grace period device.
+func (c Config) HasOurDevice(l Level) bool {
 	return slices.ContainsFunc(l.Devices, func(id string) bool {
 		device, _ := c.Primitive(id)
 		return device.Type == "fence_nova_evac" || device.Type == Patience

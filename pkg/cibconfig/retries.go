@@ -20,20 +20,20 @@ type Retry struct {
 	HasFallback bool
 }
 
-// Value is the configured number of attempts, empty for Pacemaker's default.
+// Value returns the configured number of attempts, or "" for Pacemaker's default.
 func (r Retry) Value() string { return r.Device.Parameters[r.Parameter] }
 
-// Retries lists the retry parameters that apply when compute hosts and full members are fenced, each once. reboots
-// says whether the cluster's fencing action is reboot.
+// Retries returns the retry parameters that apply when compute hosts and full members are fenced, without duplicates.
+// reboots is true if the cluster's fencing action is reboot.
 //
-// The parameter is named after the action that Pacemaker requests, whatever pcmk_off_action makes of it. Pacemaker
-// turns a reboot into off and on in a level of several devices, which a compute host has because of the hook.
+// The parameter is named after the action that Pacemaker requests, regardless of pcmk_off_action. Pacemaker splits a
+// reboot into off and on in a level with several devices, which a compute host has because of the hook.
 func (c Config) Retries(computes []string, reboots bool) []Retry {
 	var all []Retry
 	index := map[[2]string]int{}
 	for _, node := range slices.Concat(c.Members(), computes) {
-		devices, _ := c.PowerOf(node)
-		last := c.lastResort(node, devices)
+		devices, _ := c.PowerDevices(node)
+		last := c.lastPowerLevel(node, devices)
 		parameter := "pcmk_off_retries"
 		if reboots && len(last) <= 1 && !slices.Contains(computes, node) {
 			parameter = "pcmk_reboot_retries"
@@ -43,20 +43,20 @@ func (c Config) Retries(computes []string, reboots bool) []Retry {
 				continue
 			}
 			key := [2]string{device.ID, parameter}
-			at, known := index[key]
-			if !known {
-				at, index[key] = len(all), len(all)
+			i, seen := index[key]
+			if !seen {
+				i, index[key] = len(all), len(all)
 				all = append(all, Retry{Device: device, Parameter: parameter})
 			}
-			all[at].HasFallback = all[at].HasFallback || !slices.Contains(last, device.ID)
+			all[i].HasFallback = all[i].HasFallback || !slices.Contains(last, device.ID)
 		}
 	}
 	return all
 }
 
-// lastResort returns the devices of a node's last level that cuts the power. power are all its power devices. Without
-// levels Pacemaker tries them in no fixed order, so only a single one is known to be the last.
-func (c Config) lastResort(node string, power []Primitive) []string {
+// lastPowerLevel returns the devices of a node's last level that cuts the power. power lists all of its power devices.
+// Without levels, Pacemaker tries them in no fixed order, so the last one is known only if there is just one.
+func (c Config) lastPowerLevel(node string, power []Primitive) []string {
 	ids := IDs(power)
 	cutsPower := func(id string) bool { return id == watchdog || slices.Contains(ids, id) }
 	for _, l := range slices.Backward(c.LevelsOf(node)) {
@@ -78,6 +78,6 @@ func (c Config) Reboots() bool {
 
 // DelaysFallback reports whether the device is tried more often than by default, although it has a fallback.
 func (r Retry) DelaysFallback() bool {
-	const byDefault = 2
-	return r.HasFallback && score(r.Value()) > byDefault
+	const defaultRetries = 2
+	return r.HasFallback && parseScore(r.Value()) > defaultRetries
 }

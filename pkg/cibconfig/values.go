@@ -10,14 +10,13 @@ import (
 	"unicode"
 )
 
-// Truth reads a boolean as Pacemaker does (crm_str_to_boolean). Any other text is false.
-func Truth(text string) bool {
+// IsTrue parses a boolean as Pacemaker does (crm_str_to_boolean). Unrecognized text is false.
+func IsTrue(text string) bool {
 	return slices.Contains([]string{"true", "on", "yes", "y", "1"}, strings.ToLower(strings.TrimSpace(text)))
 }
 
-// Duration reads an interval or a time limit as Pacemaker does (crm_get_msec, and
-// pcmk__parse_interval_spec for ISO 8601): 20, 20s, 1min, 500ms, PT1M. It gives false for any other
-// text.
+// Duration parses an interval or a timeout as Pacemaker does (crm_get_msec, and pcmk__parse_interval_spec for ISO
+// 8601): 20, 20s, 1min, 500ms, PT1M. It returns false for any other text.
 func Duration(text string) (time.Duration, bool) {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, "P") {
@@ -39,83 +38,84 @@ func Duration(text string) (time.Duration, bool) {
 	return time.Duration(n) * unit, known
 }
 
-// iso is an ISO 8601 duration: weeks, days, and a time of hours, minutes and seconds.
-var iso = regexp.MustCompile(`^P(?:(\d+)W)?(?:(\d+)D)?(?:T(\d.*))?$`)
+// isoDurationPattern matches an ISO 8601 duration: weeks, days, and a time in hours, minutes and seconds.
+var isoDurationPattern = regexp.MustCompile(`^P(?:(\d+)W)?(?:(\d+)D)?(?:T(\d.*))?$`)
 
 func isoDuration(text string) (time.Duration, bool) {
-	parts := iso.FindStringSubmatch(text)
+	parts := isoDurationPattern.FindStringSubmatch(text)
 	if parts == nil || text == "P" {
 		return 0, false
 	}
 	weeks, _ := strconv.Atoi(parts[1])
 	days, _ := strconv.Atoi(parts[2])
-	// In lower case this is a duration as Go has it: 1h30m.
+	// In lower case, the time part is a Go duration, such as 1h30m.
 	clock, err := time.ParseDuration(strings.ToLower(cmp.Or(parts[3], "0s")))
 	return time.Duration(7*weeks+days)*24*time.Hour + clock, err == nil
 }
 
-// hostMapEntry is an entry of a pcmk_host_map: a node, and the name that
-// the device knows it by. A backslash escapes the character behind it.
+// hostMapEntry matches an entry of a pcmk_host_map: a node, and the device's name for it. A backslash escapes the next
+// character.
 var hostMapEntry = regexp.MustCompile(`((?:\\.|[^\\:=;\s])+)[:=]((?:\\.|[^\\:=;\s])+)(?:[;\s]|$)`)
 
-// HostMap reads a pcmk_host_map: the name that a device knows each node by (Pacemaker,
-// build_port_aliases). nodes has the nodes in the order of the text.
+// HostMap parses a pcmk_host_map (Pacemaker, build_port_aliases). plugs holds the device's name for each node, and
+// nodes lists the nodes in their original order.
 func HostMap(text string) (plugs map[string]string, nodes []string) {
-	plain := strings.NewReplacer(`\\`, `\`, `\`, "").Replace
+	unescape := strings.NewReplacer(`\\`, `\`, `\`, "").Replace
 	plugs = map[string]string{}
 	for _, entry := range hostMapEntry.FindAllStringSubmatch(text, -1) {
-		node := plain(entry[1])
-		if _, twice := plugs[node]; !twice {
+		node := unescape(entry[1])
+		if _, seen := plugs[node]; !seen {
 			nodes = append(nodes, node)
 		}
-		plugs[node] = plain(entry[2])
+		plugs[node] = unescape(entry[2])
 	}
 	return plugs, nodes
 }
 
-// HostList reads a pcmk_host_list (Pacemaker, stonith__parse_targets).
+// HostList parses a pcmk_host_list (Pacemaker, stonith__parse_targets).
 func HostList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
 }
 
-// HostCheck is a way in which Pacemaker finds out which nodes a fencing device can fence.
+// HostCheck is the method by which Pacemaker determines which nodes a fence device can fence.
 type HostCheck int
 
-// The ways of pcmk_host_check.
+// The methods of pcmk_host_check.
 const (
-	// CheckUnsaid: nothing is configured. Pacemaker asks the agent for its
-	// list, or for the status of the node, if the agent has such an action.
-	CheckUnsaid HostCheck = iota
-	// CheckList: the nodes of pcmk_host_list and pcmk_host_map.
-	CheckList
-	// CheckAsked: the agent is asked.
-	CheckAsked
-	// CheckNone: every node.
+	// CheckUnset means that nothing is configured. Pacemaker then calls the agent's list or status action, if it has
+	// one.
+	CheckUnset HostCheck = iota
+	// CheckStatic selects the nodes in pcmk_host_list and pcmk_host_map.
+	CheckStatic
+	// CheckDynamic queries the agent.
+	CheckDynamic
+	// CheckNone selects every node.
 	CheckNone
 )
 
-// HostCheck says how Pacemaker finds out which nodes a fencing device can fence.
+// HostCheck returns how Pacemaker determines which nodes the fence device can fence.
 func (p Primitive) HostCheck() HostCheck {
 	switch p.Parameters["pcmk_host_check"] {
 	case "static-list":
-		return CheckList
+		return CheckStatic
 	case "dynamic-list", "status":
-		return CheckAsked
+		return CheckDynamic
 	case "none":
 		return CheckNone
 	}
 	if p.Parameters["pcmk_host_list"] != "" || p.Parameters["pcmk_host_map"] != "" {
-		return CheckList // Pacemaker, target_list_type
+		return CheckStatic // Pacemaker, target_list_type
 	}
-	return CheckUnsaid
+	return CheckUnset
 }
 
-// targets is the parsed form of a fencing device's pcmk_host_map and pcmk_host_list.
+// targets is the parsed form of a fence device's pcmk_host_map and pcmk_host_list.
 type targets struct {
-	hostMap, hostList string // as they were parsed
+	hostMap, hostList string // the values that were parsed
 	nodes             []string
 	plugs             map[string]string
-	// named and foldedPlugs are by the node's name in lower case: Pacemaker ignores case here (pcmk__strikey_table).
+	// named and foldedPlugs are keyed by the lower-case node name, because Pacemaker ignores case here
+	// (pcmk__strikey_table).
 	named       map[string]bool
 	foldedPlugs map[string]string
 }
@@ -148,14 +148,14 @@ func (p Primitive) targets() *targets {
 	return parseTargets(hostMap, hostList)
 }
 
-// Targets are the nodes that a fencing device is configured for by name, in order.
+// Targets returns the nodes that a fence device's host map and host list name, in order.
 func (p Primitive) Targets() []string { return slices.Clone(p.targets().nodes) }
 
-// Names reports whether a fencing device is configured for a node by name.
-func (p Primitive) Names(node string) bool { return p.targets().named[strings.ToLower(node)] }
+// HasTarget reports whether node is among the device's Targets, ignoring case.
+func (p Primitive) HasTarget(node string) bool { return p.targets().named[strings.ToLower(node)] }
 
-// Plug is the name by which Pacemaker tells a fencing device to fence a node: the one in the device's
-// host map, or the node's own.
+// Plug returns the name that Pacemaker passes to a fence device for a node: the one in the device's host map, or else
+// the node's own.
 func (p Primitive) Plug(node string) string {
 	t := p.targets()
 	return cmp.Or(t.plugs[node], t.foldedPlugs[strings.ToLower(node)], node)

@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// Element is an element of a CIB's XML, with all of its attributes and children in their order. Its
-// methods that read also work on nil, which is an element without anything.
+// Element is an XML element of a CIB, with its attributes and children in document order. Name, Attr, Find, Child and
+// Walk treat nil as an empty element.
 type Element struct {
 	XMLName  xml.Name
 	Attrs    []xml.Attr `xml:",any,attr"`
 	Children []*Element `xml:",any"`
 }
 
+// ParseElement parses an XML document, and returns its root element.
 func ParseElement(text []byte) (*Element, error) {
 	var root Element
 	if err := xml.Unmarshal(text, &root); err != nil {
@@ -22,8 +23,8 @@ func ParseElement(text []byte) (*Element, error) {
 	return &root, nil
 }
 
-// NewElement makes an element with attributes, each of which is a name and a value. Those with an
-// empty value are left out.
+// NewElement returns an element with the given attributes, which alternate between name and value. Attributes with an
+// empty value are omitted.
 func NewElement(name string, attrs ...string) *Element {
 	e := &Element{XMLName: xml.Name{Local: name}}
 	for pair := range slices.Chunk(attrs, 2) {
@@ -32,12 +33,12 @@ func NewElement(name string, attrs ...string) *Element {
 	return e
 }
 
-// NewComment makes a comment, for writing: ParseElement leaves comments out.
+// NewComment returns an XML comment. It is only for output, since ParseElement drops comments.
 func NewComment(text string) *Element {
 	return &Element{XMLName: xml.Name{Local: "!-- " + strings.ReplaceAll(text, "--", "- -") + " --"}}
 }
 
-// Name is the element's own name.
+// Name returns the element's local name.
 func (e *Element) Name() string {
 	if e == nil {
 		return ""
@@ -45,7 +46,7 @@ func (e *Element) Name() string {
 	return e.XMLName.Local
 }
 
-// Attr gives the value of an attribute, or an empty text if the element does not have it.
+// Attr returns the value of an attribute, or "" if the element does not have it.
 func (e *Element) Attr(name string) string {
 	if e != nil {
 		for _, a := range e.Attrs {
@@ -59,44 +60,44 @@ func (e *Element) Attr(name string) string {
 
 // Set sets an attribute. An empty value removes it.
 func (e *Element) Set(name, value string) {
-	at := slices.IndexFunc(e.Attrs, func(a xml.Attr) bool { return a.Name.Local == name })
+	i := slices.IndexFunc(e.Attrs, func(a xml.Attr) bool { return a.Name.Local == name })
 	switch {
-	case at < 0 && value != "":
+	case i < 0 && value != "":
 		e.Attrs = append(e.Attrs, xml.Attr{Name: xml.Name{Local: name}, Value: value})
-	case at >= 0 && value != "":
-		e.Attrs[at].Value = value
-	case at >= 0:
-		e.Attrs = slices.Delete(e.Attrs, at, at+1)
+	case i >= 0 && value != "":
+		e.Attrs[i].Value = value
+	case i >= 0:
+		e.Attrs = slices.Delete(e.Attrs, i, i+1)
 	}
 }
 
-// Add appends children, and gives the element itself.
+// Add appends children, and returns e.
 func (e *Element) Add(children ...*Element) *Element {
 	e.Children = append(e.Children, children...)
 	return e
 }
 
-// Find gives the elements at a path below this one: Find("constraints", "rsc_location").
+// Find returns the descendants at a path, as in Find("constraints", "rsc_location").
 func (e *Element) Find(path ...string) []*Element {
 	if e == nil {
 		return nil
 	}
 	found := []*Element{e}
 	for _, name := range path {
-		var below []*Element
+		var next []*Element
 		for _, f := range found {
 			for _, child := range f.Children {
 				if child.Name() == name {
-					below = append(below, child)
+					next = append(next, child)
 				}
 			}
 		}
-		found = below
+		found = next
 	}
 	return found
 }
 
-// Child gives the first child with a name, or nil.
+// Child returns the first child with the given name, or nil.
 func (e *Element) Child(name string) *Element {
 	if children := e.Find(name); len(children) > 0 {
 		return children[0]
@@ -104,18 +105,18 @@ func (e *Element) Child(name string) *Element {
 	return nil
 }
 
-// Each visits the element, and then all that is in it.
-func (e *Element) Each(visit func(*Element)) {
+// Walk calls visit for the element, and then for all its descendants.
+func (e *Element) Walk(visit func(*Element)) {
 	if e == nil {
 		return
 	}
 	visit(e)
 	for _, child := range e.Children {
-		child.Each(visit)
+		child.Walk(visit)
 	}
 }
 
-// Clone gives a copy that shares nothing with the element.
+// Clone returns a deep copy.
 func (e *Element) Clone() *Element {
 	c := &Element{XMLName: e.XMLName, Attrs: slices.Clone(e.Attrs)}
 	for _, child := range e.Children {
@@ -124,7 +125,7 @@ func (e *Element) Clone() *Element {
 	return c
 }
 
-// String is the element as XML, with a line for each element in it.
+// String returns the element as indented XML, with one element per line.
 func (e *Element) String() string {
 	var b strings.Builder
 	e.write(&b, "")
@@ -151,7 +152,7 @@ func (e *Element) write(b *strings.Builder, indent string) {
 	b.WriteString(indent + "</" + e.Name() + ">\n")
 }
 
-// Escape writes a text as the value of an attribute.
+// Escape escapes text for use as an attribute value.
 var Escape = strings.NewReplacer(
 	"&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "\n", "&#10;", "\r", "&#13;", "\t", "&#9;",
 ).Replace

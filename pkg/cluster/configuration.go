@@ -29,7 +29,7 @@ func ParseWithAgents(ctx context.Context, text []byte) (cibconfig.Config, error)
 	resolveAliases(&c, "/", self)
 	var types []string
 	for _, p := range c.Primitives {
-		if p.Fences() {
+		if p.IsFenceDevice() {
 			types = append(types, p.ConfiguredType())
 		}
 	}

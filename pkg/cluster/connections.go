@@ -70,7 +70,7 @@ func connectionOf(c cibconfig.Config, times actionTimes, node string, member boo
 	meta := func(name, fallback string) string { return cmp.Or(resource.Meta[name], c.RscDefaults[name], fallback) }
 	return Connection{
 		Stopped:   strings.EqualFold(meta("target-role", ""), "stopped"),
-		Unmanaged: !cibconfig.Truth(meta("is-managed", "true")) || cibconfig.Truth(meta("maintenance", "false")),
+		Unmanaged: !cibconfig.IsTrue(meta("is-managed", "true")) || cibconfig.IsTrue(meta("maintenance", "false")),
 		Banned:    slices.ContainsFunc(c.Locations, func(l cibconfig.Location) bool { return l.ID == banPrefix+node }),
 		Began:     times.monitored[node],
 	}

@@ -14,7 +14,8 @@ const Watchdog = "watchdog"
 
 // ByWatchdog reports whether any fencing level of a node includes the Watchdog device.
 func ByWatchdog(c cibconfig.Config, node string) bool {
-	return slices.ContainsFunc(c.LevelsOf(node), func(l cibconfig.Level) bool { return slices.Contains(l.Devices, Watchdog) })
+	return slices.ContainsFunc(c.LevelsOf(node),
+		func(l cibconfig.Level) bool { return slices.Contains(l.Devices, Watchdog) })
 }
 
 // Coverage describes, from the cluster's configuration, whether the failure of each node would lead to a record.
@@ -57,7 +58,7 @@ type Cover struct {
 // CoverageOf computes the Coverage of a cluster configuration.
 func CoverageOf(c cibconfig.Config) Coverage {
 	all := Coverage{
-		FencingOff: !cibconfig.Truth(c.Property("stonith-enabled")), Option: c.Option("stonith-enabled"),
+		FencingOff: !cibconfig.IsTrue(c.Property("stonith-enabled")), Option: c.OptionName("stonith-enabled"),
 		OutlivesQuorum: slices.Contains([]string{"freeze", "ignore"}, c.Property("no-quorum-policy")),
 		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
@@ -82,10 +83,11 @@ func coverOf(c cibconfig.Config, hooks []cibconfig.Primitive, node string) Cover
 	cover := Cover{Plug: node, Gap: len(levels) == 0}
 	wanted := false // a hook would accept the node, so the operator wants it evacuated
 	for _, hook := range hooks {
-		if hook.Names(node) || slices.ContainsFunc(levels, func(l cibconfig.Level) bool { return slices.Contains(l.Devices, hook.ID) }) {
+		if hook.HasTarget(node) ||
+			slices.ContainsFunc(levels, func(l cibconfig.Level) bool { return slices.Contains(l.Devices, hook.ID) }) {
 			cover.Plug, cover.Hooked = hook.Plug(node), true
 		}
-		wanted = wanted || hook.Names(node) || hook.HostCheck() != cibconfig.CheckList
+		wanted = wanted || hook.HasTarget(node) || hook.HostCheck() != cibconfig.CheckStatic
 	}
 	isHook := func(id string) bool { return slices.Contains(cibconfig.IDs(hooks), id) }
 	spares := func(id string) bool { device, _ := c.Primitive(id); return device.Type == cibconfig.Patience }

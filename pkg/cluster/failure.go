@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// Failure is when a remote node failed, as far as the monitor of its connection shows. The times are by the clock of the
-// controller that held the connection. The JSON keys are stored in journals, and never change.
+// Failure is when a remote node failed, as far as the monitor of its connection shows. The times are by the clock of
+// the controller that held the connection. The JSON keys are stored in journals, and never change.
 type Failure struct {
 	// The node failed between Earliest and Latest.
 	Earliest time.Time `json:"earliest"`
@@ -27,8 +27,8 @@ func (f Failure) IsZero() bool { return f.Detected.IsZero() }
 const (
 	// defaultOperationTimeout applies if neither an operation nor op_defaults has a timeout (Pacemaker Explained).
 	defaultOperationTimeout = 20 * time.Second
-	// maxFencingTime is how long before a fencing its cause may have been detected. It allows for a grace period and for
-	// the retries of a fence device. An older failure may belong to another outage.
+	// maxFencingTime is how long before a fencing its cause may have been detected. It allows for a grace period and
+	// for the retries of a fence device. An older failure may belong to another outage.
 	maxFencingTime = 15 * time.Minute
 	// stampTolerance is how far two controllers' timestamps of one moment may differ. They are whole seconds.
 	stampTolerance = 3 * time.Second
@@ -56,7 +56,7 @@ func ReadFailureHistory(ctx context.Context) (h FailureHistory, err error) {
 // node, or if the cluster has no failure that plausibly belongs to that fencing.
 func (h FailureHistory) Before(node string, fenced time.Time) Failure {
 	connection, found := h.Config.Primitive(node)
-	if !found || !connection.Connects() {
+	if !found || !connection.IsConnection() {
 		return Failure{}
 	}
 	var failure Failure
@@ -96,8 +96,8 @@ func (h FailureHistory) operations(resource string) (all []*cibconfig.Element) {
 	return all
 }
 
-// failureOf interprets a failed monitor, which is zero for a probe. The node answered the previous monitor, one interval
-// before this one began. The last-rc-change of a timeout is when it expired (seen on Pacemaker 2.1.5).
+// failureOf interprets a failed monitor, which is zero for a probe. The node answered the previous monitor, one
+// interval before this one began. The last-rc-change of a timeout is when it expired (seen on Pacemaker 2.1.5).
 func (h FailureHistory) failureOf(connection cibconfig.Primitive, op *cibconfig.Element, detected time.Time) Failure {
 	milliseconds, _ := strconv.Atoi(op.Attr("interval"))
 	interval, began := time.Duration(milliseconds)*time.Millisecond, detected

@@ -177,7 +177,7 @@ func is(e *cibconfig.Element, attribute string) bool { return e.Attr(attribute) 
 
 // named returns the elements called name at any depth under in, including in itself.
 func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
-	in.Each(func(e *cibconfig.Element) {
+	in.Walk(func(e *cibconfig.Element) {
 		if e.Name() == name {
 			found = append(found, e)
 		}
@@ -188,7 +188,8 @@ func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
 // resources returns all resources under an element, including those in clones, groups and bundles.
 func resources(in *cibconfig.Element) (all []Resource) {
 	for _, e := range named(in, "resource") {
-		r := Resource{ID: e.Attr("id"), Agent: e.Attr("resource_agent"), Active: is(e, "active"), Failed: is(e, "failed"),
+		r := Resource{ID: e.Attr("id"), Agent: e.Attr("resource_agent"), Active: is(e, "active"),
+			Failed:         is(e, "failed"),
 			FailureIgnored: is(e, "failure_ignored"), Managed: is(e, "managed")}
 		for _, n := range e.Find("node") {
 			r.Nodes = append(r.Nodes, n.Attr("name"))

@@ -162,7 +162,7 @@ func parseRemotes(cib []byte) (remotes, error) {
 		if host := hosts[name]; host != nil {
 			host.connected = statusBool(node.Attr("in_ccm"))
 			for _, id := range slices.Sorted(maps.Keys(results[name])) {
-				if p, known := c.Primitive(id); known && c.Single(p) && results[name][id].Runs() {
+				if p, known := c.Primitive(id); known && c.IsSingleton(p) && results[name][id].Runs() {
 					host.singletons = append(host.singletons, id)
 				}
 			}
@@ -200,5 +200,5 @@ func parseRemotes(cib []byte) (remotes, error) {
 // became true, or 0 for false.
 func statusBool(text string) bool {
 	n, err := strconv.ParseInt(text, 10, 64)
-	return cibconfig.Truth(text) || err == nil && n > 0
+	return cibconfig.IsTrue(text) || err == nil && n > 0
 }

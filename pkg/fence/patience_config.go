@@ -41,7 +41,7 @@ func SplitBrainRisks(c cibconfig.Config, allowed func(id, node string) bool) (id
 			id = p.Group
 		}
 		mayRun := func(node string) bool { return allowed(id, node) }
-		if c.Single(p) && !slices.Contains(ids, id) && slices.ContainsFunc(spared, mayRun) {
+		if c.IsSingleton(p) && !slices.Contains(ids, id) && slices.ContainsFunc(spared, mayRun) {
 			ids = append(ids, id)
 		}
 	}

@@ -76,7 +76,7 @@ const dateFormat = "2006-01-02 15:04:05Z"
 // pauses returns when each pause in a CIB expires, by the id of its set.
 func pauses(cib *cibconfig.Element) map[string]time.Time {
 	expiries := map[string]time.Time{}
-	cib.Child("configuration").Child("resources").Each(func(set *cibconfig.Element) {
+	cib.Child("configuration").Child("resources").Walk(func(set *cibconfig.Element) {
 		for _, date := range set.Find("rule", "date_expression") {
 			if until, err := time.Parse(dateFormat, date.Attr("end")); err == nil {
 				expiries[set.Attr("id")] = until
@@ -88,7 +88,8 @@ func pauses(cib *cibconfig.Element) map[string]time.Time {
 
 // Pause adds a set of meta attributes to the connection. Pacemaker itself ignores the set when it has expired.
 func (Pacemaker) Pause(ctx context.Context, host string, until time.Time) error {
-	_, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--modify", "--scope", "resources", "--xml-text", pauseXML(host, until))
+	_, _, err := pacemaker.Run(ctx, 0, "cibadmin", "--modify", "--scope", "resources", "--xml-text",
+		pauseXML(host, until))
 	if err != nil {
 		return fmt.Errorf("pause the connection to %s: %w", host, err)
 	}

@@ -60,16 +60,17 @@ func parseState(cib []byte, members []string) (state, error) {
 	for _, node := range config.Status.Find("node_state") {
 		// Later versions of Pacemaker write the time at which the node joined, or 0.
 		since, _ := strconv.ParseInt(node.Attr("in_ccm"), 10, 64)
-		joined[node.Attr("uname")] = since > 0 || cibconfig.Truth(node.Attr("in_ccm"))
-		if !cibconfig.Truth(node.Attr("remote_node")) {
+		joined[node.Attr("uname")] = since > 0 || cibconfig.IsTrue(node.Attr("in_ccm"))
+		if !cibconfig.IsTrue(node.Attr("remote_node")) {
 			controllers = append(controllers, node)
 		}
 	}
 	for _, p := range config.Primitives {
-		if !p.Connects() {
+		if !p.IsConnection() {
 			continue
 		}
-		c := connection{host: p.ID, address: cluster.RemoteAddress(p.ID, p.Parameters), pausedUntil: expiries[pauseID(p.ID)]}
+		c := connection{host: p.ID, address: cluster.RemoteAddress(p.ID, p.Parameters),
+			pausedUntil: expiries[pauseID(p.ID)]}
 		for _, node := range controllers {
 			name := node.Attr("uname")
 			last, known := results[name][p.ID]

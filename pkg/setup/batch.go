@@ -25,7 +25,7 @@ const DefaultBatchSize = 16
 func (p Patch) batches(size int) []Patch {
 	before, after := newTree(p.before), newTree(p.after)
 	var ids []string
-	p.after.Child("configuration").Each(func(e *cibconfig.Element) {
+	p.after.Child("configuration").Walk(func(e *cibconfig.Element) {
 		if id := e.Attr("id"); after.isBatched(id) && before.isBatched(id) && len(p.compare("", before.byID[id], e)) > 0 {
 			ids = append(ids, id)
 		}

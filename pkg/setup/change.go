@@ -49,9 +49,9 @@ func (c Property) pcs() string { return runPcs + "property set " + shell(Pair(c)
 
 func (c Property) edit(t *tree) error {
 	config := t.section("crm_config")
-	set := t.byID[cibconfig.Bootstrap]
+	set := t.byID[cibconfig.BootstrapSetID]
 	if set == nil {
-		set = t.add(config, cibconfig.NewElement("cluster_property_set", "id", cibconfig.Bootstrap))
+		set = t.add(config, cibconfig.NewElement("cluster_property_set", "id", cibconfig.BootstrapSetID))
 	}
 	t.setPair(set, Pair(c))
 	return nil

@@ -19,7 +19,7 @@ const slowest = 20 * time.Second
 func (b *builder) connections() {
 	var connections []cibconfig.Primitive
 	for _, c := range b.computes {
-		if p, ok := b.c.Primitive(c.resource); ok && p.Connects() {
+		if p, ok := b.c.Primitive(c.resource); ok && p.IsConnection() {
 			connections = append(connections, p)
 		}
 	}
@@ -33,7 +33,7 @@ func (b *builder) connections() {
 					"because Pacemaker first tries to reconnect")
 		}
 	}
-	rounds := map[string]cibconfig.Round{}
+	rounds := map[string]cibconfig.ReconnectRound{}
 	for _, p := range connections {
 		rounds[p.ID] = b.shortenRound(p)
 	}
@@ -50,8 +50,8 @@ func (b *builder) connections() {
 }
 
 // shortenRound limits the start timeout of a connection, and returns the round that results.
-func (b *builder) shortenRound(p cibconfig.Primitive) cibconfig.Round {
-	round := b.c.Round(p)
+func (b *builder) shortenRound(p cibconfig.Primitive) cibconfig.ReconnectRound {
+	round := b.c.ReconnectRound(p)
 	op, configured := p.Operation("start")
 	// An operation that is added to a shared list would apply to the other resources, too.
 	if round.Start <= cibconfig.StartTimeout || p.SharesOperations && !configured {
@@ -69,7 +69,7 @@ func (b *builder) shortenRound(p cibconfig.Primitive) cibconfig.Round {
 
 // failureTimeout returns the failure-timeout that a connection is to have, and why. It keeps today's value if that
 // will do.
-func (b *builder) failureTimeout(now string, round cibconfig.Round) (timeout, why string) {
+func (b *builder) failureTimeout(now string, round cibconfig.ReconnectRound) (timeout, why string) {
 	why = "reconnect to a host that takes longer to boot than Pacemaker keeps trying"
 	want := round.FailureTimeout()
 	d, known := cibconfig.Duration(now)

@@ -26,14 +26,14 @@ func (b *builder) preventRestarts() {
 		"of other hosts (docs/reference/cluster.md, \"Unreachable BMCs\")"
 	var shared []string
 	for _, p := range b.c.Primitives {
-		needs := b.c.StayPut(p)
+		needs := b.c.RestartProtection(p)
 		if p.SharesOperations && !needs.Complete() {
 			shared = append(shared, p.ID)
 			continue
 		}
 		for _, o := range needs.Operations {
-			change := b.setOperation(p, o, "on-fail", cibconfig.Ignore)
-			b.step(Step{Change: change, There: o.OnFail == cibconfig.Ignore, Why: why})
+			change := b.setOperation(p, o, "on-fail", cibconfig.OnFailIgnore)
+			b.step(Step{Change: change, There: o.OnFail == cibconfig.OnFailIgnore, Why: why})
 		}
 		if needs.NeedsStickiness {
 			b.step(Step{

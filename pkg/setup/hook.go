@@ -95,7 +95,7 @@ func (b *builder) hookTargets(p cibconfig.Primitive) []string {
 	switch p.HostCheck() {
 	case cibconfig.CheckNone: // for every node
 		nodes = b.c.NodeNames()
-	case cibconfig.CheckAsked: // the agent lists Nova's hosts
+	case cibconfig.CheckDynamic: // the agent lists Nova's hosts
 		for _, c := range b.computes {
 			nodes = append(nodes, c.node)
 		}
@@ -110,10 +110,10 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 	value := hook.Parameters[parameter]
 	plugs, nodes := cibconfig.HostMap(value)
 	changed := false
-	asks := hook.HostCheck() == cibconfig.CheckAsked || hook.HostCheck() == cibconfig.CheckNone
+	asks := hook.HostCheck() == cibconfig.CheckDynamic || hook.HostCheck() == cibconfig.CheckNone
 	for _, c := range b.computes {
-		wrong := hook.Names(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
-		lacks := !hook.Names(c.node) && only && slices.Contains(b.evacuated, c.node) && (!asks || c.node != c.host)
+		wrong := hook.HasTarget(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
+		lacks := !hook.HasTarget(c.node) && only && slices.Contains(b.evacuated, c.node) && (!asks || c.node != c.host)
 		if !wrong && !lacks {
 			continue
 		}
@@ -158,7 +158,7 @@ func (b *builder) hookOf(node string) string {
 		return b.hookIDs[0]
 	}
 	for _, p := range b.c.OfType(hookType) {
-		if p.Names(node) {
+		if p.HasTarget(node) {
 			return p.ID
 		}
 	}

@@ -140,7 +140,7 @@ func (b *builder) arrange(node string, levels []cibconfig.Level, all []wanted) (
 // that is, or if the host has levels without a power device, it adds a problem.
 func (b *builder) onlyPower(node string, levels []cibconfig.Level) string {
 	ids := func(devices []cibconfig.Primitive) string { return strings.Join(cibconfig.IDs(devices), ", ") }
-	devices, asked := b.c.PowerOf(node)
+	devices, asked := b.c.PowerDevices(node)
 	first := SetLevel{Level: cibconfig.Level{
 		ID: freeID("fl-"+node+"-1", b.ids), Target: node, Index: 1, Devices: []string{"DEVICE"},
 	}}

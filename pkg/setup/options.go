@@ -16,13 +16,13 @@ var options = []struct {
 	fine       func(value string) bool
 	why        string
 }{
-	{"stonith-enabled", "true", cibconfig.Truth,
+	{"stonith-enabled", "true", cibconfig.IsTrue,
 		"only fenced hosts are evacuated"},
 	{"stonith-action", "off", func(value string) bool { return value == "off" },
 		"a fenced compute host must stay off until its instances have moved; nova-evac then powers it on"},
 	{"stonith-timeout", "60s", atLeast(time.Minute),
 		"the fence device and the hook must both finish within this timeout"},
-	{"concurrent-fencing", "true", cibconfig.Truth,
+	{"concurrent-fencing", "true", cibconfig.IsTrue,
 		"fence hosts that fail together concurrently; otherwise the second one waits for a minute"},
 	{"load-threshold", "0%", func(value string) bool { return strings.TrimSuffix(value, "%") == "0" },
 		"a busy cluster would otherwise fence one host at a time"},
@@ -38,14 +38,14 @@ func atLeast(least time.Duration) func(string) bool {
 // options sees to the options of the cluster.
 func (b *builder) options() {
 	for _, o := range options {
-		name := b.c.Option(o.name)
+		name := b.c.OptionName(o.name)
 		now, given := b.c.Properties[name]
 		switch {
 		case o.name == "stonith-action" && b.gated():
 			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, so setup assumes that the gate is " +
 				"installed and that fenced hosts may reboot immediately")
 			continue
-		case o.name == "concurrent-fencing" && !given && b.c.Since(3, 20):
+		case o.name == "concurrent-fencing" && !given && b.c.FeatureSetAtLeast(3, 20):
 			continue // Pacemaker 3 does it by itself
 		}
 		there := o.fine(b.c.Property(o.name))

@@ -138,7 +138,7 @@ func withoutStartedRole(e *cibconfig.Element) *cibconfig.Element {
 		return e.Attr("name") == "target-role" && strings.EqualFold(e.Attr("value"), "Started")
 	}
 	e = e.Clone()
-	e.Each(func(parent *cibconfig.Element) {
+	e.Walk(func(parent *cibconfig.Element) {
 		parent.Children = slices.DeleteFunc(parent.Children, func(child *cibconfig.Element) bool {
 			return isStartedRole(child) ||
 				child.Name() == "meta_attributes" && len(child.Children) == 1 && isStartedRole(child.Children[0])
@@ -218,7 +218,7 @@ func (p Patch) compare(path string, before, after *cibconfig.Element) (changes [
 
 // reason gives the first reason for an element, or for one in it.
 func (p Patch) reason(e *cibconfig.Element) (why string) {
-	e.Each(func(e *cibconfig.Element) { why = cmp.Or(why, p.why[e]) })
+	e.Walk(func(e *cibconfig.Element) { why = cmp.Or(why, p.why[e]) })
 	return why
 }
 

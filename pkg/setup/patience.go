@@ -81,7 +81,7 @@ const whyPatience = "the grace period device probes all unreachable hosts concur
 func (b *builder) oldPatience(p cibconfig.Primitive, nodes []string) {
 	b.keepsRunning(p, nil)
 	if list := p.Parameters["pcmk_host_list"]; list != "" {
-		lacking := slices.DeleteFunc(slices.Clone(nodes), p.Names)
+		lacking := slices.DeleteFunc(slices.Clone(nodes), p.HasTarget)
 		list = strings.Join(append([]string{list}, lacking...), " ")
 		b.parameter(p, "pcmk_host_list", b.pruneHostList(list), whyPatience)
 	}

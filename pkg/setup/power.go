@@ -67,19 +67,19 @@ func (b *builder) keepSeveralOff(node string, devices []cibconfig.Primitive) {
 // fenceControllers sees to it that each controller can be fenced. If a controller dies that cannot, Pacemaker waits
 // for its fencing. Until then it starts none of the controller's resources elsewhere.
 func (b *builder) fenceControllers() {
-	if b.c.FencesItself() {
+	if b.c.HasWatchdogFencing() {
 		return
 	}
 	var without []string
 	for _, node := range b.controllers() {
-		if power, asked := b.c.PowerOf(node); len(power)+len(asked) == 0 {
+		if power, asked := b.c.PowerDevices(node); len(power)+len(asked) == 0 {
 			without = append(without, node)
 		}
 	}
 	const then = "Create one for each (such as fence_ipmilan, with pcmk_host_list), then run setup again"
 	switch {
 	case len(without) == 0:
-	case cibconfig.Truth(b.c.Property("stonith-enabled")):
+	case cibconfig.IsTrue(b.c.Property("stonith-enabled")):
 		b.problem("These controllers have no fence device: %s. If one fails, the cluster waits for it to be fenced, "+
 			"and no other controller takes over. %s", abridged(without), then)
 	default:
@@ -103,7 +103,7 @@ func (b *builder) computeNodes() (nodes []string) {
 
 // devicesOf are the power devices that fence a node.
 func (b *builder) devicesOf(node string) []cibconfig.Primitive {
-	devices, _ := b.c.PowerOf(node)
+	devices, _ := b.c.PowerDevices(node)
 	return devices
 }
 

@@ -19,7 +19,7 @@ func (b *builder) findRemoved() {
 		names = append(names, p.Targets()...)
 	}
 	for _, l := range b.c.OrphanedLevels() {
-		if b.c.IsOurs(l) {
+		if b.c.HasOurDevice(l) {
 			names = append(names, l.Target)
 		}
 	}
@@ -39,7 +39,7 @@ func (b *builder) findRemoved() {
 // removeLevels deletes nova-evac's levels of removed hosts. Other levels, and power devices, are the operator's.
 func (b *builder) removeLevels() {
 	for _, l := range b.c.OrphanedLevels() {
-		if b.removed.Has(l.Target) && b.c.IsOurs(l) {
+		if b.removed.Has(l.Target) && b.c.HasOurDevice(l) {
 			change := SetLevel{Level: l, Old: l.Devices}
 			change.Devices = nil
 			b.step(Step{Change: change, Was: strings.Join(l.Devices, ","), Why: whyRemoved})

@@ -59,10 +59,10 @@ func TestRemovedHost(t *testing.T) {
 				got = append(got, l.ID)
 			}
 			for _, p := range after.Primitives {
-				if p.Names("n2") {
+				if p.HasTarget("n2") {
 					got = append(got, p.ID)
 				}
-				if p.Fences() && !p.Names("n1") {
+				if p.IsFenceDevice() && !p.HasTarget("n1") {
 					t.Errorf("%s has lost n1", p.ID)
 				}
 			}

@@ -146,7 +146,7 @@ func (b *builder) step(s Step) {
 func (b *builder) parameter(p cibconfig.Primitive, name, value, why string) {
 	now := p.Parameters[name]
 	b.step(Step{
-		Change: SetAttribute{Resource: p.ID, Fences: p.Fences(), Name: name, Value: value},
+		Change: SetAttribute{Resource: p.ID, Fences: p.IsFenceDevice(), Name: name, Value: value},
 		Was:    now,
 		There:  now == value,
 		Why:    why,

@@ -108,7 +108,7 @@ func (b *builder) keepOnControllers(clone, primitive string) {
 // optIn lets a resource run on controllers if the cluster runs nothing without a constraint that allows it. The
 // hook needs that, too: a level fails if one of its devices may run nowhere.
 func (b *builder) optIn(id string, resources ...string) {
-	if cibconfig.Truth(b.c.Property("symmetric-cluster")) {
+	if cibconfig.IsTrue(b.c.Property("symmetric-cluster")) {
 		return
 	}
 	b.step(Step{
@@ -122,13 +122,13 @@ func (b *builder) optIn(id string, resources ...string) {
 // The resource may have several names.
 func (b *builder) located(accepts func(cibconfig.Location, cibconfig.ConstraintRule) bool, resources ...string) bool {
 	return slices.ContainsFunc(b.c.Locations, func(l cibconfig.Location) bool {
-		if !slices.ContainsFunc(resources, l.For) {
+		if !slices.ContainsFunc(resources, l.AppliesTo) {
 			return false
 		}
 		if len(l.Rules) == 0 {
 			return accepts(l, cibconfig.ConstraintRule{})
 		}
-		return slices.ContainsFunc(l.Rules, func(r cibconfig.ConstraintRule) bool { return !r.Other && accepts(l, r) })
+		return slices.ContainsFunc(l.Rules, func(r cibconfig.ConstraintRule) bool { return !r.HasOtherConditions && accepts(l, r) })
 	})
 }
 
@@ -162,7 +162,7 @@ var endings = []struct {
 		return err == nil && n > 0 && n < 1000000
 	}},
 	{"target-role", "Started", func(value string) bool { return strings.EqualFold(value, "Stopped") }},
-	{"is-managed", "true", func(value string) bool { return value != "" && !cibconfig.Truth(value) }},
+	{"is-managed", "true", func(value string) bool { return value != "" && !cibconfig.IsTrue(value) }},
 }
 
 // againstDefaults are the meta attributes that a new resource needs to run in spite of the cluster's
@@ -182,7 +182,7 @@ func (b *builder) keepsRunning(p cibconfig.Primitive, around map[string]string) 
 	for _, e := range b.againstDefaults() {
 		if p.Meta[e.Name] == "" && around[e.Name] == "" {
 			b.step(Step{
-				Change: SetAttribute{Resource: p.ID, Fences: p.Fences(), Meta: true, Name: e.Name, Value: e.Value},
+				Change: SetAttribute{Resource: p.ID, Fences: p.IsFenceDevice(), Meta: true, Name: e.Name, Value: e.Value},
 				Was:    "the default " + b.c.RscDefaults[e.Name],
 				Why: "the cluster's resource defaults would keep it from starting, " +
 					"or from restarting after a failure",

@@ -38,7 +38,7 @@ func newTree(root *cibconfig.Element) *tree {
 }
 
 func (t *tree) know(e *cibconfig.Element) {
-	e.Each(func(e *cibconfig.Element) {
+	e.Walk(func(e *cibconfig.Element) {
 		if id := e.Attr("id"); id != "" {
 			t.byID[id] = e
 		}
@@ -55,7 +55,7 @@ func (t *tree) add(parent, child *cibconfig.Element) *cibconfig.Element {
 
 func (t *tree) remove(parent, child *cibconfig.Element) {
 	parent.Children = slices.DeleteFunc(parent.Children, func(e *cibconfig.Element) bool { return e == child })
-	child.Each(func(e *cibconfig.Element) { delete(t.byID, e.Attr("id")) })
+	child.Walk(func(e *cibconfig.Element) { delete(t.byID, e.Attr("id")) })
 	t.why[parent] = t.reason
 }
 

@@ -24,7 +24,7 @@ type Simulator interface {
 // Try has a controller and a compute host die in a simulation, and adds to the plan what would go wrong.
 // c is the configuration that the plan makes.
 func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
-	if cibconfig.Truth(c.Property("maintenance-mode")) {
+	if cibconfig.IsTrue(c.Property("maintenance-mode")) {
 		p.note("The cluster is in maintenance mode, so no host failure was simulated. " +
 			"Run 'nova-evac setup --diff' after the maintenance")
 		return nil
@@ -175,7 +175,7 @@ func ForSimulation(cib []byte, remotes []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.root.Each(func(e *cibconfig.Element) { e.Children = slices.DeleteFunc(e.Children, isFailure) })
+	t.root.Walk(func(e *cibconfig.Element) { e.Children = slices.DeleteFunc(e.Children, isFailure) })
 	nodes := t.section("nodes")
 	known := map[string]bool{}
 	for _, node := range nodes.Children {

@@ -16,9 +16,9 @@ func (b *builder) watchdogs() {
 	if len(nodes) == 0 {
 		return
 	}
-	if !b.c.FencesItself() {
+	if !b.c.HasWatchdogFencing() {
 		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled, so that level always "+
-			"fails. Run sbd on all nodes and set %s, then run setup again", abridged(nodes), b.c.Option("stonith-watchdog-timeout"))
+			"fails. Run sbd on all nodes and set %s, then run setup again", abridged(nodes), b.c.OptionName("stonith-watchdog-timeout"))
 	}
 	if !b.gated() {
 		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. Install the "+

@@ -10,14 +10,10 @@ import (
 	"strings"
 )
 
-// ErrNoConfiguration: the XML has no configuration of a cluster in it.
+// ErrNoConfiguration means that the XML contains no cluster configuration.
 var ErrNoConfiguration = errors.New("no configuration")
 
-// Parse reads the output of
-//
-//	cibadmin --query
-//
-// or of that with --scope configuration.
+// Parse parses the output of `cibadmin --query`, with or without `--scope configuration`.
 func Parse(cib []byte) (Config, error) {
 	root, err := ParseElement(cib)
 	if err != nil {
@@ -28,13 +24,14 @@ func Parse(cib []byte) (Config, error) {
 		configuration = root.Child("configuration")
 	}
 	if configuration.Name() != "configuration" {
-		return Config{}, fmt.Errorf("read the cluster's configuration: %w in the element %s", ErrNoConfiguration, root.Name())
+		return Config{}, fmt.Errorf("read the cluster's configuration: %w in the element %s",
+			ErrNoConfiguration, root.Name())
 	}
-	r := reader{byID: map[string]*Element{}, referenced: map[string]bool{}}
+	r := parser{byID: map[string]*Element{}, referenced: map[string]bool{}}
 	r.FeatureSet, r.ValidateWith = root.Attr("crm_feature_set"), root.Attr("validate-with")
 	r.Status = root.Child("status")
 	r.IDs = map[string]bool{}
-	configuration.Each(func(e *Element) {
+	configuration.Walk(func(e *Element) {
 		if id := e.Attr("id"); id != "" {
 			r.byID[id], r.IDs[id] = e, true
 		}
@@ -54,10 +51,10 @@ func Parse(cib []byte) (Config, error) {
 	}
 	r.resources(configuration.Child("resources"), "", "")
 	for _, x := range configuration.Find("fencing-topology", "fencing-level") {
-		r.Levels = append(r.Levels, level(x))
+		r.Levels = append(r.Levels, parseLevel(x))
 	}
 	for _, x := range configuration.Find("constraints", "rsc_location") {
-		r.Locations = append(r.Locations, location(x))
+		r.Locations = append(r.Locations, parseLocation(x))
 	}
 	for _, x := range configuration.Find("alerts", "alert") {
 		r.Alerts = append(r.Alerts, x.Attr("path"))
@@ -65,20 +62,19 @@ func Parse(cib []byte) (Config, error) {
 	return r.Config, nil
 }
 
-// reader fills a Config. The names of elements and attributes are those of Pacemaker's schemas
-// (xml/*.rng).
-type reader struct {
+// parser builds a Config. The names of elements and attributes are those of Pacemaker's schemas (xml/*.rng).
+type parser struct {
 	Config
 	byID       map[string]*Element
-	referenced map[string]bool // the ids that an id-ref names
+	referenced map[string]bool // the IDs that some id-ref refers to
 }
 
-// resources reads the resources in an element. clone and group are the ids of those around it.
-func (r *reader) resources(in *Element, clone, group string) {
-	if in == nil {
+// resources parses the resources in parent. clone and group are the IDs of the enclosing clone and group.
+func (r *parser) resources(parent *Element, clone, group string) {
+	if parent == nil {
 		return
 	}
-	for _, x := range in.Children {
+	for _, x := range parent.Children {
 		id := x.Attr("id")
 		switch x.Name() {
 		case "primitive":
@@ -88,7 +84,7 @@ func (r *reader) resources(in *Element, clone, group string) {
 		case "clone", "master":
 			meta := r.values(x.Find("meta_attributes"))
 			if x.Name() == "master" {
-				meta["promotable"] = "true" // so this was called before Pacemaker 2
+				meta["promotable"] = "true" // master is the name of a promotable clone before Pacemaker 2
 			}
 			r.Clones = append(r.Clones, Clone{ID: id, Meta: meta})
 			r.resources(x, id, "")
@@ -98,9 +94,9 @@ func (r *reader) resources(in *Element, clone, group string) {
 	}
 }
 
-// primitive reads a resource. Its own attributes go before those of its template; so do its
-// operations, by name and interval (Pacemaker, unpack_template and add_template_rsc).
-func (r *reader) primitive(x *Element, clone, group string) Primitive {
+// primitive parses a resource. Its own attributes override those of its template, as do its operations, which are
+// matched by name and interval (Pacemaker, unpack_template and add_template_rsc).
+func (r *parser) primitive(x *Element, clone, group string) Primitive {
 	template := r.byID[x.Attr("template")]
 	agent := cmp.Or(template, x)
 	p := Primitive{
@@ -114,11 +110,11 @@ func (r *reader) primitive(x *Element, clone, group string) Primitive {
 		Clone:      clone,
 		Group:      group,
 	}
-	if p.Fences() {
+	if p.IsFenceDevice() {
 		p.cachedTargets = p.targets()
 	}
 	for _, list := range slices.Concat(x.Find("operations"), template.Find("operations")) {
-		p.SharesOperations = p.SharesOperations || r.referenced[r.meant(list).Attr("id")]
+		p.SharesOperations = p.SharesOperations || r.referenced[r.resolveRef(list).Attr("id")]
 	}
 	own := p.Operations
 	for _, o := range r.operations(template) {
@@ -129,10 +125,10 @@ func (r *reader) primitive(x *Element, clone, group string) Primitive {
 	return p
 }
 
-func (r *reader) operations(primitive *Element) (operations []Operation) {
+func (r *parser) operations(primitive *Element) (operations []Operation) {
 	for _, list := range primitive.Find("operations") {
-		for _, x := range r.meant(list).Find("op") {
-			// Meta attributes of an operation can say the same as its own attributes.
+		for _, x := range r.resolveRef(list).Find("op") {
+			// An operation's options may also be set as meta attributes.
 			meta := r.values(x.Find("meta_attributes"))
 			enabled := cmp.Or(meta["enabled"], x.Attr("enabled"))
 			operations = append(operations, Operation{
@@ -140,7 +136,7 @@ func (r *reader) operations(primitive *Element) (operations []Operation) {
 				Name:     x.Attr("name"),
 				Interval: x.Attr("interval"),
 				Timeout:  cmp.Or(meta["timeout"], x.Attr("timeout")),
-				Disabled: enabled != "" && !Truth(enabled),
+				Disabled: enabled != "" && !IsTrue(enabled),
 				OnFail:   cmp.Or(x.Attr("on-fail"), meta["on-fail"]),
 			})
 		}
@@ -148,28 +144,28 @@ func (r *reader) operations(primitive *Element) (operations []Operation) {
 	return operations
 }
 
-// meant gives the element that x refers to by id-ref, or x itself if it has no id-ref.
-func (r *reader) meant(x *Element) *Element {
+// resolveRef returns the element that x refers to by id-ref, or x itself if it has no id-ref.
+func (r *parser) resolveRef(x *Element) *Element {
 	if ref := x.Attr("id-ref"); ref != "" {
 		return r.byID[ref]
 	}
 	return x
 }
 
-// Bootstrap is the id of the set of properties that goes before all others, whatever their scores
+// BootstrapSetID is the ID of the property set that takes precedence over all others, regardless of their scores
 // (Pacemaker, CIB_OPTIONS_FIRST).
-const Bootstrap = "cib-bootstrap-options"
+const BootstrapSetID = "cib-bootstrap-options"
 
-// records is the id of the set of properties that has nova-evac's records, and no options.
-const records = "nova-evac"
+// recordsSetID is the ID of the property set that holds nova-evac's records instead of options.
+const recordsSetID = "nova-evac"
 
-// properties reads the cluster's options.
-func (r *reader) properties(sets []*Element) map[string]string {
+// properties parses the cluster options.
+func (r *parser) properties(sets []*Element) map[string]string {
 	var first, others []*Element
 	for _, set := range sets {
 		switch set.Attr("id") {
-		case records:
-		case Bootstrap:
+		case recordsSetID:
+		case BootstrapSetID:
 			first = append(first, set)
 		default:
 			others = append(others, set)
@@ -180,21 +176,24 @@ func (r *reader) properties(sets []*Element) map[string]string {
 	return properties
 }
 
-// values reads sets of nvpairs. If several sets have a name, the set with the highest
-// score counts, and among equals the first one. Sets under a rule are left out.
-func (r *reader) values(groups ...[]*Element) map[string]string {
+// values merges sets of nvpairs. If several sets define a name, the highest score wins, and among equal scores the
+// first set. Sets with a rule are ignored.
+func (r *parser) values(groups ...[]*Element) map[string]string {
 	var sets []*Element
 	for _, set := range slices.Concat(groups...) {
-		if set = r.meant(set); set.Child("rule") == nil {
+		set = r.resolveRef(set)
+		if set.Child("rule") == nil {
 			sets = append(sets, set)
 		}
 	}
-	slices.SortStableFunc(sets, func(a, b *Element) int { return score(b.Attr("score")) - score(a.Attr("score")) })
+	slices.SortStableFunc(sets, func(a, b *Element) int {
+		return parseScore(b.Attr("score")) - parseScore(a.Attr("score"))
+	})
 	values := map[string]string{}
 	for _, set := range sets {
 		for _, pair := range set.Find("nvpair") {
 			name := pair.Attr("name")
-			if _, known := values[name]; !known && name != "" {
+			if _, exists := values[name]; !exists && name != "" {
 				values[name] = pair.Attr("value")
 			}
 		}
@@ -202,8 +201,8 @@ func (r *reader) values(groups ...[]*Element) map[string]string {
 	return values
 }
 
-// score reads a score as Pacemaker does, for which infinity is a million.
-func score(text string) int {
+// parseScore parses a score as Pacemaker does, for which infinity is one million.
+func parseScore(text string) int {
 	const infinity = 1000000
 	switch strings.ToUpper(strings.TrimPrefix(text, "+")) {
 	case "INFINITY":
@@ -215,8 +214,8 @@ func score(text string) int {
 	return max(-infinity, min(infinity, n))
 }
 
-func level(x *Element) Level {
-	index, _ := strconv.Atoi(x.Attr("index")) // the schema has a positive integer
+func parseLevel(x *Element) Level {
+	index, _ := strconv.Atoi(x.Attr("index")) // the schema guarantees a positive integer
 	return Level{
 		ID:        x.Attr("id"),
 		Index:     index,
@@ -228,7 +227,7 @@ func level(x *Element) Level {
 	}
 }
 
-func location(x *Element) Location {
+func parseLocation(x *Element) Location {
 	l := Location{ID: x.Attr("id"), Pattern: x.Attr("rsc-pattern"), Score: x.Attr("score")}
 	if resource := x.Attr("rsc"); resource != "" {
 		l.Resources = append(l.Resources, resource)
@@ -237,19 +236,24 @@ func location(x *Element) Location {
 		l.Resources = append(l.Resources, ref.Attr("id"))
 	}
 	for _, rule := range x.Find("rule") {
-		l.Rules = append(l.Rules, readRule(rule))
+		l.Rules = append(l.Rules, parseRule(rule))
 	}
 	return l
 }
 
-func readRule(x *Element) ConstraintRule {
-	rule := ConstraintRule{Score: x.Attr("score"), Or: x.Attr("boolean-op") == "or", Other: x.Attr("id-ref") != ""}
+func parseRule(x *Element) ConstraintRule {
+	rule := ConstraintRule{
+		Score:              x.Attr("score"),
+		Or:                 x.Attr("boolean-op") == "or",
+		HasOtherConditions: x.Attr("id-ref") != "",
+	}
 	for _, c := range x.Children {
 		if c.Name() != "expression" {
-			rule.Other = true
+			rule.HasOtherConditions = true
 			continue
 		}
-		rule.Expressions = append(rule.Expressions, Expression{c.Attr("attribute"), c.Attr("operation"), c.Attr("value")})
+		rule.Expressions = append(rule.Expressions,
+			Expression{c.Attr("attribute"), c.Attr("operation"), c.Attr("value")})
 	}
 	return rule
 }
