@@ -190,10 +190,10 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	}
 	in.Brokers = check.InspectQueues(s.ctx, files, in.Services).Brokers
 	var named []config.NamedValue
-	named, in.Lacking = config.ForAgents(sources(s.Context))
-	if in.Lacking == nil && cfg.Cloud != "" {
+	named, in.ParametersErr = config.ForAgents(sources(s.Context))
+	if in.ParametersErr == nil && cfg.Cloud != "" {
 		if _, _, err := config.Load(config.Sources{Given: map[string]string{"cloud": cfg.Cloud}}); err != nil {
-			in.Lacking = fmt.Errorf("the agents read credentials only from /etc/openstack: "+
+			in.ParametersErr = fmt.Errorf("the agents read credentials only from /etc/openstack: "+
 				"copy clouds.yaml there on every controller: %w", err)
 		}
 	}
@@ -288,7 +288,7 @@ func (s clusterSetup) undo(file string) error {
 		fmt.Fprintln(s.App.Writer, "nothing to undo")
 		return nil
 	}
-	for _, line := range patch.What() {
+	for _, line := range patch.Summary() {
 		fmt.Fprintln(s.App.Writer, line)
 	}
 	if err := confirm(s.Context); err != nil {

@@ -24,7 +24,7 @@ const UndoDir = "/var/lib/nova-evac"
 type Applier struct {
 	// Writing means that the caller intends to write. A patch that Pacemaker cannot verify is then an error.
 	Writing bool
-	// Note, if not nil, receives faults that the current configuration has already.
+	// Note, if not nil, receives faults that the current configuration already has.
 	Note func(text string)
 	// BatchSize is how many existing resources one write changes; 0 means all.
 	BatchSize int
@@ -104,7 +104,7 @@ func (e *partialError) Error() string {
 func (e *partialError) Unwrap() error { return e.err }
 
 // Write applies a patch to the cluster in batches, and lets the cluster settle between them. The error wraps
-// cib.ErrConflict if somebody else has changed the configuration since the patch was made.
+// cib.ErrConflict if the configuration was changed concurrently.
 func (a *Applier) Write(ctx context.Context, patch Patch) error {
 	batches := patch.batches(a.BatchSize)
 	settle := func() error { return nil }
@@ -134,11 +134,11 @@ func (a *Applier) Write(ctx context.Context, patch Patch) error {
 	return nil
 }
 
-// IsLive reports whether Pacemaker's tools work on a cluster, and not on a CIB in a file, in which nothing runs.
+// IsLive reports whether Pacemaker's tools operate on a cluster, as opposed to a CIB file, in which nothing runs.
 func IsLive() bool { return os.Getenv("CIB_file") == "" }
 
-// maxWriteAttempts bounds how often writeBatch makes the patch anew because the cluster's status has changed since the
-// last read. Each try takes a tenth of a second.
+// maxWriteAttempts bounds how often writeBatch rebases the patch because the cluster's status has changed since it was
+// read. Each attempt takes a tenth of a second.
 const maxWriteAttempts = 20
 
 // writeBatch applies a patch in one transaction. If the error wraps cib.ErrConflict, it has written nothing.
@@ -148,9 +148,11 @@ func (a *Applier) writeBatch(ctx context.Context, patch Patch) error {
 		if err != nil {
 			return err
 		}
-		if patch, err = patch.For(text); errors.Is(err, ErrChanged) {
+		patch, err = patch.Rebase(text)
+		if errors.Is(err, ErrChanged) {
 			return fmt.Errorf("%w: the cluster configuration was changed concurrently", cib.ErrConflict)
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		file, err := a.tempFile("patch.xml", patch.Text())
@@ -172,19 +174,19 @@ func (a *Applier) writeBatch(ctx context.Context, patch Patch) error {
 // timeouts of its start and of its first monitor, on one controller after another.
 const settleTimeout = 3 * time.Minute
 
-// waitUntilSettled waits until the cluster is idle. It fails if a node that was online before is not any more.
+// waitUntilSettled waits until the cluster is idle. It fails if a node that was online before has been lost.
 func waitUntilSettled(ctx context.Context, before cluster.View) error {
 	if err := waitUntilIdle(ctx, settleTimeout); ctx.Err() != nil {
 		return errors.New("interrupted")
 	} else if err != nil {
 		return fmt.Errorf("the cluster did not settle; run 'crm_mon -1rf' to see why (%w)", err)
 	}
-	now, _, err := cluster.Pacemaker{}.Snapshot(ctx)
+	after, _, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil {
 		return err
 	}
 	lost := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Nodes)), func(name string) bool {
-		return !before.Nodes[name].Live() || now.Nodes[name].Live()
+		return !before.Nodes[name].Live() || after.Nodes[name].Live()
 	})
 	if len(lost) > 0 {
 		return fmt.Errorf("the cluster has lost %s; if it is overloaded, lower --batch-size", abridged(lost))
@@ -201,8 +203,8 @@ func waitUntilIdle(ctx context.Context, timeout time.Duration) error {
 // startTimeout is how long Pacemaker may take to start the new resources.
 const startTimeout = time.Minute
 
-// WaitUntilStarted waits until the cluster is idle, for a minute at most. The error names the resources of the
-// proposal that do not run then.
+// WaitUntilStarted waits up to a minute for the cluster to become idle. The error names the proposal's resources that
+// are not running by then.
 func (p Proposal) WaitUntilStarted(ctx context.Context) error {
 	// An error does not prove that a resource failed: something else may keep the cluster busy.
 	_ = waitUntilIdle(ctx, startTimeout)

@@ -26,7 +26,8 @@ func (p Patch) batches(size int) []Patch {
 	before, after := newTree(p.before), newTree(p.after)
 	var ids []string
 	p.after.Child("configuration").Walk(func(e *cibconfig.Element) {
-		if id := e.Attr("id"); after.isBatched(id) && before.isBatched(id) && len(p.compare("", before.byID[id], e)) > 0 {
+		id := e.Attr("id")
+		if after.isBatched(id) && before.isBatched(id) && len(p.compare("", before.byID[id], e)) > 0 {
 			ids = append(ids, id)
 		}
 	})
@@ -91,7 +92,7 @@ func (t *tree) pending(changes []*cibconfig.Element) []*cibconfig.Element {
 	changes = slices.DeleteFunc(slices.Clone(changes), t.isInDeletedResource)
 	isPending := map[string]bool{}
 	for _, change := range changes {
-		if !t.has(change) {
+		if !t.isApplied(change) {
 			isPending[unit(change)] = true
 		}
 	}
@@ -110,23 +111,23 @@ func (t *tree) isInDeletedResource(change *cibconfig.Element) bool {
 	return !deletesResource
 }
 
-// has reports whether the CIB is already as a change of an undo file would leave it.
-func (t *tree) has(change *cibconfig.Element) bool {
+// isApplied reports whether the CIB already reflects a change of an undo file.
+func (t *tree) isApplied(change *cibconfig.Element) bool {
 	if len(change.Children) == 0 {
 		return false
 	}
 	path := change.Attr("path")
-	there, _ := t.at(path)
+	existing, _ := t.lookup(path)
 	switch change.Attr("operation") {
 	case "create":
-		whole := change.Children[0]
-		there, _ = t.at(path + "/" + step(whole))
-		return there != nil && len(Patch{}.compare(path, there, whole)) == 0
+		created := change.Children[0]
+		existing, _ = t.lookup(path + "/" + pathSegment(created))
+		return existing != nil && len(Patch{}.compare(path, existing, created)) == 0
 	case "delete":
-		return there == nil
+		return existing == nil
 	case "modify":
-		return there != nil && !slices.ContainsFunc(change.Find("change-list", "change-attr"),
-			func(a *cibconfig.Element) bool { return there.Attr(a.Attr("name")) != a.Attr("value") })
+		return existing != nil && !slices.ContainsFunc(change.Find("change-list", "change-attr"),
+			func(a *cibconfig.Element) bool { return existing.Attr(a.Attr("name")) != a.Attr("value") })
 	}
 	return false
 }

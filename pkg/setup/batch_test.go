@@ -79,10 +79,10 @@ func TestBatchesStopAtSomebodyElsesChange(t *testing.T) {
 		t.Error("a small cluster gets more than one write")
 	}
 	batches := patch.batches(2)
-	if _, err := batches[1].For([]byte(batches[0].after.String())); err != nil {
+	if _, err := batches[1].Rebase([]byte(batches[0].after.String())); err != nil {
 		t.Errorf("after the first batch: %v", err)
 	}
-	if _, err := batches[1].For(written(batches[0])); !errors.Is(err, ErrChanged) {
+	if _, err := batches[1].Rebase(written(batches[0])); !errors.Is(err, ErrChanged) {
 		t.Errorf("after a further change: %v", err)
 	}
 }

@@ -25,7 +25,7 @@ func FindTransportFiles() []string {
 	})
 }
 
-// transportFiles returns the value of transport_url_file that the trials support. It is empty for none.
+// transportFiles returns the value of transport_url_file that the broker tests support, or "" if there is none.
 func (b *builder) transportFiles() string {
 	report := b.note
 	if b.BrokersNamed {
@@ -62,8 +62,8 @@ func addListeners(set map[string]bool, r broker.Report) (n int) {
 	return n
 }
 
-// NeedsTransportFiles reports whether setup should look for such files: no supervisor has the parameter, not even with
-// an empty value.
+// NeedsTransportFiles reports whether setup should search for such files, because no supervisor has the parameter, even
+// with an empty value.
 func (in Input) NeedsTransportFiles() bool {
 	for _, p := range in.Cluster.OfType(agentType) {
 		if _, set := p.Parameters[TransportParameter]; set {

@@ -19,8 +19,8 @@ func TestTwoComputeHostsDoNotFenceEachOther(t *testing.T) {
 		cluster := parse(t, []byte(unfenced(cibWith(nvpair("stonith-enabled", "true"), c.devices, "", ""))))
 		got := ""
 		for _, s := range New(Input{Cluster: cluster, Services: hosts(c.compute), Parameters: credentials}).Missing() {
-			if strings.Contains(s.Change.What(), "pcmk_delay") {
-				got += s.Change.What()
+			if strings.Contains(s.Change.Summary(), "pcmk_delay") {
+				got += s.Change.Summary()
 			}
 		}
 		if got != c.want {
@@ -33,7 +33,7 @@ func TestTwoComputeHostsDoNotFenceEachOther(t *testing.T) {
 func missingWith(plan Proposal, text string) string {
 	var lines []string
 	for _, s := range plan.Missing() {
-		if what := s.Change.What(); strings.Contains(what, text) {
+		if what := s.Change.Summary(); strings.Contains(what, text) {
 			lines = append(lines, what)
 		}
 	}

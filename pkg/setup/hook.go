@@ -12,15 +12,16 @@ import (
 // hookType is the fence agent that records fenced hosts.
 const hookType = "fence_nova_evac"
 
-// chooseHook finds the hooks, or an id for a new one.
+// chooseHook finds the existing hooks, or picks an ID for a new one.
 func (b *builder) chooseHook() {
-	if b.hookIDs = cibconfig.IDs(b.c.OfType(hookType)); b.hookIDs != nil {
+	b.hookIDs = cibconfig.IDs(b.cfg.OfType(hookType))
+	if b.hookIDs != nil {
 		return
 	}
 	const id = "fence-nova"
-	for _, free := range []string{id, hookType} {
-		if !b.ids[free] {
-			b.hookIDs = []string{free}
+	for _, candidate := range []string{id, hookType} {
+		if !b.ids[candidate] {
+			b.hookIDs = []string{candidate}
 			return
 		}
 	}
@@ -28,22 +29,22 @@ func (b *builder) chooseHook() {
 		"then run setup again", id, hookType)
 }
 
-// hook sees to the hook. Its host map has only the nodes that have a level with a power device. For a
-// node without a level Pacemaker uses a single device. If that was the hook, which cuts no power, a host
-// that runs would count as fenced.
-func (b *builder) hook() {
-	existing := b.c.OfType(hookType)
+// planHook plans the hook. Its host map includes only nodes that have a level with a power device. For a node without a
+// level, Pacemaker uses a single device. If that were the hook, which cuts no power, a running host would count as
+// fenced.
+func (b *builder) planHook() {
+	existing := b.cfg.OfType(hookType)
 	for _, p := range existing {
-		b.hostMap(p, len(existing) == 1)
+		b.planHostMap(p, len(existing) == 1)
 		if list := p.Parameters["pcmk_host_list"]; b.pruneHostList(list) != list {
-			b.parameter(p, "pcmk_host_list", b.pruneHostList(list), whyRemoved)
+			b.setParameter(p, "pcmk_host_list", b.pruneHostList(list), whyRemoved)
 		}
-		b.parameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
+		b.setParameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
 			"record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a time")
-		b.keepsRunning(p, nil)
+		b.overrideDefaults(p, nil)
 		b.optIn(p.ID+"-opt-in", p.ID)
 		for _, node := range slices.DeleteFunc(b.hookTargets(p), b.removed.Has) {
-			if levels, _ := b.levelsOf(node); len(levels) == 0 && !slices.Contains(b.evacuated, node) {
+			if levels, _ := b.levelsOf(node); len(levels) == 0 && !slices.Contains(b.protected, node) {
 				b.problem("%s covers %s, which has no fencing level. Pacemaker may call only the hook, and %[2]s "+
 					"would be evacuated while it is still running (split brain). Add a level that starts with its "+
 					"fence device, or remove it from the host list of %[1]s", p.ID, node)
@@ -62,10 +63,10 @@ func (b *builder) hook() {
 }
 
 func (b *builder) newHook(id string) {
-	b.needParameters()
+	b.requireParameters()
 	var plugs []string
 	for _, c := range b.computes {
-		if slices.Contains(b.evacuated, c.node) {
+		if slices.Contains(b.protected, c.node) {
 			plugs = append(plugs, c.node+":"+c.host)
 		}
 	}
@@ -73,14 +74,14 @@ func (b *builder) newHook(id string) {
 		b.block("No compute host has a known fence device. Fix the problems above, then run setup again")
 		return
 	}
-	b.step(Step{
+	b.addStep(Step{
 		Change: AddPrimitive{
 			ID: id, Class: "stonith", Type: hookType,
 			Parameters: slices.Concat(b.Parameters, []Pair{
 				{"pcmk_host_check", "static-list"}, {"pcmk_host_map", strings.Join(plugs, ";")},
 				{cibconfig.ActionLimit, cibconfig.NoActionLimit},
 			}),
-			Meta:       b.againstDefaults(),
+			Meta:       b.defaultOverrides(),
 			Operations: []Operation{{"monitor", "60s", "20s"}},
 		},
 		Why: "Pacemaker calls this hook once a compute host is powered off; " +
@@ -89,12 +90,12 @@ func (b *builder) newHook(id string) {
 	b.optIn(id+"-opt-in", id)
 }
 
-// hookTargets are the nodes for which Pacemaker may use a hook.
+// hookTargets returns the nodes for which Pacemaker may use a hook.
 func (b *builder) hookTargets(p cibconfig.Primitive) []string {
 	nodes := p.Targets()
 	switch p.HostCheck() {
-	case cibconfig.CheckNone: // for every node
-		nodes = b.c.NodeNames()
+	case cibconfig.CheckNone: // covers every node
+		nodes = b.cfg.NodeNames()
 	case cibconfig.CheckDynamic: // the agent lists Nova's hosts
 		for _, c := range b.computes {
 			nodes = append(nodes, c.node)
@@ -103,25 +104,26 @@ func (b *builder) hookTargets(p cibconfig.Primitive) []string {
 	return nodes
 }
 
-// hostMap sees to the host map of an existing hook. If there is only one hook, it has to be for
-// every compute host that has a level.
-func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
+// planHostMap plans the host map of an existing hook. If it is the only hook, it must cover every compute host that has
+// a level.
+func (b *builder) planHostMap(hook cibconfig.Primitive, isOnlyHook bool) {
 	const parameter = "pcmk_host_map"
 	value := hook.Parameters[parameter]
 	plugs, nodes := cibconfig.HostMap(value)
 	changed := false
-	asks := hook.HostCheck() == cibconfig.CheckDynamic || hook.HostCheck() == cibconfig.CheckNone
+	isDynamic := hook.HostCheck() == cibconfig.CheckDynamic || hook.HostCheck() == cibconfig.CheckNone
 	for _, c := range b.computes {
-		wrong := hook.HasTarget(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
-		lacks := !hook.HasTarget(c.node) && only && slices.Contains(b.evacuated, c.node) && (!asks || c.node != c.host)
-		if !wrong && !lacks {
+		misnamed := hook.HasTarget(c.node) && b.HostMap[c.node] != "" && !hostname.Matches(hook.Plug(c.node), c.host)
+		missing := !hook.HasTarget(c.node) && isOnlyHook && slices.Contains(b.protected, c.node) &&
+			(!isDynamic || c.node != c.host)
+		if !misnamed && !missing {
 			continue
 		}
-		at := slices.IndexFunc(nodes, func(n string) bool { return strings.EqualFold(n, c.node) })
-		if at < 0 {
-			at, nodes = len(nodes), append(nodes, c.node)
+		i := slices.IndexFunc(nodes, func(n string) bool { return strings.EqualFold(n, c.node) })
+		if i < 0 {
+			i, nodes = len(nodes), append(nodes, c.node)
 		}
-		plugs[nodes[at]] = c.host
+		plugs[nodes[i]] = c.host
 		changed = true
 	}
 	if kept := b.withoutRemoved(nodes); changed || len(kept) < len(nodes) {
@@ -132,14 +134,14 @@ func (b *builder) hostMap(hook cibconfig.Primitive, only bool) {
 		value = strings.Join(entries, ";")
 	}
 	if value != "" {
-		b.parameter(hook, parameter, value, "the hook needs the Nova host name of every compute host")
+		b.setParameter(hook, parameter, value, "the hook needs the Nova host name of every compute host")
 	}
 }
 
-// needParameters blocks if a new agent would not reach the cloud.
-func (b *builder) needParameters() {
-	if b.Lacking != nil {
-		b.block("%v", b.Lacking)
+// requireParameters blocks the proposal if a new agent could not reach the cloud.
+func (b *builder) requireParameters() {
+	if b.ParametersErr != nil {
+		b.block("%v", b.ParametersErr)
 	}
 	for _, p := range b.Parameters {
 		switch p.Name {
@@ -152,12 +154,12 @@ func (b *builder) needParameters() {
 	}
 }
 
-// hookOf returns the hook of a node. It is empty if there are several hooks, and none names the node.
+// hookOf returns the hook of a node, or "" if there are several hooks and none lists the node.
 func (b *builder) hookOf(node string) string {
 	if len(b.hookIDs) == 1 {
 		return b.hookIDs[0]
 	}
-	for _, p := range b.c.OfType(hookType) {
+	for _, p := range b.cfg.OfType(hookType) {
 		if p.HasTarget(node) {
 			return p.ID
 		}

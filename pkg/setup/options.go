@@ -10,10 +10,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// options are the options of the cluster that matter to nova-evac. fine reports whether a value is good enough.
-var options = []struct {
+// requiredOptions are the cluster options that matter to nova-evac. acceptable reports whether a value is sufficient.
+var requiredOptions = []struct {
 	name, want string
-	fine       func(value string) bool
+	acceptable func(value string) bool
 	why        string
 }{
 	{"stonith-enabled", "true", cibconfig.IsTrue,
@@ -28,59 +28,59 @@ var options = []struct {
 		"a busy cluster would otherwise fence one host at a time"},
 }
 
-func atLeast(least time.Duration) func(string) bool {
+func atLeast(minimum time.Duration) func(string) bool {
 	return func(value string) bool {
 		d, known := cibconfig.Duration(value)
-		return known && d >= least
+		return known && d >= minimum
 	}
 }
 
-// options sees to the options of the cluster.
-func (b *builder) options() {
-	for _, o := range options {
-		name := b.c.OptionName(o.name)
-		now, given := b.c.Properties[name]
+// planOptions plans the cluster options.
+func (b *builder) planOptions() {
+	for _, o := range requiredOptions {
+		name := b.cfg.OptionName(o.name)
+		current, isSet := b.cfg.Properties[name]
 		switch {
-		case o.name == "stonith-action" && b.gated():
-			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, so setup assumes that the gate is " +
-				"installed and that fenced hosts may reboot immediately")
+		case o.name == "stonith-action" && b.hasGate():
+			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, " +
+				"so setup assumes that the gate is installed and that fenced hosts may reboot immediately")
 			continue
-		case o.name == "concurrent-fencing" && !given && b.c.FeatureSetAtLeast(3, 20):
-			continue // Pacemaker 3 does it by itself
+		case o.name == "concurrent-fencing" && !isSet && b.cfg.FeatureSetAtLeast(3, 20):
+			continue // the default in Pacemaker 3
 		}
-		there := o.fine(b.c.Property(o.name))
-		if there && given {
-			o.want = now
+		done := o.acceptable(b.cfg.Property(o.name))
+		if done && isSet {
+			o.want = current
 		}
-		b.step(Step{Change: Property{name, o.want}, Was: now, There: there, Why: o.why})
+		b.addStep(Step{Change: Property{name, o.want}, Current: current, Done: done, Why: o.why})
 	}
 }
 
-// gated reports whether the cloud seems to have the gate: nova-evacuate has refence=no. Then hosts may be on
-// before their instances have left them.
-func (b *builder) gated() bool {
-	return slices.ContainsFunc(b.c.OfType(agentType), func(p cibconfig.Primitive) bool {
+// hasGate reports whether the cloud appears to have the gate, because nova-evacuate has refence=no. Hosts may then be
+// on before their instances have moved.
+func (b *builder) hasGate() bool {
+	return slices.ContainsFunc(b.cfg.OfType(agentType), func(p cibconfig.Primitive) bool {
 		return slices.Contains([]string{"no", "0", "off", "false"}, strings.ToLower(p.Parameters["refence"]))
 	})
 }
 
-// schema sees to it that the CIB's schema knows all that the plan needs. A cluster keeps the schema that
-// it was made with through all upgrades. Alerts came last, with pacemaker-2.5.
-func (b *builder) schema() {
+// checkSchema blocks the proposal if the CIB's schema is too old. A cluster keeps its original schema through all
+// upgrades. The newest feature that setup needs is alerts, from pacemaker-2.5.
+func (b *builder) checkSchema() {
 	var major, minor int
-	_, err := fmt.Sscanf(b.c.ValidateWith, "pacemaker-%d.%d", &major, &minor)
+	_, err := fmt.Sscanf(b.cfg.ValidateWith, "pacemaker-%d.%d", &major, &minor)
 	if err == nil && (major < 2 || major == 2 && minor < 5) {
 		b.block("The CIB uses the old schema %s, which does not support alerts. "+
-			"Run 'cibadmin --upgrade --force', then run setup again", b.c.ValidateWith)
+			"Run 'cibadmin --upgrade --force', then run setup again", b.cfg.ValidateWith)
 	}
 }
 
-// alert sees to it that Pacemaker tells the supervisors what happens in the cluster.
-func (b *builder) alert() {
+// planAlert plans the alert through which Pacemaker notifies the supervisors of cluster events.
+func (b *builder) planAlert() {
 	const program = "/usr/sbin/nova-evac"
-	b.step(Step{
+	b.addStep(Step{
 		Change: Alert{ID: "nova-evac-alert", Path: program},
-		There:  slices.ContainsFunc(b.c.Alerts, func(p string) bool { return path.Base(p) == path.Base(program) }),
+		Done:   slices.ContainsFunc(b.cfg.Alerts, func(p string) bool { return path.Base(p) == path.Base(program) }),
 		Why: "notify the supervisors immediately of lost nodes and fencing; " +
 			"without this alert they poll every second",
 	})

@@ -11,14 +11,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// Patch changes the configuration in a CIB. It does not fit any more if somebody else changes the configuration.
+// Patch is a change to the configuration in a CIB. Any concurrent change to the configuration invalidates it.
 type Patch struct {
 	before, after *cibconfig.Element
 	why           map[*cibconfig.Element]string // see tree
 	isUndo        bool
 }
 
-// NewPatch makes the patch that does the steps in a CIB. cib is what 'cibadmin --query' prints.
+// NewPatch returns the patch that applies steps to cib, which is the output of 'cibadmin --query'.
 func NewPatch(cib []byte, steps []Step) (Patch, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -34,29 +34,29 @@ func NewPatch(cib []byte, steps []Step) (Patch, error) {
 	return Patch{before: before, after: t.root, why: t.why}, nil
 }
 
-// ErrChanged: somebody has changed what a patch, or its undoing, would change.
+// ErrChanged means that something which a patch or its undo would modify has been changed in the meantime.
 var ErrChanged = errors.New("it has been changed in the meantime")
 
-// For returns the patch for a CIB that was read later. The status in that CIB may differ. If the
-// configuration differs, the error is ErrChanged.
-func (p Patch) For(cib []byte) (Patch, error) {
-	now, err := cibconfig.ParseElement(cib)
+// Rebase returns the patch for a CIB that was read later, and whose status may differ. It returns ErrChanged if the
+// configuration differs.
+func (p Patch) Rebase(cib []byte) (Patch, error) {
+	current, err := cibconfig.ParseElement(cib)
 	if err != nil {
 		return p, fmt.Errorf("read the cluster's configuration: %w", err)
 	}
-	if now.Attr("admin_epoch") != p.before.Attr("admin_epoch") || now.Attr("epoch") != p.before.Attr("epoch") {
+	if current.Attr("admin_epoch") != p.before.Attr("admin_epoch") || current.Attr("epoch") != p.before.Attr("epoch") {
 		return p, ErrChanged
 	}
-	p.before = &cibconfig.Element{XMLName: now.XMLName, Attrs: now.Attrs, Children: p.before.Children}
+	p.before = &cibconfig.Element{XMLName: current.XMLName, Attrs: current.Attrs, Children: p.before.Children}
 	return p, nil
 }
 
 // Empty reports whether the patch changes nothing.
 func (p Patch) Empty() bool { return len(p.changes()) == 0 }
 
-// Text is the patch as cibadmin --patch takes it, with the reasons as comments. Pacemaker refuses it for
-// any other version of the CIB, also if only the status has changed: Pacemaker 3.0.3 takes no patch
-// without num_updates (seen).
+// Text returns the patch in the format of cibadmin --patch, with the reasons as comments. Pacemaker rejects it for any
+// other version of the CIB, even if only the status has changed. That is unavoidable, because Pacemaker accepts no
+// patch without num_updates (seen on 3.0.3).
 func (p Patch) Text() string {
 	epoch, _ := strconv.Atoi(p.before.Attr("epoch"))
 	admin, updates := p.before.Attr("admin_epoch"), p.before.Attr("num_updates")
@@ -66,16 +66,16 @@ func (p Patch) Text() string {
 	return cibconfig.NewElement("diff", "format", "2").Add(version).Add(p.changes()...).String()
 }
 
-// UndoText returns the patch that undoes this one, for Undo. It has no version, since the CIB may change before an
-// operator uses it. Instead it has the values that Undo expects to find.
+// UndoText returns the reverse patch, as input for Undo. It has no version, since the CIB may change before an operator
+// uses it. Instead it contains the values that Undo expects to find.
 func (p Patch) UndoText() string {
-	back := Patch{before: p.after, after: p.before}
-	return cibconfig.NewElement("diff", "format", "2").Add(back.changes()...).String()
+	reverse := Patch{before: p.after, after: p.before}
+	return cibconfig.NewElement("diff", "format", "2").Add(reverse.changes()...).String()
 }
 
-// Undo reads what UndoText has written, and returns the patch that undoes the setup in today's CIB. The error is
-// ErrChanged if somebody has changed the same things since. The patch leaves out batches that were never written, or
-// are undone already.
+// Undo parses the output of UndoText, and returns the patch that undoes the setup in the current CIB. It returns
+// ErrChanged if the same elements have been changed since. The patch omits batches that were never written, or are
+// already undone.
 func Undo(undo, cib []byte) (Patch, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -94,36 +94,36 @@ func Undo(undo, cib []byte) (Patch, error) {
 	return Patch{before: before, after: t.root, isUndo: true}, nil
 }
 
-// undo carries out one change of an undo file.
+// undo applies one change of an undo file.
 func (t *tree) undo(change *cibconfig.Element) error {
 	path := change.Attr("path")
-	there, parent := t.at(path)
-	if there == nil {
+	target, parent := t.lookup(path)
+	if target == nil {
 		return fmt.Errorf("%s no longer exists: %w", path, ErrChanged)
 	}
-	var whole *cibconfig.Element // the element to make again, or to delete
+	var content *cibconfig.Element // the element to recreate or to delete
 	if len(change.Children) > 0 {
-		whole = change.Children[0]
+		content = change.Children[0]
 	}
 	switch operation := change.Attr("operation"); {
-	case operation == "create" && whole != nil:
-		if t.byID[whole.Attr("id")] != nil {
-			return fmt.Errorf("%s exists again: %w", step(whole), ErrChanged)
+	case operation == "create" && content != nil:
+		if t.byID[content.Attr("id")] != nil {
+			return fmt.Errorf("%s exists again: %w", pathSegment(content), ErrChanged)
 		}
 		position, _ := strconv.Atoi(change.Attr("position"))
-		there.Children = slices.Insert(there.Children, min(position, len(there.Children)), whole)
-	case operation == "delete" && whole != nil:
-		if len(Patch{}.compare(path, withoutStartedRole(there), whole)) > 0 {
+		target.Children = slices.Insert(target.Children, min(position, len(target.Children)), content)
+	case operation == "delete" && content != nil:
+		if len(Patch{}.compare(path, withoutStartedRole(target), content)) > 0 {
 			return fmt.Errorf("%s: %w", path, ErrChanged)
 		}
-		t.remove(parent, there)
+		t.remove(parent, target)
 	case operation == "modify":
 		for _, a := range change.Find("change-list", "change-attr") {
 			name, was := a.Attr("name"), a.Attr("was")
-			if now := there.Attr(name); now != was {
-				return fmt.Errorf("%s: %s is %q instead of %q: %w", path, name, now, was, ErrChanged)
+			if current := target.Attr(name); current != was {
+				return fmt.Errorf("%s: %s is %q instead of %q: %w", path, name, current, was, ErrChanged)
 			}
-			there.Set(name, a.Attr("value"))
+			target.Set(name, a.Attr("value"))
 		}
 	default:
 		return fmt.Errorf("%s: %q is not a valid operation in an undo file", path, operation)
@@ -147,8 +147,8 @@ func withoutStartedRole(e *cibconfig.Element) *cibconfig.Element {
 	return e
 }
 
-// What says in one line for each change, for people, what the patch does.
-func (p Patch) What() (lines []string) {
+// Summary describes the patch for the operator, with one line per change.
+func (p Patch) Summary() (lines []string) {
 	for _, change := range p.changes() {
 		switch change.Attr("operation") {
 		case "create":
@@ -156,9 +156,10 @@ func (p Patch) What() (lines []string) {
 		case "delete":
 			lines = append(lines, "delete "+describe(change.Children[0]))
 		case "modify":
-			of := describe(change.Child("change-result").Children[0])
+			subject := describe(change.Child("change-result").Children[0])
 			for _, a := range change.Find("change-list", "change-attr") {
-				lines = append(lines, fmt.Sprintf("%s: %s from %q to %q", of, a.Attr("name"), a.Attr("was"), a.Attr("value")))
+				lines = append(lines,
+					fmt.Sprintf("%s: %s from %q to %q", subject, a.Attr("name"), a.Attr("was"), a.Attr("value")))
 			}
 		}
 	}
@@ -172,16 +173,15 @@ func describe(e *cibconfig.Element) string {
 	return strings.TrimSpace(e.Name() + " " + e.Attr("id"))
 }
 
-// changes returns the elements of the patch that say what changes. If a reason is known, it
-// stands before the element as a comment.
+// changes returns the patch's change elements. Each is preceded by its reason as a comment, if that is known.
 func (p Patch) changes() []*cibconfig.Element {
 	const path = "/cib/configuration"
 	return p.compare(path, p.before.Child("configuration"), p.after.Child("configuration"))
 }
 
-// compare returns the changes that turn before into after, as Pacemaker writes them (lib/common/patchset.c). path
-// leads to both elements. Their children may differ, but those that both have are in the same order. The changes
-// contain whole deleted elements, and old values of attributes: Undo needs them, and Pacemaker ignores them.
+// compare returns the changes that turn before into after, in Pacemaker's format (lib/common/patchset.c). path is the
+// path of both elements. Their children may differ, but common ones must be in the same order. The changes include
+// whole deleted elements and old attribute values, which Undo needs and Pacemaker ignores.
 func (p Patch) compare(path string, before, after *cibconfig.Element) (changes []*cibconfig.Element) {
 	add := func(why, operation, path, position string, content ...*cibconfig.Element) {
 		if why != "" {
@@ -195,28 +195,28 @@ func (p Patch) compare(path string, before, after *cibconfig.Element) (changes [
 		add(p.why[after], "modify", path, "", list, cibconfig.NewElement("change-result").Add(result))
 	}
 	old := before.Children
-	deleted := func(elements []*cibconfig.Element) {
+	addDeletions := func(elements []*cibconfig.Element) {
 		for _, e := range elements {
-			add(p.why[after], "delete", path+"/"+step(e), "", e)
+			add(p.why[after], "delete", path+"/"+pathSegment(e), "", e)
 		}
 	}
 	for position, child := range after.Children {
-		at := slices.IndexFunc(old, func(e *cibconfig.Element) bool {
+		i := slices.IndexFunc(old, func(e *cibconfig.Element) bool {
 			return e.Name() == child.Name() && e.Attr("id") == child.Attr("id")
 		})
-		if at < 0 {
+		if i < 0 {
 			add(p.reason(child), "create", path, strconv.Itoa(position), child)
 			continue
 		}
-		deleted(old[:at])
-		changes = append(changes, p.compare(path+"/"+step(child), old[at], child)...)
-		old = old[at+1:]
+		addDeletions(old[:i])
+		changes = append(changes, p.compare(path+"/"+pathSegment(child), old[i], child)...)
+		old = old[i+1:]
 	}
-	deleted(old)
+	addDeletions(old)
 	return changes
 }
 
-// reason gives the first reason for an element, or for one in it.
+// reason returns the first reason recorded for e or one of its descendants.
 func (p Patch) reason(e *cibconfig.Element) (why string) {
 	e.Walk(func(e *cibconfig.Element) { why = cmp.Or(why, p.why[e]) })
 	return why

@@ -7,38 +7,38 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// offAction is the parameter that has Pacemaker call another action than off of a power device.
+// offAction is the parameter that makes Pacemaker call a different action of a power device instead of off.
 const offAction = "pcmk_off_action"
 
-// keepOff sees to it that a fenced compute host stays off, and that a fenced controller comes back.
-func (b *builder) keepOff() {
-	if b.gated() {
+// planOffActions ensures that a fenced compute host stays off, and that a fenced controller reboots.
+func (b *builder) planOffActions() {
+	if b.hasGate() {
 		return
 	}
 	for _, c := range b.computes {
-		for _, p := range b.devicesOf(c.node) {
-			switch now := p.Parameters[offAction]; {
-			case now == "" || now == "off":
-			case b.fencesOneOf(p, b.controllers()):
+		for _, p := range b.powerDevicesOf(c.node) {
+			switch current := p.Parameters[offAction]; {
+			case current == "" || current == "off":
+			case b.fencesAnyOf(p, b.controllers()):
 				b.problem("%s fences both controllers and the compute host %s, which would not stay off (%s=%s). Give "+
-					"the controllers their own fence device", p.ID, c.node, offAction, now)
+					"the controllers their own fence device", p.ID, c.node, offAction, current)
 			default:
-				b.parameter(p, offAction, "", "a fenced compute host must stay off until its instances have moved")
+				b.setParameter(p, offAction, "", "a fenced compute host must stay off until its instances have moved")
 			}
 		}
 	}
 	for _, node := range b.controllers() {
-		devices := b.devicesOf(node)
+		devices := b.powerDevicesOf(node)
 		if len(devices) > 1 {
-			b.keepSeveralOff(node, devices)
+			b.checkSeveralDevices(node, devices)
 			continue
 		}
 		for _, p := range devices {
-			now := p.Parameters[offAction]
-			if !b.fencesOneOf(p, b.computeNodes()) {
-				b.parameter(p, offAction, "reboot", "reboot a fenced controller, "+
+			current := p.Parameters[offAction]
+			if !b.fencesAnyOf(p, b.computeNodes()) {
+				b.setParameter(p, offAction, "reboot", "reboot a fenced controller, "+
 					"because only compute hosts must stay off")
-			} else if now == "" || now == "off" {
+			} else if current == "" || current == "off" {
 				b.note("%s fences both controllers and compute hosts. A fenced controller therefore stays off "+
 					"(stonith-action=off) until you power it on. To have it rebooted, "+
 					"give it its own device with %s=reboot", p.ID, offAction)
@@ -47,51 +47,51 @@ func (b *builder) keepOff() {
 	}
 }
 
-// keepSeveralOff sees to a controller with several power devices. If each of them rebooted the controller, one after
-// another, the machine would never be without power.
-func (b *builder) keepSeveralOff(node string, devices []cibconfig.Primitive) {
+// checkSeveralDevices checks a controller that has several power devices. If they rebooted it one after another, the
+// machine would never lose power.
+func (b *builder) checkSeveralDevices(node string, devices []cibconfig.Primitive) {
 	levels, _ := b.levelsOf(node)
 	for _, p := range devices {
-		now := p.Parameters[offAction]
-		withOthers := slices.ContainsFunc(levels, func(l cibconfig.Level) bool {
-			return len(b.power(l)) > 1 && slices.Contains(l.Devices, p.ID)
+		current := p.Parameters[offAction]
+		sharesLevel := slices.ContainsFunc(levels, func(l cibconfig.Level) bool {
+			return len(b.powerDevicesIn(l)) > 1 && slices.Contains(l.Devices, p.ID)
 		})
-		if now != "" && now != "off" && withOthers {
+		if current != "" && current != "off" && sharesLevel {
 			b.problem("%s has %s=%s and fences %s together with other devices in the same level. They are never off "+
-				"at the same time, so the host may keep running. Remove that parameter", p.ID, offAction, now, node)
+				"at the same time, so the host may keep running. Remove that parameter", p.ID, offAction, current, node)
 		}
 	}
 	b.note("%s has several fence devices. Once fenced, it stays off (stonith-action=off) until you power it on", node)
 }
 
-// fenceControllers sees to it that each controller can be fenced. If a controller dies that cannot, Pacemaker waits
-// for its fencing. Until then it starts none of the controller's resources elsewhere.
-func (b *builder) fenceControllers() {
-	if b.c.HasWatchdogFencing() {
+// checkControllerFencing checks that every controller can be fenced. If one that cannot be fenced fails, Pacemaker
+// waits for its fencing, and meanwhile recovers none of its resources.
+func (b *builder) checkControllerFencing() {
+	if b.cfg.HasWatchdogFencing() {
 		return
 	}
-	var without []string
+	var unfenceable []string
 	for _, node := range b.controllers() {
-		if power, asked := b.c.PowerDevices(node); len(power)+len(asked) == 0 {
-			without = append(without, node)
+		if power, candidates := b.cfg.PowerDevices(node); len(power)+len(candidates) == 0 {
+			unfenceable = append(unfenceable, node)
 		}
 	}
-	const then = "Create one for each (such as fence_ipmilan, with pcmk_host_list), then run setup again"
+	const remedy = "Create one for each (such as fence_ipmilan, with pcmk_host_list), then run setup again"
 	switch {
-	case len(without) == 0:
-	case cibconfig.IsTrue(b.c.Property("stonith-enabled")):
+	case len(unfenceable) == 0:
+	case cibconfig.IsTrue(b.cfg.Property("stonith-enabled")):
 		b.problem("These controllers have no fence device: %s. If one fails, the cluster waits for it to be fenced, "+
-			"and no other controller takes over. %s", abridged(without), then)
+			"and no other controller takes over. %s", abridged(unfenceable), remedy)
 	default:
 		b.block("These controllers have no fence device: %s. nova-evac needs fencing, which is disabled. With fencing "+
-			"enabled, the failure of one of them would block the whole cluster. %s", abridged(without), then)
+			"enabled, the failure of one of them would block the whole cluster. %s", abridged(unfenceable), remedy)
 	}
 }
 
-// controllers are the full members that are no compute hosts.
+// controllers returns the full members that are not compute hosts.
 func (b *builder) controllers() []string {
 	computes := b.computeNodes()
-	return slices.DeleteFunc(b.c.Members(), func(name string) bool { return slices.Contains(computes, name) })
+	return slices.DeleteFunc(b.cfg.Members(), func(name string) bool { return slices.Contains(computes, name) })
 }
 
 func (b *builder) computeNodes() (nodes []string) {
@@ -101,23 +101,24 @@ func (b *builder) computeNodes() (nodes []string) {
 	return nodes
 }
 
-// devicesOf are the power devices that fence a node.
-func (b *builder) devicesOf(node string) []cibconfig.Primitive {
-	devices, _ := b.c.PowerDevices(node)
+// powerDevicesOf returns the power devices that fence a node.
+func (b *builder) powerDevicesOf(node string) []cibconfig.Primitive {
+	devices, _ := b.cfg.PowerDevices(node)
 	return devices
 }
 
-func (b *builder) fencesOneOf(device cibconfig.Primitive, nodes []string) bool {
+func (b *builder) fencesAnyOf(device cibconfig.Primitive, nodes []string) bool {
 	return slices.ContainsFunc(nodes, func(node string) bool {
-		return slices.ContainsFunc(b.devicesOf(node), func(p cibconfig.Primitive) bool { return p.ID == device.ID })
+		return slices.ContainsFunc(b.powerDevicesOf(node),
+			func(p cibconfig.Primitive) bool { return p.ID == device.ID })
 	})
 }
 
-// abridged lists names, but no more than people read.
+// abridged joins names, and truncates a list that is too long to read.
 func abridged(names []string) string {
-	const most = 12
-	if len(names) <= most {
+	const maxNames = 12
+	if len(names) <= maxNames {
 		return strings.Join(names, ", ")
 	}
-	return strings.Join(names[:most], ", ") + ", …"
+	return strings.Join(names[:maxNames], ", ") + ", …"
 }

@@ -15,19 +15,19 @@ const whyRemoved = "neither the cluster nor Nova has this host any more"
 // them. While Nova has a host, its level may be needed: to fence it during an evacuation, or by an operator.
 func (b *builder) findRemoved() {
 	var names []string
-	for _, p := range slices.Concat(b.c.OfType(hookType), b.c.OfType(cibconfig.Patience)) {
+	for _, p := range slices.Concat(b.cfg.OfType(hookType), b.cfg.OfType(cibconfig.Patience)) {
 		names = append(names, p.Targets()...)
 	}
-	for _, l := range b.c.OrphanedLevels() {
-		if b.c.HasOurDevice(l) {
+	for _, l := range b.cfg.OrphanedLevels() {
+		if b.cfg.HasOurDevice(l) {
 			names = append(names, l.Target)
 		}
 	}
-	cloud := hostname.NewDirectory(b.Services, b.Domain, history.Clock{})
+	hosts := hostname.NewDirectory(b.Services, b.Domain, history.Clock{})
 	b.removed = cibconfig.NodeSet{}
-	for _, name := range slices.DeleteFunc(names, b.c.ConfiguredNodes().Has) {
+	for _, name := range slices.DeleteFunc(names, b.cfg.ConfiguredNodes().Has) {
 		host, _ := b.plug(name)
-		if cloud.Named(host).State == hostname.Unknown && cloud.Named(name).State == hostname.Unknown {
+		if hosts.Named(host).State == hostname.Unknown && hosts.Named(name).State == hostname.Unknown {
 			b.removed[strings.ToLower(name)] = true
 			continue
 		}
@@ -38,11 +38,11 @@ func (b *builder) findRemoved() {
 
 // removeLevels deletes nova-evac's levels of removed hosts. Other levels, and power devices, are the operator's.
 func (b *builder) removeLevels() {
-	for _, l := range b.c.OrphanedLevels() {
-		if b.removed.Has(l.Target) && b.c.HasOurDevice(l) {
+	for _, l := range b.cfg.OrphanedLevels() {
+		if b.removed.Has(l.Target) && b.cfg.HasOurDevice(l) {
 			change := SetLevel{Level: l, Old: l.Devices}
 			change.Devices = nil
-			b.step(Step{Change: change, Was: strings.Join(l.Devices, ","), Why: whyRemoved})
+			b.addStep(Step{Change: change, Current: strings.Join(l.Devices, ","), Why: whyRemoved})
 		}
 	}
 }

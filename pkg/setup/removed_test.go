@@ -96,10 +96,10 @@ func TestUndoSkipsTheResourcesOfARemovedHost(t *testing.T) {
 	}
 	original := newTree(patch.before)
 	for _, id := range []string{"compute-3", "ipmi-compute-3"} {
-		_, parent := original.at("/cib/configuration/resources/primitive[@id='" + id + "']")
+		_, parent := original.lookup("/cib/configuration/resources/primitive[@id='" + id + "']")
 		original.remove(parent, original.byID[id])
 	}
 	if rest := (Patch{before: undo.after, after: original.root}); !rest.Empty() {
-		t.Errorf("not undone: %q", rest.What())
+		t.Errorf("not undone: %q", rest.Summary())
 	}
 }

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Tool is a tool that Script writes for.
+// Tool is a cluster shell for which Script can generate commands.
 type Tool string
 
+// The supported tools.
 const (
 	Crmsh Tool = "crmsh"
 	Pcs   Tool = "pcs"
@@ -25,7 +26,7 @@ cibadmin --query >"$dir/before.xml"
 cp "$dir/before.xml" "$dir/after.xml"
 `
 
-const scriptEnd = `
+const scriptTail = `
 # Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
     echo "nothing was written: the resulting configuration would be invalid" >&2
@@ -36,8 +37,8 @@ crm_diff --no-version --original "$dir/before.xml" --new "$dir/after.xml" >"$dir
 [ ! -s "$dir/patch.xml" ] || cibadmin --patch --xml-file "$dir/patch.xml"
 `
 
-// Script returns a shell script that does the steps with a tool. The script changes a copy of the CIB, checks it, and
-// writes it to the cluster as a whole. Steps that the cluster has already are comments in it.
+// Script returns a shell script that applies steps with tool. The script edits a copy of the CIB, verifies it, and
+// writes it to the cluster in one patch. Steps that are already done appear as comments.
 func Script(tool Tool, steps []Step) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, scriptHead, tool)
@@ -46,7 +47,7 @@ func Script(tool Tool, steps []Step) string {
 		var text string
 		var load bool
 		switch {
-		case s.There:
+		case s.Done:
 		case tool == Crmsh:
 			text, load = s.Change.crmsh()
 		default:
@@ -66,20 +67,20 @@ func Script(tool Tool, steps []Step) string {
 		}
 		why, loading = s.Why, load
 		switch {
-		case s.There:
-			b.WriteString(comment("already configured: " + s.Change.What()))
-		case s.Was != "":
-			b.WriteString(comment(s.Change.What() + "; currently: " + s.Was))
+		case s.Done:
+			b.WriteString(comment("already configured: " + s.Change.Summary()))
+		case s.Current != "":
+			b.WriteString(comment(s.Change.Summary() + "; currently: " + s.Current))
 		}
 		b.WriteString(text)
 	}
 	if loading {
 		b.WriteString("END\n")
 	}
-	return b.String() + scriptEnd
+	return b.String() + scriptTail
 }
 
-// comment writes a comment, wrapped.
+// comment renders text as a wrapped shell comment.
 func comment(text string) string {
 	const width = 98
 	lines, length := "#", 0
@@ -92,7 +93,7 @@ func comment(text string) string {
 	return lines + "\n"
 }
 
-// Changes says for people what the steps change, and why.
+// Changes describes for the operator what the steps change, and why.
 func Changes(steps []Step) string {
 	var b strings.Builder
 	why := ""
@@ -101,51 +102,51 @@ func Changes(steps []Step) string {
 			b.WriteString(s.Why + ":\n")
 			why = s.Why
 		}
-		b.WriteString("    " + s.Change.What())
-		if s.Was != "" {
-			b.WriteString("; currently: " + s.Was)
+		b.WriteString("    " + s.Change.Summary())
+		if s.Current != "" {
+			b.WriteString("; currently: " + s.Current)
 		}
 		b.WriteString("\n")
 	}
 	return b.String()
 }
 
-// crmshPairs writes values behind a keyword, nothing if there are none.
+// crmshPairs renders values after keyword. It returns "" if there are none.
 func crmshPairs(keyword string, values []Pair) string {
 	if len(values) == 0 {
 		return ""
 	}
 	text := " \\\n    " + keyword
 	for _, v := range values {
-		text += " " + v.Name + "=" + quote(v.Value)
+		text += " " + v.Name + "=" + crmshQuote(v.Value)
 	}
 	return text
 }
 
-// quote writes a value for crmsh, which reads words as Python's shlex does.
-func quote(text string) string {
+// crmshQuote quotes a value for crmsh, which splits words like Python's shlex.
+func crmshQuote(text string) string {
 	if text != "" && !strings.ContainsAny(text, " \t\"'\\#;") {
 		return text
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
-// pcsPairs writes values, each behind a space.
+// pcsPairs renders values, each with a leading space.
 func pcsPairs(values []Pair) (text string) {
 	for _, v := range values {
-		text += " " + shell(v.String())
+		text += " " + shellQuote(v.String())
 	}
 	return text
 }
 
-// plain is a word that needs no quotes in a shell.
-var plain = regexp.MustCompile(`^[\w.,:/=%+@-]+$`)
+// shellSafe matches a word that needs no quoting in a shell.
+var shellSafe = regexp.MustCompile(`^[\w.,:/=%+@-]+$`)
 
-// shell writes words for a POSIX shell.
-func shell(words ...string) string {
+// shellQuote quotes words for a POSIX shell, and joins them with spaces.
+func shellQuote(words ...string) string {
 	var quoted []string
 	for _, word := range words {
-		if !plain.MatchString(word) {
+		if !shellSafe.MatchString(word) {
 			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 		quoted = append(quoted, word)

@@ -1,8 +1,7 @@
-// Package setup finds out what a cluster needs for nova-evac, from its configuration and Nova's hosts:
-// which changes there have to be, and why. It writes them for crmsh, for pcs, and as a patch of the CIB
-// that can be undone.
+// Package setup determines from a cluster's configuration and Nova's hosts which changes the cluster needs for
+// nova-evac, and why. It renders them for crmsh, for pcs, and as a CIB patch that can be undone.
 //
-// The package is pure. What does not follow from the facts is a Problem for an operator, never a guess.
+// New is pure. Whatever does not follow from the facts becomes a Problem for the operator, never a guess.
 package setup
 
 import (
@@ -15,71 +14,72 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Input is what a Plan is made of.
+// Input holds the facts from which a Proposal is made.
 type Input struct {
 	Cluster cibconfig.Config
-	// Services are the nova-computes, as Nova lists them.
+	// Services are Nova's nova-compute services.
 	Services []nova.Service
-	// Domain is the DNS domain of Nova's host names, if those of the cluster have none.
+	// Domain is the DNS domain of Nova's host names, if the cluster's names lack one.
 	Domain string
-	// HostMap has Nova's host of each node for which an operator names it. The host is
-	// empty if the node is no compute host.
+	// HostMap holds the operator's explicit mapping from nodes to Nova hosts. An empty host means that the node is not
+	// a compute host.
 	HostMap map[string]string
-	// Parameters are the parameters by which new agents reach the cloud. Lacking says what is wrong with them.
-	Parameters []Pair
-	Lacking    error
-	// Patience asks for the device that asks silent hosts before their power is cut.
+	// Parameters are those with which new agents reach the cloud. ParametersErr is set if they are insufficient.
+	Parameters    []Pair
+	ParametersErr error
+	// Patience requests the grace period device, which probes unreachable hosts before their power is cut.
 	Patience bool
-	// Brokers are the trials of candidates for transport_url_file. BrokersNamed is true if an operator chose the files.
+	// Brokers are the test results of the candidates for transport_url_file. BrokersNamed is true if the operator chose
+	// the files.
 	Brokers      []broker.Report
 	BrokersNamed bool
 }
 
 // Proposal is the configuration that the cluster needs.
 type Proposal struct {
-	// Steps are all parts of it, in an order in which they can be done.
+	// Steps are all parts of the configuration, in an order in which they can be applied.
 	Steps []Step
 	// Problems are for an operator to solve.
 	Problems []Problem
-	// Notes are worth knowing, and ask for nothing.
+	// Notes are informational, and require no action.
 	Notes []string
-	// Tested is true once Pacemaker has simulated the death of hosts with this configuration.
+	// Tested is true once Pacemaker has simulated host failures with this configuration.
 	Tested bool
 
-	evacuated []string // the compute hosts that have, or get, a level with a power device and the hook
-	hooks     []string
-	// supervised are the controllers that each resource of supervisors would run on, by its id.
+	protected []string // the compute hosts that have, or will get, a level with a power device and the hook
+	hooks     []string // the hooks that started in the simulation
+	// supervised lists the controllers on which each supervisor resource would run, by resource ID.
 	supervised map[string][]string
 }
 
-// Step is a part of the configuration.
+// Step is one part of the configuration.
 type Step struct {
 	Change Change
 	Why    string
-	// Was says what the cluster has in its place, empty for nothing.
-	Was string
-	// There is true if the cluster has it already.
-	There bool
+	// Current describes what the cluster has instead, if anything.
+	Current string
+	// Done is true if the cluster already has this part.
+	Done bool
 }
 
-// Problem is what this package cannot decide, with what an operator can do.
+// Problem is something that this package cannot decide. Text includes what the operator can do about it.
 type Problem struct {
 	Text string
-	// Blocks is true if nothing may be done before it is solved.
+	// Blocks is true if no change may be applied until the problem is solved.
 	Blocks bool
 }
 
-// Missing gives the steps that the cluster does not have.
+// Missing returns the steps that are not done yet.
 func (p Proposal) Missing() []Step {
-	return slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.There })
+	return slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Done })
 }
 
-// Blocked reports whether nothing may be done before a problem is solved.
+// Blocked reports whether a problem prevents all changes.
 func (p Proposal) Blocked() bool {
 	return slices.ContainsFunc(p.Problems, func(p Problem) bool { return p.Blocks })
 }
 
-// NewAgents names the agents of the resources that steps make, such as stonith:fence_nova_evac.
+// NewAgents returns the agents of the resources that steps create, such as stonith:fence_nova_evac.
 func NewAgents(steps []Step) (agents []string) {
 	for _, s := range steps {
 		switch c := s.Change.(type) {
@@ -92,64 +92,65 @@ func NewAgents(steps []Step) (agents []string) {
 	return agents
 }
 
-// New makes the plan. Each method that it calls sees to one part of the configuration.
+// New returns the proposal for a cluster. Each method that it calls plans one part of the configuration.
 func New(in Input) Proposal {
 	b := builder{
-		Input: in, c: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
+		Input: in, cfg: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
 		planned: map[string]bool{},
 	}
-	b.rejectRivals()
+	b.rejectConflictingAgents()
 	b.findComputes()
 	b.findRemoved()
-	b.schema()
-	b.fenceControllers()
-	b.keepOff()
-	b.devices()
+	b.checkSchema()
+	b.checkControllerFencing()
+	b.planOffActions()
+	b.planPowerDevices()
 	b.chooseHook()
 	b.choosePatience()
-	levels := b.levels()
-	b.watchdogs()
-	b.hook()
-	b.patience()
+	levels := b.planLevels()
+	b.checkWatchdogs()
+	b.planHook()
+	b.planPatience()
 	b.Steps = append(b.Steps, levels...)
 	b.removeLevels()
-	b.options()
-	b.connections()
-	b.supervisors()
-	b.alert()
+	b.planOptions()
+	b.planConnections()
+	b.planSupervisors()
+	b.planAlert()
 	return b.Proposal
 }
 
+// builder holds the state of New.
 type builder struct {
 	Input
 	Proposal
-	c        cibconfig.Config
-	ids      map[string]bool // the ids that exist, also in steps
-	planned  map[string]bool // the changes that have a step, by What
+	cfg      cibconfig.Config
+	ids      map[string]bool // the IDs in use, including those that steps create
+	planned  map[string]bool // the changes that have a step, by Summary
 	computes []compute
 	removed  cibconfig.NodeSet // see findRemoved
-	hookIDs  []string          // the fence devices that are hooks, also the one to be made
-	// patienceID is the device that asks silent hosts, also one to be made. It is empty for none.
+	hookIDs  []string          // the hook devices, including one that is to be created
+	// patienceID is the ID of the existing or planned grace period device, if any.
 	patienceID string
-	mentioned  []string // Nova's hosts that a problem or an operator names
+	explained  []string // Nova hosts that a problem or the operator's host map already accounts for
 }
 
-// step adds a step, once: several nodes may ask for it.
-func (b *builder) step(s Step) {
-	if what := s.Change.What(); !b.planned[what] {
+// addStep adds a step unless it is a duplicate. Several nodes may need the same one.
+func (b *builder) addStep(s Step) {
+	if what := s.Change.Summary(); !b.planned[what] {
 		b.planned[what] = true
 		b.Steps = append(b.Steps, s)
 	}
 }
 
-// parameter sees to a parameter of a resource that exists. An empty value removes it.
-func (b *builder) parameter(p cibconfig.Primitive, name, value, why string) {
-	now := p.Parameters[name]
-	b.step(Step{
-		Change: SetAttribute{Resource: p.ID, Fences: p.IsFenceDevice(), Name: name, Value: value},
-		Was:    now,
-		There:  now == value,
-		Why:    why,
+// setParameter plans a parameter of an existing resource. An empty value removes it.
+func (b *builder) setParameter(p cibconfig.Primitive, name, value, why string) {
+	current := p.Parameters[name]
+	b.addStep(Step{
+		Change:  SetAttribute{Resource: p.ID, IsFenceDevice: p.IsFenceDevice(), Name: name, Value: value},
+		Current: current,
+		Done:    current == value,
+		Why:     why,
 	})
 }
 
@@ -167,7 +168,7 @@ func (p *Proposal) problem(format string, args ...any) { p.addProblem(false, for
 
 func (p *Proposal) block(format string, args ...any) { p.addProblem(true, format, args...) }
 
-// addProblem adds a problem, once.
+// addProblem adds a problem unless it is a duplicate.
 func (p *Proposal) addProblem(blocks bool, format string, args ...any) {
 	problem := Problem{Text: fmt.Sprintf(format, args...), Blocks: blocks}
 	if !slices.Contains(p.Problems, problem) {
@@ -175,7 +176,7 @@ func (p *Proposal) addProblem(blocks bool, format string, args ...any) {
 	}
 }
 
-// note adds a note, once.
+// note adds a note unless it is a duplicate.
 func (p *Proposal) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(p.Notes, text) {
 		p.Notes = append(p.Notes, text)

@@ -69,7 +69,7 @@ var recorded = []struct {
 		Input{Services: hosts("compute-1", "compute-2"), Parameters: credentials}},
 	{"a cluster that has it all", "../../cibconfig/testdata/lab.xml", "complete",
 		Input{Services: hosts("compute-1", "compute-2", "compute-3", "compute-4"),
-			Lacking: errors.New("nobody asks for it")}},
+			ParametersErr: errors.New("nobody asks for it")}},
 }
 
 func TestAClustersConfigurationIsAsRecorded(t *testing.T) {
@@ -409,7 +409,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 		{name: "no clone", cib: cibWith("", bmc+remote("n1")+agent("nova-evacuate", "nova-evacuate"), "", ""),
 			in: Input{Services: hosts("n1")}, problem: "nova-evacuate is not cloned", never: "clone of"},
 		{name: "credentials that cannot stand in the CIB", cib: cibWith("", bmc+remote("n1"), "", ""),
-			in:      Input{Services: hosts("n1"), Lacking: errors.New("put the password into a file")},
+			in:      Input{Services: hosts("n1"), ParametersErr: errors.New("put the password into a file")},
 			problem: "put the password into a file", blocks: true},
 		{name: "a host map with a name that Nova does not know",
 			cib:     cibWith("", bmc+remote("n1")+device("evac", "fence_nova_evac", Pair{"pcmk_host_map", "n1:gone"}), "", ""),
@@ -464,7 +464,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 				}
 			}
 			for _, s := range plan.Missing() {
-				what = append(what, s.Change.What())
+				what = append(what, s.Change.Summary())
 			}
 			all := strings.Join(what, "\n")
 			if !slices.ContainsFunc(problems,
@@ -505,7 +505,7 @@ func TestWhatIsFineIsLeftAsItIs(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			plan := New(Input{Cluster: parse(t, []byte(c.cib)), Services: hosts("n1"), Parameters: credentials})
-			if !slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.There && s.Change.What() == c.want }) {
+			if !slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Done && s.Change.Summary() == c.want }) {
 				t.Errorf("%+v", plan.Steps)
 			}
 		})
@@ -527,7 +527,7 @@ func TestLevelsOfOthersAreNotWrittenAgain(t *testing.T) {
 }
 
 func TestPcsHasACommandOfItsOwnForTheMetaAttributesOfAFenceDevice(t *testing.T) {
-	text := SetAttribute{Resource: "evac", Fences: true, Meta: true, Name: "migration-threshold", Value: "INFINITY"}.pcs()
+	text := SetAttribute{Resource: "evac", IsFenceDevice: true, Meta: true, Name: "migration-threshold", Value: "INFINITY"}.pcs()
 	if !strings.Contains(text, "set -- stonith meta") ||
 		!strings.Contains(text, `"$@" evac migration-threshold=INFINITY`) {
 		t.Error(text)
@@ -537,12 +537,12 @@ func TestPcsHasACommandOfItsOwnForTheMetaAttributesOfAFenceDevice(t *testing.T) 
 func TestAWordIsQuoted(t *testing.T) {
 	for word, want := range map[string]string{"": "''", "a": "a", "https://k:5000/v3": "https://k:5000/v3", "0%": "0%",
 		"a b": "'a b'", "it's": `'it'\''s'`, "$(x)": "'$(x)'", "a;b": "'a;b'"} {
-		if got := shell(word); got != want {
+		if got := shellQuote(word); got != want {
 			t.Errorf("%q: %s", word, got)
 		}
 	}
 	for word, want := range map[string]string{"a": "a", "a b": `"a b"`, `a"b\`: `"a\"b\\"`} {
-		if got := quote(word); got != want {
+		if got := crmshQuote(word); got != want {
 			t.Errorf("%q: %s", word, got)
 		}
 	}
@@ -653,7 +653,7 @@ func TestAllThatIsAddedMayRun(t *testing.T) {
 			in := Input{Cluster: parse(t, []byte(text)), Services: hosts("n1"), Parameters: credentials}
 			var what []string
 			for _, s := range New(in).Missing() {
-				line := s.Change.What()
+				line := s.Change.Summary()
 				if clone, ok := s.Change.(AddClone); ok {
 					line += " meta" + pcsPairs(clone.Meta)
 				}

@@ -12,9 +12,9 @@ import (
 // agentType is the agent that runs a supervisor.
 const agentType = "nova-evacuate"
 
-// supervisors sees to the clone of supervisors, and to where it runs.
-func (b *builder) supervisors() {
-	existing := b.c.OfType(agentType)
+// planSupervisors plans the clone of supervisors and its placement.
+func (b *builder) planSupervisors() {
+	existing := b.cfg.OfType(agentType)
 	if len(existing) > 1 {
 		b.block("There are several %s resources (%s, %s). Keep only one, as a clone, then run setup again",
 			existing[0].Agent(), existing[0].ID, existing[1].ID)
@@ -28,7 +28,7 @@ func (b *builder) supervisors() {
 	}
 	clone := AddClone{
 		ID:   "nova-evacuate-clone",
-		Meta: append([]Pair{{"interleave", "true"}}, b.againstDefaults()...),
+		Meta: append([]Pair{{"interleave", "true"}}, b.defaultOverrides()...),
 		Primitive: AddPrimitive{
 			ID: "nova-evacuate", Class: "ocf", Provider: "openstack", Type: agentType,
 			Parameters: b.Parameters,
@@ -48,25 +48,25 @@ func (b *builder) supervisors() {
 			"then run setup again", clone.Primitive.ID, clone.ID)
 		return
 	} else {
-		b.needParameters()
-		if b.c.NeedsCloneMax(cibconfig.Clone{}) {
+		b.requireParameters()
+		if b.cfg.NeedsCloneMax(cibconfig.Clone{}) {
 			clone.Meta = append(clone.Meta, b.cloneMax())
 		}
 	}
-	b.step(Step{
+	b.addStep(Step{
 		Change: clone,
-		There:  len(existing) == 1,
+		Done:   len(existing) == 1,
 		Why:    "run a supervisor on each controller; one evacuates a host, and another takes over if it fails",
 	})
 	if len(existing) == 1 {
-		around, _ := b.c.Clone(clone.ID)
-		b.keepsRunning(existing[0], around.Meta)
+		enclosing, _ := b.cfg.Clone(clone.ID)
+		b.overrideDefaults(existing[0], enclosing.Meta)
 		if files != "" {
-			b.parameter(existing[0], TransportParameter, files,
+			b.setParameter(existing[0], TransportParameter, files,
 				"delete a fenced host's RPC queues, so that it executes no stale request when it returns")
 		}
-		if limit := b.cloneMax(); b.c.NeedsCloneMax(around) {
-			b.step(Step{
+		if limit := b.cloneMax(); b.cfg.NeedsCloneMax(enclosing) {
+			b.addStep(Step{
 				Change: SetAttribute{Resource: clone.ID, Meta: true, Name: limit.Name, Value: limit.Value},
 				Why: "limit the clone to the number of controllers; by default Pacemaker also schedules an " +
 					"instance for each remote node",
@@ -77,25 +77,25 @@ func (b *builder) supervisors() {
 	b.optIn("nova-evacuate-opt-in", clone.ID, clone.Primitive.ID)
 }
 
-// cloneMax is the meta attribute that allows one supervisor for each controller.
-func (b *builder) cloneMax() Pair { return Pair{"clone-max", strconv.Itoa(len(b.c.Members()))} }
+// cloneMax returns the meta attribute that allows one supervisor per controller.
+func (b *builder) cloneMax() Pair { return Pair{"clone-max", strconv.Itoa(len(b.cfg.Members()))} }
 
 // keepOnControllers keeps the supervisors off remote nodes and guests. Constraints may name the clone or
 // its primitive.
 func (b *builder) keepOnControllers(clone, primitive string) {
 	const why = "run the supervisors on controllers only"
-	away := b.located(excludes("remote"), clone, primitive)
-	b.step(Step{
+	excluded := b.hasLocation(excludes("remote"), clone, primitive)
+	b.addStep(Step{
 		Change: AddLocation{
 			ID: "nova-evacuate-on-controllers", Resource: clone,
 			Score: "-INFINITY", Operation: "ne", Kind: "cluster", Discovery: "never",
 		},
-		There: away,
-		Why:   why,
+		Done: excluded,
+		Why:  why,
 	})
-	guests := slices.ContainsFunc(b.c.Remotes(), func(r cibconfig.Remote) bool { return r.Guest })
-	if guests && away && !b.located(excludes("container"), clone, primitive) {
-		b.step(Step{
+	guests := slices.ContainsFunc(b.cfg.Remotes(), func(r cibconfig.Remote) bool { return r.Guest })
+	if guests && excluded && !b.hasLocation(excludes("container"), clone, primitive) {
+		b.addStep(Step{
 			Change: AddLocation{
 				ID: "nova-evacuate-not-on-guests", Resource: clone,
 				Score: "-INFINITY", Operation: "eq", Kind: "container", Discovery: "never",
@@ -105,34 +105,37 @@ func (b *builder) keepOnControllers(clone, primitive string) {
 	}
 }
 
-// optIn lets a resource run on controllers if the cluster runs nothing without a constraint that allows it. The
-// hook needs that, too: a level fails if one of its devices may run nowhere.
+// optIn allows a resource on the controllers, if the cluster runs resources only where a constraint allows them. The
+// hook needs this too, because a level fails if one of its devices may not run anywhere.
 func (b *builder) optIn(id string, resources ...string) {
-	if cibconfig.IsTrue(b.c.Property("symmetric-cluster")) {
+	if cibconfig.IsTrue(b.cfg.Property("symmetric-cluster")) {
 		return
 	}
-	b.step(Step{
+	b.addStep(Step{
 		Change: AddLocation{ID: id, Resource: resources[0], Score: "0", Operation: "eq", Kind: "cluster"},
-		There:  b.located(includes, resources...),
+		Done:   b.hasLocation(allows, resources...),
 		Why:    "with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it",
 	})
 }
 
-// located reports whether accepts is true for a location constraint of a resource, or for one of its rules.
-// The resource may have several names.
-func (b *builder) located(accepts func(cibconfig.Location, cibconfig.ConstraintRule) bool, resources ...string) bool {
-	return slices.ContainsFunc(b.c.Locations, func(l cibconfig.Location) bool {
+// hasLocation reports whether accepts is true for one of a resource's location constraints, or for one of their rules.
+// resources are the IDs by which a constraint may refer to the resource.
+func (b *builder) hasLocation(accepts func(cibconfig.Location, cibconfig.ConstraintRule) bool,
+	resources ...string) bool {
+	return slices.ContainsFunc(b.cfg.Locations, func(l cibconfig.Location) bool {
 		if !slices.ContainsFunc(resources, l.AppliesTo) {
 			return false
 		}
 		if len(l.Rules) == 0 {
 			return accepts(l, cibconfig.ConstraintRule{})
 		}
-		return slices.ContainsFunc(l.Rules, func(r cibconfig.ConstraintRule) bool { return !r.HasOtherConditions && accepts(l, r) })
+		return slices.ContainsFunc(l.Rules, func(r cibconfig.ConstraintRule) bool {
+			return !r.HasOtherConditions && accepts(l, r)
+		})
 	})
 }
 
-// excludes finds constraints that keep a resource off all nodes of a kind. The kind alone has to be enough: it is the
+// excludes matches constraints that keep a resource off all nodes of a kind. The kind alone must suffice: it is the
 // rule's only condition, or the conditions are joined by or.
 func excludes(kind string) func(cibconfig.Location, cibconfig.ConstraintRule) bool {
 	return func(_ cibconfig.Location, r cibconfig.ConstraintRule) bool {
@@ -146,16 +149,16 @@ func excludes(kind string) func(cibconfig.Location, cibconfig.ConstraintRule) bo
 	}
 }
 
-// includes finds constraints that let a resource run somewhere. An operator chooses the nodes.
-func includes(l cibconfig.Location, r cibconfig.ConstraintRule) bool {
+// allows matches constraints that let a resource run somewhere. The choice of nodes is the operator's.
+func allows(l cibconfig.Location, r cibconfig.ConstraintRule) bool {
 	return !strings.HasPrefix(cmp.Or(r.Score, l.Score), "-")
 }
 
-// endings are meta attributes that keep a resource from running, or end it after a failure. crmsh and pcs
-// set some of them as defaults of a cluster. good is a value that does no harm.
-var endings = []struct {
-	name, good string
-	bad        func(value string) bool
+// stoppingAttributes are meta attributes that keep a resource from starting, or stop it after a failure. crmsh and pcs
+// set some of them as cluster defaults. safe is a harmless value, and stops recognizes a harmful one.
+var stoppingAttributes = []struct {
+	name, safe string
+	stops      func(value string) bool
 }{
 	{"migration-threshold", "INFINITY", func(value string) bool {
 		n, err := strconv.Atoi(value)
@@ -165,25 +168,26 @@ var endings = []struct {
 	{"is-managed", "true", func(value string) bool { return value != "" && !cibconfig.IsTrue(value) }},
 }
 
-// againstDefaults are the meta attributes that a new resource needs to run in spite of the cluster's
-// defaults.
-func (b *builder) againstDefaults() (meta []Pair) {
-	for _, e := range endings {
-		if e.bad(b.c.RscDefaults[e.name]) {
-			meta = append(meta, Pair{e.name, e.good})
+// defaultOverrides returns the meta attributes that a new resource needs to run despite the cluster's defaults.
+func (b *builder) defaultOverrides() (meta []Pair) {
+	for _, e := range stoppingAttributes {
+		if e.stops(b.cfg.RscDefaults[e.name]) {
+			meta = append(meta, Pair{e.name, e.safe})
 		}
 	}
 	return meta
 }
 
-// keepsRunning sees to the same meta attributes of an existing resource. It changes none that the resource,
-// or the clone around it, has already.
-func (b *builder) keepsRunning(p cibconfig.Primitive, around map[string]string) {
-	for _, e := range b.againstDefaults() {
-		if p.Meta[e.Name] == "" && around[e.Name] == "" {
-			b.step(Step{
-				Change: SetAttribute{Resource: p.ID, Fences: p.IsFenceDevice(), Meta: true, Name: e.Name, Value: e.Value},
-				Was:    "the default " + b.c.RscDefaults[e.Name],
+// overrideDefaults plans the defaultOverrides for an existing resource. It skips those that the resource or its clone
+// already sets.
+func (b *builder) overrideDefaults(p cibconfig.Primitive, cloneMeta map[string]string) {
+	for _, e := range b.defaultOverrides() {
+		if p.Meta[e.Name] == "" && cloneMeta[e.Name] == "" {
+			b.addStep(Step{
+				Change: SetAttribute{
+					Resource: p.ID, IsFenceDevice: p.IsFenceDevice(), Meta: true, Name: e.Name, Value: e.Value,
+				},
+				Current: "the default " + b.cfg.RscDefaults[e.Name],
 				Why: "the cluster's resource defaults would keep it from starting, " +
 					"or from restarting after a failure",
 			})

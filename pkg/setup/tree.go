@@ -10,12 +10,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// tree is a CIB in which changes are made.
+// tree is a CIB that is being edited.
 type tree struct {
 	root *cibconfig.Element
 	byID map[string]*cibconfig.Element // elements of the configuration
-	// why has the reason for each element that was added or changed, or has lost a child. reason
-	// is the reason for the current change.
+	// why holds the reason for each element that was added or changed, or has lost a child. reason is the reason for
+	// the edit in progress.
 	why    map[*cibconfig.Element]string
 	reason string
 }
@@ -33,11 +33,12 @@ func parseTree(cib []byte) (*tree, error) {
 
 func newTree(root *cibconfig.Element) *tree {
 	t := &tree{root: root, byID: map[string]*cibconfig.Element{}, why: map[*cibconfig.Element]string{}}
-	t.know(root.Child("configuration"))
+	t.index(root.Child("configuration"))
 	return t
 }
 
-func (t *tree) know(e *cibconfig.Element) {
+// index adds e and its descendants to byID.
+func (t *tree) index(e *cibconfig.Element) {
 	e.Walk(func(e *cibconfig.Element) {
 		if id := e.Attr("id"); id != "" {
 			t.byID[id] = e
@@ -45,10 +46,10 @@ func (t *tree) know(e *cibconfig.Element) {
 	})
 }
 
-// add appends a child, and gives it.
+// add appends child to parent, and returns child.
 func (t *tree) add(parent, child *cibconfig.Element) *cibconfig.Element {
 	parent.Add(child)
-	t.know(child)
+	t.index(child)
 	t.why[child] = t.reason
 	return child
 }
@@ -64,9 +65,9 @@ func (t *tree) set(e *cibconfig.Element, name, value string) {
 	t.why[e] = t.reason
 }
 
-// setPair sets an nvpair in a set of them.
+// setPair creates or updates an nvpair in set.
 func (t *tree) setPair(set *cibconfig.Element, p Pair) {
-	if pair := pairOf(set, p.Name); pair != nil {
+	if pair := findPair(set, p.Name); pair != nil {
 		t.set(pair, "value", p.Value)
 		return
 	}
@@ -74,8 +75,8 @@ func (t *tree) setPair(set *cibconfig.Element, p Pair) {
 	t.add(set, cibconfig.NewElement("nvpair", "id", id, "name", p.Name, "value", p.Value))
 }
 
-// pairOf finds the nvpair with a name, nil for none.
-func pairOf(set *cibconfig.Element, name string) *cibconfig.Element {
+// findPair returns the nvpair with the given name, or nil.
+func findPair(set *cibconfig.Element, name string) *cibconfig.Element {
 	for _, pair := range set.Find("nvpair") {
 		if pair.Attr("name") == name {
 			return pair
@@ -84,7 +85,7 @@ func pairOf(set *cibconfig.Element, name string) *cibconfig.Element {
 	return nil
 }
 
-// section gives a section of the configuration, and makes it if it is missing.
+// section returns a section of the configuration, and creates it if it is missing.
 func (t *tree) section(name string) *cibconfig.Element {
 	configuration := t.root.Child("configuration")
 	if section := configuration.Child(name); section != nil {
@@ -100,37 +101,38 @@ func (t *tree) resource(id string) (*cibconfig.Element, error) {
 	return nil, fmt.Errorf("the cluster has no resource %s", id)
 }
 
-// badInID is a character that an id cannot have.
-var badInID = regexp.MustCompile(`[^\pL\p{Nd}._-]`)
+// invalidIDChar matches a character that is not allowed in an ID.
+var invalidIDChar = regexp.MustCompile(`[^\pL\p{Nd}._-]`)
 
-// freeID makes an id of a text, and adds a number if that id is taken.
+// freeID turns text into a valid ID, and appends a number if that ID is taken.
 func freeID[T any](text string, taken map[string]T) string {
-	id := badInID.ReplaceAllString(text, "-")
+	id := invalidIDChar.ReplaceAllString(text, "-")
 	free := id
 	for n := 1; ; n++ {
-		if _, there := taken[free]; !there {
+		if _, exists := taken[free]; !exists {
 			return free
 		}
 		free = fmt.Sprintf("%s-%d", id, n)
 	}
 }
 
-// step is the step to an element in the path to it, as patches write it (Pacemaker, pcmk__element_xpath).
-func step(e *cibconfig.Element) string {
+// pathSegment returns the segment for e in the path of a patch (Pacemaker, pcmk__element_xpath).
+func pathSegment(e *cibconfig.Element) string {
 	if id := e.Attr("id"); id != "" {
 		return fmt.Sprintf("%s[@id='%s']", e.Name(), id)
 	}
 	return e.Name()
 }
 
-// at gives the element that the path of a patch leads to, with its parent. It is nil if there is none.
-func (t *tree) at(path string) (e, parent *cibconfig.Element) {
-	steps := strings.Split(strings.TrimPrefix(path, "/cib/"), "/")
+// lookup returns the element at the path of a patch, and its parent. Both are nil if there is no such element.
+func (t *tree) lookup(path string) (e, parent *cibconfig.Element) {
+	segments := strings.Split(strings.TrimPrefix(path, "/cib/"), "/")
 	e = t.root
-	for _, s := range steps {
+	for _, s := range segments {
 		parent = e
 		name, id, hasID := strings.Cut(strings.TrimSuffix(s, "']"), "[@id='")
-		if e = parent.Child(name); hasID {
+		e = parent.Child(name)
+		if hasID {
 			e = t.byID[id]
 		}
 		if !slices.Contains(parent.Children, e) {
@@ -140,8 +142,8 @@ func (t *tree) at(path string) (e, parent *cibconfig.Element) {
 	return e, parent
 }
 
-// pairs makes a set of nvpairs for a new element, and nothing without values.
-func pairs(kind, id string, values []Pair) []*cibconfig.Element {
+// nvpairSet returns a set of nvpairs for a new element, or nil if there are no values.
+func nvpairSet(kind, id string, values []Pair) []*cibconfig.Element {
 	if len(values) == 0 {
 		return nil
 	}

@@ -16,51 +16,51 @@ import (
 // errInvalidResult means that crm_verify finds a fault in the patched configuration that the current one lacks.
 var errInvalidResult = errors.New("the resulting configuration would be invalid")
 
-// Prepared is the patch that makes the missing steps, and the cluster's configuration after it.
+// Prepared is the patch that applies the missing steps, and the configuration that results from it.
 type Prepared struct {
 	patch   Patch
 	cluster cibconfig.Config
 }
 
-// Prepare makes the patch of the missing steps, and has Pacemaker simulate the death of hosts with it. That may add
-// problems to the plan. If Pacemaker cannot check the configuration, Prepare fails if a.Writing is
-// set and steps are missing; otherwise it adds a note.
-func (a *Applier) Prepare(ctx context.Context, text []byte, in Input, plan *Proposal) (made Prepared, err error) {
+// Prepare builds the patch for the missing steps, and has Pacemaker simulate host failures with it, which may add
+// problems to plan. If Pacemaker cannot check the configuration, Prepare fails if a.Writing is set and steps are
+// missing; otherwise it adds a note.
+func (a *Applier) Prepare(ctx context.Context, text []byte, in Input, plan *Proposal) (prepared Prepared, err error) {
 	if plan.Blocked() {
-		return made, nil
+		return prepared, nil
 	}
-	made, text, err = a.patched(ctx, text, in, plan.Missing())
+	prepared, text, err = a.patched(ctx, text, in, plan.Missing())
 	switch {
 	case err == nil:
-		err = a.simulate(ctx, text, made.cluster, plan)
+		err = a.simulate(ctx, text, prepared.cluster, plan)
 	case errors.Is(err, errInvalidResult), a.Writing && len(plan.Missing()) > 0:
-		return made, fmt.Errorf("nothing was written: %w", err)
+		return prepared, fmt.Errorf("nothing was written: %w", err)
 	}
 	if err != nil && ctx.Err() == nil {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("Pacemaker could not simulate a host failure: %v", err))
 		err = nil
 	}
-	return made, err
+	return prepared, err
 }
 
-// patched makes the patch of steps, and returns the CIB after it.
+// patched builds the patch for steps, and returns the resulting CIB.
 func (a *Applier) patched(
 	ctx context.Context, text []byte, in Input, steps []Step,
-) (made Prepared, after []byte, err error) {
-	if made.patch, err = NewPatch(text, steps); err != nil {
-		return made, nil, err
+) (prepared Prepared, after []byte, err error) {
+	if prepared.patch, err = NewPatch(text, steps); err != nil {
+		return prepared, nil, err
 	}
-	if !made.patch.Empty() {
-		if text, err = a.dryRun(ctx, text, made.patch); err != nil {
-			return made, nil, err
+	if !prepared.patch.Empty() {
+		if text, err = a.dryRun(ctx, text, prepared.patch); err != nil {
+			return prepared, nil, err
 		}
 	}
-	made.cluster, err = cibconfig.Parse(text)
-	made.cluster.UseAgentsOf(in.Cluster)
-	return made, text, err
+	prepared.cluster, err = cibconfig.Parse(text)
+	prepared.cluster.UseAgentsOf(in.Cluster)
+	return prepared, text, err
 }
 
-// simulate has Pacemaker show what it would do with a CIB when a host dies.
+// simulate has Pacemaker compute what it would do with a CIB when a host fails.
 func (a *Applier) simulate(ctx context.Context, text []byte, config cibconfig.Config, plan *Proposal) error {
 	var remotes []string
 	for _, r := range config.Remotes() {
@@ -74,9 +74,9 @@ func (a *Applier) simulate(ctx context.Context, text []byte, config cibconfig.Co
 	if err != nil {
 		return err
 	}
-	return plan.Try(config, fileSimulator{
+	return plan.Simulate(config, fileSimulator{
 		ctx: ctx, members: config.Members(),
-		start: start, up: filepath.Join(a.dir, "up.xml"), then: filepath.Join(a.dir, "then.xml"),
+		start: start, up: filepath.Join(a.dir, "up.xml"), after: filepath.Join(a.dir, "then.xml"),
 	})
 }
 
@@ -84,8 +84,8 @@ func (a *Applier) simulate(ctx context.Context, text []byte, config cibconfig.Co
 type fileSimulator struct {
 	ctx     context.Context
 	members []string
-	// start, up and then are the files of the CIB: at first, with all controllers started, and after an event.
-	start, up, then string
+	// start, up and after are the CIB files: initially, with all controllers started, and after an event.
+	start, up, after string
 }
 
 func (s fileSimulator) Start() (cluster.Simulation, error) {
@@ -97,7 +97,7 @@ func (s fileSimulator) Start() (cluster.Simulation, error) {
 }
 
 func (s fileSimulator) Inject(event string) (cluster.Simulation, error) {
-	return cluster.Pacemaker{}.Simulate(s.ctx, s.up, s.then, event)
+	return cluster.Pacemaker{}.Simulate(s.ctx, s.up, s.after, event)
 }
 
 func (s fileSimulator) Scores() (cluster.Scores, error) {
@@ -113,13 +113,13 @@ func (p Prepared) Verify(ctx context.Context, in Input, plan Proposal) error {
 	in.Cluster = p.cluster
 	if missing := New(in).Missing(); len(missing) > 0 {
 		return fmt.Errorf("nothing was written: after the patch, the cluster would still lack %s; run 'nova-evac "+
-			"setup --diff' and make the changes manually", missing[0].Change.What())
+			"setup --diff' and make the changes manually", missing[0].Change.Summary())
 	}
 	return nil
 }
 
-// findAgents fails if Pacemaker does not find an agent of a new resource on this controller. If the hook was missing,
-// its fencing levels would fail, and no host would be fenced any more.
+// findAgents fails if Pacemaker cannot find the agent of a new resource on this controller. If the hook were missing,
+// its fencing levels would fail, and no host could be fenced any more.
 func findAgents(ctx context.Context, steps []Step) error {
 	for _, agent := range NewAgents(steps) {
 		if _, _, err := pacemaker.Run(ctx, 0, "crm_resource", "--show-metadata", agent); err != nil {
@@ -147,24 +147,24 @@ func (a *Applier) dryRun(ctx context.Context, text []byte, patch Patch) ([]byte,
 	if err != nil {
 		return nil, fmt.Errorf("test the patch: %w", err)
 	}
-	is, err := a.verify(ctx, patched)
+	findings, err := a.verify(ctx, patched)
 	if err != nil {
 		return nil, err
 	}
-	if len(is) == 0 {
-		return patched, nil // spares the second crm_verify, which takes many seconds with hundreds of hosts
+	if len(findings) == 0 {
+		return patched, nil // skip the second crm_verify, which takes many seconds with hundreds of hosts
 	}
-	was, err := a.verify(ctx, text)
+	existing, err := a.verify(ctx, text)
 	if err != nil {
 		return nil, err
 	}
-	for _, finding := range is {
-		if !slices.Contains(was, finding) {
+	for _, finding := range findings {
+		if !slices.Contains(existing, finding) {
 			return nil, fmt.Errorf("%w: crm_verify reports: %s", errInvalidResult, finding)
 		}
 	}
-	if len(was) > 0 && a.Note != nil {
-		a.Note("The current configuration already has a problem (crm_verify -VV --live-check): " + was[0])
+	if len(existing) > 0 && a.Note != nil {
+		a.Note("The current configuration already has a problem (crm_verify -VV --live-check): " + existing[0])
 	}
 	return patched, nil
 }

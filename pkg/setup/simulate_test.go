@@ -87,7 +87,7 @@ func TestADeathIsTriedBeforeItHappens(t *testing.T) {
 				t.Fatal(err)
 			}
 			plan.Notes = nil
-			err = plan.Try(parse(t, written(patch)), fakeSimulator(c.comes))
+			err = plan.Simulate(parse(t, written(patch)), fakeSimulator(c.comes))
 			var problems string
 			for _, p := range plan.Problems {
 				problems += p.Text + "\n"

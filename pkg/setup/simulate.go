@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-// Simulator has Pacemaker compute what it would do with the configuration that a plan makes.
+// Simulator has Pacemaker compute what it would do with the proposed configuration.
 type Simulator interface {
 	// Start starts all controllers. The other methods continue from the resulting state, and do not change it.
 	Start() (cluster.Simulation, error)
@@ -21,9 +21,9 @@ type Simulator interface {
 	Scores() (cluster.Scores, error)
 }
 
-// Try has a controller and a compute host die in a simulation, and adds to the plan what would go wrong.
-// c is the configuration that the plan makes.
-func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
+// Simulate simulates the failure of a controller and of a compute host, and adds whatever would go wrong to the
+// proposal. c is the proposed configuration.
+func (p *Proposal) Simulate(c cibconfig.Config, simulator Simulator) error {
 	if cibconfig.IsTrue(c.Property("maintenance-mode")) {
 		p.note("The cluster is in maintenance mode, so no host failure was simulated. " +
 			"Run 'nova-evac setup --diff' after the maintenance")
@@ -33,11 +33,11 @@ func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
 	if err != nil {
 		return err
 	}
-	if err := p.tryTwice(c, simulator); err != nil {
+	if err := p.checkSplitBrain(c, simulator); err != nil {
 		return err
 	}
 	hooks := c.OfType(hookType)
-	var dying []string
+	var failing []string
 	for _, hook := range hooks {
 		on := up.Where(hook.ID)
 		if len(on) == 0 {
@@ -46,29 +46,29 @@ func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
 			return nil
 		}
 		p.hooks = append(p.hooks, hook.ID)
-		if !slices.Contains(dying, on[0]) { // the hook has to run elsewhere then
-			dying = append(dying, on[0])
+		if !slices.Contains(failing, on[0]) { // if this node fails, the hook must move
+			failing = append(failing, on[0])
 		}
 	}
 	p.expectSupervisors(c, up)
-	at := slices.IndexFunc(p.evacuated, func(node string) bool { return death(c, up, node) != "" })
-	if at >= 0 {
-		dying = append(dying, p.evacuated[at])
-	} else if len(p.evacuated) > 0 {
+	i := slices.IndexFunc(p.protected, func(node string) bool { return failureEvent(c, up, node) != "" })
+	if i >= 0 {
+		failing = append(failing, p.protected[i])
+	} else if len(p.protected) > 0 {
 		p.problem("The cluster would not connect to any compute host, so it could not detect failures. Check the "+
-			"target-role, is-managed and constraints of %s", p.evacuated[0])
+			"target-role, is-managed and constraints of %s", p.protected[0])
 	}
-	for _, node := range dying {
-		then, err := simulator.Inject(death(c, up, node))
+	for _, node := range failing {
+		after, err := simulator.Inject(failureEvent(c, up, node))
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(then.Fenced, func(name string) bool { return strings.EqualFold(name, node) }) {
+		if !slices.ContainsFunc(after.Fenced, func(name string) bool { return strings.EqualFold(name, node) }) {
 			p.problem("If %s failed, Pacemaker would not fence it. Check whether the node or its connection is "+
 				"unmanaged or in maintenance, and check the on-fail setting of its monitor", node)
 		}
 		for _, hook := range hooks {
-			if len(then.Where(hook.ID)) == 0 && len(c.Members()) > 1 {
+			if len(after.Where(hook.ID)) == 0 && len(c.Members()) > 1 {
 				p.problem("If %s failed, %s could not run anywhere else, so no compute host could be fenced. "+
 					"Allow it to run on all controllers", node, hook.ID)
 			}
@@ -78,33 +78,33 @@ func (p *Proposal) Try(c cibconfig.Config, simulator Simulator) error {
 	return nil
 }
 
-// expectSupervisors notes on which controllers a supervisor would run.
+// expectSupervisors records on which controllers a supervisor would run.
 func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) {
 	p.supervised = map[string][]string{}
 	for _, agent := range c.OfType(agentType) {
 		on := up.Where(agent.ID)
 		p.supervised[agent.ID] = on
-		without := slices.DeleteFunc(c.Members(), func(name string) bool { return slices.Contains(on, name) })
-		if agent.Clone != "" && len(without) > 0 {
+		uncovered := slices.DeleteFunc(c.Members(), func(name string) bool { return slices.Contains(on, name) })
+		if agent.Clone != "" && len(uncovered) > 0 {
 			p.note("%s would not run on %s: a constraint or its clone-max prevents that, or the node is in standby",
-				agent.ID, abridged(without))
+				agent.ID, abridged(uncovered))
 		}
 	}
 }
 
-// tryTwice finds resources that Pacemaker would start a second time, on another node, when it takes a
-// silent compute host for fenced.
-func (p *Proposal) tryTwice(c cibconfig.Config, simulator Simulator) error {
+// checkSplitBrain blocks the proposal for each resource that Pacemaker would start on a second node when it considers a
+// spared compute host fenced.
+func (p *Proposal) checkSplitBrain(c cibconfig.Config, simulator Simulator) error {
 	if len(c.OfType(cibconfig.Patience)) == 0 {
 		return nil
 	}
-	placed, err := simulator.Scores()
+	scores, err := simulator.Scores()
 	if err != nil {
 		return err
 	}
-	for _, id := range fence.SplitBrainRisks(c, placed.May) {
-		p.block("%s may run on compute hosts, and is not a plain clone. If an unreachable host recovers during the grace "+
-			"period, the resource would run on two nodes (split brain). "+
+	for _, id := range fence.SplitBrainRisks(c, scores.May) {
+		p.block("%s may run on compute hosts, and is not a plain clone. If an unreachable host recovers during "+
+			"the grace period, the resource would run on two nodes (split brain). "+
 			"Ban it from remote nodes with this command, then run setup again: %s", id, banFromRemotes(id))
 	}
 	return nil
@@ -112,34 +112,34 @@ func (p *Proposal) tryTwice(c cibconfig.Config, simulator Simulator) error {
 
 // banFromRemotes returns the command that keeps a resource off all remote nodes.
 func banFromRemotes(resource string) string {
-	return "cibadmin --create --scope constraints --xml-text " + shell(fmt.Sprintf(
+	return "cibadmin --create --scope constraints --xml-text " + shellQuote(fmt.Sprintf(
 		`<rsc_location id="%[1]s" rsc="%[2]s"><rule id="%[1]s-rule" score="-INFINITY">`+
 			`<expression id="%[1]s-kind" attribute="#kind" operation="eq" value="remote"/></rule></rsc_location>`,
 		resource+"-not-on-hosts", resource))
 }
 
-// NotRunning names the resources that Pacemaker has not started, although it did so in Try's simulation.
-func (p Proposal) NotRunning(now cluster.View, resources []cluster.Resource) (lacking []string) {
-	is := cluster.Simulation{Resources: resources}
+// NotRunning returns the resources that Pacemaker has not started, although it did in the simulation.
+func (p Proposal) NotRunning(view cluster.View, resources []cluster.Resource) (missing []string) {
+	actual := cluster.Simulation{Resources: resources}
 	for _, hook := range p.hooks {
-		if len(is.Where(hook)) == 0 {
-			lacking = append(lacking, hook)
+		if len(actual.Where(hook)) == 0 {
+			missing = append(missing, hook)
 		}
 	}
 	for _, agent := range slices.Sorted(maps.Keys(p.supervised)) {
-		on := is.Where(agent)
+		on := actual.Where(agent)
 		for _, node := range p.supervised[agent] {
-			if now.Nodes[node].Live() && !slices.Contains(on, node) {
-				lacking = append(lacking, agent+" on "+node)
+			if view.Nodes[node].Live() && !slices.Contains(on, node) {
+				missing = append(missing, agent+" on "+node)
 			}
 		}
 	}
-	return lacking
+	return missing
 }
 
-// death returns the event of a node's death for crm_simulate. For a remote node, the monitor of its connection fails.
-// The event is empty if the connection does not run, or has no monitor.
-func death(c cibconfig.Config, up cluster.Simulation, node string) string {
+// failureEvent returns the crm_simulate option that simulates a node's failure. For a remote node, that is a failed
+// monitor of its connection. It returns "" if the connection is not running, or has no monitor.
+func failureEvent(c cibconfig.Config, up cluster.Simulation, node string) string {
 	connection, remote := c.Primitive(node)
 	if !remote {
 		return "--node-fail=" + node
@@ -153,8 +153,8 @@ func death(c cibconfig.Config, up cluster.Simulation, node string) string {
 	return fmt.Sprintf("--op-inject=%s_monitor_%d@%s=1", node, interval.Milliseconds(), on[0])
 }
 
-// ForVerification returns a CIB for crm_verify, whose status has the nodes but not what has run on them. Otherwise
-// crm_verify would also report a failure of last night, or a resource that still runs but is not configured any more.
+// ForVerification returns a CIB for crm_verify, whose status has the nodes but not their resource history. Otherwise
+// crm_verify would also report past failures, and resources that still run but are no longer configured.
 func ForVerification(cib []byte) ([]byte, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -166,10 +166,10 @@ func ForVerification(cib []byte) ([]byte, error) {
 	return []byte(t.root.String()), nil
 }
 
-// ForSimulation returns a CIB for crm_simulate: without the failures of last night, and with all remote nodes in
-// the section nodes. If a remote node is missing there, crm_simulate takes it for a full member as soon as
-// something runs on it (seen on 2.1.5). The CIB keeps what runs: otherwise crm_simulate looks for thousands of
-// resources on hundreds of nodes, which takes minutes.
+// ForSimulation returns a CIB for crm_simulate, without past failures, and with all remote nodes in the nodes section.
+// crm_simulate mistakes a remote node that is missing there for a full member as soon as something runs on it (seen on
+// 2.1.5). The CIB keeps the running resources; otherwise crm_simulate would probe thousands of resources on hundreds of
+// nodes, which takes minutes.
 func ForSimulation(cib []byte, remotes []string) ([]byte, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -189,7 +189,7 @@ func ForSimulation(cib []byte, remotes []string) ([]byte, error) {
 	return []byte(t.root.String()), nil
 }
 
-// isFailure reports whether an element of the status says that something has failed.
+// isFailure reports whether an element of the status section records a failure.
 func isFailure(e *cibconfig.Element) bool {
 	switch name := e.Attr("name"); e.Name() {
 	case "lrm_rsc_op":
