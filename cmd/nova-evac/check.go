@@ -38,7 +38,7 @@ func checkCommand() *cli.Command {
 				return err
 			}
 			if facts.Cluster != nil && facts.Cloud.Reached {
-				facts.Named = (&accountant{c: c}).ask(c.Context, false).Hosts
+				facts.StatusHosts = (&accountant{c: c}).ask(c.Context, false).Hosts
 			}
 			findings := check.Findings(facts)
 			err = checked(findings, facts).print(c, format)
@@ -81,10 +81,10 @@ func checked(findings []check.Finding, facts check.Facts) printout {
 		Findings []check.Finding `json:"findings"`
 		// Losses has an entry for each host, Bears is about the whole cloud. Both
 		// are null if placement did not answer.
-		Losses []check.Loss `json:"losses"`
-		Bears  *check.Bears `json:"bears"`
+		Losses []check.Loss     `json:"losses"`
+		Bears  *check.Tolerance `json:"bears"`
 	}{Worst: check.Worst(findings), Findings: append([]check.Finding{}, findings...), Losses: check.Losses(facts)}
-	if bears, known := check.Borne(facts); known {
+	if bears, known := check.FailureTolerance(facts); known {
 		told.Bears = &bears
 	}
 	return printout{
@@ -104,8 +104,8 @@ func findingsText(findings []check.Finding, terminal screen.Terminal) string {
 	counts := map[check.Severity]int{}
 	for _, f := range findings {
 		line := f.Found
-		if f.Do != "" {
-			line += " -> " + f.Do
+		if f.Remedy != "" {
+			line += " -> " + f.Remedy
 		}
 		rows = append(rows, []string{f.Severity.String(), string(f.Topic), cmp.Or(f.About, "-"), line})
 		ofRows = append(ofRows, styles[f.Severity])

@@ -54,7 +54,7 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		return plan, err
 	}
 	services := &facts.Cloud.Services
-	if services.Answer, services.Err = conn.nova.Services(c.Context); services.Err != nil {
+	if services.Value, services.Err = conn.nova.Services(c.Context); services.Err != nil {
 		return plan, services.Err
 	}
 	facts.Cloud.QueryInventory(c.Context, conn.nova, settings.Policy.Rules)

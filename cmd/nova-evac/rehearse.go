@@ -137,19 +137,19 @@ func cloudFacts(
 ) (caveats []string, err error) {
 	start := time.Now()
 	cloud := check.Cloud{Reached: true}
-	if cloud.Services.Answer, err = client.Services(ctx); err != nil {
+	if cloud.Services.Value, err = client.Services(ctx); err != nil {
 		return nil, err
 	}
 	f.Latency = time.Since(start)
 	cloud.QueryInventory(ctx, client, settings.Policy.Rules)
-	f.Services, f.Aggregates, f.Images = cloud.Services.Answer, cloud.Aggregates.Answer, cloud.Images.Answer
-	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Answer
+	f.Services, f.Aggregates, f.Images = cloud.Services.Value, cloud.Aggregates.Value, cloud.Images.Value
+	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Value
 	f.Instances = map[string][]nova.Server{}
 	for host, instances := range cloud.Instances {
 		if instances.Err != nil {
 			return nil, instances.Err
 		}
-		f.Instances[host] = instances.Answer
+		f.Instances[host] = instances.Value
 	}
 	f.Refusals, f.Faults = map[string]string{}, map[string]string{}
 	for id, o := range check.Obstacles(&cloud, f.FailingHosts...) {

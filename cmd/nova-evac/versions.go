@@ -37,7 +37,7 @@ func olderSupervisors(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
-	return check.Cluster{Config: config, View: view, Resources: resources, Versions: told}.Older(version)
+	return check.Cluster{Config: config, View: view, Resources: resources, Versions: told}.OutdatedSupervisors(version)
 }
 
 // requireCurrentSupervisors returns an error if a running supervisor predates release 0.1.0, as during an upgrade.

@@ -15,7 +15,7 @@ import (
 // shortage names that filter. The rules are those of nova/scheduler/filters and nova/scheduler/request_filter.py.
 
 const (
-	// aggregateSpec is the scope of the extra specs that ask for the metadata of an aggregate.
+	// aggregateSpec is the scope of the extra specs that require metadata of an aggregate.
 	aggregateSpec = "aggregate_instance_extra_specs:"
 	// projectsKey is the prefix of the metadata keys that reserve an aggregate for projects.
 	projectsKey = "filter_tenant_id"
@@ -72,30 +72,30 @@ func restrictionsOf(aggregates []nova.Aggregate) restrictions {
 	return r
 }
 
-// lacks returns the kind of host that an instance needs, if the restrictions reject it, or "" if they accept it.
-// instances is how many the host has already.
-func (r restrictions) lacks(g guest, instances int) string {
-	for _, want := range g.aggregate {
+// shortage returns the kind of host that an instance needs if the restrictions reject it, or "" if they accept it.
+// instances is the number that the host already has.
+func (r restrictions) shortage(inst instance, instances int) string {
+	for _, want := range inst.aggregate {
 		if !r.satisfies(want) {
 			return want.shortage
 		}
 	}
 	for _, trait := range r.isolating {
-		if !slices.Contains(g.required, trait) {
+		if !slices.Contains(inst.required, trait) {
 			return "hosts that are not isolated for the trait " + trait + " (enable_isolated_aggregate_filtering)"
 		}
 	}
 	for _, key := range r.imageKeys {
-		if value := g.image[key]; value != "" && !r.metadata[key][value] {
+		if value := inst.image[key]; value != "" && !r.metadata[key][value] {
 			return "hosts that accept images with " + key + "=" + value + " (AggregateImagePropertiesIsolation)"
 		}
 	}
 	switch {
-	case r.projects != nil && !r.projects[g.project]:
+	case r.projects != nil && !r.projects[inst.project]:
 		return "hosts that are not reserved for other projects (AggregateMultiTenancyIsolation)"
-	case r.projects == nil && g.confined:
+	case r.projects == nil && inst.confined:
 		return "hosts in the aggregates of its project (limit_tenants_to_placement_aggregate)"
-	case r.flavors != nil && !r.flavors[g.flavor]:
+	case r.flavors != nil && !r.flavors[inst.flavor]:
 		return "hosts that are not reserved for other flavors (AggregateTypeAffinityFilter)"
 	case r.maxInstances >= 0 && instances >= r.maxInstances:
 		return "hosts below their max_instances_per_host (AggregateNumInstancesFilter)"
@@ -103,10 +103,10 @@ func (r restrictions) lacks(g guest, instances int) string {
 	return ""
 }
 
-// wantedMetadata is an extra spec that an aggregate of the instance's host must match.
-type wantedMetadata struct{ key, requirement, shortage string }
+// requiredMetadata is an extra spec that an aggregate of the instance's host must match.
+type requiredMetadata struct{ key, requirement, shortage string }
 
-func (r restrictions) satisfies(want wantedMetadata) bool {
+func (r restrictions) satisfies(want requiredMetadata) bool {
 	for value := range r.metadata[want.key] {
 		if matchesSpec(value, want.requirement) {
 			return true
@@ -115,15 +115,16 @@ func (r restrictions) satisfies(want wantedMetadata) bool {
 	return false
 }
 
-// metadataWantedBy returns the extra specs that AggregateInstanceExtraSpecsFilter matches. The filter also reads specs
-// without a scope, but those often serve other purposes. They count only if the instance's own host, whose restrictions
-// are home, satisfies them: otherwise the filter cannot have been enabled.
-func metadataWantedBy(specs map[string]string, home restrictions) (wanted []wantedMetadata) {
+// metadataRequiredBy returns the extra specs that AggregateInstanceExtraSpecsFilter matches. The filter also reads
+// specs without a scope, but those often serve other purposes. They count only if the instance's own host, whose
+// restrictions are home, satisfies them: otherwise the filter cannot have been enabled.
+func metadataRequiredBy(specs map[string]string, home restrictions) (wanted []requiredMetadata) {
 	for _, spec := range slices.Sorted(maps.Keys(specs)) {
 		key, scoped := strings.CutPrefix(spec, aggregateSpec)
-		want := wantedMetadata{key: key, requirement: specs[spec]}
+		want := requiredMetadata{key: key, requirement: specs[spec]}
 		if scoped || !strings.Contains(spec, ":") && home.satisfies(want) {
-			want.shortage = fmt.Sprintf("hosts in an aggregate that matches %s=%q (AggregateInstanceExtraSpecsFilter)", key, specs[spec])
+			want.shortage = fmt.Sprintf("hosts in an aggregate that matches %s=%q (AggregateInstanceExtraSpecsFilter)",
+				key, specs[spec])
 			wanted = append(wanted, want)
 		}
 	}
@@ -146,17 +147,17 @@ func matchesSpec(value, requirement string) bool {
 	case "<all-in>":
 		return !slices.ContainsFunc(words[1:], func(word string) bool { return !strings.Contains(value, word) })
 	case "s==", "s!=", "s<", "s<=", "s>", "s>=":
-		return compares(value, operator[1:], operand)
+		return compare(value, operator[1:], operand)
 	case "=", "==", "!=", "<=", ">=":
 		have, haveErr := strconv.ParseFloat(value, 64)
 		want, wantErr := strconv.ParseFloat(operand, 64)
-		return haveErr == nil && wantErr == nil && compares(have, operator, want)
+		return haveErr == nil && wantErr == nil && compare(have, operator, want)
 	}
 	return value == requirement
 }
 
-// compares applies one of Nova's comparison operators, among which "=" means at least.
-func compares[T string | float64](a T, operator string, b T) bool {
+// compare applies one of Nova's comparison operators, among which "=" means at least.
+func compare[T string | float64](a T, operator string, b T) bool {
 	switch operator {
 	case "==":
 		return a == b
@@ -177,7 +178,7 @@ func compares[T string | float64](a T, operator string, b T) bool {
 // the aggregates of its project shows that the setting is off.
 func (c *Cloud) confinedProjects() map[string]bool {
 	hostsOf := map[string]map[string]bool{} // by project
-	for _, a := range c.Aggregates.Answer {
+	for _, a := range c.Aggregates.Value {
 		for key, project := range a.Metadata {
 			if !strings.HasPrefix(key, projectsKey) {
 				continue
@@ -195,7 +196,7 @@ func (c *Cloud) confinedProjects() map[string]bool {
 		confined[project] = true
 	}
 	for host, instances := range c.Instances {
-		for _, i := range instances.Answer {
+		for _, i := range instances.Value {
 			if !hostsOf[i.Project][host] {
 				delete(confined, i.Project)
 			}

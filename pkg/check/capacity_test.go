@@ -13,10 +13,10 @@ import (
 // cloudOf is a cloud of hosts of 8 CPUs and 4096 MB in one zone.
 func cloudOf(hosts ...string) *Facts {
 	c := &Cloud{Accounts: []Credentials{{Roles: []string{"admin"}}}, Reached: true,
-		Instances: map[string]Asked[[]nova.Server]{},
-		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.ProviderUsage{}}}}
+		Instances: map[string]Result[[]nova.Server]{},
+		Placement: Result[Placement]{Value: Placement{Usage: map[string]nova.ProviderUsage{}}}}
 	for _, host := range hosts {
-		c.Services.Answer = append(c.Services.Answer,
+		c.Services.Value = append(c.Services.Value,
 			nova.Service{Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		c.addHost(host, map[string]int64{"VCPU": 8, "MEMORY_MB": 4096})
 	}
@@ -25,18 +25,18 @@ func cloudOf(hosts ...string) *Facts {
 
 // inventory changes the inventory of a host in placement.
 func (c *Cloud) inventory(host, class string, change func(i *nova.Inventory)) {
-	i := c.Placement.Answer.Rooms["p"+host].Inventories[class]
+	i := c.Placement.Value.Usage["p"+host].Inventories[class]
 	change(&i)
-	c.Placement.Answer.Rooms["p"+host].Inventories[class] = i
+	c.Placement.Value.Usage["p"+host].Inventories[class] = i
 }
 
 // loss is a Loss in short: how many instances find no room, of how many, then what is missing.
 func loss(l Loss) string {
 	var short []string
-	for _, s := range l.Short {
+	for _, s := range l.Shortages {
 		short = append(short, s.String())
 	}
-	text := fmt.Sprintf("%s %d/%d", l.Host, l.Left, l.Instances)
+	text := fmt.Sprintf("%s %d/%d", l.Host, l.Unplaced, l.Instances)
 	if len(short) > 0 {
 		text += " " + strings.Join(short, ", ")
 	}
@@ -109,7 +109,7 @@ func TestLosses(t *testing.T) {
 		{"an image requires a trait", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).Image = "gpu"
 			c.boot("a", "2", 1, 1).Image = "plain"
-			c.Images.Answer = map[string]nova.Image{"gpu": {Properties: map[string]string{"trait:HW_GPU": "required"}}}
+			c.Images.Value = map[string]nova.Image{"gpu": {Properties: map[string]string{"trait:HW_GPU": "required"}}}
 			c.traits("a", "HW_GPU")
 		}, []string{"a 1/2 the trait HW_GPU"}},
 		{"a trait is there", []string{"a", "b", "c"}, func(c *Cloud) {
@@ -131,58 +131,58 @@ func TestLosses(t *testing.T) {
 		}, []string{"a 0/1"}},
 		{"an aggregate is asked for", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"aggregate_instance_extra_specs:disk": "ssd"}
-			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"a"}, Metadata: map[string]string{"disk": "ssd"}},
+			c.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"a"}, Metadata: map[string]string{"disk": "ssd"}},
 				{Hosts: []string{"b"}, Metadata: map[string]string{"disk": "hdd"}}}
 		}, []string{`a 1/1 hosts in an aggregate that matches disk="ssd" (AggregateInstanceExtraSpecsFilter)`}},
 		{"an aggregate may have several values", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"aggregate_instance_extra_specs:disk": "ssd"}
-			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"a", "b"}, Metadata: map[string]string{"disk": "hdd, ssd"}}}
+			c.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"a", "b"}, Metadata: map[string]string{"disk": "hdd, ssd"}}}
 		}, []string{"a 0/1"}},
 		{"a server group keeps its members apart", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
 			c.boot("c", "3", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2", "3"}}}
-		}, []string{"a 1/1 " + notBesideAnother, "b 1/1 " + notBesideAnother,
-			"c 1/1 " + notBesideAnother}},
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2", "3"}}}
+		}, []string{"a 1/1 " + antiAffinityShortage, "b 1/1 " + antiAffinityShortage,
+			"c 1/1 " + antiAffinityShortage}},
 		{"a group of two finds room on a third host", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
 		}, []string{"a 0/1", "b 0/1"}},
 		{"a group that may have two on a host may", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 2, Members: []string{"1", "2"}}}
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 2, Members: []string{"1", "2"}}}
 		}, []string{"a 0/1", "b 0/1"}},
 		{"a soft group does what it can", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("b", "2", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "soft-anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "soft-anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
 		}, []string{"a 0/1", "b 0/1"}},
 		{"two of a group on a dead host are kept apart, too", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("a", "2", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
-		}, []string{"a 1/2 " + notBesideAnother}},
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "anti-affinity", PerHost: 1, Members: []string{"1", "2"}}}
+		}, []string{"a 1/2 " + antiAffinityShortage}},
 		{"a group that stays together goes to none but its own hosts", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
 			c.boot("a", "2", 1, 1)
 			c.boot("b", "3", 1, 1)
 			c.boot("b", "4", 1, 1)
 			c.boot("c", "5", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "affinity", Members: []string{"1", "2"}},
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "affinity", Members: []string{"1", "2"}},
 				{ID: "h", Policy: "affinity", Members: []string{"3", "4", "5"}}}
-		}, []string{"a 2/2 " + besideAnother, "b 0/2", "c 0/1"}},
+		}, []string{"a 2/2 " + affinityShortage, "b 0/2", "c 0/1"}},
 		{"a group that would rather stay together does what it can", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
-			c.Groups.Answer = []nova.Group{{ID: "g", Policy: "soft-affinity", Members: []string{"1"}}}
+			c.Groups.Value = []nova.Group{{ID: "g", Policy: "soft-affinity", Members: []string{"1"}}}
 		}, []string{"a 0/1"}},
 		{"a host may be for some projects alone", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).Project = "one"
 			c.boot("b", "2", 1, 1).Project = "two"
 			c.boot("c", "3", 1, 1).Project = "three"
-			c.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"b"},
+			c.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"b"},
 				Metadata: map[string]string{"filter_tenant_id": "two,three"}},
 				{Hosts: []string{"c"}, Metadata: map[string]string{"filter_tenant_id": "two"}}}
 		}, []string{"a 1/1 hosts that are not reserved for other projects (AggregateMultiTenancyIsolation)", "b 0/1", "c 0/1"}},
@@ -192,7 +192,7 @@ func TestLosses(t *testing.T) {
 		}, []string{"a 0/1"}},
 		{"the machines of ironic are not evacuated", []string{"a", "b"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
-			c.Placement.Answer.Hypervisors[0].Type = "ironic"
+			c.Placement.Value.Hypervisors[0].Type = "ironic"
 		}, nil},
 		{"the worst comes first", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1)
@@ -217,14 +217,14 @@ func TestLosses(t *testing.T) {
 }
 
 func TestWhatCanBeDoneForThoseWithoutRoom(t *testing.T) {
-	memory, group := Shortage{"MEMORY_MB", 512}, Shortage{besideAnother, 0}
+	memory, group := Shortage{"MEMORY_MB", 512}, Shortage{affinityShortage, 0}
 	const room, alone = "free capacity or add a host; an instance that does not fit stays down",
 		"delete the server group, so that its instances can go to any host"
 	for _, test := range []struct {
 		short []Shortage
 		want  string
 	}{{[]Shortage{memory}, room}, {[]Shortage{group}, alone}, {[]Shortage{memory, group}, room + "; " + alone}} {
-		if got := (Loss{Short: test.short}).Remedy(); got != test.want {
+		if got := (Loss{Shortages: test.short}).Remedy(); got != test.want {
 			t.Errorf("%v: %s", test.short, got)
 		}
 	}
@@ -259,31 +259,31 @@ func TestBorne(t *testing.T) {
 		t.Run(test.sentence, func(t *testing.T) {
 			f := cloudOf(test.hosts...)
 			test.change(f.Cloud)
-			if got, told := Borne(*f); !told || got.Hosts != test.want || listed(got.Short) != test.short {
+			if got, told := FailureTolerance(*f); !told || got.Hosts != test.want || joinShortages(got.Shortages) != test.short {
 				t.Errorf("%+v", got)
 			}
 		})
 	}
-	if _, told := Borne(Facts{}); told {
+	if _, told := FailureTolerance(Facts{}); told {
 		t.Error("nobody has told")
 	}
 }
 
 func (c *Cloud) traits(host string, traits ...string) {
-	room := c.Placement.Answer.Rooms["p"+host]
+	room := c.Placement.Value.Usage["p"+host]
 	room.Traits = traits
-	c.Placement.Answer.Rooms["p"+host] = room
+	c.Placement.Value.Usage["p"+host] = room
 }
 
 // part is a provider below the one of a host.
 func (c *Cloud) part(host, name string, total map[string]int64, allocations map[string]map[string]int64) {
 	c.addHost(name, total)
-	p := &c.Placement.Answer
+	p := &c.Placement.Value
 	p.Hypervisors = slices.DeleteFunc(p.Hypervisors, func(h nova.Hypervisor) bool { return h.Host == name })
 	p.Providers[len(p.Providers)-1].Root = "p" + host
-	room := p.Rooms["p"+name]
+	room := p.Usage["p"+name]
 	room.Allocations = allocations
-	p.Rooms["p"+name] = room
+	p.Usage["p"+name] = room
 }
 
 // 200 hosts with 50 instances each take less than a second.
@@ -311,18 +311,18 @@ func TestWhichHostsHaveRoomForAnInstance(t *testing.T) {
 	f.Cloud.boot("a", "stays", 1, 96)
 	f.Cloud.boot("b", "there", 1, 2000)
 	f.Cloud.service("d").Zone = "two"
-	lost, hosts, told := Room(*f, "a", []string{"small", "large"})
+	lost, hosts, told := LossOf(*f, "a", []string{"small", "large"})
 	if want := map[string][]string{"small": {"b", "c"}, "large": {"c"}}; !told || !reflect.DeepEqual(hosts, want) {
 		t.Errorf("%v, %v, expected %v", hosts, told, want)
 	}
 	if got := loss(lost); got != "a 0/2" {
 		t.Errorf("the loss is %s", got)
 	}
-	if _, _, told := Room(*f, "e", nil); told {
+	if _, _, told := LossOf(*f, "e", nil); told {
 		t.Error("it tells of a host that placement does not know")
 	}
 	f.Cloud.NoPlacement = true
-	if _, _, told := Room(*f, "a", nil); told {
+	if _, _, told := LossOf(*f, "a", nil); told {
 		t.Error("it tells without placement")
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// Caveats returns a sentence for each thing that a forecast or a rehearsal of some hosts cannot judge.
+// Caveats returns a sentence for each thing that a forecast or a rehearsal of the hosts cannot judge.
 func Caveats(f Facts, hosts ...string) (caveats []string) {
 	c := f.Cloud
-	factsOf, demandOf, local := c.hostFacts(), c.demands(), c.Placement.Answer.localDisks()
+	factsOf, demandOf, local := c.hostFacts(), c.demands(), c.Placement.Value.localDisks()
 	uncertain := byObstacle{}
 	var undeclared []string
 	for _, host := range hosts {
 		on := factsOf(host)
-		for _, i := range c.Instances[host].Answer {
+		for _, i := range c.Instances[host].Value {
 			o := demandOf(host, i).obstacle()
 			if i.Partial || o.prevents() || evacuate.SkipReason(i, on, f.Supervisor.Policy) != evacuate.NoReason {
 				continue
@@ -51,15 +51,17 @@ func Caveats(f Facts, hosts ...string) (caveats []string) {
 	return caveats
 }
 
-// unread reports the queries that failed, and what the forecast misses without them.
-func (ck *checker) unread(c *Cloud, set rules.Set) {
+// checkFailedQueries reports the queries that failed, and what the forecast misses without them.
+func (ck *checker) checkFailedQueries(c *Cloud, set rules.Set) {
 	if err := c.Images.Err; err != nil && set.Instances.Images() {
 		ck.add(Warning, Instances, "images",
-			"Images cannot be read: "+oneLine(err)+". Instances that instance_rules selects by image would wait for Glance",
+			"Images cannot be read: "+oneLine(err)+
+				". Instances that instance_rules selects by image would wait for Glance",
 			"check Glance, and allow nova-evac's user to read images")
 	}
 	if err := c.RootOnVolume.Err; err != nil {
-		ck.refused(err, Warning, "Volume attachments cannot be read, so instances with both an image and volumes may wait",
+		ck.addQueryError(err, Warning,
+			"Volume attachments cannot be read, so instances with both an image and volumes may wait",
 			"os_compute_api:os-volumes-attachments:index")
 	}
 	for _, gap := range c.gaps() {

@@ -1,7 +1,7 @@
-// Package check says whether the instances of a host that dies would come back: what is wrong with the
-// cluster and the cloud, and what to do about it.
+// Package check determines whether the instances of a failed host would be recovered. It reports what is wrong with the
+// cluster and the cloud, and how to fix it.
 //
-// The package is pure: findings follow from facts that the caller has gathered.
+// A Collector gathers the Facts. Everything that is derived from them is pure.
 package check
 
 import (
@@ -21,29 +21,31 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// Severity is how bad a finding is.
+// Severity is how serious a finding is.
 type Severity int
 
 // The severities.
 const (
-	// Fine: it is as it should be.
+	// Fine means that everything is as it should be.
 	Fine Severity = iota
-	// Hint: it works, but could be better, or is good to know.
+	// Hint means that something works but could be improved, or is worth knowing.
 	Hint
-	// Warning: some instances do not come back, or later than they could.
+	// Warning means that some instances would not be recovered, or later than necessary.
 	Warning
-	// Broken: a host that dies is not evacuated, or its evacuation may do harm.
+	// Broken means that a failed host would not be evacuated, or that its evacuation may do harm.
 	Broken
 )
 
+// String returns the severity's name in lower case.
 func (s Severity) String() string {
 	return [...]string{"fine", "hint", "warning", "broken"}[s]
 }
 
+// MarshalText encodes the severity as its name.
 func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// Topic is what a finding is about. It stays the same when the words change.
-// docs/reference/checks.md is made of the topics and their comments.
+// Topic is the subject of a finding. It is stable, unlike the wording. docs/reference/checks.md is generated from the
+// topics and their comments.
 type Topic string
 
 // The topics.
@@ -61,8 +63,8 @@ const (
 	Catalogue Topic = "catalogue"
 	// Version: a Nova below microversion 2.69, which does not report cells that are down.
 	Version Topic = "microversion"
-	// NovaAnswers: failed queries to Nova; cells that are down.
-	NovaAnswers Topic = "nova"
+	// NovaAPI: failed queries to Nova; cells that are down.
+	NovaAPI Topic = "nova"
 	// Clock: clock skew between the controllers and Nova. If Nova's responses have no Date header, as under plain
 	// uwsgi, the measurement is accurate to ten seconds.
 	Clock Topic = "clock"
@@ -92,9 +94,9 @@ const (
 	// Gate: a missing gate where one is needed; a refence setting that conflicts with it. The check cannot see a
 	// systemd drop-in.
 	Gate Topic = "gate"
-	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or refuses
-	// the login or a deletion; a healthy host whose RPC queue is missing, unused, or on several brokers. The check
-	// deletes only queue names that no host has.
+	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or
+	// refuses the login or a deletion; a healthy host whose RPC queue is missing, unused, or on several brokers. The
+	// check deletes only queue names that no host has.
 	Queues Topic = "queues"
 	// Timeout: timeouts that are too short; connection settings with which a failed host is fenced late or never.
 	Timeout Topic = "timeout"
@@ -114,8 +116,8 @@ const (
 	Names Topic = "names"
 	// Hosts: hosts without a record whose instances may be down, or that Pacemaker does not monitor, as in status.
 	Hosts Topic = "hosts"
-	// Silent: nova-compute services without a recent heartbeat.
-	Silent Topic = "silent"
+	// Heartbeats: nova-compute services without a recent heartbeat.
+	Heartbeats Topic = "silent"
 	// Down: hosts that are forced down, or disabled by nova-evac, without a record; hosts that are disabled or being
 	// evacuated; unreadable records.
 	Down Topic = "down"
@@ -138,141 +140,141 @@ const (
 	Disarmed Topic = "disarmed"
 )
 
-// topics are all topics, in the order in which findings of one severity are shown.
+// topics lists all topics, in the order in which findings of equal severity are shown.
 var topics = []Topic{
-	Login, Policy, Catalogue, Version, NovaAnswers, Controllers,
+	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
-	Names, Hosts, Down, Silent, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
+	Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
-// Finding is one thing that was found.
+// Finding is one result of the check.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Topic    Topic    `json:"check"`
 	// About names the host, node, resource or user. It is empty for the whole cluster or cloud.
 	About string `json:"about,omitempty"`
-	// Found says what was found, Do what to do about it.
-	Found string `json:"found"`
-	Do    string `json:"do,omitempty"`
+	// Found describes what was found, and Remedy what to do about it.
+	Found  string `json:"found"`
+	Remedy string `json:"do,omitempty"`
 }
 
-// Facts are what findings follow from.
+// Facts are the input from which findings are derived.
 type Facts struct {
-	// Now is the moment by this machine's clock.
+	// Now is the current time by this machine's clock.
 	Now time.Time
-	// Cluster, Cloud and Queues are nil if they were not asked, or did not answer.
+	// Cluster, Cloud and Queues are nil if they were not queried, or did not respond.
 	Cluster *Cluster
 	Cloud   *Cloud
 	Queues  *RPCQueues
 	// CIBErr is why the cluster or the records could not be read, or nil.
 	CIBErr  error
 	Records []cib.Stored
-	// Named are the entries of status, which names the hosts that are not proven to be protected.
-	Named []status.Host
-	// Disarmed is what operators have disarmed.
+	// StatusHosts are the entries of status, which lists the hosts that are not proven to be protected.
+	StatusHosts []status.Host
+	// Disarmed are the operators' maintenance windows.
 	Disarmed   []record.Disarmed
 	Supervisor supervisor.Settings
-	// Version is that of the program that asks.
+	// Version is the version of the program that runs the check.
 	Version string
 }
 
-// Cluster is what Pacemaker says.
+// Cluster holds the facts from Pacemaker.
 type Cluster struct {
 	Config    cibconfig.Config
 	View      cluster.View
 	Resources []cluster.Resource
-	// Unwritable is the error of writing to the CIB, nil if the CIB takes changes. The
-	// check tries one that changes nothing.
-	Unwritable error
-	// May reports whether Pacemaker would let a resource run on a node. It is nil if the check had no need to ask.
-	May func(id, node string) bool
-	// Clocks is how far the clocks of the other controllers are from Nova's, by node.
+	// WriteErr is nil if the CIB accepts changes. The check tests that with an update that changes nothing.
+	WriteErr error
+	// MayRun reports whether Pacemaker would let a resource run on a node. It is nil if the check does not need it.
+	MayRun func(id, node string) bool
+	// Clocks holds the skew between each other controller's clock and Nova's, by node.
 	Clocks map[string]time.Duration
-	// Versions are the versions of the supervisors, by node. Old supervisors do not tell theirs. Results are the last
-	// results of all resources, by node and then by id.
+	// Versions holds the supervisors' versions, by node; old supervisors do not report theirs. Results holds the last
+	// result of each resource, by node and then by ID.
 	Versions map[string]string
 	Results  map[string]map[string]cluster.Result
 }
 
-// Credentials are those with which an agent logs in to the cloud.
+// Credentials describes an account with which an agent logs in to the cloud.
 type Credentials struct {
-	// Of names the resources that have the credentials. It is empty for the user of the command.
-	Of    string
-	Roles []string
-	// Err says why the account cannot log in, or cannot ask Nova for its services.
+	// Resources names the resources that use the account. It is empty for the command's own.
+	Resources string
+	Roles     []string
+	// Err is why the account cannot log in, or cannot list Nova's services.
 	Err error
-	// OtherProjects is the error of fetching a listed instance of another project by its id. It is nil if that
+	// OtherProjectsErr is the error of fetching a listed instance of another project by its ID. It is nil if that
 	// worked, if there is no such instance, or if the account evacuates nothing.
-	OtherProjects error
+	OtherProjectsErr error
 }
 
-// Asked is an answer, or the reason for which there is none.
-type Asked[T any] struct {
-	Answer T
-	Err    error
+// Result is the value or the error of a query.
+type Result[T any] struct {
+	Value T
+	Err   error
 }
 
-// Cloud is what Keystone, Nova and placement say.
+// Cloud holds the facts from Keystone, Nova and placement.
 type Cloud struct {
-	// Accounts are all logins. The check asks everything else with the first one.
+	// Accounts are all logins. The first one is used for all other queries.
 	Accounts []Credentials
-	// Reached is false if the first login failed. Then nothing else is known.
+	// Reached is false if the first login failed, in which case nothing else is known.
 	Reached bool
 
 	Microversion string
 	// StopsEvacuated is true if Nova can leave an instance stopped after its evacuation.
 	StopsEvacuated bool
 	Skew           nova.Skew
-	Services       Asked[[]nova.Service]
-	// Missing are the kinds of Nova's own services, such as the scheduler, of which none is up.
-	Missing Asked[[]string]
-	// MayChange and Migrations are the errors of asking whether the user may change services, and of
-	// asking for evacuation records.
-	MayChange, Migrations error
-	// Actions is the error of reading the action log of one instance.
-	Actions error
-	// Instances are by the name of their host in Nova.
-	Instances   map[string]Asked[[]nova.Server]
+	Services       Result[[]nova.Service]
+	// MissingServices are the kinds of Nova's own services, such as the scheduler, of which none is up.
+	MissingServices Result[[]string]
+	// MayChangeErr and MigrationsErr are the errors of testing whether the user may change services, and of listing
+	// evacuation records.
+	MayChangeErr, MigrationsErr error
+	// ActionsErr is the error of reading the action log of one instance.
+	ActionsErr error
+	// Instances are keyed by the name of their host in Nova.
+	Instances   map[string]Result[[]nova.Server]
 	NoPlacement bool
-	Placement   Asked[Placement]
-	// Images are the images of the instances, by id.
-	Images Asked[map[string]nova.Image]
-	// RootOnVolume is as in rules.HostFacts. An instance about which Nova did not answer counts as having a local disk.
-	RootOnVolume Asked[map[string]bool]
-	// Volumes are by their id. VNICs has the special vNIC types of each instance's ports, and Shares the instances with
-	// a Manila share, both by the instance's id.
-	Volumes Asked[map[string]nova.VolumeSummary]
-	VNICs   Asked[map[string][]string]
-	Shares  Asked[map[string]bool]
+	Placement   Result[Placement]
+	// Images are the images of the instances, by ID.
+	Images Result[map[string]nova.Image]
+	// RootOnVolume is as in rules.HostFacts. An instance whose query failed counts as having a local disk.
+	RootOnVolume Result[map[string]bool]
+	// Volumes are keyed by their ID. VNICs holds the special vNIC types of each instance's ports, and Shares the
+	// instances with a Manila share, both by instance ID.
+	Volumes Result[map[string]nova.VolumeSummary]
+	VNICs   Result[map[string][]string]
+	Shares  Result[map[string]bool]
 	// Backends are Cinder's services. They are queried only if a volume names its own.
-	Backends Asked[[]nova.VolumeBackend]
-	// Aggregates and server Groups also say where instances fit.
-	Aggregates Asked[[]nova.Aggregate]
-	Groups     Asked[[]nova.Group]
+	Backends Result[[]nova.VolumeBackend]
+	// Aggregates and server Groups further restrict where instances fit.
+	Aggregates Result[[]nova.Aggregate]
+	Groups     Result[[]nova.Group]
 	// Masakari is empty if the cloud has none.
-	Masakari Asked[[]nova.MasakariHost]
+	Masakari Result[[]nova.MasakariHost]
 }
 
-// Findings looks at all facts. It gives the worst finding first, and those of one severity in the order of
-// the topics. Each method that it calls looks at one part. To add a finding, call add in the method for its
-// part.
+// Findings evaluates all facts. It returns the most severe finding first, and those of equal severity in the order of
+// the topics.
+//
+// Each method that it calls checks one area. To add a finding, call add in the method for its area.
 func Findings(f Facts) []Finding {
 	var ck checker
 	h := computeNodes(f)
-	ck.cloud(f)
-	ck.cluster(f, h)
-	ck.disarmed(f)
-	ck.names(f, h)
-	ck.accounted(f)
-	ck.services(f)
-	ck.queues(f)
-	ck.masakari(f, h)
-	ck.instances(f)
+	ck.checkCloud(f)
+	ck.checkCluster(f, h)
+	ck.checkDisarmed(f)
+	ck.checkNames(f, h)
+	ck.checkUnrecordedHosts(f)
+	ck.checkServices(f)
+	ck.checkQueues(f)
+	ck.checkMasakari(f, h)
+	ck.checkInstances(f)
 	losses := Losses(f)
-	ck.nPlusOne(f, losses)
+	ck.checkNPlusOne(f, losses)
 	if f.Cloud != nil {
-		ck.failedEvacuations(f.Cloud, losses)
-		ck.leakedAllocations(f.Cloud)
+		ck.checkFailedEvacuations(f.Cloud, losses)
+		ck.checkLeakedAllocations(f.Cloud)
 	}
 	slices.SortStableFunc(ck.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity),
@@ -281,6 +283,7 @@ func Findings(f Facts) []Finding {
 	return ck.findings
 }
 
+// Worst returns the highest severity among findings, or Fine if there are none.
 func Worst(findings []Finding) Severity {
 	worst := Fine
 	for _, f := range findings {
@@ -292,12 +295,12 @@ func Worst(findings []Finding) Severity {
 // checker collects findings.
 type checker struct{ findings []Finding }
 
-// add adds a finding: what it is about, what was found, and what to do about it.
-func (ck *checker) add(s Severity, t Topic, about, found, do string) {
-	ck.findings = append(ck.findings, Finding{s, t, about, found, do})
+// add adds a finding, with its subject, its description and its remedy.
+func (ck *checker) add(s Severity, t Topic, about, found, remedy string) {
+	ck.findings = append(ck.findings, Finding{s, t, about, found, remedy})
 }
 
-func (ck *checker) disarmed(f Facts) {
+func (ck *checker) checkDisarmed(f Facts) {
 	for _, d := range f.Disarmed {
 		about, what, arm := d.Host, "This host is disarmed, and is not evacuated if it fails", "nova-evac arm "+d.Host
 		if d.Host == record.AllHosts {
@@ -310,29 +313,30 @@ func (ck *checker) disarmed(f Facts) {
 	}
 }
 
-// oneLine writes an error in one line; a joined error has a line for each.
+// oneLine renders an error on one line. A joined error would otherwise take several.
 func oneLine(err error) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; ")), " ")
 }
 
-// some names a few, and says how many more there are.
-func some(names []string) string { return hostname.Abridged(names, 4) }
+// abridged lists the first few names, and the number of the others.
+func abridged(names []string) string { return hostname.Abridged(names, 4) }
 
-// instancesNamed counts instances and names a few: "2 instances (web, db)".
-func instancesNamed(names []string) string {
-	return number(len(names), "instance") + " (" + some(names) + ")"
+// describeInstances counts instances and names a few: "2 instances (web, db)".
+func describeInstances(names []string) string {
+	return count(len(names), "instance") + " (" + abridged(names) + ")"
 }
 
-// sole returns the name if there is only one. A list would make the column ABOUT as wide as the cluster is large.
-func sole(names []string) string {
+// soleName returns the name if there is only one, and "" otherwise. A list would make the ABOUT column grow with the
+// cluster.
+func soleName(names []string) string {
 	if len(names) == 1 {
 		return names[0]
 	}
 	return ""
 }
 
-// number is a count with its noun.
-func number(n int, noun string) string { return plural(n, noun, noun+"s") }
+// count returns n with its noun, in the singular or the plural.
+func count(n int, noun string) string { return plural(n, noun, noun+"s") }
 
 func plural(n int, one, many string) string {
 	if n == 1 {

@@ -56,13 +56,13 @@ func sound(t *testing.T, change edits) Facts {
 	for _, id := range []string{"bmc-ctl", "bmc", "fence-nova"} {
 		resources = append(resources, cluster.Resource{ID: id, Active: true, Managed: true, Nodes: []string{"ctl1"}})
 	}
-	c := &Cloud{Accounts: []Credentials{{Of: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
-		Instances: map[string]Asked[[]nova.Server]{},
-		Placement: Asked[Placement]{Answer: Placement{Rooms: map[string]nova.ProviderUsage{}}}}
+	c := &Cloud{Accounts: []Credentials{{Resources: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
+		Instances: map[string]Result[[]nova.Server]{},
+		Placement: Result[Placement]{Value: Placement{Usage: map[string]nova.ProviderUsage{}}}}
 	for n := 1; n <= 3; n++ {
 		host := fmt.Sprintf("compute-%d", n)
 		view.Nodes[host] = cluster.Node{Online: true, Remote: true}
-		c.Services.Answer = append(c.Services.Answer,
+		c.Services.Value = append(c.Services.Value,
 			nova.Service{ID: "s" + host, Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		c.addHost(host, map[string]int64{"VCPU": 8, "MEMORY_MB": 4096, "DISK_GB": 100})
 		c.boot(host, "vm-"+host, 1, 1024)
@@ -83,28 +83,28 @@ func powerDevice(id, agent string) string {
 
 // addHost adds a host to placement.
 func (c *Cloud) addHost(host string, total map[string]int64) {
-	p := &c.Placement.Answer
+	p := &c.Placement.Value
 	room := nova.ProviderUsage{Inventories: map[string]nova.Inventory{}, Allocations: map[string]map[string]int64{}}
 	for class, amount := range total {
 		room.Inventories[class] = nova.Inventory{Total: amount, Ratio: 1, MinUnit: 1, MaxUnit: amount, Step: 1}
 	}
 	p.Providers = append(p.Providers, nova.Provider{ID: "p" + host, Name: host, Root: "p" + host})
 	p.Hypervisors = append(p.Hypervisors, nova.Hypervisor{ID: "p" + host, Host: host, Name: host, Type: "QEMU"})
-	p.Rooms["p"+host] = room
+	p.Usage["p"+host] = room
 }
 
 // boot adds an instance to a host.
 func (c *Cloud) boot(host, name string, cpus, memory int64) *nova.Server {
-	c.Placement.Answer.Rooms["p"+host].Allocations[name] = map[string]int64{"VCPU": cpus, "MEMORY_MB": memory}
+	c.Placement.Value.Usage["p"+host].Allocations[name] = map[string]int64{"VCPU": cpus, "MEMORY_MB": memory}
 	asked := c.Instances[host]
-	asked.Answer = append(asked.Answer, nova.Server{ID: name, Name: name, Host: host, VMState: "active"})
+	asked.Value = append(asked.Value, nova.Server{ID: name, Name: name, Host: host, VMState: "active"})
 	c.Instances[host] = asked
-	return &asked.Answer[len(asked.Answer)-1]
+	return &asked.Value[len(asked.Value)-1]
 }
 
 func (c *Cloud) service(host string) *nova.Service {
-	at := slices.IndexFunc(c.Services.Answer, func(s nova.Service) bool { return s.Host == host })
-	return &c.Services.Answer[at]
+	at := slices.IndexFunc(c.Services.Value, func(s nova.Service) bool { return s.Host == host })
+	return &c.Services.Value[at]
 }
 
 // brief is a finding without its words.
@@ -124,10 +124,10 @@ func readable(t *testing.T, f Finding) {
 			t.Errorf("%s: %d words in one sentence: %s", brief(f), n, sentence)
 		}
 	}
-	if regexp.MustCompile(`\b(crm|pcs) `).MatchString(f.Do) {
-		t.Errorf("%s: not every cluster has this tool: %s", brief(f), f.Do)
+	if regexp.MustCompile(`\b(crm|pcs) `).MatchString(f.Remedy) {
+		t.Errorf("%s: not every cluster has this tool: %s", brief(f), f.Remedy)
 	}
-	if f.Severity >= Warning && f.Do == "" {
+	if f.Severity >= Warning && f.Remedy == "" {
 		t.Errorf("%s: nobody learns what to do: %s", brief(f), f.Found)
 	}
 }
@@ -225,42 +225,42 @@ func TestFindings(t *testing.T) {
 			f.Cloud = &Cloud{Accounts: []Credentials{{Err: refusal(401)}}}
 		}, []string{"broken login you"}},
 		{"the hook's own credentials are tried, too", nil, func(f *Facts) {
-			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Of: "fence-nova", Err: refusal(401)})
+			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Resources: "fence-nova", Err: refusal(401)})
 		}, []string{"broken login fence-nova"}},
 		{"a user who may not list services lacks a policy", nil, func(f *Facts) {
-			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Of: "fence-nova", Err: refusal(403)})
+			f.Cloud.Accounts = append(f.Cloud.Accounts, Credentials{Resources: "fence-nova", Err: refusal(403)})
 		}, []string{"broken policy os_compute_api:os-services:list"}},
 		{"a user without the role admin may be refused", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"member"}
 		}, []string{"warning policy nova-evacuate, fence-nova"}},
 		{"a user who does not find a listed instance of another project cannot evacuate it", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"evacuator"}
-			f.Cloud.Accounts[0].OtherProjects = &nova.Error{Op: "show", Kind: nova.ErrNotFound, Code: 404, Message: "no"}
+			f.Cloud.Accounts[0].OtherProjectsErr = &nova.Error{Op: "show", Kind: nova.ErrNotFound, Code: 404, Message: "no"}
 		}, []string{"broken policy nova-evacuate, fence-nova"}},
 		{"a user who may not fetch an instance of another project lacks a policy", nil,
-			func(f *Facts) { f.Cloud.Accounts[0].OtherProjects = refusal(403) },
+			func(f *Facts) { f.Cloud.Accounts[0].OtherProjectsErr = refusal(403) },
 			[]string{"broken policy os_compute_api:servers:show"}},
 		{"a failure to fetch an instance of another project is not blamed on the role", nil,
-			func(f *Facts) { f.Cloud.Accounts[0].OtherProjects = refusal(500) }, []string{"broken nova "}},
-		{"a user who may not force hosts down lacks a policy", nil, func(f *Facts) { f.Cloud.MayChange = refusal(403) },
+			func(f *Facts) { f.Cloud.Accounts[0].OtherProjectsErr = refusal(500) }, []string{"broken nova "}},
+		{"a user who may not force hosts down lacks a policy", nil, func(f *Facts) { f.Cloud.MayChangeErr = refusal(403) },
 			[]string{"broken policy os_compute_api:os-services:update"}},
 		{"a user who may not read evacuation records lacks a policy", nil,
-			func(f *Facts) { f.Cloud.Migrations = refusal(403) },
+			func(f *Facts) { f.Cloud.MigrationsErr = refusal(403) },
 			[]string{"broken policy os_compute_api:os-migrations:index"}},
 		{"a role from which fields are hidden is named once, with the policy", nil, func(f *Facts) {
 			for host := range f.Cloud.Instances {
-				f.Cloud.Instances[host] = Asked[[]nova.Server]{Err: hidden}
+				f.Cloud.Instances[host] = Result[[]nova.Server]{Err: hidden}
 			}
 		}, []string{"broken policy os_compute_api:os-extended-server-attributes"}},
-		{"a question that fails is no policy", nil, func(f *Facts) { f.Cloud.Migrations = refusal(500) },
+		{"a question that fails is no policy", nil, func(f *Facts) { f.Cloud.MigrationsErr = refusal(500) },
 			[]string{"broken nova "}},
 		{"a cloud without a conductor evacuates nothing", nil,
-			func(f *Facts) { f.Cloud.Missing.Answer = []string{"nova-conductor"} },
+			func(f *Facts) { f.Cloud.MissingServices.Value = []string{"nova-conductor"} },
 			[]string{"broken nova-services "}},
 		{"an old Nova does not tell of cells", nil, func(f *Facts) { f.Cloud.Microversion = "2.60" },
 			[]string{"hint microversion "}},
 		{"a catalogue may lack placement", nil,
-			func(f *Facts) { f.Cloud.NoPlacement, f.Cloud.Placement = true, Asked[Placement]{} },
+			func(f *Facts) { f.Cloud.NoPlacement, f.Cloud.Placement = true, Result[Placement]{} },
 			[]string{"warning catalogue "}},
 		{"a clock that only heartbeats show may agree", nil, func(f *Facts) {
 			f.Cloud.Skew = nova.Skew{Min: -4 * time.Second, Max: 6 * time.Second, ByHeartbeats: true}
@@ -310,11 +310,11 @@ func TestFindings(t *testing.T) {
 			[]string{"broken stonith startup-fencing", "hint stonith load-threshold"}},
 		{"a busy cluster throttles itself", edits{`name="load-threshold"`, `name="other"`}, nil,
 			[]string{"hint stonith load-threshold"}},
-		{"a CIB that takes no change keeps no record", nil, func(f *Facts) { f.Cluster.Unwritable = cib.ErrUnavailable },
+		{"a CIB that takes no change keeps no record", nil, func(f *Facts) { f.Cluster.WriteErr = cib.ErrUnavailable },
 			[]string{"broken cib "}},
 
 		{"hosts that status names", nil, func(f *Facts) {
-			f.Named = []status.Host{
+			f.StatusHosts = []status.Host{
 				{Host: "compute-1", Phase: status.Unfenced, Cause: status.Rebooted, WaitingFor: "Both have rebooted."},
 				{Host: "compute-2", Phase: status.Unfenced, Cause: status.Rebooted, WaitingFor: "Both have rebooted."},
 				{Host: "compute-3", Phase: status.Unprotected, Cause: status.NotMonitored, WaitingFor: "It is not monitored."},
@@ -361,7 +361,7 @@ func TestFindings(t *testing.T) {
 			asked(limits, `<clone id="nova-evacuate-clone">`,
 				`<primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/><clone id="nova-evacuate-clone">`),
 			func(f *Facts) {
-				f.Cluster.May = func(id, node string) bool { return id == "vip" && node == "compute-1" }
+				f.Cluster.MayRun = func(id, node string) bool { return id == "vip" && node == "compute-1" }
 			}, []string{"broken patience vip"}},
 		{"a device that asks fails a level in which it is not alone",
 			asked(limits, `devices="patience"`, `devices="patience,bmc,fence-nova"`), nil, []string{"broken level compute-1"}},
@@ -415,7 +415,7 @@ func TestFindings(t *testing.T) {
 			[]string{"broken hook ", "broken level compute-1", "broken level compute-2", "broken level compute-3"}},
 
 		{"Masakari has a host in a segment", nil,
-			func(f *Facts) { f.Cloud.Masakari.Answer = []nova.MasakariHost{{Name: "compute-1"}} }, []string{"hint masakari "}},
+			func(f *Facts) { f.Cloud.Masakari.Value = []nova.MasakariHost{{Name: "compute-1"}} }, []string{"hint masakari "}},
 
 		// Devices.
 		{"a hook that is stopped is not used", edits{`<primitive id="fence-nova" class="stonith" type="fence_nova_evac">`,
@@ -613,40 +613,40 @@ func TestFindings(t *testing.T) {
 			[]string{"broken names compute-1", "warning names compute-1"}},
 		{"Nova may have the full name", nil, func(f *Facts) {
 			f.Cloud.service("compute-1").Host = "compute-1.example.org"
-			f.Cloud.Placement.Answer.Hypervisors[0].Host = "compute-1.example.org"
+			f.Cloud.Placement.Value.Hypervisors[0].Host = "compute-1.example.org"
 			f.Cloud.Instances["compute-1.example.org"] = f.Cloud.Instances["compute-1"]
-			f.Cloud.Instances["compute-1"].Answer[0].Host = "compute-1.example.org"
+			f.Cloud.Instances["compute-1"].Value[0].Host = "compute-1.example.org"
 		}, nil},
 		{"a name that fits two hosts is ambiguous", edits{"compute-1:compute-1;", "compute-1:compute-9;"}, func(f *Facts) {
 			for _, name := range []string{"compute-9.a.org", "compute-9.b.org"} {
-				f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+				f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 					nova.Service{Host: name, Zone: "nova", Up: true, Enabled: true, Updated: noon})
 			}
 		}, []string{"broken names compute-1", "warning names compute-1"}},
 		{"a name that fits the service of before and that of now is stale", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
 			s.Up, s.Updated = false, noon.Add(-48*time.Hour)
-			f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "compute-1.example.org", Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		}, []string{"broken names compute-1", "warning silent compute-1"}},
 		{"two nodes cannot be one host", edits{"compute-1:compute-1;", "compute-1:compute-2;"}, nil,
 			[]string{"broken names compute-2", "warning names compute-1"}},
 		{"a host of Nova's that is no node is never fenced", nil, func(f *Facts) {
-			f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "compute-4", Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		}, []string{"warning names compute-4"}},
 		{"a host that is not in use may be no node", nil, func(f *Facts) {
-			f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "compute-4", Zone: "nova", Up: true, Updated: noon})
 		}, []string{"hint names compute-4", "hint down compute-4"}},
 		{"a controller that runs the nova-compute of ironic is no compute host", nil, func(f *Facts) {
-			f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "ctl1", Zone: "nova", Up: true, Enabled: true, Updated: noon})
 			f.Cloud.addHost("ctl1", nil)
-			f.Cloud.Placement.Answer.Hypervisors[3].Type = "ironic"
+			f.Cloud.Placement.Value.Hypervisors[3].Type = "ironic"
 		}, nil},
 		{"a controller that runs another one is", nil, func(f *Facts) {
-			f.Cloud.Services.Answer = append(f.Cloud.Services.Answer,
+			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "ctl1", Zone: "nova", Up: true, Enabled: true, Updated: noon})
 			f.Cloud.addHost("ctl1", nil)
 		}, []string{"broken level ctl1", "warning power bmc-ctl"}},
@@ -657,7 +657,7 @@ func TestFindings(t *testing.T) {
 			[]string{"hint names database"}},
 
 		// Services.
-		{"a Nova without hosts is another cloud", nil, func(f *Facts) { f.Cloud.Services.Answer = nil },
+		{"a Nova without hosts is another cloud", nil, func(f *Facts) { f.Cloud.Services.Value = nil },
 			[]string{"broken names "}},
 		{"a service that is silent may be of the past", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
@@ -687,7 +687,7 @@ func TestFindings(t *testing.T) {
 		{"unless it stands by", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
 			s.Enabled, s.DisabledReason, f.Supervisor.Reserve = false, nova.ReserveReason, "reserve"
-			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Name: "reserve", Hosts: []string{"compute-1"}}}
+			f.Cloud.Aggregates.Value = []nova.Aggregate{{Name: "reserve", Hosts: []string{"compute-1"}}}
 		}, nil},
 		{"nobody may stand by", nil, func(f *Facts) { f.Supervisor.Reserve = "reserve" }, []string{"warning down reserve"}},
 		{"a cell may not answer", nil, func(f *Facts) {
@@ -733,7 +733,7 @@ func TestFindings(t *testing.T) {
 			func(f *Facts) { f.Cloud.boot("compute-1", "h", 1, 1).Partial = true }, []string{"warning instances "}},
 		{"a disk on the host is made anew", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
+			f.Cloud.Placement.Value.Usage["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
 		}, []string{"hint disks "}},
 		{"unless its instance waits for the host", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
@@ -741,19 +741,19 @@ func TestFindings(t *testing.T) {
 		}, []string{"hint disks left"}},
 		{"an aggregate says that hosts share their disks", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
+			f.Cloud.Placement.Value.Usage["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
 			f.Supervisor.Policy.Rules.LocalDisks = rules.Leave
-			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
+			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
 				Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		}, nil},
 		{"only a host that does not share its disk has room for an instance", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Hosts: []string{"compute-1"},
+			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1"},
 				Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		}, []string{"warning n+1 compute-1", "hint n+1 "}},
 		{"an ephemeral disk beside a volume is at risk", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).Ephemeral = true
-			f.Cloud.Placement.Answer.Rooms["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
+			f.Cloud.Placement.Value.Usage["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
 		}, []string{"hint disks "}},
 		{"without the aggregates an instance with a local disk waits", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
@@ -766,7 +766,7 @@ func TestFindings(t *testing.T) {
 		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
 		{"a disk in a pool that hosts share is there", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-			f.Cloud.Placement.Answer.Rooms["pool"] = nova.ProviderUsage{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}
+			f.Cloud.Placement.Value.Usage["pool"] = nova.ProviderUsage{Allocations: map[string]map[string]int64{"i": {"DISK_GB": 10}}}
 		}, nil},
 		{"a host whose instances find no room is named", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "big", 1, 3072)
@@ -774,14 +774,14 @@ func TestFindings(t *testing.T) {
 			f.Cloud.boot("compute-3", "tiny", 1, 1)
 		}, []string{"warning n+1 compute-1", "hint n+1 "}},
 		{"an allocation on another host is a hint", nil, func(f *Facts) {
-			f.Cloud.Placement.Answer.Rooms["pcompute-2"].Allocations["vm-compute-1"] = map[string]int64{"VCPU": 1}
+			f.Cloud.Placement.Value.Usage["pcompute-2"].Allocations["vm-compute-1"] = map[string]int64{"VCPU": 1}
 		}, []string{"hint allocations compute-2"}},
 		{"a host that stands by has room", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "big", 1, 2048)
 			f.Cloud.boot("compute-2", "big2", 1, 2048)
 			s := f.Cloud.service("compute-3")
 			s.Enabled, s.DisabledReason, f.Supervisor.Reserve = false, nova.ReserveReason, "reserve"
-			f.Cloud.Aggregates.Answer = []nova.Aggregate{{Name: "reserve", Hosts: []string{"compute-3"}}}
+			f.Cloud.Aggregates.Value = []nova.Aggregate{{Name: "reserve", Hosts: []string{"compute-3"}}}
 		}, nil},
 		{"server groups may be hidden", nil,
 			func(f *Facts) { f.Cloud.Groups.Err = &nova.Error{Kind: nova.ErrAnswered, Code: 500, Message: "no"} },

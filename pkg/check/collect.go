@@ -29,7 +29,7 @@ type Collector struct {
 	}
 	// InCluster is false if there is only a records file, and no Pacemaker to query.
 	InCluster bool
-	// Connect makes a client for the command's login, or for that of a resource.
+	// Connect creates a client for the command's login, or for that of a resource.
 	Connect func(config.Config) (*nova.Client, error)
 	// Machine is this machine's host name, and Version this program's version.
 	Machine, Version string
@@ -38,21 +38,22 @@ type Collector struct {
 // Collect returns all facts that are available. unavailable is the first error of a source that provided none.
 func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error) {
 	facts = Facts{Now: time.Now(), Supervisor: c.Config.Supervisor, Version: c.Version}
-	var noRecords, noDisarmed, noCluster error
-	facts.Records, noRecords = c.Records.Query(ctx)
-	facts.Disarmed, noDisarmed = c.Records.Disarmed(ctx)
+	var recordsErr, disarmedErr, clusterErr error
+	facts.Records, recordsErr = c.Records.Query(ctx)
+	facts.Disarmed, disarmedErr = c.Records.Disarmed(ctx)
 	users := []login{{cfg: c.Config, err: c.ConfigErr, evacuates: true}}
 	if c.InCluster {
-		var asked Cluster
-		if asked, noCluster = c.queryCluster(ctx); noCluster == nil {
-			facts.Cluster = &asked
-			for _, p := range asked.Config.OfType("nova-evacuate") {
+		var state Cluster
+		state, clusterErr = c.queryCluster(ctx)
+		if clusterErr == nil {
+			facts.Cluster = &state
+			for _, p := range state.Config.OfType("nova-evacuate") {
 				user := loginOf(p)
 				user.evacuates = true
 				users = append(users, user)
 				facts.Supervisor = user.cfg.Supervisor
 			}
-			for _, p := range asked.Config.OfType("fence_nova_evac") {
+			for _, p := range state.Config.OfType("fence_nova_evac") {
 				users = append(users, loginOf(p))
 			}
 		}
@@ -67,13 +68,13 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	listed := listedInstances(cloud)
 	for n, u := range users {
 		if account := &cloud.Accounts[n]; u.evacuates && account.Err == nil {
-			account.OtherProjects = clients[n].MayShowOtherProjects(ctx, listed)
+			account.OtherProjectsErr = clients[n].MayShowOtherProjects(ctx, listed)
 		}
 	}
 	facts.Cloud = &cloud
-	hypervisors := nova.WithoutIronic(cloud.Services.Answer, cloud.Placement.Answer.Hypervisors)
+	hypervisors := nova.WithoutIronic(cloud.Services.Value, cloud.Placement.Value.Hypervisors)
 	facts.Queues = new(InspectQueues(ctx, c.Config.TransportURLFiles, hypervisors))
-	facts.CIBErr = cmp.Or(noRecords, noDisarmed, noCluster)
+	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
 }
 
@@ -81,39 +82,39 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 func listedInstances(cloud Cloud) []nova.Server {
 	var all []nova.Server
 	for _, host := range slices.Sorted(maps.Keys(cloud.Instances)) {
-		all = append(all, cloud.Instances[host].Answer...)
+		all = append(all, cloud.Instances[host].Value...)
 	}
 	return all
 }
 
 // login is a configuration with which the command, a resource or a fence device logs in.
 type login struct {
-	of  []string // the ids of the resources and devices with this login; none for the command
-	cfg config.Config
-	err error
+	resources []string // the IDs of the resources and devices with this login; none for the command
+	cfg       config.Config
+	err       error
 	// evacuates is false for the login of a fence device, which only forces hosts down.
 	evacuates bool
 }
 
 // loginOf returns the login of one of nova-evac's resources or fence devices.
 func loginOf(p cibconfig.Primitive) login {
-	given, secret := config.ResolveSecrets(p, config.SecretsDir)
-	if secret != nil {
+	given, secretErr := config.ResolveSecrets(p, config.SecretsDir)
+	if secretErr != nil {
 		given = p.Parameters // its other parameters still count
 	}
 	cfg, _, err := config.Load(config.Sources{Given: given})
-	return login{of: []string{p.ID}, cfg: cfg, err: cmp.Or(secret, errors.Join(err, cfg.Validate()))}
+	return login{resources: []string{p.ID}, cfg: cfg, err: cmp.Or(secretErr, errors.Join(err, cfg.Validate()))}
 }
 
 // distinctLogins returns each login once. The first one is the command's own.
 func distinctLogins(users []login) []login {
 	var all []login
 	for _, u := range users {
-		n := slices.IndexFunc(all, func(one login) bool {
-			return one.err == nil && u.err == nil && sameLogin(one.cfg.Nova, u.cfg.Nova)
+		n := slices.IndexFunc(all, func(other login) bool {
+			return other.err == nil && u.err == nil && sameLogin(other.cfg.Nova, u.cfg.Nova)
 		})
 		if n >= 0 {
-			all[n].of = append(all[n].of, u.of...)
+			all[n].resources = append(all[n].resources, u.resources...)
 			all[n].evacuates = all[n].evacuates || u.evacuates
 			continue
 		}
@@ -122,7 +123,7 @@ func distinctLogins(users []login) []login {
 	return all
 }
 
-// sameLogin reports whether two options lead to the same cloud as the same user.
+// sameLogin reports whether a and b reach the same cloud as the same user.
 func sameLogin(a, b nova.Options) bool {
 	for _, o := range []*nova.Options{&a, &b} {
 		o.Renew, o.Dial, o.Observe, o.Log = nil, nil, nil, nil
@@ -130,9 +131,9 @@ func sameLogin(a, b nova.Options) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// authenticate logs in, and asks Nova for its services, which every user of nova-evac has to see.
+// authenticate logs in and lists Nova's services, which every user of nova-evac must be able to do.
 func (c Collector) authenticate(ctx context.Context, u login) (*nova.Client, Credentials) {
-	a := Credentials{Of: strings.Join(u.of, ", "), Err: u.err}
+	a := Credentials{Resources: strings.Join(u.resources, ", "), Err: u.err}
 	if a.Err != nil {
 		return nil, a
 	}
@@ -148,30 +149,30 @@ func (c Collector) authenticate(ctx context.Context, u login) (*nova.Client, Cre
 
 // queryCluster reads the configuration and the state of the cluster.
 func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
-	var asked Cluster
+	var state Cluster
 	text, err := cluster.ReadCIB(ctx)
 	if err != nil {
-		return asked, err
+		return state, err
 	}
-	if asked.Config, err = cluster.ParseWithAgents(ctx, text); err != nil {
-		return asked, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
+	if state.Config, err = cluster.ParseWithAgents(ctx, text); err != nil {
+		return state, fmt.Errorf("%w: %w", cluster.ErrUnavailable, err)
 	}
-	if asked.View, asked.Resources, err = (cluster.Pacemaker{}).Snapshot(ctx); err != nil {
-		return asked, err
+	if state.View, state.Resources, err = (cluster.Pacemaker{}).Snapshot(ctx); err != nil {
+		return state, err
 	}
-	asked.Unwritable = cib.Pacemaker{}.Try(ctx)
-	asked.Results = cluster.Results(asked.Config.Status)
-	if len(asked.Config.OfType(cibconfig.Patience)) > 0 {
-		placed, err := cluster.Pacemaker{}.Scores(ctx)
+	state.WriteErr = cib.Pacemaker{}.Try(ctx)
+	state.Results = cluster.Results(state.Config.Status)
+	if len(state.Config.OfType(cibconfig.Patience)) > 0 {
+		scores, err := cluster.Pacemaker{}.Scores(ctx)
 		if err != nil {
-			return asked, err
+			return state, err
 		}
-		asked.May = placed.May
+		state.MayRun = scores.May
 	}
-	if asked.Versions, err = cluster.Versions(ctx); err != nil {
-		return asked, err
+	if state.Versions, err = cluster.Versions(ctx); err != nil {
+		return state, err
 	}
-	asked.Clocks, err = cluster.Clocks(ctx)
-	delete(asked.Clocks, c.Machine) // queryCloud measures this machine's clock itself
-	return asked, err
+	state.Clocks, err = cluster.Clocks(ctx)
+	delete(state.Clocks, c.Machine) // queryCloud measures this machine's clock itself
+	return state, err
 }

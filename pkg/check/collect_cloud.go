@@ -17,11 +17,11 @@ import (
 // maxConcurrentQueries limits the requests to Nova and placement that are in flight.
 const maxConcurrentQueries = 4
 
-// migrationProbeAge is the age of the oldest evacuation record that the check asks for, only to
-// see whether the user may read them.
+// migrationProbeAge is the age of the oldest evacuation record that the check requests, only to test whether the user
+// may read them.
 const migrationProbeAge = 24 * time.Hour
 
-// queryCloud queries Nova and placement. If the first account cannot log in, it asks nothing.
+// queryCloud queries Nova and placement. It queries nothing if the first account cannot log in.
 func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials, set rules.Set) Cloud {
 	cloud := Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
@@ -29,36 +29,36 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 	}
 	cloud.Microversion, _ = client.Microversion(ctx) // known since the services were listed
 	cloud.Services = result(client.Services(ctx))
-	cloud.Missing = result(client.MissingServices(ctx))
-	cloud.MayChange = client.MayChangeServices(ctx)
-	for _, s := range cloud.Services.Answer {
+	cloud.MissingServices = result(client.MissingServices(ctx))
+	cloud.MayChangeErr = client.MayChangeServices(ctx)
+	for _, s := range cloud.Services.Value {
 		if !s.Partial { // one host is enough: a policy hides the records of all hosts
-			_, cloud.Migrations = client.Evacuations(ctx, s.Host, time.Now().Add(-migrationProbeAge))
+			_, cloud.MigrationsErr = client.Evacuations(ctx, s.Host, time.Now().Add(-migrationProbeAge))
 			break
 		}
 	}
 	cloud.QueryInventory(ctx, client, set)
-	cloud.Actions = probeActions(ctx, client, listedInstances(cloud))
-	cloud.Masakari = result(client.MasakariHosts(ctx, time.Now().Add(-MasakariMemory)))
+	cloud.ActionsErr = probeActions(ctx, client, listedInstances(cloud))
+	cloud.Masakari = result(client.MasakariHosts(ctx, time.Now().Add(-MasakariReportMaxAge)))
 	cloud.Skew = client.Skew()
 	return cloud
 }
 
-func result[T any](answer T, err error) Asked[T] {
-	return Asked[T]{Answer: answer, Err: err}
+func result[T any](value T, err error) Result[T] {
+	return Result[T]{Value: value, Err: err}
 }
 
 // QueryInventory fills in the instances of each host, the capacity, and the data that the rules in set match on.
 // cloud.Services must be filled already. An error is stored in the field that it concerns.
 func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set rules.Set) {
 	var hosts []string
-	for _, s := range cloud.Services.Answer {
+	for _, s := range cloud.Services.Value {
 		if !s.Partial {
 			hosts = append(hosts, s.Host)
 		}
 	}
-	// Each answer has its own error.
-	cloud.Instances, _ = queryEach(ctx, hosts, func(ctx context.Context, host string) (Asked[[]nova.Server], error) {
+	// Each host's result has its own error.
+	cloud.Instances, _ = queryEach(ctx, hosts, func(ctx context.Context, host string) (Result[[]nova.Server], error) {
 		return result(client.Servers(ctx, host)), nil
 	})
 	if has, err := client.HasPlacement(ctx); err == nil && !has {
@@ -68,8 +68,8 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	}
 	cloud.Aggregates = result(client.Aggregates(ctx))
 	ids, hasVolumes := map[string]bool{}, false
-	for _, of := range cloud.Instances {
-		for _, i := range of.Answer {
+	for _, instances := range cloud.Instances {
+		for _, i := range instances.Value {
 			ids[i.Image], hasVolumes = true, hasVolumes || len(i.Volumes) > 0
 		}
 	}
@@ -87,45 +87,47 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	}
 }
 
-// queryInstances asks a question about each of some instances, which are by id. It omits those deleted meanwhile.
+// queryInstances runs query for each of the instances, which are keyed by ID. It omits those that were deleted in the
+// meantime.
 func queryInstances(
-	ctx context.Context, instances map[string]nova.Server, ask func(context.Context, nova.Server) (bool, error),
-) Asked[map[string]bool] {
-	return result(queryEach(ctx, slices.Collect(maps.Keys(instances)), func(ctx context.Context, id string) (bool, error) {
-		answer, err := ask(ctx, instances[id])
-		if errors.Is(err, nova.ErrNotFound) {
-			err = errGone
-		}
-		return answer, err
-	}))
+	ctx context.Context, instances map[string]nova.Server, query func(context.Context, nova.Server) (bool, error),
+) Result[map[string]bool] {
+	return result(queryEach(ctx, slices.Collect(maps.Keys(instances)),
+		func(ctx context.Context, id string) (bool, error) {
+			value, err := query(ctx, instances[id])
+			if errors.Is(err, nova.ErrNotFound) {
+				err = errGone
+			}
+			return value, err
+		}))
 }
 
 // unknownRootDisks returns the instances whose evacuation depends on whether their root disk is a volume, by id.
 func (c *Cloud) unknownRootDisks(set rules.Set) map[string]nova.Server {
-	open := map[string]nova.Server{}
+	unknown := map[string]nova.Server{}
 	factsOf := c.hostFacts()
 	for host, instances := range c.Instances {
-		on := factsOf(host)
-		for _, i := range instances.Answer {
-			if set.Missing(i, on) == rules.RootDisk || c.Images.Answer[i.Image].Deleted && len(i.Volumes) > 0 {
-				open[i.ID] = i
+		facts := factsOf(host)
+		for _, i := range instances.Value {
+			if set.Missing(i, facts) == rules.RootDisk || c.Images.Value[i.Image].Deleted && len(i.Volumes) > 0 {
+				unknown[i.ID] = i
 			}
 		}
 	}
-	return open
+	return unknown
 }
 
 // mayHaveShares returns the instances to which Nova would attach a Manila share, by id. They need virtiofs and shared
 // memory (nova/virt/hardware.py, check_shares_supported). No list shows shares, so each of them costs a request.
 func (c *Cloud) mayHaveShares() map[string]nova.Server {
 	candidates := map[string]nova.Server{}
-	for _, h := range c.Placement.Answer.Hypervisors {
-		traits := c.Placement.Answer.Rooms[h.ID].Traits
+	for _, h := range c.Placement.Value.Hypervisors {
+		traits := c.Placement.Value.Usage[h.ID].Traits
 		if !slices.Contains(traits, "COMPUTE_STORAGE_VIRTIO_FS") {
 			continue
 		}
 		fileBacked := slices.Contains(traits, "COMPUTE_MEM_BACKING_FILE")
-		for _, i := range c.Instances[h.Host].Answer {
+		for _, i := range c.Instances[h.Host].Value {
 			if fileBacked || i.ExtraSpecs["hw:mem_page_size"] != "" {
 				candidates[i.ID] = i
 			}
@@ -136,14 +138,14 @@ func (c *Cloud) mayHaveShares() map[string]nova.Server {
 
 // probeActions reads the action log of one instance, as the supervisors do to learn the result of an evacuation.
 func probeActions(ctx context.Context, client *nova.Client, listed []nova.Server) error {
-	at := slices.IndexFunc(listed, func(i nova.Server) bool { return !i.Partial })
-	if at < 0 {
+	first := slices.IndexFunc(listed, func(i nova.Server) bool { return !i.Partial })
+	if first < 0 {
 		return nil
 	}
-	if _, err := client.Actions(ctx, listed[at].ID); !errors.Is(err, nova.ErrNotFound) {
+	if _, err := client.Actions(ctx, listed[first].ID); !errors.Is(err, nova.ErrNotFound) {
 		return err
 	}
-	return nil // the instance was deleted; Credentials.OtherProjects covers a user who cannot fetch it
+	return nil // the instance was deleted; Credentials.OtherProjectsErr covers a user who cannot fetch it
 }
 
 func queryPlacement(ctx context.Context, client *nova.Client) (placement Placement, err error) {
@@ -157,45 +159,45 @@ func queryPlacement(ctx context.Context, client *nova.Client) (placement Placeme
 	for _, p := range placement.Providers {
 		providers[p.ID] = p
 	}
-	placement.Rooms, err = queryEach(ctx, slices.Collect(maps.Keys(providers)),
+	placement.Usage, err = queryEach(ctx, slices.Collect(maps.Keys(providers)),
 		func(ctx context.Context, id string) (nova.ProviderUsage, error) {
-			room, err := client.ProviderUsage(ctx, providers[id])
+			usage, err := client.ProviderUsage(ctx, providers[id])
 			if errors.Is(err, nova.ErrNotFound) {
 				err = errGone // deleted since placement listed it
 			}
-			return room, err
+			return usage, err
 		})
 	return placement, err
 }
 
-// errGone makes queryEach leave out an id: it is the error of ask for something that no longer exists.
+// errGone is what a query returns for something that no longer exists. queryEach then omits its ID.
 var errGone = errors.New("gone")
 
-// queryEach calls ask for each id, some at a time. It ends at the first error, and returns the answers until then.
+// queryEach runs query for each ID, a few at a time. It stops at the first error, and returns the values so far.
 func queryEach[T any](
-	ctx context.Context, ids []string, ask func(ctx context.Context, id string) (T, error),
+	ctx context.Context, ids []string, query func(ctx context.Context, id string) (T, error),
 ) (map[string]T, error) {
-	answers := map[string]T{}
+	values := map[string]T{}
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentQueries)
 	for _, id := range ids {
 		group.Go(func() error {
 			if ctx.Err() != nil {
-				return nil // another question has failed
+				return nil // another query has failed
 			}
-			answer, err := ask(ctx, id)
+			value, err := query(ctx, id)
 			if errors.Is(err, errGone) {
 				return nil
 			}
 			if err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				answers[id] = answer
+				values[id] = value
 			}
 			return err
 		})
 	}
 	err := group.Wait()
-	return answers, err
+	return values, err
 }

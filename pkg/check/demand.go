@@ -28,28 +28,30 @@ type demand struct {
 
 // demands returns a lookup of the demand of an instance on a host.
 func (c *Cloud) demands() func(host string, i nova.Server) demand {
-	factsOf, pooled := c.hostFacts(), c.Placement.Answer.pooledDisks()
-	unclaimable := c.Placement.Answer.unclaimable()
+	factsOf, pooled := c.hostFacts(), c.Placement.Value.pooledDisks()
+	unclaimable := c.Placement.Value.unclaimable()
 	hypervisors := map[string]nova.Hypervisor{}
-	for _, h := range c.Placement.Answer.Hypervisors {
+	for _, h := range c.Placement.Value.Hypervisors {
 		hypervisors[h.Host] = h
 	}
 	return func(host string, i nova.Server) demand {
-		d := demand{Server: i, vnics: c.VNICs.Answer[i.ID], hasShares: c.Shares.Answer[i.ID], hypervisor: hypervisors[host]}
+		d := demand{Server: i, vnics: c.VNICs.Value[i.ID], hasShares: c.Shares.Value[i.ID],
+			hypervisor: hypervisors[host]}
 		d.evidence = evidence{}
 		maps.Copy(d.evidence, unclaimable[i.ID])
 		c.examineVolumes(d.evidence, host, i)
 		d.imageUnknown = len(i.Volumes) > 0 // until its boot volume is found
 		for _, id := range i.Volumes {
-			if v := c.Volumes.Answer[id]; v.IsRootOf(i) {
+			if v := c.Volumes.Value[id]; v.IsRootOf(i) {
 				d.image, d.imageUnknown = v.ImageProperties, false
 			}
 		}
 		// If an instance has both, the image counts, not the boot volume (nova/compute/api.py, _create_instance).
 		if i.Image != "" {
-			image, fetched := c.Images.Answer[i.Image]
+			image, fetched := c.Images.Value[i.Image]
 			d.image, d.imageUnknown = image.Properties, image.Deleted || !fetched && c.Images.Err != nil
-			d.imageMissing = image.Deleted && !c.RootOnVolume.Answer[i.ID] && !pooled[i.ID] && !factsOf(host).SharesDisks()
+			d.imageMissing = image.Deleted && !c.RootOnVolume.Value[i.ID] && !pooled[i.ID] &&
+				!factsOf(host).SharesDisks()
 		}
 		return d
 	}
@@ -72,20 +74,20 @@ func (d demand) hasVNIC(types ...string) bool {
 // traits (nova/objects/image_meta.py). Some settings imply a trait (nova/scheduler/utils.py, ResourceRequest, and
 // nova/scheduler/request_filter.py).
 func (d demand) traits() (required, forbidden []string) {
-	wanted := map[string]string{}
+	requirements := map[string]string{}
 	for spec, value := range d.ExtraSpecs {
 		if group, trait, _ := strings.Cut(spec, ":"); strings.HasPrefix(group, "trait") {
-			wanted[trait] = value
+			requirements[trait] = value
 		}
 	}
 	for property, value := range d.image {
 		if trait, ok := strings.CutPrefix(property, "trait:"); ok && value == "required" {
-			wanted[trait] = value
+			requirements[trait] = value
 		}
 	}
 	imply := func(applies bool, trait, value string) {
 		if applies {
-			wanted[trait] = value
+			requirements[trait] = value
 		}
 	}
 	secureBoot := cmp.Or(d.ExtraSpecs["os:secure_boot"], d.image["os_secure_boot"])
@@ -95,8 +97,8 @@ func (d demand) traits() (required, forbidden []string) {
 	imply(d.hardware("pci_numa_affinity_policy") == "socket", "COMPUTE_SOCKET_PCI_NUMA_AFFINITY", "required")
 	imply(d.hardware("cpu_thread_policy") == "require", "HW_CPU_HYPERTHREADING", "required")
 	imply(d.hardware("cpu_thread_policy") == "isolate", "HW_CPU_HYPERTHREADING", "forbidden")
-	for _, trait := range slices.Sorted(maps.Keys(wanted)) {
-		switch wanted[trait] {
+	for _, trait := range slices.Sorted(maps.Keys(requirements)) {
+		switch requirements[trait] {
 		case "required":
 			required = append(required, trait)
 		case "forbidden":

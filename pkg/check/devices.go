@@ -8,8 +8,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// reliability looks for power devices that fence too little, or too much.
-func (ck *checker) reliability(c cibconfig.Config, h hosts) {
+// checkReliability reports power devices that fence too little, or too much.
+func (ck *checker) checkReliability(c cibconfig.Config, h computeHosts) {
 	for _, p := range c.Primitives {
 		if flaw := p.Unreliable(); flaw != "" {
 			ck.add(Warning, Power, p.ID,
@@ -19,13 +19,14 @@ func (ck *checker) reliability(c cibconfig.Config, h hosts) {
 	}
 	if c.MayFenceEachOther() && slices.ContainsFunc(h.nodes, func(n node) bool { return !n.remote }) {
 		ck.add(Warning, Power, strings.Join(c.Members(), ", "),
-			"If the link between the two nodes fails, they fence each other simultaneously, unless there is a quorum device",
+			"If the link between the two nodes fails, they fence each other simultaneously, "+
+				"unless there is a quorum device",
 			"set pcmk_delay_base="+cibconfig.FenceDelay+" on the fence device of the node that should survive")
 	}
 }
 
-// retries reports power devices that Pacemaker gives up on too soon, or retries while a fallback waits.
-func (ck *checker) retries(c cibconfig.Config, h hosts) {
+// checkRetries reports power devices that Pacemaker gives up on too soon, or retries while a fallback waits.
+func (ck *checker) checkRetries(c cibconfig.Config, h computeHosts) {
 	var computes []string
 	for _, n := range h.nodes {
 		computes = append(computes, n.name)
@@ -41,20 +42,21 @@ func (ck *checker) retries(c cibconfig.Config, h hosts) {
 	}
 	for _, parameter := range slices.Sorted(maps.Keys(unset)) {
 		ids := unset[parameter]
-		ck.add(Hint, Power, sole(ids),
-			"Pacemaker tries "+some(ids)+" only twice: a device that is busy for two seconds can delay an evacuation by a minute",
+		ck.add(Hint, Power, soleName(ids),
+			"Pacemaker tries "+abridged(ids)+
+				" only twice: a device that is busy for two seconds can delay an evacuation by a minute",
 			"set "+parameter+"="+cibconfig.FenceRetries+"; 'nova-evac setup' does that")
 	}
 	for _, parameter := range slices.Sorted(maps.Keys(delaying)) {
 		ids := delaying[parameter]
-		ck.add(Hint, Power, sole(ids),
-			"The retries of "+some(ids)+" delay the next fencing level",
+		ck.add(Hint, Power, soleName(ids),
+			"The retries of "+abridged(ids)+" delay the next fencing level",
 			"remove "+parameter+" from all devices but those of the last level")
 	}
 }
 
-// restarts reports power devices that Pacemaker restarts while their BMC is unreachable.
-func (ck *checker) restarts(c cibconfig.Config) {
+// checkRestarts reports power devices that Pacemaker restarts while their BMC is unreachable.
+func (ck *checker) checkRestarts(c cibconfig.Config) {
 	var ids []string
 	for _, p := range c.Primitives {
 		if !c.RestartProtection(p).Complete() {
@@ -62,8 +64,9 @@ func (ck *checker) restarts(c cibconfig.Config) {
 		}
 	}
 	if len(ids) > 0 {
-		ck.add(Hint, Power, sole(ids),
-			"Pacemaker may restart "+some(ids)+" while the device is unreachable: each attempt delays the fencing of other hosts",
+		ck.add(Hint, Power, soleName(ids),
+			"Pacemaker may restart "+abridged(ids)+
+				" while the device is unreachable: each attempt delays the fencing of other hosts",
 			"set on-fail=ignore for start and monitor, and "+cibconfig.Stickiness+"=1; 'nova-evac setup' does that")
 	}
 }

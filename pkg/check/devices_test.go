@@ -42,7 +42,7 @@ func TestDevicesThatFenceTooLittleOrTooMuch(t *testing.T) {
 		var ck checker
 		var got []string
 		f := hyperconverged(t, c.agent, c.hosts...)
-		ck.reliability(f.Cluster.Config, computeNodes(f))
+		ck.checkReliability(f.Cluster.Config, computeNodes(f))
 		for _, finding := range ck.findings {
 			readable(t, finding)
 			got = append(got, brief(finding))
@@ -55,8 +55,8 @@ func TestDevicesThatFenceTooLittleOrTooMuch(t *testing.T) {
 
 func TestHyperconvergedHostsMayFailOnlyWhileAQuorumIsLeft(t *testing.T) {
 	for hosts, want := range map[string]int{"a b c": 1, "a b c d": 1, "a b c d e": 2} {
-		got, _ := Borne(hyperconverged(t, "fence_ipmilan", strings.Fields(hosts)...))
-		if got.Hosts != want || listed(got.Short) != "the cluster's quorum" {
+		got, _ := FailureTolerance(hyperconverged(t, "fence_ipmilan", strings.Fields(hosts)...))
+		if got.Hosts != want || joinShortages(got.Shortages) != "the cluster's quorum" {
 			t.Errorf("%s: %+v", hosts, got)
 		}
 	}
@@ -67,7 +67,7 @@ func TestAnOfflineMemberHasUsedUpAVote(t *testing.T) {
 		f := hyperconverged(t, "fence_ipmilan", "a", "b", "c", "d")
 		f.Cluster.Config.Nodes = append(f.Cluster.Config.Nodes, cibconfig.Node{Name: "ctl"})
 		f.Cluster.View.Nodes = map[string]cluster.Node{"ctl": {Online: online}}
-		if got, _ := Borne(f); got.Hosts != want || listed(got.Short) != "the cluster's quorum" {
+		if got, _ := FailureTolerance(f); got.Hosts != want || joinShortages(got.Shortages) != "the cluster's quorum" {
 			t.Errorf("online=%v: %+v", online, got)
 		}
 	}

@@ -12,16 +12,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// EvacuationHistory lists past evacuations. *nova.Client implements it.
+// EvacuationHistory lists past evacuations. It is implemented by *nova.Client.
 type EvacuationHistory interface {
-	LatestEvacuations(ctx context.Context, most int) ([]nova.Migration, error)
+	LatestEvacuations(ctx context.Context, limit int) ([]nova.Migration, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 
 const (
-	// maxSamples is how many of the cloud's evacuations an estimate rests on at most.
+	// maxSamples is the most past evacuations that an estimate is based on.
 	maxSamples = 50
-	// unknownDuration stands for the time of an evacuation that has failed, or whose time Nova does not tell.
+	// unknownDuration marks an evacuation that failed, or whose duration Nova does not report.
 	unknownDuration = -1
 )
 
@@ -33,17 +33,17 @@ func EvacuationDurations(ctx context.Context, n EvacuationHistory) ([]time.Durat
 	if err != nil {
 		return nil, err
 	}
-	took := make([]time.Duration, len(records))
+	durations := make([]time.Duration, len(records))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentQueries)
-	for at, m := range records {
-		took[at] = unknownDuration
+	for i, m := range records {
+		durations[i] = unknownDuration
 		switch m.Status {
 		case nova.StatusDone:
-			took[at] = m.Updated.Sub(m.Created)
+			durations[i] = m.Updated.Sub(m.Created)
 		case nova.StatusCompleted:
 			group.Go(func() (err error) {
-				took[at], err = durationFromEvents(ctx, n, m)
+				durations[i], err = durationFromEvents(ctx, n, m)
 				return err
 			})
 		}
@@ -51,10 +51,10 @@ func EvacuationDurations(ctx context.Context, n EvacuationHistory) ([]time.Durat
 	if err := group.Wait(); err != nil {
 		return nil, fmt.Errorf("read the durations of past evacuations: %w", err)
 	}
-	return slices.DeleteFunc(took, func(d time.Duration) bool { return d < 0 }), nil
+	return slices.DeleteFunc(durations, func(d time.Duration) bool { return d < 0 }), nil
 }
 
-// durationFromEvents returns how long an evacuation took by its events.
+// durationFromEvents returns the duration of an evacuation according to its action events.
 func durationFromEvents(ctx context.Context, n EvacuationHistory, m nova.Migration) (time.Duration, error) {
 	// Nova begins the action a moment before the evacuation record, and both times are whole seconds.
 	actions, err := n.EvacuateActions(ctx, m.Instance, m.Created.Add(-2*time.Second))

@@ -20,20 +20,20 @@ func failedToEvacuate(i nova.Server, host nova.Service) bool {
 // foundNoHost reports whether the instance's last fault is the scheduler's NoValidHost. The API has only its text.
 func foundNoHost(i nova.Server) bool { return strings.HasPrefix(i.Fault, "No valid host") }
 
-// failedEvacuations reports the instances in error on hosts that are down, by their faults. It omits those that another
-// finding explains: an obstacle that prevents the evacuation, or a loss for lack of capacity.
-func (ck *checker) failedEvacuations(c *Cloud, losses []Loss) {
-	short := map[string]bool{}
+// checkFailedEvacuations reports the instances in error on hosts that are down, by their faults. It omits those that
+// another finding explains: an obstacle that prevents the evacuation, or a lack of capacity.
+func (ck *checker) checkFailedEvacuations(c *Cloud, losses []Loss) {
+	unplaced := map[string]bool{}
 	for _, loss := range losses {
-		for id := range loss.homeless {
-			short[id] = true
+		for id := range loss.shortagesByID {
+			unplaced[id] = true
 		}
 	}
 	demandOf := c.demands()
-	for _, service := range c.Services.Answer {
+	for _, service := range c.Services.Value {
 		var rejected []string
 		byFault := map[string][]string{}
-		for _, i := range c.Instances[service.Host].Answer {
+		for _, i := range c.Instances[service.Host].Value {
 			if !failedToEvacuate(i, service) {
 				continue
 			}
@@ -42,16 +42,16 @@ func (ck *checker) failedEvacuations(c *Cloud, losses []Loss) {
 			case !foundNoHost(i):
 				fault := record.Foreign(strings.ReplaceAll(i.FaultCause(), i.ID, "ID"))
 				byFault[fault] = append(byFault[fault], d.name())
-			case !short[i.ID]:
+			case !unplaced[i.ID]:
 				rejected = append(rejected, d.name())
 			}
 		}
-		ck.about(Warning, Instances, service.Host, rejected,
+		ck.addForInstances(Warning, Instances, service.Host, rejected,
 			"found no valid host, and the APIs show no shortage. Capacity may have been freed since, or a scheduler "+
 				"filter rejects the hosts (NUMA, PCI, scheduler hints)",
 			"search nova-scheduler's log for 'Filtering removed all hosts', which names the filter")
 		for _, fault := range slices.Sorted(maps.Keys(byFault)) {
-			ck.about(Warning, Instances, service.Host, byFault[fault], "failed with this fault: "+fault,
+			ck.addForInstances(Warning, Instances, service.Host, byFault[fault], "failed with this fault: "+fault,
 				"'openstack server migration list --server ID' shows the destinations; see nova-compute's log there")
 		}
 	}

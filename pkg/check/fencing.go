@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// levels looks at how a compute host is fenced.
-func (ck *checker) levels(c Cluster, n node) {
+// checkLevels checks the fencing levels of a compute host.
+func (ck *checker) checkLevels(c Cluster, n node) {
 	levels := c.Config.LevelsOf(n.name)
 	hook := "a " + agents.Hook.Name
 	if hooks := c.Config.OfType(agents.Hook.Name); len(hooks) > 0 {
@@ -26,15 +26,15 @@ func (ck *checker) levels(c Cluster, n node) {
 		}
 		ck.add(Broken, Level, n.name, found, "add a fencing level with its fence device, followed by the hook")
 	}
-	for at, level := range levels {
-		if ck.asksFirst(c, n, level, at == 0, at == len(levels)-1) {
+	for i, level := range levels {
+		if ck.checkPatienceLevel(c, n, level, i == 0, i == len(levels)-1) {
 			continue
 		}
 		where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
-		hookAt, powerAt := ck.devices(c.Config, n, level, where)
+		hookAt, powerAt := ck.checkLevelDevices(c.Config, n, level, where)
 		switch {
 		case slices.Contains(level.Devices, cluster.Watchdog):
-			ck.watchdogLevel(c.Config, n, level, where, hookAt)
+			ck.checkWatchdogLevel(c.Config, n, level, where, hookAt)
 		case hookAt < 0 && powerAt < 0:
 			ck.add(Broken, Level, n.name,
 				where+" does not cut the power: Pacemaker considers the host fenced, and its instances stay down",
@@ -55,15 +55,16 @@ func (ck *checker) levels(c Cluster, n node) {
 	}
 }
 
-// devices looks at the devices of a level. It gives the places of the first hook and of the last device
-// that cuts the power, -1 for none.
-func (ck *checker) devices(c cibconfig.Config, n node, level cibconfig.Level, where string) (hook, power int) {
+// checkLevelDevices checks the devices of a level. It returns the positions of the first hook and of the last device
+// that cuts the power, or -1 if there is none.
+func (ck *checker) checkLevelDevices(c cibconfig.Config, n node, level cibconfig.Level, where string) (hook,
+	power int) {
 	hook, power = -1, -1
-	for at, id := range level.Devices {
+	for i, id := range level.Devices {
 		device, known := c.Primitive(id)
 		switch {
 		case id == cluster.Watchdog:
-			power = at
+			power = i
 			continue
 		case !known:
 			ck.add(Broken, Level, n.name,
@@ -72,44 +73,45 @@ func (ck *checker) devices(c cibconfig.Config, n node, level cibconfig.Level, wh
 			continue
 		case !covers(device, n.name):
 			ck.add(Broken, Level, n.name,
-				fmt.Sprintf("%s has %s, whose pcmk_host_map and pcmk_host_list do not name this node: the level always fails",
+				fmt.Sprintf("%s has %s, whose pcmk_host_map and pcmk_host_list do not name this node: "+
+					"the level always fails",
 					where, id),
 				fmt.Sprintf("add %s to pcmk_host_map of %s", n.name, id))
 		}
 		switch {
 		case device.Type == agents.Hook.Name && hook < 0:
-			hook = at
+			hook = i
 		case device.Type == agents.FenceCompute.Name, device.Type == agents.FenceEvacuate.Name:
 			ck.add(Warning, Level, n.name,
 				fmt.Sprintf("%s also has the old %s: each fencing is reported to Nova twice", where, device.Type),
 				"remove "+id+" from the level")
 		case c.CutsPower(device):
-			power = at
+			power = i
 		}
 	}
 	return hook, power
 }
 
-// staysOn reports whether a power device leaves the machine on when Pacemaker wants it off.
+// staysOn reports whether a power device leaves the machine on when Pacemaker requests off.
 func staysOn(device cibconfig.Primitive) bool {
 	return slices.Contains([]string{"reboot", "on", "cycle"}, device.Parameters["pcmk_off_action"])
 }
 
-// power looks whether fenced compute hosts stay off until their instances have left them, and whether
-// controllers can be fenced.
-func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
-	looked := map[string]bool{}
+// checkPower checks that fenced compute hosts stay off until their instances have moved, and that controllers can be
+// fenced.
+func (ck *checker) checkPower(c Cluster, h computeHosts, settings supervisor.Settings) {
+	checked := map[string]bool{}
 	compute := map[string]bool{}
 	for _, n := range h.nodes {
 		compute[n.name] = true
 		for _, level := range c.Config.LevelsOf(n.name) {
 			for _, id := range level.Devices {
 				device, _ := c.Config.Primitive(id)
-				if !c.Config.CutsPower(device) || looked[id] {
+				if !c.Config.CutsPower(device) || checked[id] {
 					continue
 				}
-				looked[id] = true
-				ck.device(c, Power, device)
+				checked[id] = true
+				ck.checkDevice(c, Power, device)
 				if staysOn(device) {
 					ck.add(Warning, Power, id,
 						"pcmk_off_action="+device.Parameters["pcmk_off_action"]+
@@ -123,12 +125,12 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 	action := c.Config.Property("stonith-action")
 	off := !c.Config.Reboots()
 	for _, name := range c.Config.Members() {
-		devices, asked := c.Config.PowerDevices(name)
-		devices = append(devices, asked...)
+		devices, candidates := c.Config.PowerDevices(name)
+		devices = append(devices, candidates...)
 		for _, device := range devices {
-			if !looked[device.ID] {
-				looked[device.ID] = true
-				ck.device(c, Power, device)
+			if !checked[device.ID] {
+				checked[device.ID] = true
+				ck.checkDevice(c, Power, device)
 			}
 		}
 		switch {
@@ -143,13 +145,13 @@ func (ck *checker) power(c Cluster, h hosts, settings supervisor.Settings) {
 				"set pcmk_off_action=reboot on a fence device that serves only controllers")
 		}
 	}
-	if !ck.watchdogGate(c.Config, h.nodes, settings.Refence) && !off && len(h.nodes) > 0 {
-		ck.onAtOnce(c, option, action, settings.Refence)
+	if !ck.checkWatchdogGate(c.Config, h.nodes, settings.Refence) && !off && len(h.nodes) > 0 {
+		ck.checkImmediateReboot(c, option, action, settings.Refence)
 	}
 }
 
-// onAtOnce is for a cluster that powers fenced hosts on at once.
-func (ck *checker) onAtOnce(c Cluster, option, action string, refence bool) {
+// checkImmediateReboot checks a cluster that powers fenced hosts back on immediately.
+func (ck *checker) checkImmediateReboot(c Cluster, option, action string, refence bool) {
 	gates := c.Config.OfType(agents.Gate.Name)
 	switch {
 	case len(gates) > 0:
@@ -162,7 +164,8 @@ func (ck *checker) onAtOnce(c Cluster, option, action string, refence bool) {
 		}
 	case refence:
 		ck.add(Warning, Power, option,
-			"It is "+action+": a fenced host reboots immediately, and must be fenced a second time before it is evacuated",
+			"It is "+action+": a fenced host reboots immediately, "+
+				"and must be fenced a second time before it is evacuated",
 			"crm_attribute --name "+option+" --update off")
 	default:
 		ck.add(Warning, Gate, "",
@@ -172,27 +175,29 @@ func (ck *checker) onAtOnce(c Cluster, option, action string, refence bool) {
 	}
 }
 
-// bmcs are the fence agents of devices that are parts of the machine, and lose their power with it.
-var bmcs = strings.Fields(`
+// bmcAgents are the fence agents of devices that are part of the machine, and lose power with it.
+var bmcAgents = strings.Fields(`
 	fence_ipmilan fence_ipmilanplus fence_redfish fence_idrac fence_drac fence_drac5 fence_imm fence_rsa fence_rsb
 	fence_ilo fence_ilo2 fence_ilo3 fence_ilo4 fence_ilo5 fence_ilo_mp
 	fence_ilo_ssh fence_ilo3_ssh fence_ilo4_ssh fence_ilo5_ssh
 	fence_amt fence_amt_ws external/ipmi external/riloe external/drac5`)
 
-// onlyBMC names the compute hosts whose power only their BMC can cut.
-func (ck *checker) onlyBMC(c cibconfig.Config, nodes []node) {
+// checkBMCOnly reports the compute hosts whose power only their BMC can cut.
+func (ck *checker) checkBMCOnly(c cibconfig.Config, nodes []node) {
 	var names []string
 	for _, n := range nodes {
 		devices, _ := c.PowerDevices(n.name)
-		another := slices.ContainsFunc(devices, func(p cibconfig.Primitive) bool { return !slices.Contains(bmcs, p.Type) }) ||
+		hasAlternative := slices.ContainsFunc(devices,
+			func(p cibconfig.Primitive) bool { return !slices.Contains(bmcAgents, p.Type) }) ||
 			cluster.ByWatchdog(c, n.name)
-		if len(devices) > 0 && !another {
+		if len(devices) > 0 && !hasAlternative {
 			names = append(names, n.name)
 		}
 	}
 	if len(names) > 0 {
-		ck.add(Hint, Power, sole(names),
-			"Only a BMC can cut the power of "+some(names)+". If the BMC fails with its host, the instances stay down "+
+		ck.add(Hint, Power, soleName(names),
+			"Only a BMC can cut the power of "+abridged(names)+
+				". If the BMC fails with its host, the instances stay down "+
 				"until an operator confirms that the host is off",
 			"add a second fencing level with a PDU: crm-examples/second-level.crm")
 	}

@@ -9,43 +9,42 @@ import (
 	reports "github.com/nova-evac/nova-evac/pkg/report"
 )
 
-// Forecast is what would become of the instances of a host that died now.
+// Forecast is what would happen to the instances of a host if it failed now.
 type Forecast struct {
-	// Host is Nova's name of the host. Node is the cluster's name, if that is another one.
-	Host string    `json:"host"`
-	Node string    `json:"node,omitempty"`
-	Made time.Time `json:"made"`
-	// Evacuated is how many instances would be evacuated, and Left how many would stay.
-	// AtOnce is how many are under way at once.
-	Evacuated int `json:"evacuated"`
-	Left      int `json:"left"`
-	AtOnce    int `json:"at_once"`
-	// Instances are those that would be evacuated, in the order of sending, and then those that
-	// would not.
-	Instances []Prospect `json:"instances"`
-	// Room says whether the evacuated instances find room. It is nil if placement does not tell.
-	Room *Loss `json:"room"`
-	// Time is how long it would take. It is nil if Nova shows no evacuation to judge by.
+	// Host is the host's name in Nova. Node is its name in the cluster, if that differs.
+	Host      string    `json:"host"`
+	Node      string    `json:"node,omitempty"`
+	CreatedAt time.Time `json:"made"`
+	// Evacuated is the number of instances that would be evacuated, and Remaining the number that would not.
+	// Concurrency is the number of evacuations in progress at a time.
+	Evacuated   int `json:"evacuated"`
+	Remaining   int `json:"left"`
+	Concurrency int `json:"at_once"`
+	// Instances lists those that would be evacuated, in order, followed by those that would not.
+	Instances []InstanceForecast `json:"instances"`
+	// Capacity shows whether the evacuated instances fit elsewhere. It is nil if placement provides no data.
+	Capacity *Loss `json:"room"`
+	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
 	Time *Estimate `json:"time"`
-	// Notes say what is special about the host now, and which facts are missing.
+	// Notes describe anything unusual about the host's current state, and any facts that are missing.
 	Notes []string `json:"notes"`
 }
 
-// Prospect is what would become of one instance.
-type Prospect struct {
+// InstanceForecast is what would happen to one instance.
+type InstanceForecast struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 	// State is its vm_state.
 	State string `json:"vm_state"`
-	// Turn is its place in the order of sending, from 1 on. It is 0 for an instance that is not sent. Tier
-	// is its tier: the next tier waits until all instances of this one are back.
-	Turn int `json:"turn"`
-	Tier int `json:"tier"`
+	// Position is its place in the evacuation order, counting from 1, or 0 if it is not evacuated. Tier is its tier;
+	// the next tier waits until all instances of this one are recovered.
+	Position int `json:"turn"`
+	Tier     int `json:"tier"`
 	// To is the host that a rule sends it to. It is empty if Nova's scheduler chooses.
 	To string `json:"to,omitempty"`
-	// Hosts are those that have room for it today, null if that is not known.
+	// Hosts are the hosts that currently have capacity for it, or nil if that is unknown.
 	Hosts []string `json:"hosts"`
-	// Rule says in words by which rule it is sent, or not.
+	// Rule describes why it is evacuated, or why not.
 	Rule string `json:"rule"`
 	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
 	// hosts lack capacity, and if the result is unknown only because placement did not answer.
@@ -53,35 +52,37 @@ type Prospect struct {
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }
 
-// Estimate is how long an evacuation would take, from the fencing to the last instance's return.
+// Estimate is how long an evacuation would take, from the fencing until the last instance is recovered.
 type Estimate struct {
-	Whole reports.Seconds `json:"seconds"`
-	// Median and Worst are the times of the Counted evacuations on which the estimate rests.
+	Total reports.Seconds `json:"seconds"`
+	// Median and Worst describe the past evacuations that the estimate is based on, and Samples is their number.
 	Median  reports.Seconds `json:"median_seconds"`
 	Worst   reports.Seconds `json:"worst_seconds"`
-	Counted int             `json:"evacuations"`
+	Samples int             `json:"evacuations"`
 }
 
-// NewForecast makes the forecast for a host. foreseen are the engine's verdicts. took is how long each of the
-// cloud's latest evacuations took, the last one first.
-func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []time.Duration) Forecast {
+// NewForecast returns the forecast for a host. predictions are the engine's verdicts, and durations are those of the
+// cloud's latest evacuations, newest first.
+func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durations []time.Duration) Forecast {
 	policy := f.Supervisor.Policy
-	c := Forecast{Host: host, Made: f.Now, AtOnce: policy.MaxInFlight, Instances: []Prospect{}, Notes: []string{}}
+	c := Forecast{Host: host, CreatedAt: f.Now, Concurrency: policy.MaxInFlight, Instances: []InstanceForecast{},
+		Notes: []string{}}
 	if f.Cloud.Services.Err == nil {
-		c.AtOnce = min(c.AtOnce, policy.Limit(len(history.Destinations(f.Cloud.Services.Answer, host))))
+		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
 	obstacleOf := Obstacles(f.Cloud, host)
 	var sent []string
-	for _, i := range foreseen {
+	for _, i := range predictions {
 		if i.Turn > 0 && !obstacleOf[i.ID].prevents() {
 			sent = append(sent, i.ID)
 		}
 	}
-	c.Evacuated, c.Left = len(sent), len(foreseen)-len(sent)
-	room, hosts, told := Room(f, host, sent)
-	var remaining []Prospect
-	for _, i := range foreseen {
-		p := Prospect{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule, Outcome: Skipped}
+	c.Evacuated, c.Remaining = len(sent), len(predictions)-len(sent)
+	loss, hosts, ok := LossOf(f, host, sent)
+	var remaining []InstanceForecast
+	for _, i := range predictions {
+		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule,
+			Outcome: Skipped}
 		switch o := obstacleOf[i.ID]; {
 		case o.prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
 			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.explanation()
@@ -89,27 +90,28 @@ func NewForecast(f Facts, host string, foreseen []evacuate.Prediction, took []ti
 		case i.Turn == 0:
 			remaining = append(remaining, p)
 		default:
-			p.Turn, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
-			p.expect(room, o)
+			p.Position, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
+			p.setOutcome(loss, o)
 			c.Instances = append(c.Instances, p)
 		}
 	}
 	c.Instances = append(c.Instances, remaining...)
 	c.Notes = append(c.Notes, Caveats(f, host)...)
-	if told {
-		c.Room = &room
+	if ok {
+		c.Capacity = &loss
 	}
-	if c.Time = estimate(c.tiers(c.Evacuated-room.Left), c.AtOnce, policy.TierDelay, took); c.Time != nil {
-		c.Time.Whole += reports.Seconds(max(begin, f.Supervisor.EvacuateDelay))
+	c.Time = estimate(c.tierSizes(c.Evacuated-loss.Unplaced), c.Concurrency, policy.TierDelay, durations)
+	if c.Time != nil {
+		c.Time.Total += reports.Seconds(max(startDelay, f.Supervisor.EvacuateDelay))
 	}
 	return c
 }
 
-// expect sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
-func (p *Prospect) expect(room Loss, o *Obstacle) {
-	switch missing, homeless := room.homeless[p.ID]; {
-	case homeless:
-		p.Outcome, p.Rule = NoHost, "down until a host accepts it. Missing: "+listed(missing)
+// setOutcome sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
+func (p *InstanceForecast) setOutcome(loss Loss, o *Obstacle) {
+	switch missing, unplaced := loss.shortagesByID[p.ID]; {
+	case unplaced:
+		p.Outcome, p.Rule = NoHost, "down until a host accepts it. Missing: "+joinShortages(missing)
 	case o != nil && o.Outcome == Delayed:
 		p.Outcome, p.Obstacle, p.Rule = Delayed, o, "evacuated late: "+o.explanation()
 	case o != nil:
@@ -122,18 +124,18 @@ func (p *Prospect) expect(room Loss, o *Obstacle) {
 }
 
 const (
-	// begin is the time from a fencing to the first request: the record has to be seen and
-	// claimed, and Nova to be told that the host is down.
-	begin = 3 * time.Second
-	// between is the time from the end of an evacuation until the next one is under way in its slot.
-	between = time.Second
+	// startDelay is the time from a fencing to the first request, in which the record is noticed and claimed, and the
+	// host is forced down in Nova.
+	startDelay = 3 * time.Second
+	// slotGap is the time from the end of an evacuation to the start of the next one in its slot.
+	slotGap = time.Second
 )
 
-// tiers returns how many instances each tier has, in order. It counts only the first instances, up to most.
-func (c Forecast) tiers(most int) []int {
+// tierSizes returns the number of instances in each tier, in order. It counts only the first limit instances.
+func (c Forecast) tierSizes(limit int) []int {
 	var sizes []int
 	for n, i := range c.Instances {
-		if i.Turn == 0 || n >= most {
+		if i.Position == 0 || n >= limit {
 			break
 		}
 		if n == 0 || i.Tier != c.Instances[n-1].Tier {
@@ -144,13 +146,13 @@ func (c Forecast) tiers(most int) []int {
 	return sizes
 }
 
-// estimate returns how long the evacuations of some tiers take, from the first request on. It lets them take as long
-// as the past evacuations took, in turn. It returns nil if there is nothing to do, or no past evacuation.
-func estimate(tiers []int, atOnce int, delay time.Duration, took []time.Duration) *Estimate {
-	if len(tiers) == 0 || len(took) == 0 {
+// estimate returns how long the evacuation of the tiers takes, from the first request. It assigns the past durations to
+// the instances cyclically. It returns nil if there is nothing to evacuate, or no past evacuation.
+func estimate(tiers []int, concurrency int, delay time.Duration, durations []time.Duration) *Estimate {
+	if len(tiers) == 0 || len(durations) == 0 {
 		return nil
 	}
-	slots := make([]time.Duration, max(min(atOnce, slices.Max(tiers)), 1)) // until when each is taken
+	slots := make([]time.Duration, max(min(concurrency, slices.Max(tiers)), 1)) // when each slot becomes free
 	sent := 0
 	for n, instances := range tiers {
 		if ready := slices.Max(slots); n > 0 {
@@ -160,11 +162,11 @@ func estimate(tiers []int, atOnce int, delay time.Duration, took []time.Duration
 		}
 		for range instances {
 			first := slices.Index(slots, slices.Min(slots))
-			slots[first] += took[sent%len(took)] + between
+			slots[first] += durations[sent%len(durations)] + slotGap
 			sent++
 		}
 	}
-	sorted := slices.Sorted(slices.Values(took))
-	return &Estimate{Whole: reports.Seconds(slices.Max(slots)), Counted: len(took),
+	sorted := slices.Sorted(slices.Values(durations))
+	return &Estimate{Total: reports.Seconds(slices.Max(slots)), Samples: len(durations),
 		Median: reports.Seconds(sorted[len(sorted)/2]), Worst: reports.Seconds(sorted[len(sorted)-1])}
 }

@@ -62,7 +62,7 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {
 		t.Errorf("%s", got)
 	}
-	if took := c.Time.Whole; took != reports.Seconds(begin+2*(between+10*time.Second)+time.Minute) {
+	if took := c.Time.Total; took != reports.Seconds(startDelay+2*(slotGap+10*time.Second)+time.Minute) {
 		t.Errorf("it takes %v", took)
 	}
 }
@@ -78,15 +78,15 @@ func TestTheTimeIsThatOfTheEvacuationsBefore(t *testing.T) {
 	}{
 		{"nothing to evacuate takes no time", nil, 16, []time.Duration{s}, 0},
 		{"without an evacuation before nobody knows", []int{5}, 16, nil, 0},
-		{"all at once take as long as the slowest", []int{3}, 16, []time.Duration{10 * s, 30 * s, 20 * s}, between + 30*s},
-		{"more than fit at once wait for one another", []int{4}, 2, []time.Duration{10 * s}, 2 * (between + 10*s)},
+		{"all at once take as long as the slowest", []int{3}, 16, []time.Duration{10 * s, 30 * s, 20 * s}, slotGap + 30*s},
+		{"more than fit at once wait for one another", []int{4}, 2, []time.Duration{10 * s}, 2 * (slotGap + 10*s)},
 		{"the next one takes the slot that is free first", []int{3}, 2, []time.Duration{30 * s, 5 * s, 10 * s},
-			between + 30*s},
+			slotGap + 30*s},
 		{"a tier waits for the slowest of the one before, and for its delay", []int{2, 1}, 2,
-			[]time.Duration{30 * s, 5 * s, 10 * s}, 2*between + 40*s + s},
+			[]time.Duration{30 * s, 5 * s, 10 * s}, 2*slotGap + 40*s + s},
 	} {
 		got := estimate(c.instances, c.atOnce, s, c.took)
-		if got == nil && c.want != 0 || got != nil && got.Whole != reports.Seconds(c.want) {
+		if got == nil && c.want != 0 || got != nil && got.Total != reports.Seconds(c.want) {
 			t.Errorf("%s: %+v, expected %v", c.sentence, got, c.want)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// leftovers reports the fencing configuration of nodes that the cluster does not have, such as a removed compute host.
-// Levels and power devices are only hints: Pacemaker can also fence a machine that is not a node.
-func (ck *checker) leftovers(c cibconfig.Config) {
+// checkLeftovers reports the fencing configuration of nodes that the cluster does not have, such as a removed compute
+// host. Levels and power devices are only hints, because Pacemaker can also fence a machine that is not a node.
+func (ck *checker) checkLeftovers(c cibconfig.Config) {
 	const (
 		ifRemoved = "correct the name; if the host was removed: "
 		runSetup  = ifRemoved + "delete its service in Nova, then run 'nova-evac setup --apply'"
@@ -24,13 +24,14 @@ func (ck *checker) leftovers(c cibconfig.Config) {
 		}
 	}
 	for _, l := range c.OrphanedLevels() {
-		do := runSetup
+		remedy := runSetup
 		if !c.HasOurDevice(l) {
-			do = fmt.Sprintf(ifRemoved+`cibadmin --delete --xml-text '<fencing-level id="%s"/>'`, l.ID)
+			remedy = fmt.Sprintf(ifRemoved+`cibadmin --delete --xml-text '<fencing-level id="%s"/>'`, l.ID)
 		}
 		ck.add(Hint, Level, l.Target,
-			fmt.Sprintf("It is not a cluster node, but has fencing level %d (%s)", l.Index, strings.Join(l.Devices, ", ")),
-			do)
+			fmt.Sprintf("It is not a cluster node, but has fencing level %d (%s)", l.Index,
+				strings.Join(l.Devices, ", ")),
+			remedy)
 	}
 	inUse := map[string]bool{} // the devices in a level that may apply to a node
 	for _, l := range c.Levels {
@@ -43,7 +44,7 @@ func (ck *checker) leftovers(c cibconfig.Config) {
 			continue
 		}
 		if targets := device.Targets(); len(targets) > 0 && !slices.ContainsFunc(targets, nodes.Has) {
-			ck.add(Hint, Power, device.ID, "It fences no cluster node, only "+some(targets),
+			ck.add(Hint, Power, device.ID, "It fences no cluster node, only "+abridged(targets),
 				ifRemoved+"remove its levels, then run 'crm_resource --delete -t primitive -r "+device.ID+"'")
 		}
 	}

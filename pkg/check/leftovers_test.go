@@ -28,7 +28,7 @@ func TestLeftoversOfARemovedHost(t *testing.T) {
 	}
 	for n, finding := range got {
 		readable(t, finding)
-		if brief(finding) != want[n][0] || !strings.Contains(finding.Do, want[n][1]) {
+		if brief(finding) != want[n][0] || !strings.Contains(finding.Remedy, want[n][1]) {
 			t.Errorf("%+v, expected %q", finding, want[n])
 		}
 	}

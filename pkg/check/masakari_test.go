@@ -9,7 +9,7 @@ import (
 
 func TestMasakariBesideUs(t *testing.T) {
 	has := func(h nova.MasakariHost) func(*Cloud) {
-		return func(c *Cloud) { c.Masakari.Answer = []nova.MasakariHost{h} }
+		return func(c *Cloud) { c.Masakari.Value = []nova.MasakariHost{h} }
 	}
 	for _, c := range []struct {
 		name   string
@@ -21,7 +21,7 @@ func TestMasakariBesideUs(t *testing.T) {
 		{"one that it has reported", has(nova.MasakariHost{Name: "compute-1", Maintenance: true, Reported: true}), Warning},
 		{"one that it has disabled", func(c *Cloud) { c.service("compute-2").DisabledReason = nova.MasakariReason }, Warning},
 		{"a host outside of the cluster", func(c *Cloud) {
-			c.Services.Answer = append(c.Services.Answer, nova.Service{Host: "other", DisabledReason: nova.MasakariReason})
+			c.Services.Value = append(c.Services.Value, nova.Service{Host: "other", DisabledReason: nova.MasakariReason})
 		}, Fine},
 		{"no answer", func(c *Cloud) { c.Masakari.Err = errors.New("HTTP 503") }, Hint},
 	} {

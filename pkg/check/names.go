@@ -15,29 +15,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// hosts are the compute hosts, as far as they are known.
-type hosts struct {
-	nodes []node
-	cloud *hostname.Directory // nil if Nova did not list its hosts
+// computeHosts are the compute hosts, as far as they are known.
+type computeHosts struct {
+	nodes     []node
+	directory *hostname.Directory // nil if Nova did not list its hosts
 }
 
-// node is a compute host as the cluster has it.
+// node is a compute host as the cluster sees it.
 type node struct {
 	name   string
 	remote bool
-	// hook is the id of the hook that is for it, empty for none, and plug the hook's name for the node.
+	// hook is the ID of the hook that covers the node, if any, and plug is that hook's name for the node.
 	hook, plug string
 	match      hostname.Match
 }
 
-// computeNodes gives the compute hosts of the cluster: nodes that Nova knows, or that a hook names. Without
-// Nova's list all remote nodes count.
-func computeNodes(f Facts) hosts {
-	var h hosts
+// computeNodes returns the cluster's compute hosts: the nodes that Nova knows, or that a hook lists. If Nova's list is
+// unavailable, all remote nodes count.
+func computeNodes(f Facts) computeHosts {
+	var h computeHosts
 	if f.Cloud != nil && f.Cloud.Reached && f.Cloud.Services.Err == nil {
-		services := nova.WithoutIronic(f.Cloud.Services.Answer, f.Cloud.Placement.Answer.Hypervisors)
-		cloud := hostname.NewDirectory(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
-		h.cloud = &cloud
+		services := nova.WithoutIronic(f.Cloud.Services.Value, f.Cloud.Placement.Value.Hypervisors)
+		directory := hostname.NewDirectory(services, f.Supervisor.Domain, history.ClockOf(f.Cloud.Skew))
+		h.directory = &directory
 	}
 	if f.Cluster == nil {
 		return h
@@ -45,12 +45,12 @@ func computeNodes(f Facts) hosts {
 	hooks := f.Cluster.Config.OfType(agents.Hook.Name)
 	consider := func(name string, remote bool) {
 		n := node{name: name, remote: remote, plug: name}
-		if at := slices.IndexFunc(hooks, func(p cibconfig.Primitive) bool { return covers(p, name) }); at >= 0 {
-			n.hook, n.plug = hooks[at].ID, hooks[at].Plug(name)
+		if i := slices.IndexFunc(hooks, func(p cibconfig.Primitive) bool { return covers(p, name) }); i >= 0 {
+			n.hook, n.plug = hooks[i].ID, hooks[i].Plug(name)
 		}
-		known := h.cloud == nil && remote
-		if h.cloud != nil {
-			n.match = h.cloud.Fenced(n.plug, f.Now)
+		known := h.directory == nil && remote
+		if h.directory != nil {
+			n.match = h.directory.Fenced(n.plug, f.Now)
 			known = n.match.State != hostname.Unknown
 		}
 		if known || slices.ContainsFunc(hooks, func(p cibconfig.Primitive) bool { return p.HasTarget(name) }) {
@@ -68,20 +68,20 @@ func computeNodes(f Facts) hosts {
 	return h
 }
 
-// covers reports whether a device may be for a node. If the device asks its agent, only
-// Pacemaker knows, and covers returns true.
+// covers reports whether a device may apply to a node. If that depends on querying the agent, only Pacemaker knows, and
+// covers returns true.
 func covers(device cibconfig.Primitive, node string) bool {
 	return device.HostCheck() != cibconfig.CheckStatic || device.HasTarget(node)
 }
 
-// names looks whether each compute host of the cluster is one host in Nova, and the other way round.
-func (ck *checker) names(f Facts, h hosts) {
-	if f.Cluster == nil || h.cloud == nil || len(f.Cloud.Services.Answer) == 0 {
+// checkNames checks that the cluster's compute hosts map one-to-one to Nova's hosts.
+func (ck *checker) checkNames(f Facts, h computeHosts) {
+	if f.Cluster == nil || h.directory == nil || len(f.Cloud.Services.Value) == 0 {
 		return
 	}
 	const hostMap = "correct pcmk_host_map of the hook"
-	nodes := map[string]string{} // by Nova's name
-	maybe := map[string]bool{}   // Nova's hosts that an unclear name may mean
+	nodes := map[string]string{}    // by Nova's name
+	candidates := map[string]bool{} // Nova hosts that an ambiguous name may refer to
 	for _, n := range h.nodes {
 		switch n.match.State {
 		case hostname.Unique:
@@ -103,13 +103,13 @@ func (ck *checker) names(f Facts, h hosts) {
 					oneLine(n.match.Err())+")",
 				hostMap+", or delete the old service")
 			for _, host := range n.match.Names() {
-				maybe[host] = true
+				candidates[host] = true
 			}
 		}
 	}
-	for _, s := range h.cloud.Services {
+	for _, s := range h.directory.Services {
 		switch {
-		case nodes[s.Host] != "" || maybe[s.Host]:
+		case nodes[s.Host] != "" || candidates[s.Host]:
 		case s.Up && s.Enabled:
 			ck.add(Warning, Names, s.Host,
 				"This Nova host is not a cluster node: if it fails, it is neither fenced nor evacuated",
@@ -127,28 +127,29 @@ func (ck *checker) names(f Facts, h hosts) {
 	}
 }
 
-// services looks at Nova's services by themselves.
-func (ck *checker) services(f Facts) {
+// checkServices checks Nova's compute services, independently of the cluster.
+func (ck *checker) checkServices(f Facts) {
 	c := f.Cloud
 	if c == nil || !c.Reached {
 		return
 	}
 	if c.Services.Err != nil {
-		ck.refused(c.Services.Err, Broken, "Nova does not list its compute services", "os_compute_api:os-services:list")
+		ck.addQueryError(c.Services.Err, Broken, "Nova does not list its compute services",
+			"os_compute_api:os-services:list")
 		return
 	}
-	if len(c.Services.Answer) == 0 {
+	if len(c.Services.Value) == 0 {
 		ck.add(Broken, Names, "", "Nova lists no nova-compute service", "check region_name and endpoint_type")
 	}
 	clock := history.ClockOf(c.Skew)
-	cloud := hostname.NewDirectory(c.Services.Answer, f.Supervisor.Domain, clock)
-	recorded := cloud.ByHost(f.Records)
-	for _, s := range cloud.Services {
-		ck.service(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
+	directory := hostname.NewDirectory(c.Services.Value, f.Supervisor.Domain, clock)
+	recorded := directory.ByHost(f.Records)
+	for _, s := range directory.Services {
+		ck.checkService(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
 	}
 	reserve := f.Supervisor.Reserve
 	if reserve != "" && c.Aggregates.Err == nil &&
-		!slices.ContainsFunc(c.Aggregates.Answer,
+		!slices.ContainsFunc(c.Aggregates.Value,
 			func(a nova.Aggregate) bool { return a.Name == reserve && len(a.Hosts) > 0 }) {
 		ck.add(Warning, Down, reserve,
 			"The parameter reserve names this aggregate, but it has no hosts in Nova: no host is reserved",
@@ -159,7 +160,7 @@ func (ck *checker) services(f Facts) {
 			ck.add(Warning, Down, record.Host,
 				"Its record cannot be read: "+oneLine(record.Err),
 				"nova-evac forget "+record.Host+", or correct it in the CIB, in the property set nova-evac")
-		} else if cloud.Of(record.Record).State != hostname.Unique {
+		} else if directory.Of(record.Record).State != hostname.Unique {
 			ck.add(Warning, Down, record.Host,
 				"This record does not match exactly one Nova host: nothing is evacuated",
 				"nova-evac status "+record.Host)
@@ -167,15 +168,16 @@ func (ck *checker) services(f Facts) {
 	}
 }
 
-// longSilent is the silence after which a service may be a leftover of a host that is gone, as in package hostname.
-const longSilent = time.Hour
+// staleServiceAge is the age of the last heartbeat at which a service may be a leftover of a removed host, as in
+// package hostname.
+const staleServiceAge = time.Hour
 
-// service looks at a nova-compute. silence is for how long Nova has not heard from it.
-func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silence time.Duration) {
-	silent := "Its last heartbeat in Nova was at " + s.Updated.UTC().Format(time.RFC3339)
+// checkService checks one nova-compute service. heartbeatAge is the time since its last heartbeat.
+func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, heartbeatAge time.Duration) {
+	lastHeartbeat := "Its last heartbeat in Nova was at " + s.Updated.UTC().Format(time.RFC3339)
 	switch {
 	case s.Partial:
-		ck.add(Warning, NovaAnswers, s.Host,
+		ck.add(Warning, NovaAPI, s.Host,
 			"The cell of this host is unreachable",
 			"check the cell's database and message queue")
 	case len(records) > 0 && records[0].OnHold():
@@ -186,19 +188,21 @@ func (ck *checker) service(f Facts, s nova.Service, records []cib.Stored, silenc
 			"nova-evac status "+s.Host)
 	case s.ForcedDown:
 		ck.add(Warning, Down, s.Host,
-			"It is forced down, but nova-evac has no record of it: it accepts no instances, and its own are not evacuated",
-			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: 'openstack compute service set --up %[1]s nova-compute'",
+			"It is forced down, but nova-evac has no record of it: it accepts no instances, "+
+				"and its own are not evacuated",
+			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: "+
+				"'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
 	case !s.Enabled && s.DisabledByUs():
 		ck.add(Warning, Down, s.Host,
 			"It was disabled when it failed, but nova-evac has no record of it: it accepts no instances",
 			"if it is running: 'openstack compute service set --enable "+s.Host+" nova-compute'")
-	case !s.Up && silence > longSilent:
-		ck.add(Warning, Silent, s.Host, silent,
+	case !s.Up && heartbeatAge > staleServiceAge:
+		ck.add(Warning, Heartbeats, s.Host, lastHeartbeat,
 			"if the host was decommissioned: 'openstack compute service delete "+s.ID+"'; otherwise start nova-compute")
 	case !s.Up:
-		ck.add(Warning, Silent, s.Host, silent, "check that nova-compute is running there")
-	case !s.Enabled && !rules.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Answer):
+		ck.add(Warning, Heartbeats, s.Host, lastHeartbeat, "check that nova-compute is running there")
+	case !s.Enabled && !rules.InReserve(f.Supervisor.Reserve, s, f.Cloud.Aggregates.Value):
 		why := cmp.Or(s.DisabledReason, "no reason given")
 		ck.add(Hint, Down, s.Host, "It is disabled ("+why+"): no instances are evacuated to it", "")
 	}

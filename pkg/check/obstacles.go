@@ -34,7 +34,7 @@ type Obstacle struct {
 	ID string `json:"id"`
 	// Outcome is neither Recovered nor Skipped.
 	Outcome Outcome `json:"outcome"`
-	// Cause is a clause without a full stop, and Remedy says what an operator can do.
+	// Cause is a clause without a full stop, and Remedy is what an operator can do.
 	Cause  string `json:"cause"`
 	Remedy string `json:"remedy"`
 	// Evidence names the volumes, services or resource providers concerned.
@@ -70,7 +70,8 @@ type evidence map[string][]string
 func (e evidence) add(obstacle, fact string) { e[obstacle] = append(e[obstacle], fact) }
 
 // testByMigrating is the only way to learn what the NUMA and PCI filters decide, short of a failure.
-const testByMigrating = "keep spare capacity on a host with the same hardware; to verify it, cold-migrate a test instance of the same flavor"
+const testByMigrating = "keep spare capacity on a host with the same hardware; to verify it, " +
+	"cold-migrate a test instance of the same flavor"
 
 // obstacles begin with those that prevent an evacuation, in the order in which it meets them. The delays and the
 // unknowns follow. The refusals are the decorators of evacuate in nova/compute/api.py, from Nova 26.2 to its master of
@@ -82,7 +83,8 @@ var obstacles = []obstacleKind{
 	{"accelerator-port", Refused, "Nova does not evacuate instances with an accelerator port",
 		"make the service redundant across hosts, or use an SR-IOV port instead",
 		func(d demand) bool { return d.hasVNIC("accelerator-direct", "accelerator-direct-physical") }},
-	{"vtpm", Refused, "Nova does not evacuate instances with a vTPM (hw:tpm_version of the flavor, or hw_tpm_version of the image)",
+	{"vtpm", Refused, "Nova does not evacuate instances with a vTPM (hw:tpm_version of the flavor, " +
+		"or hw_tpm_version of the image)",
 		"make the service redundant across hosts, or recreate the instance without a vTPM",
 		func(d demand) bool { return d.hardware("tpm_version") != "" }},
 	{"hypervisor", Fails, "the hypervisor's driver does not support evacuation",
@@ -93,35 +95,41 @@ var obstacles = []obstacleKind{
 		"evacuation, however much capacity other hosts have",
 		"move instances away, or raise the provider's allocation ratio: in nova.conf while the host runs, else with " +
 			"openstack resource provider inventory set PROVIDER --amend --resource CLASS:allocation_ratio=RATIO", nil},
-	{allocationSize, NoHost, "the source's inventory no longer allows an allocation of this size. Placement then rejects " +
-		"every claim of an evacuation",
-		"migrate the instance, or correct max_unit, min_unit or step_size: openstack resource provider inventory list PROVIDER", nil},
+	{allocationSize, NoHost, "the source's inventory no longer allows an allocation of this size. " +
+		"Placement then rejects every claim of an evacuation",
+		"migrate the instance, or correct max_unit, min_unit or step_size: " +
+			"openstack resource provider inventory list PROVIDER", nil},
 	{volumeError, Fails, "a volume is in an error state, so Cinder refuses to attach it on another host",
 		"repair the volume, then: openstack volume set --state in-use VOLUME", nil},
-	{volumeOnHost, Fails, "the only cinder-volume that can attach a volume runs on the instance's own host, and fails with it",
-		"migrate the volume to a backend on other machines; if the storage is shared, run cinder-volume in a cluster", nil},
-	{volumeAttachedTwice, Fails, "a volume without multiattach has a second attachment, so Cinder refuses to attach it on " +
-		"another host",
-		"find the attachment that Nova uses: openstack --os-compute-api-version 2.89 server volume list ID. Make sure that " +
-			"no guest uses the other one, and delete it: openstack --os-volume-api-version 3.27 volume attachment delete ATTACHMENT", nil},
+	{volumeOnHost, Fails, "the only cinder-volume that can attach a volume runs on the instance's own host, " +
+		"and fails with it",
+		"migrate the volume to a backend on other machines; if the storage is shared, run cinder-volume in a cluster",
+		nil},
+	{volumeAttachedTwice, Fails,
+		"a volume without multiattach has a second attachment, so Cinder refuses to attach it on another host",
+		"find the attachment that Nova uses: openstack --os-compute-api-version 2.89 server volume list ID. " +
+			"Make sure that no guest uses the other one, and delete it: " +
+			"openstack --os-volume-api-version 3.27 volume attachment delete ATTACHMENT", nil},
 	// A destination needs the image to create a disk that it does not find (nova/virt/libvirt/imagebackend.py, cache).
-	{"image-deleted", Fails, "the image was deleted from Glance. The rebuild fails unless the disk is on shared storage (Ceph, " +
-		"NFS) or the destination has cached the image",
-		"if the hosts share their disks: " + declareShared + ". Otherwise stop the instance, snapshot it, and rebuild it " +
-			"from the snapshot, which erases its ephemeral disks",
+	{"image-deleted", Fails, "the image was deleted from Glance. " +
+		"The rebuild fails unless the disk is on shared storage (Ceph, NFS) or the destination has cached the image",
+		"if the hosts share their disks: " + declareShared +
+			". Otherwise stop the instance, snapshot it, and rebuild it from the snapshot, " +
+			"which erases its ephemeral disks",
 		func(d demand) bool { return d.imageMissing }},
 	{volumeBusy, Delayed, "Cinder does not attach a volume on another host until it is in-use again",
 		"wait for the operation to end; a backup of a snapshot avoids this state. If no operation is in progress: " +
 			"openstack volume set --state in-use VOLUME", nil},
 	{volumeServiceDown, Delayed, "the cinder-volume service of a volume is down, and no other one can attach it",
 		"start the service; 'openstack volume service list' shows its state", nil},
-	{volumeMigrating, Unknown, "a volume has two attachments during a migration. If the host fails now, the surplus one " +
-		"must be deleted first", "", nil},
-	{volumeMissing, Unknown, "Cinder does not list a volume that Nova has attached. If it is deleted, the rebuild fails",
+	{volumeMigrating, Unknown, "a volume has two attachments during a migration. If the host fails now, " +
+		"the surplus one must be deleted first", "", nil},
+	{volumeMissing, Unknown, "Cinder does not list a volume that Nova has attached. If it is deleted, " +
+		"the rebuild fails",
 		"check it: openstack volume show VOLUME. If it is deleted: openstack server remove volume ID VOLUME", nil},
 	// The destination uses the token of the evacuation's request (nova/virt/libvirt/driver.py, _attach_encryptor).
-	{volumeEncrypted, Unknown, "a volume is encrypted. The rebuild fails unless nova-evac's user may read its key, which " +
-		"Barbican's default policy forbids",
+	{volumeEncrypted, Unknown, "a volume is encrypted. " +
+		"The rebuild fails unless nova-evac's user may read its key, which Barbican's default policy forbids",
 		"grant that access as the manual describes under 'Encrypted volumes', and verify it with a test instance", nil},
 	// Placement does not track NUMA cells, huge pages or, by default, PCI devices. The scheduler's filters read them
 	// from Nova's database (nova/scheduler/filters/numa_topology_filter.py, pci_passthrough_filter.py).
@@ -131,11 +139,14 @@ var obstacles = []obstacleKind{
 		}},
 	{"numa", Unknown, "no API shows the free CPUs and memory of each NUMA cell (CPU pinning, or a NUMA topology)",
 		testByMigrating, demand.hasNUMATopology},
-	{"pci", Unknown, "Nova's API does not show the free PCI devices of a host (PCI passthrough, or an SR-IOV or vDPA port)",
+	{"pci", Unknown, "Nova's API does not show the free PCI devices of a host (PCI passthrough, " +
+		"or an SR-IOV or vDPA port)",
 		testByMigrating, demand.needsPCI},
-	{"capabilities", Unknown, "the flavor has capabilities: extra specs, which only the scheduler can match against a host",
+	{"capabilities", Unknown, "the flavor has capabilities: extra specs, " +
+		"which only the scheduler can match against a host",
 		testByMigrating, func(d demand) bool { return hasKeyWithPrefix(d.ExtraSpecs, "capabilities:") }},
-	{"image-unknown", Unknown, "the properties of the image or boot volume are unavailable, and may ask for a vTPM or special hosts",
+	{"image-unknown", Unknown, "the properties of the image or boot volume are unavailable, " +
+		"and may ask for a vTPM or special hosts",
 		"", func(d demand) bool { return d.imageUnknown }},
 }
 
@@ -188,7 +199,7 @@ func (o *Obstacle) explanation() string {
 func Obstacles(c *Cloud, hosts ...string) map[string]*Obstacle {
 	found, demandOf := map[string]*Obstacle{}, c.demands()
 	for _, host := range hosts {
-		for _, i := range c.Instances[host].Answer {
+		for _, i := range c.Instances[host].Value {
 			if o := demandOf(host, i).obstacle(); o != nil {
 				found[i.ID] = o
 			}
@@ -198,10 +209,10 @@ func Obstacles(c *Cloud, hosts ...string) map[string]*Obstacle {
 }
 
 // byObstacle collects instances by the ID of their obstacle.
-type byObstacle map[string]*hindrance
+type byObstacle map[string]*obstacleGroup
 
-// hindrance is an obstacle with the names and the evidence of all its instances.
-type hindrance struct {
+// obstacleGroup is an obstacle with the names and the evidence of all its instances.
+type obstacleGroup struct {
 	Obstacle
 	names []string
 }
@@ -209,7 +220,7 @@ type hindrance struct {
 func (b byObstacle) add(o *Obstacle, name string) {
 	h := b[o.ID]
 	if h == nil {
-		h = &hindrance{Obstacle: *o}
+		h = &obstacleGroup{Obstacle: *o}
 		h.Evidence, b[o.ID] = nil, h
 	}
 	h.names, h.Evidence = append(h.names, name), append(h.Evidence, o.Evidence...)
@@ -231,6 +242,6 @@ func (b byObstacle) each(report func(o *Obstacle, sentence string)) {
 		}
 		slices.Sort(h.Evidence)
 		h.Evidence = slices.Compact(h.Evidence)
-		report(&h.Obstacle, instancesNamed(h.names)+" "+verdict+": "+h.explanation())
+		report(&h.Obstacle, describeInstances(h.names)+" "+verdict+": "+h.explanation())
 	}
 }

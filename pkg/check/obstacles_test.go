@@ -21,7 +21,7 @@ func withFlavor(s specs) quirk { return func(_ *Cloud, vm *nova.Server) { vm.Ext
 
 func withImage(image nova.Image) quirk {
 	return func(c *Cloud, vm *nova.Server) {
-		vm.FromImage, vm.Image, c.Images.Answer = true, "i", map[string]nova.Image{"i": image}
+		vm.FromImage, vm.Image, c.Images.Value = true, "i", map[string]nova.Image{"i": image}
 	}
 }
 
@@ -32,7 +32,7 @@ func withVolumes(data, root nova.VolumeSummary) quirk {
 		data.Attachments = append([]nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vdb"}}, data.Attachments...)
 		root.Attachments = []nova.VolumeDevice{{Server: vm.ID, Device: "/dev/vda"}}
 		vm.Volumes, vm.RootDevice = []string{"data", "root"}, "/dev/vda"
-		c.Volumes.Answer = map[string]nova.VolumeSummary{"data": data, "root": root}
+		c.Volumes.Value = map[string]nova.VolumeSummary{"data": data, "root": root}
 	}
 }
 
@@ -42,25 +42,25 @@ func withData(v nova.VolumeSummary) quirk { return withVolumes(v, nova.VolumeSum
 func withBackends(backends ...nova.VolumeBackend) quirk {
 	return func(c *Cloud, vm *nova.Server) {
 		withData(nova.VolumeSummary{Pool: backends[0].Name + "#pool"})(c, vm)
-		c.Backends.Answer = backends
+		c.Backends.Value = backends
 	}
 }
 
 // withMemory gives the instance 4096 MB, all that its host has, and then changes the host's inventory.
 func withMemory(change func(*nova.Inventory)) quirk {
 	return func(c *Cloud, vm *nova.Server) {
-		c.Placement.Answer.Rooms["pa"].Allocations[vm.ID]["MEMORY_MB"] = 4096
+		c.Placement.Value.Usage["pa"].Allocations[vm.ID]["MEMORY_MB"] = 4096
 		c.inventory("a", "MEMORY_MB", change)
 	}
 }
 
 func withPort(vnic string) quirk {
-	return func(c *Cloud, vm *nova.Server) { c.VNICs.Answer = map[string][]string{vm.ID: {vnic}} }
+	return func(c *Cloud, vm *nova.Server) { c.VNICs.Value = map[string][]string{vm.ID: {vnic}} }
 }
 
 func withAggregate(metadata specs, hosts ...string) quirk {
 	return func(c *Cloud, _ *nova.Server) {
-		c.Aggregates.Answer = append(c.Aggregates.Answer, nova.Aggregate{Hosts: hosts, Metadata: metadata})
+		c.Aggregates.Value = append(c.Aggregates.Value, nova.Aggregate{Hosts: hosts, Metadata: metadata})
 	}
 }
 
@@ -77,7 +77,7 @@ func planOf(quirks ...quirk) (Facts, Forecast) {
 
 // The engine skips such an instance, too. The plan still names the obstacle.
 func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
-	f, _ := planOf(func(c *Cloud, _ *nova.Server) { c.Placement.Answer.Hypervisors[0].Type = "zvm" })
+	f, _ := planOf(func(c *Cloud, _ *nova.Server) { c.Placement.Value.Hypervisors[0].Type = "zvm" })
 	skipped := foreseen("vm", "active", "it stays", 0)
 	skipped.Reason = evacuate.UnsupportedHypervisor
 	p := NewForecast(f, "a", []evacuate.Prediction{skipped}, nil).Instances[0]
@@ -109,10 +109,10 @@ func TestObstacles(t *testing.T) {
 			[]quirk{withImage(nova.Image{}), withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "", Recovered},
 		{"a refusal comes before a failure", []quirk{deleted, withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", Refused},
 		{"accelerator port", []quirk{withPort("accelerator-direct")}, "accelerator-port", Refused},
-		{"share", []quirk{func(c *Cloud, _ *nova.Server) { c.Shares.Answer = map[string]bool{"vm": true} }}, "share", Refused},
+		{"share", []quirk{func(c *Cloud, _ *nova.Server) { c.Shares.Value = map[string]bool{"vm": true} }}, "share", Refused},
 		{"SEV", []quirk{withFlavor(specs{"hw:mem_encryption": "true"})}, "", Recovered},
 		{"VMware", []quirk{func(c *Cloud, _ *nova.Server) {
-			c.Placement.Answer.Hypervisors[0].Type = "VMware vCenter Server"
+			c.Placement.Value.Hypervisors[0].Type = "VMware vCenter Server"
 		}}, "hypervisor", Fails},
 		{"volume in error", []quirk{withVolumes(nova.VolumeSummary{Status: "error_extending"}, plain)}, "volume-error", Fails},
 		{"volume in use", []quirk{withData(nova.VolumeSummary{Status: "in-use"})}, "", Recovered},
@@ -124,13 +124,13 @@ func TestObstacles(t *testing.T) {
 			[]quirk{withData(nova.VolumeSummary{Status: "backing-up", Attachments: twice})}, "volume-attached-twice", Fails},
 		{"second attachment", []quirk{withData(nova.VolumeSummary{Attachments: twice})}, "volume-attached-twice", Fails},
 		{"only another instance's attachment", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) {
-			c.Volumes.Answer["data"].Attachments[0].Server = "other"
+			c.Volumes.Value["data"].Attachments[0].Server = "other"
 		}}, "volume-attached-twice", Fails},
 		{"second attachment with multiattach", []quirk{withData(nova.VolumeSummary{Attachments: twice, Multiattach: true})}, "", Recovered},
 		{"second attachment during a migration", []quirk{withData(nova.VolumeSummary{Attachments: twice}),
 			func(_ *Cloud, vm *nova.Server) { vm.TaskState = "migrating" }}, "volume-migrating", Unknown},
 		{"encrypted volume", []quirk{withData(nova.VolumeSummary{Encrypted: true})}, "volume-encrypted", Unknown},
-		{"unlisted volume", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) { delete(c.Volumes.Answer, "data") }},
+		{"unlisted volume", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) { delete(c.Volumes.Value, "data") }},
 			"volume-missing", Unknown},
 		{"cinder-volume elsewhere", []quirk{withBackends(backend("ctl@rbd", "", true))}, "", Recovered},
 		{"cinder-volume on the host", []quirk{withBackends(backend("a.example.org@lvm", "", true), backend("b@lvm", "", true))},
@@ -160,7 +160,7 @@ func TestObstacles(t *testing.T) {
 			c.part("pool", "pool", specs64{"DISK_GB": 100}, map[string]specs64{"vm": {"DISK_GB": 1}})
 		}}, "image-unknown", Unknown},
 		{"deleted image, root on a volume", []quirk{deleted, func(c *Cloud, _ *nova.Server) {
-			c.RootOnVolume.Answer = map[string]bool{"vm": true}
+			c.RootOnVolume.Value = map[string]bool{"vm": true}
 		}}, "image-unknown", Unknown},
 		{"Glance fails", []quirk{func(c *Cloud, vm *nova.Server) { vm.Image, c.Images.Err = "i", errors.New("503") }},
 			"image-unknown", Unknown},
@@ -182,7 +182,7 @@ func TestObstacles(t *testing.T) {
 				id = p.Obstacle.ID
 			}
 			stays := test.outcome == Refused || test.outcome == Fails || test.outcome == NoHost
-			if id != test.id || p.Outcome != test.outcome || stays != (plan.Left == 1) || stays != (p.Turn == 0) {
+			if id != test.id || p.Outcome != test.outcome || stays != (plan.Remaining == 1) || stays != (p.Position == 0) {
 				t.Errorf("obstacle %q: %+v", id, plan)
 			}
 			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == Unknown) {
@@ -220,18 +220,18 @@ func TestObstaclesThatPreventAnEvacuationFreeCapacity(t *testing.T) {
 	f.Cloud.boot("a", "windows", 1, 3000).ExtraSpecs = specs{"hw:tpm_version": "2.0"}
 	f.Cloud.boot("a", "web", 1, 1000)
 	f.Cloud.boot("b", "db", 1, 3000)
-	if _, hosts, _ := Room(*f, "a", []string{"web"}); len(hosts["web"]) != 1 {
+	if _, hosts, _ := LossOf(*f, "a", []string{"web"}); len(hosts["web"]) != 1 {
 		t.Errorf("web fits on %v", hosts)
 	}
 	at := slices.IndexFunc(Losses(*f), func(l Loss) bool { return l.Host == "a" })
-	if l := Losses(*f)[at]; l.Instances != 2 || l.Blocked != 1 || l.Left != 0 {
+	if l := Losses(*f)[at]; l.Instances != 2 || l.Blocked != 1 || l.Unplaced != 0 {
 		t.Errorf("%+v", l)
 	}
 }
 
 func TestObstaclesNameTheirEvidenceOnce(t *testing.T) {
 	f, plan := planOf(withMemory(func(*nova.Inventory) {}), func(c *Cloud, _ *nova.Server) {
-		c.Placement.Answer.Providers[0].Name = "a"
+		c.Placement.Value.Providers[0].Name = "a"
 		c.boot("a", "web", 1, 1024)
 	})
 	const fact = "a has 5120 of 4096 MEMORY_MB allocated"
@@ -249,8 +249,8 @@ func TestADelayedInstanceNeedsCapacity(t *testing.T) {
 	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Instances[0].Outcome != NoHost {
 		t.Errorf("in a full cloud: %+v", plan)
 	}
-	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Room.Uncertain != 1 {
-		t.Errorf("with pinned CPUs: %+v", plan.Room)
+	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Capacity.Uncertain != 1 {
+		t.Errorf("with pinned CPUs: %+v", plan.Capacity)
 	}
 }
 
@@ -270,7 +270,7 @@ func TestFailedQueriesAreNamed(t *testing.T) {
 		{func(c *Cloud) { c.Groups.Err = err }, "hint policy os_compute_api:os-server-groups:index:all_projects", true},
 		{func(c *Cloud) { c.Placement.Err = err }, "warning policy placement:resource_providers:list", true},
 		{func(c *Cloud) { c.RootOnVolume.Err = err }, "warning policy os_compute_api:os-volumes-attachments:index", false},
-		{func(c *Cloud) { c.Actions = err }, "warning policy os_compute_api:os-instance-actions:list", false},
+		{func(c *Cloud) { c.ActionsErr = err }, "warning policy os_compute_api:os-instance-actions:list", false},
 	} {
 		f, plan := planOf(func(c *Cloud, _ *nova.Server) { test.fail(c) })
 		if first := Findings(f)[0]; brief(first) != test.finding || test.noted != (len(plan.Notes) == 1) {

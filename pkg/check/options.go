@@ -8,44 +8,44 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// options are the options of the whole cluster that can be wrong. want is a good value. In
-// found, VALUE stands for today's value.
-var options = []struct {
+// optionRules are the cluster options that can be misconfigured. want is a good value. In found, VALUE is a placeholder
+// for the current value.
+var optionRules = []struct {
 	name        string
-	wrong       func(value string) bool
+	isWrong     func(value string) bool
 	severity    Severity
 	topic       Topic
 	found, want string
 }{
-	{"stonith-enabled", untrue, Broken, Stonith,
+	{"stonith-enabled", isFalse, Broken, Stonith,
 		"Fencing is disabled (VALUE): no host is fenced or evacuated", "true"},
-	{"startup-fencing", untrue, Broken, Stonith,
+	{"startup-fencing", isFalse, Broken, Stonith,
 		"It is VALUE: Pacemaker assumes that a node is off if it has not seen it since startup. " +
 			"Instances could run on two hosts (split brain)", "true"},
 	{"no-quorum-policy", func(value string) bool { return value == "ignore" }, Warning, Quorum,
 		"It is VALUE: the partitions of a split cluster fence each other", "stop"},
 	{"stonith-timeout", func(value string) bool {
 		limit, known := cibconfig.Duration(value)
-		return !known || limit < leastFencing
+		return !known || limit < minFencingTimeout
 	}, Warning, Timeout,
 		"It is VALUE: a fence device that takes longer counts as failed", "60s"},
-	{"concurrent-fencing", untrue, Hint, Stonith,
+	{"concurrent-fencing", isFalse, Hint, Stonith,
 		"It is disabled: when two hosts fail together, the second is fenced about a minute later", "true"},
 	{"load-threshold", func(value string) bool { return strings.TrimSuffix(value, "%") != "0" }, Hint, Stonith,
 		"It is VALUE: on a busy controller Pacemaker throttles itself, and fences one host at a time", "0%"},
 }
 
-func untrue(value string) bool { return !cibconfig.IsTrue(value) }
+func isFalse(value string) bool { return !cibconfig.IsTrue(value) }
 
-// leastFencing is what a power device and the hook need together: a BMC takes up to 15 seconds, and the
-// hook 5 seconds for Nova.
-const leastFencing = 30 * time.Second
+// minFencingTimeout is the time that a power device and the hook need together: a BMC takes up to 15 seconds, and the
+// hook up to 5 seconds for Nova.
+const minFencingTimeout = 30 * time.Second
 
-// options looks at the options of the whole cluster, and at its state.
-func (ck *checker) options(c Cluster) {
-	for _, o := range options {
+// checkOptions checks the cluster-wide options and state.
+func (ck *checker) checkOptions(c Cluster) {
+	for _, o := range optionRules {
 		name, value := c.Config.OptionName(o.name), c.Config.Property(o.name)
-		if o.wrong(value) {
+		if o.isWrong(value) {
 			ck.add(o.severity, o.topic, name,
 				strings.Replace(o.found, "VALUE", value, 1),
 				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.want))
@@ -61,9 +61,9 @@ func (ck *checker) options(c Cluster) {
 			"This partition has no quorum: it cannot fence or evacuate",
 			"crm_mon -1 shows which controllers are missing")
 	}
-	if c.Unwritable != nil {
+	if c.WriteErr != nil {
 		ck.add(Broken, CIB, "",
-			"The CIB rejects changes: "+oneLine(c.Unwritable),
+			"The CIB rejects changes: "+oneLine(c.WriteErr),
 			"see pacemaker.log (pacemaker-based) on this controller")
 	}
 }

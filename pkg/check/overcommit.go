@@ -21,7 +21,7 @@ func (p Placement) unclaimable() map[string]evidence {
 		found[consumer].add(obstacle, fact)
 	}
 	for _, provider := range p.Providers {
-		usage, name := p.Rooms[provider.ID], cmp.Or(provider.Name, provider.ID)
+		usage, name := p.Usage[provider.ID], cmp.Or(provider.Name, provider.ID)
 		for _, class := range slices.Sorted(maps.Keys(usage.Inventories)) {
 			inventory := usage.Inventories[class]
 			var used int64
@@ -31,7 +31,8 @@ func (p Placement) unclaimable() map[string]evidence {
 			for consumer, resources := range usage.Allocations {
 				amount := resources[class]
 				if amount > 0 && used > inventory.Capacity() {
-					add(consumer, overCapacity, fmt.Sprintf("%s has %d of %d %s allocated", name, used, inventory.Capacity(), class))
+					add(consumer, overCapacity,
+						fmt.Sprintf("%s has %d of %d %s allocated", name, used, inventory.Capacity(), class))
 				}
 				if amount > 0 && !inventory.Accepts(amount) {
 					add(consumer, allocationSize, fmt.Sprintf("%d %s on %s", amount, class, name))

@@ -9,11 +9,11 @@ import (
 // fences the host (a regression that 2.1.6 fixes, according to Pacemaker's ChangeLog).
 const fencesOnRestart = "2.1.5"
 
-// patching reports a cluster in which a restart of pacemaker_remote probably powers a compute host off.
+// checkPatching reports a cluster in which a restart of pacemaker_remote probably powers a compute host off.
 //
 // It is only a hint, because the check cannot see the compute hosts' version or their needrestart settings. No
 // precaution would clear a warning, and a permanent exit code 6 would hide the warnings that an operator can fix.
-func (ck *checker) patching(c Cluster, h hosts) {
+func (ck *checker) checkPatching(c Cluster, h computeHosts) {
 	version, _, _ := strings.Cut(c.Config.Property("dc-version"), "-") // 2.1.5-a3f44794f94
 	if version != fencesOnRestart || !slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
 		return

@@ -9,11 +9,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-// patience looks at the device that asks hosts before their power is cut, if there is one.
-func (ck *checker) patience(c Cluster, h hosts) {
+// checkPatience checks the grace period devices, which probe hosts before their power is cut.
+func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 	devices := c.Config.OfType(cibconfig.Patience)
 	for _, device := range devices {
-		asks := fence.PatienceOf(device)
+		gracePeriod := fence.PatienceOf(device)
 		if device.Parameters["pcmk_action_limit"] != "-1" {
 			ck.add(Warning, Patience, device.ID,
 				"Pacemaker lets it probe only one host at a time (pcmk_action_limit): the last hosts are powered off",
@@ -24,38 +24,44 @@ func (ck *checker) patience(c Cluster, h hosts) {
 				"Pacemaker makes it probe each failed host twice (pcmk_off_retries), and recovers nothing meanwhile",
 				"set pcmk_off_retries=1")
 		}
-		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeoutParameter], c.Config.Property("stonith-timeout")))
-		if known && limit < asks+fence.OffMargin {
+		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeoutParameter],
+			c.Config.Property("stonith-timeout")))
+		if known && limit < gracePeriod+fence.OffMargin {
 			ck.add(Warning, Patience, device.ID,
-				fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power", asks, limit),
-				fmt.Sprintf("set %s=%.0fs", fence.OffTimeoutParameter, (asks+fence.OffMargin).Seconds()))
+				fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power",
+					gracePeriod, limit),
+				fmt.Sprintf("set %s=%.0fs", fence.OffTimeoutParameter, (gracePeriod+fence.OffMargin).Seconds()))
 		}
-		var forgets []string
+		var expiringEarly []string
 		for _, n := range h.nodes {
 			connection, _ := c.Config.Primitive(n.name)
-			limit, _ := cibconfig.Duration(cmp.Or(connection.Meta["failure-timeout"], c.Config.RscDefaults["failure-timeout"]))
-			if n.remote && c.Config.MaySpare(n.name) && limit > 0 && limit <= fence.MinFailureTimeout(asks) {
-				forgets = append(forgets, n.name)
+			limit, _ := cibconfig.Duration(cmp.Or(connection.Meta["failure-timeout"],
+				c.Config.RscDefaults["failure-timeout"]))
+			if n.remote && c.Config.MaySpare(n.name) && limit > 0 && limit <= fence.MinFailureTimeout(gracePeriod) {
+				expiringEarly = append(expiringEarly, n.name)
 			}
 		}
-		if len(forgets) > 0 {
+		if len(expiringEarly) > 0 {
 			ck.add(Warning, Patience, device.ID,
-				"Pacemaker forgets too soon which hosts became unreachable together (failure-timeout of "+some(forgets)+")",
-				fmt.Sprintf("set the meta attribute failure-timeout to at least %.0fs", (fence.MinFailureTimeout(asks)+fence.OffMargin).Seconds()))
+				"Pacemaker forgets too soon which hosts became unreachable together (failure-timeout of "+
+					abridged(expiringEarly)+")",
+				fmt.Sprintf("set the meta attribute failure-timeout to at least %.0fs",
+					(fence.MinFailureTimeout(gracePeriod)+fence.OffMargin).Seconds()))
 		}
 	}
-	if len(devices) > 0 && c.May != nil {
-		for _, id := range fence.SplitBrainRisks(c.Config, c.May) {
+	if len(devices) > 0 && c.MayRun != nil {
+		for _, id := range fence.SplitBrainRisks(c.Config, c.MayRun) {
 			ck.add(Broken, Patience, id,
-				"It is not a plain clone, and may run on compute hosts: when an unreachable host reconnects, it runs on two nodes (split brain)",
+				"It is not a plain clone, and may run on compute hosts: when an unreachable host reconnects, "+
+					"it runs on two nodes (split brain)",
 				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote")
 		}
 	}
 }
 
-// asksFirst reports whether a level has the device that asks hosts, and looks at such a level. first and last say
-// whether it is the first or the last level of the node.
-func (ck *checker) asksFirst(c Cluster, n node, level cibconfig.Level, first, last bool) bool {
+// checkPatienceLevel checks a level if it has a grace period device, and reports whether it does. first and last are
+// true for the node's first and last level.
+func (ck *checker) checkPatienceLevel(c Cluster, n node, level cibconfig.Level, first, last bool) bool {
 	var device cibconfig.Primitive
 	for _, id := range level.Devices {
 		if p, _ := c.Config.Primitive(id); p.Type == cibconfig.Patience {
@@ -66,17 +72,18 @@ func (ck *checker) asksFirst(c Cluster, n node, level cibconfig.Level, first, la
 		return false
 	}
 	where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
-	alone := "put " + device.ID + " alone in the first level"
+	remedy := "put " + device.ID + " alone in the first level"
 	switch {
 	case len(level.Devices) > 1:
 		ck.add(Broken, Level, n.name,
-			where+" fails when only this host is down: "+device.ID+" leaves cutting the power to the next level", alone)
+			where+" fails when only this host is down: "+device.ID+" leaves cutting the power to the next level",
+			remedy)
 	case last:
 		ck.add(Broken, Level, n.name,
 			"Nothing cuts its power after "+where+": if only this host fails, it is never fenced",
 			"add a level with its fence device, followed by the hook")
 	case !first:
-		ck.add(Broken, Level, n.name, where+" probes the host after another level has tried to cut its power", alone)
+		ck.add(Broken, Level, n.name, where+" probes the host after another level has tried to cut its power", remedy)
 	case !n.remote:
 		ck.add(Hint, Level, n.name,
 			where+" has no effect: only remote nodes are probed, and this is a full member",

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// ranking keeps rooms sorted by a score, the highest first, and by host among equals. A room must be removed before
-// its score changes, and inserted again afterwards.
+// ranking keeps hosts sorted by descending score, and by name among equals. A host must be removed before its score
+// changes, and inserted again afterwards.
 type ranking struct {
-	score   func(*room) float64
+	score   func(*hostCapacity) float64
 	entries []ranked
 }
 
 type ranked struct {
-	*room
+	*hostCapacity
 	score float64
 }
 
@@ -21,26 +21,26 @@ func compareRanked(a, b ranked) int {
 	return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.index, b.index))
 }
 
-func newRanking(rooms []*room, score func(*room) float64) *ranking {
+func newRanking(hosts []*hostCapacity, score func(*hostCapacity) float64) *ranking {
 	k := &ranking{score: score}
-	for _, r := range rooms {
-		k.entries = append(k.entries, ranked{r, score(r)})
+	for _, h := range hosts {
+		k.entries = append(k.entries, ranked{h, score(h)})
 	}
 	slices.SortFunc(k.entries, compareRanked)
 	return k
 }
 
-func (k *ranking) insert(r *room) {
-	entry := ranked{r, k.score(r)}
-	at, _ := slices.BinarySearchFunc(k.entries, entry, compareRanked)
-	k.entries = slices.Insert(k.entries, at, entry)
+func (k *ranking) insert(h *hostCapacity) {
+	entry := ranked{h, k.score(h)}
+	i, _ := slices.BinarySearchFunc(k.entries, entry, compareRanked)
+	k.entries = slices.Insert(k.entries, i, entry)
 }
 
-// remove reports whether the room was in the ranking.
-func (k *ranking) remove(r *room) bool {
-	at, found := slices.BinarySearchFunc(k.entries, ranked{r, k.score(r)}, compareRanked)
+// remove removes h, and reports whether it was in the ranking.
+func (k *ranking) remove(h *hostCapacity) bool {
+	i, found := slices.BinarySearchFunc(k.entries, ranked{h, k.score(h)}, compareRanked)
 	if found {
-		k.entries = slices.Delete(k.entries, at, at+1)
+		k.entries = slices.Delete(k.entries, i, i+1)
 	}
 	return found
 }
@@ -49,76 +49,77 @@ func (k *ranking) remove(r *room) bool {
 // the hosts down to the first that fits. The N+1 check places every instance of the cloud: with a scan of all hosts
 // for each, it would be quadratic.
 type pool struct {
-	rooms []*room          // sorted by host
-	total map[string]int64 // the capacity of all rooms, by resource class
-	// rankings has one entry for each combination of resource classes that instances need, by guest.classes.
+	hosts []*hostCapacity  // sorted by name
+	total map[string]int64 // the capacity of all hosts, by resource class
+	// rankings has one entry for each combination of resource classes that instances need, by instance.classes.
 	rankings map[string]*ranking
-	// examined counts the rooms that best has tested. Tests use it as a measure of work.
+	// examined counts the hosts that best has tested. Tests use it as a measure of work.
 	examined int
 }
 
-// newPool returns the pool of the usable rooms for which include is true.
-func newPool(rooms []*room, include func(*room) bool) *pool {
+// newPool returns the pool of the usable hosts for which include is true.
+func newPool(hosts []*hostCapacity, include func(*hostCapacity) bool) *pool {
 	p := &pool{total: map[string]int64{}, rankings: map[string]*ranking{}}
-	for _, r := range rooms {
-		if r.usable && include(r) {
-			p.insert(r)
+	for _, h := range hosts {
+		if h.usable && include(h) {
+			p.insert(h)
 		}
 	}
 	return p
 }
 
-func compareRooms(a, b *room) int { return cmp.Compare(a.index, b.index) }
+func compareHosts(a, b *hostCapacity) int { return cmp.Compare(a.index, b.index) }
 
-func (p *pool) insert(r *room) {
-	at, _ := slices.BinarySearchFunc(p.rooms, r, compareRooms)
-	p.rooms = slices.Insert(p.rooms, at, r)
-	for class, amount := range r.capacity {
+func (p *pool) insert(h *hostCapacity) {
+	i, _ := slices.BinarySearchFunc(p.hosts, h, compareHosts)
+	p.hosts = slices.Insert(p.hosts, i, h)
+	for class, amount := range h.capacity {
 		p.total[class] += amount
 	}
 	for _, k := range p.rankings {
-		k.insert(r)
+		k.insert(h)
 	}
 }
 
-// remove reports whether the room was in the pool.
-func (p *pool) remove(r *room) bool {
-	at, found := slices.BinarySearchFunc(p.rooms, r, compareRooms)
+// remove removes h, and reports whether it was in the pool.
+func (p *pool) remove(h *hostCapacity) bool {
+	i, found := slices.BinarySearchFunc(p.hosts, h, compareHosts)
 	if !found {
 		return false
 	}
-	p.rooms = slices.Delete(p.rooms, at, at+1)
-	for class, amount := range r.capacity {
+	p.hosts = slices.Delete(p.hosts, i, i+1)
+	for class, amount := range h.capacity {
 		p.total[class] -= amount
 	}
 	for _, k := range p.rankings {
-		k.remove(r)
+		k.remove(h)
 	}
 	return true
 }
 
-// update applies a change of free capacity to a room of the pool.
-func (p *pool) update(r *room, change func()) {
+// update applies a change of free capacity to a host of the pool.
+func (p *pool) update(h *hostCapacity, change func()) {
 	for _, k := range p.rankings {
-		k.remove(r)
+		k.remove(h)
 	}
 	change()
 	for _, k := range p.rankings {
-		k.insert(r)
+		k.insert(h)
 	}
 }
 
 // best returns the host with the most free capacity on which an instance fits, or nil.
-func (p *pool) best(g guest) *room {
-	k := p.rankings[g.classes]
+func (p *pool) best(inst instance) *hostCapacity {
+	k := p.rankings[inst.classes]
 	if k == nil {
-		needs := g.needs
-		k = newRanking(p.rooms, func(r *room) float64 { return r.share(needs) })
-		p.rankings[g.classes] = k
+		needs := inst.needs
+		k = newRanking(p.hosts, func(h *hostCapacity) float64 { return h.freeShare(needs) })
+		p.rankings[inst.classes] = k
 	}
-	for _, r := range k.entries {
-		if p.examined++; r.lacks(g) == "" {
-			return r.room
+	for _, h := range k.entries {
+		p.examined++
+		if h.shortage(inst) == "" {
+			return h.hostCapacity
 		}
 	}
 	return nil
@@ -126,36 +127,37 @@ func (p *pool) best(g guest) *room {
 
 // move is an instance with its destination.
 type move struct {
-	guest guest
-	to    *room
+	instance instance
+	to       *hostCapacity
 }
 
 // fit places instances on hosts, the largest first, each on the host with the most free capacity. It returns the
 // moves, and the instances that fit nowhere. Nova's scheduler may do better or worse: an instance that
 // just fits here may find no host there.
-func (p *pool) fit(guests []guest) (moves []move, left []guest) {
-	guests = slices.Clone(guests)
-	slices.SortStableFunc(guests, func(a, b guest) int { return cmp.Compare(b.share(p.total), a.share(p.total)) })
+func (p *pool) fit(instances []instance) (moves []move, unplaced []instance) {
+	instances = slices.Clone(instances)
+	slices.SortStableFunc(instances,
+		func(a, b instance) int { return cmp.Compare(b.dominantShare(p.total), a.dominantShare(p.total)) })
 	full := map[string]bool{} // shapes that fit nowhere any more
-	for _, g := range guests {
-		var to *room
-		if !full[g.shape] {
-			to = p.best(g)
+	for _, inst := range instances {
+		var to *hostCapacity
+		if !full[inst.shape] {
+			to = p.best(inst)
 		}
 		if to == nil {
-			full[g.shape] = true
-			left = append(left, g)
+			full[inst.shape] = true
+			unplaced = append(unplaced, inst)
 			continue
 		}
-		p.update(to, func() { to.add(g) })
-		moves = append(moves, move{g, to})
+		p.update(to, func() { to.add(inst) })
+		moves = append(moves, move{inst, to})
 	}
-	return moves, left
+	return moves, unplaced
 }
 
 // undo frees the capacity that moves have taken.
 func (p *pool) undo(moves []move) {
 	for _, m := range moves {
-		p.update(m.to, func() { m.to.release(m.guest) })
+		p.update(m.to, func() { m.to.release(m.instance) })
 	}
 }

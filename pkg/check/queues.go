@@ -14,7 +14,7 @@ import (
 // brokerTimeout limits the inspection of the brokers, which makes one request for each host.
 const brokerTimeout = time.Minute
 
-// RPCQueues is what the brokers of transport_url_file say.
+// RPCQueues holds the facts from the brokers of transport_url_file.
 type RPCQueues struct {
 	// Hosts are the compute hosts that should be listening on their queues.
 	Hosts []string
@@ -22,7 +22,7 @@ type RPCQueues struct {
 	Brokers []broker.Report
 }
 
-// InspectQueues tries the brokers of some files, and looks for the queues of the services that are up.
+// InspectQueues connects to the brokers that the files name, and looks up the queues of the services that are up.
 func InspectQueues(ctx context.Context, files []string, services []nova.Service) RPCQueues {
 	var q RPCQueues
 	for _, s := range services {
@@ -37,26 +37,27 @@ func InspectQueues(ctx context.Context, files []string, services []nova.Service)
 	return q
 }
 
-// queues looks at the supervisors' access to RabbitMQ.
-func (ck *checker) queues(f Facts) {
+// checkQueues checks the supervisors' access to RabbitMQ.
+func (ck *checker) checkQueues(f Facts) {
 	switch {
 	case f.Queues == nil:
 	case len(f.Queues.Brokers) == 0:
-		ck.noBroker(f)
+		ck.checkNoBroker(f)
 	default:
 		complete := true
 		for _, report := range f.Queues.Brokers {
-			ck.brokerAccess(report)
+			ck.checkBrokerAccess(report)
 			complete = complete && report.Err == nil
 		}
 		if complete {
-			ck.hostQueues(*f.Queues)
+			ck.checkHostQueues(*f.Queues)
 		}
 	}
 }
 
-// noBroker is only a hint: nova-evac then keeps a host off if it sees a queued request, which costs time, not data.
-func (ck *checker) noBroker(f Facts) {
+// checkNoBroker adds only a hint: without a broker, nova-evac keeps a host off if it sees a queued request, which costs
+// time, not data.
+func (ck *checker) checkNoBroker(f Facts) {
 	if f.Cluster == nil || len(f.Cluster.Config.OfType(agents.Supervisor.Name)) == 0 {
 		return
 	}
@@ -70,7 +71,7 @@ func (ck *checker) noBroker(f Facts) {
 		"set transport_url_file on "+agents.Supervisor.Name+" (docs/configuring.md, \"Queued RPC messages\")")
 }
 
-func (ck *checker) brokerAccess(r broker.Report) {
+func (ck *checker) checkBrokerAccess(r broker.Report) {
 	const found = "RPC queues cannot be deleted with transport_url_file: "
 	switch {
 	case errors.Is(r.Err, broker.ErrRefused):
@@ -87,9 +88,9 @@ func (ck *checker) brokerAccess(r broker.Report) {
 	}
 }
 
-// hostQueues verifies that each host's queue is on exactly one broker, and that the host listens there. A queue of that
-// name anywhere else could make a deletion count as confirmed while the real queue remains.
-func (ck *checker) hostQueues(q RPCQueues) {
+// checkHostQueues verifies that each host's queue is on exactly one broker, and that the host listens there. A queue of
+// that name anywhere else could make a deletion count as confirmed while the real queue remains.
+func (ck *checker) checkHostQueues(q RPCQueues) {
 	var missing, unused, ambiguous, fine []string
 	for _, host := range q.Hosts {
 		brokers, consumers := map[string]bool{}, 0
@@ -111,21 +112,23 @@ func (ck *checker) hostQueues(q RPCQueues) {
 		}
 	}
 	if len(missing) > 0 {
-		ck.add(Warning, Queues, sole(missing), "No broker of transport_url_file has the RPC queue of "+some(missing),
+		ck.add(Warning, Queues, soleName(missing),
+			"No broker of transport_url_file has the RPC queue of "+abridged(missing),
 			"add a file with the transport_url that nova-compute uses there; each cell has its own")
 	}
 	if len(unused) > 0 {
-		ck.add(Warning, Queues, sole(unused),
-			"Nothing listens on the RPC queue of "+some(unused)+". If nova-compute uses another broker or vhost, "+
+		ck.add(Warning, Queues, soleName(unused),
+			"Nothing listens on the RPC queue of "+abridged(unused)+". If nova-compute uses another broker or vhost, "+
 				"nova-evac deletes the wrong queue, and trusts that (split brain)",
 			"check that nova-compute is running there, and has a transport_url of transport_url_file")
 	}
 	if len(ambiguous) > 0 {
-		ck.add(Warning, Queues, sole(ambiguous),
-			"Several brokers of transport_url_file have an RPC queue of "+some(ambiguous)+", and all would be deleted",
+		ck.add(Warning, Queues, soleName(ambiguous),
+			"Several brokers of transport_url_file have an RPC queue of "+abridged(ambiguous)+
+				", and all would be deleted",
 			"name one file for each cell of this cloud, and delete queues that a host has left in a former cell")
 	}
 	if len(fine) > 0 {
-		ck.add(Fine, Queues, "", "The RPC queues of "+number(len(fine), "host")+" can be deleted after a fencing", "")
+		ck.add(Fine, Queues, "", "The RPC queues of "+count(len(fine), "host")+" can be deleted after a fencing", "")
 	}
 }

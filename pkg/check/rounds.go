@@ -7,8 +7,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// rounds reports connections that Pacemaker tries for too long, or forever, before it fences their host.
-func (ck *checker) rounds(c cibconfig.Config, h hosts) {
+// checkReconnectRounds reports connections that Pacemaker retries for too long, or forever, before it fences their
+// host.
+func (ck *checker) checkReconnectRounds(c cibconfig.Config, h computeHosts) {
 	var endless, slow []string
 	for _, n := range h.nodes {
 		connection, _ := c.Primitive(n.name)
@@ -24,14 +25,17 @@ func (ck *checker) rounds(c cibconfig.Config, h hosts) {
 			slow = append(slow, n.name)
 		}
 	}
-	const do = "run nova-evac setup --apply"
-	members := number(len(c.Members()), "controller")
+	const remedy = "run nova-evac setup --apply"
+	members := count(len(c.Members()), "controller")
 	if len(endless) > 0 {
-		ck.add(Warning, Timeout, sole(endless), fmt.Sprintf("A host that dies with its controller may never be fenced: "+
-			"the failure-timeout of %s may expire before Pacemaker has tried to connect from %s", some(endless), members), do)
+		ck.add(Warning, Timeout, soleName(endless),
+			fmt.Sprintf("A host that dies with its controller may never be fenced: "+
+				"the failure-timeout of %s may expire before Pacemaker has tried to connect "+
+				"from %s", abridged(endless), members), remedy)
 	}
 	if len(slow) > 0 {
-		ck.add(Hint, Timeout, sole(slow), fmt.Sprintf("A host that dies with its controller is fenced late: "+
-			"the start timeout of %s is above %v, and Pacemaker tries from %s", some(slow), cibconfig.StartTimeout, members), do)
+		ck.add(Hint, Timeout, soleName(slow), fmt.Sprintf("A host that dies with its controller is fenced late: "+
+			"the start timeout of %s is above %v, and Pacemaker tries from %s", abridged(slow), cibconfig.StartTimeout,
+			members), remedy)
 	}
 }

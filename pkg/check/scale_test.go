@@ -31,14 +31,14 @@ func site(t *testing.T, n int) Facts {
 		"compute-3:compute-3", "compute-3:compute-3" + hostMap.String()})
 	c := f.Cloud
 	for _, host := range added {
-		c.Services.Answer = append(c.Services.Answer,
+		c.Services.Value = append(c.Services.Value,
 			nova.Service{ID: "s" + host, Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		c.addHost(host, map[string]int64{"VCPU": 16, "MEMORY_MB": 8192})
 		for i := range 4 {
 			c.boot(host, fmt.Sprint(host, "-", i), 1, int64(256+128*i)).FromImage = true
 		}
 	}
-	c.Aggregates.Answer = []nova.Aggregate{{Name: "ceph", Metadata: map[string]string{rules.SharedDisks: "true"},
+	c.Aggregates.Value = []nova.Aggregate{{Name: "ceph", Metadata: map[string]string{rules.SharedDisks: "true"},
 		Hosts: append(added, "compute-1", "compute-2", "compute-3")}}
 	return f
 }
@@ -49,9 +49,9 @@ func TestScale(t *testing.T) {
 	for name, work := range map[string]func(Facts) float64{
 		"allocations": func(f Facts) float64 { return testing.AllocsPerRun(1, func() { Findings(f) }) },
 		"hosts_examined": func(f Facts) float64 {
-			s, _ := newStock(f)
+			s, _ := newInventory(f)
 			s.losses()
-			s.bears(nil, 0)
+			s.tolerance(nil, 0)
 			return float64(s.inZone["nova"].examined)
 		},
 	} {
@@ -67,8 +67,8 @@ func TestScale(t *testing.T) {
 func randomCloud(seed uint64) Facts {
 	random := rand.New(rand.NewPCG(seed, 0))
 	f := cloudOf(strings.Fields("a b c d e f g h")...)
-	for n := range f.Cloud.Services.Answer {
-		s := &f.Cloud.Services.Answer[n]
+	for n := range f.Cloud.Services.Value {
+		s := &f.Cloud.Services.Value[n]
 		s.Zone, s.Enabled = fmt.Sprint(random.IntN(2)), random.IntN(8) > 0
 		f.Cloud.inventory(s.Host, "MEMORY_MB", func(i *nova.Inventory) { i.Total += 1024 * random.Int64N(3) })
 		if random.IntN(2) == 0 {
@@ -86,21 +86,21 @@ func randomCloud(seed uint64) Facts {
 
 func TestPoolChoosesAsAScanOfAllHosts(t *testing.T) {
 	for seed := range uint64(100) {
-		s, _ := newStock(randomCloud(seed))
-		p := newPool(s.rooms, func(*room) bool { return true })
-		for _, dead := range s.rooms[:4] {
+		s, _ := newInventory(randomCloud(seed))
+		p := newPool(s.hosts, func(*hostCapacity) bool { return true })
+		for _, dead := range s.hosts[:4] {
 			p.remove(dead)
-			for _, g := range s.guests[dead.host] {
-				var want *room
-				for _, r := range p.rooms {
-					if r.lacks(g) == "" && (want == nil || r.share(g.needs) > want.share(g.needs)) {
+			for _, g := range s.instances[dead.host] {
+				var want *hostCapacity
+				for _, r := range p.hosts {
+					if r.shortage(g) == "" && (want == nil || r.freeShare(g.needs) > want.freeShare(g.needs)) {
 						want = r
 					}
 				}
 				if got := p.best(g); got != want {
 					t.Fatalf("seed %d: %s goes to %+v, want %+v", seed, g.id, got, want)
 				}
-				p.fit([]guest{g})
+				p.fit([]instance{g})
 			}
 		}
 	}
@@ -110,8 +110,8 @@ func TestLossesDoNotAffectEachOther(t *testing.T) {
 	for seed := range uint64(100) {
 		f := randomCloud(seed)
 		for _, got := range Losses(f) {
-			fresh, _ := newStock(f)
-			want := fresh.lose(fresh.roomsOf[got.Host][0], fresh.guests[got.Host])
+			fresh, _ := newInventory(f)
+			want := fresh.simulateLoss(fresh.byName[got.Host][0], fresh.instances[got.Host])
 			want.Blocked = len(fresh.blocked[got.Host]) // some hosts are over their capacity
 			want.Instances += want.Blocked
 			if !reflect.DeepEqual(got, want) {

@@ -13,8 +13,9 @@ import (
 // with 250 (crm_simulate 2.1.5).
 const maxRemotes = 100
 
-// size reports a cluster that is too large for Pacemaker's scheduler, and a clone-max that does not suit the cluster.
-func (ck *checker) size(c cibconfig.Config) {
+// checkSize reports a cluster that is too large for Pacemaker's scheduler, and a clone-max that does not suit the
+// cluster.
+func (ck *checker) checkSize(c cibconfig.Config) {
 	if n := len(c.Remotes()); n > maxRemotes {
 		ck.add(Warning, Size, "",
 			fmt.Sprintf("The cluster has %d remote nodes: above %d, Pacemaker's scheduler delays fencing and recovery",
@@ -27,13 +28,15 @@ func (ck *checker) size(c cibconfig.Config) {
 		if !cloned {
 			continue
 		}
-		do := fmt.Sprintf("crm_resource --meta -r %s -p clone-max -v %d", clone.ID, controllers)
+		remedy := fmt.Sprintf("crm_resource --meta -r %s -p clone-max -v %d", clone.ID, controllers)
 		if limit, err := strconv.Atoi(clone.Meta["clone-max"]); err == nil && limit < controllers {
 			ck.add(Hint, Size, clone.ID,
-				fmt.Sprintf("It has clone-max=%d, so not all of the %d controllers run a supervisor", limit, controllers), do)
+				fmt.Sprintf("It has clone-max=%d, "+
+					"so not all of the %d controllers run a supervisor", limit, controllers), remedy)
 		} else if c.NeedsCloneMax(clone) {
 			ck.add(Hint, Size, clone.ID,
-				"It has no clone-max: Pacemaker's scheduler spends time on an unused instance for each remote node", do)
+				"It has no clone-max: Pacemaker's scheduler spends time on an unused instance for each remote node",
+				remedy)
 		}
 	}
 }

@@ -15,11 +15,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
-// supervisors looks at the resource that runs the supervisors.
-func (ck *checker) supervisors(c Cluster, version string) {
+// checkSupervisors checks the resource that runs the supervisors.
+func (ck *checker) checkSupervisors(c Cluster, version string) {
 	for _, p := range c.Config.OfType(agents.NovaEvacuate.Name) {
 		ck.add(Broken, Clone, p.ID,
-			"The old NovaEvacuate is also configured: both evacuate the same host, and an instance may run on two hosts (split brain)",
+			"The old NovaEvacuate is also configured: both evacuate the same host, "+
+				"and an instance may run on two hosts (split brain)",
 			"crm_resource --meta -r "+p.ID+" -p target-role -v Stopped, then remove it")
 	}
 	resources := c.Config.OfType(agents.Supervisor.Name)
@@ -32,55 +33,58 @@ func (ck *checker) supervisors(c Cluster, version string) {
 		clone, cloned := c.Config.Clone(p.Clone)
 		if !cloned {
 			ck.add(Warning, Clone, p.ID,
-				"It is not cloned: when its controller fails, an evacuation waits until Pacemaker has started it elsewhere",
+				"It is not cloned: when its controller fails, "+
+					"an evacuation waits until Pacemaker has started it elsewhere",
 				"configure "+p.ID+" as a clone")
 		}
-		ck.password(p)
-		ck.operations(c.Config, p)
+		ck.checkStoredSecrets(p)
+		ck.checkOperations(c.Config, p)
 		meta := func(name string) string {
 			return cmp.Or(p.Meta[name], clone.Meta[name], c.Config.RscDefaults[name])
 		}
 		failures, _ := strconv.Atoi(meta("migration-threshold"))
 		if failures > 0 && failures < 1000000 && meta("failure-timeout") == "" {
 			ck.add(Warning, Clone, p.ID,
-				fmt.Sprintf("migration-threshold=%d: after that many failures on a controller, it is never restarted there",
+				fmt.Sprintf("migration-threshold=%d: after that many failures on a controller, "+
+					"it is never restarted there",
 					failures),
 				"crm_resource --meta -r "+p.ID+" -p migration-threshold -v INFINITY")
 		}
-		ck.running(c, p, clone)
-		ck.well(c, p, version)
+		ck.checkPlacement(c, p, clone)
+		ck.checkHealth(c, p, version)
 	}
 }
 
-// leastOperation is what an action of the agent needs on a busy controller. It usually takes some
+// minOperationTimeout is the time that an action of the agent needs on a busy controller. It usually takes a few
 // milliseconds.
-const leastOperation = 10 * time.Second
+const minOperationTimeout = 10 * time.Second
 
-// operations looks at the monitor and the time limits of the supervisors' resource.
-func (ck *checker) operations(c cibconfig.Config, p cibconfig.Primitive) {
-	const do = "give it a monitor operation with interval=10s and timeout=20s"
+// checkOperations checks the monitor and the timeouts of the supervisors' resource.
+func (ck *checker) checkOperations(c cibconfig.Config, p cibconfig.Primitive) {
+	const remedy = "give it a monitor operation with interval=10s and timeout=20s"
 	monitor, ok := p.Operation("monitor")
 	if !ok || monitor.Disabled {
-		ck.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that crashes is not restarted", do)
-	} else if interval, known := cibconfig.Duration(monitor.Interval); known && interval > slowNotice {
+		ck.add(Warning, Clone, p.ID, "It has no monitor: a supervisor that crashes is not restarted", remedy)
+	} else if interval, known := cibconfig.Duration(monitor.Interval); known && interval > maxDetectionTime {
 		ck.add(Hint, Timeout, p.ID,
-			fmt.Sprintf("The cluster needs up to %v to detect that a supervisor has crashed", interval), do)
+			fmt.Sprintf("The cluster needs up to %v to detect that a supervisor has crashed", interval), remedy)
 	}
 	for _, name := range []string{"start", "stop", "monitor"} {
 		operation, _ := p.Operation(name)
 		limit, known := cibconfig.Duration(cmp.Or(operation.Timeout, c.OpDefaults["timeout"]))
-		if known && limit < leastOperation {
+		if known && limit < minOperationTimeout {
 			ck.add(Warning, Timeout, p.ID,
-				fmt.Sprintf("Its action %s times out after %v: on a busy controller a healthy supervisor counts as failed",
+				fmt.Sprintf("Its action %s times out after %v: "+
+					"on a busy controller a healthy supervisor counts as failed",
 					name, limit),
 				fmt.Sprintf("set timeout=20s on its %s operation", name))
 		}
 	}
 }
 
-// running looks where supervisors run.
-func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone) {
-	const why = "crm_mon -1rf shows why; then crm_resource --cleanup -r "
+// checkPlacement checks on which nodes supervisors are running.
+func (ck *checker) checkPlacement(c Cluster, p cibconfig.Primitive, clone cibconfig.Clone) {
+	const investigate = "crm_mon -1rf shows why; then crm_resource --cleanup -r "
 	on := map[string]cluster.Resource{} // by node
 	for _, state := range c.Resources {
 		if state.ID != p.ID {
@@ -96,13 +100,13 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 			on[node] = state
 		}
 	}
-	named := func(node string) string {
+	withReason := func(node string) string {
 		if reason := c.Results[node][p.ID].Reason; reason != "" {
 			return node + " (" + oneLine(errors.New(reason)) + ")"
 		}
 		return node
 	}
-	var without, remote, failed []string
+	var notRunning, remote, failed []string
 	for _, name := range c.Config.Members() {
 		switch {
 		case !c.View.Nodes[name].Live():
@@ -110,9 +114,9 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 				"This controller is offline",
 				"start it: if another controller fails, the cluster may lose quorum")
 		case on[name].Failed:
-			failed = append(failed, named(name))
+			failed = append(failed, withReason(name))
 		case !on[name].Active:
-			without = append(without, named(name))
+			notRunning = append(notRunning, withReason(name))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(on)) {
@@ -127,92 +131,96 @@ func (ck *checker) running(c Cluster, p cibconfig.Primitive, clone cibconfig.Clo
 			"It is stopped (target-role): nothing is evacuated",
 			"crm_resource --meta -r "+cmp.Or(p.Clone, p.ID)+" -p target-role -v Started")
 	case len(on) == 0:
-		ck.add(Broken, Clone, p.ID, "It is not running on any node: nothing is evacuated", why+p.ID)
-	case p.Clone != "" && len(without) > 0:
+		ck.add(Broken, Clone, p.ID, "It is not running on any node: nothing is evacuated", investigate+p.ID)
+	case p.Clone != "" && len(notRunning) > 0:
 		ck.add(Warning, Clone, p.ID,
-			"It is not running on "+some(without),
-			why+p.ID)
+			"It is not running on "+abridged(notRunning),
+			investigate+p.ID)
 	}
 	if len(failed) > 0 {
-		ck.add(Warning, Clone, p.ID, "It failed on "+some(failed), why+p.ID)
+		ck.add(Warning, Clone, p.ID, "It failed on "+abridged(failed), investigate+p.ID)
 	}
 	if len(remote) > 0 {
 		ck.add(Warning, Clone, p.ID,
-			"It runs on "+some(remote)+", which are not controllers",
-			"ban it from remote nodes with a location rule: score -INFINITY if #kind ne cluster, and resource-discovery=never")
+			"It runs on "+abridged(remote)+", which are not controllers",
+			"ban it from remote nodes with a location rule: score -INFINITY if #kind ne cluster, "+
+				"and resource-discovery=never")
 	}
 }
 
-// well looks at the supervisor of each controller: whether it can evacuate, and which version it has.
-func (ck *checker) well(c Cluster, p cibconfig.Primitive, version string) {
-	var fine []string
+// checkHealth checks the version of each controller's supervisor, and whether it can evacuate.
+func (ck *checker) checkHealth(c Cluster, p cibconfig.Primitive, version string) {
+	var healthy []string
 	for _, name := range c.Config.Members() {
 		if !c.runs(p, name) {
-			continue // there is a finding already
+			continue // checkPlacement has reported it
 		}
-		last, its := c.Results[name][p.ID], c.Versions[name]
+		last, theirs := c.Results[name][p.ID], c.Versions[name]
 		if last.Degraded() {
 			ck.add(Warning, Clone, name,
 				"Its supervisor is running, but cannot evacuate: "+cmp.Or(last.Reason, "no reason reported"),
 				"check on "+name+": the password file, clouds.yaml, certificates, and the connection to Keystone")
 		}
 		switch {
-		case its == "":
-			found, do := older(p, version)
-			ck.add(Warning, Clone, name, found, do)
-		case its != version:
+		case theirs == "":
+			found, remedy := outdatedFinding(p, version)
+			ck.add(Warning, Clone, name, found, remedy)
+		case theirs != version:
 			ck.add(Warning, Clone, name,
-				"Its supervisor has version "+its+", and this program is "+version,
-				"install the same version on all controllers, then 'crm_resource --restart -r "+cmp.Or(p.Clone, p.ID)+"'")
+				"Its supervisor has version "+theirs+", and this program is "+version,
+				"install the same version on all controllers, then 'crm_resource --restart -r "+cmp.Or(p.Clone, p.ID)+
+					"'")
 		case !last.Degraded():
-			fine = append(fine, name)
+			healthy = append(healthy, name)
 		}
 	}
-	if len(fine) > 0 {
-		ck.add(Fine, Clone, p.ID, "The supervisors of "+strings.Join(fine, ", ")+" are healthy (version "+version+")", "")
+	if len(healthy) > 0 {
+		ck.add(Fine, Clone, p.ID,
+			"The supervisors of "+strings.Join(healthy, ", ")+" are healthy (version "+version+")", "")
 	}
 }
 
-// firstParameters are the parameters of nova-evacuate in be46dcd. Its supervisors do not say what they
-// ignore.
-var firstParameters = strings.Fields(`
+// originalParameters are the parameters of nova-evacuate in the earliest build (record format 1 in docs/dev/design.md).
+// Its supervisors do not report what they ignore.
+var originalParameters = strings.Fields(`
 	auth_url username password password_file tenant_name project_name user_domain project_domain
 	region_name endpoint_type insecure cacert cloud domain api_timeout records verbose max_in_flight leave_error
 	reset_states storm_share storm_hosts manual_return state_dir log_file`)
 
-// ignored returns the parameters of a resource that a supervisor does not know if it tells no version.
-func ignored(p cibconfig.Primitive) (names []string) {
+// ignoredParameters returns the parameters of a resource that a supervisor without a version does not know.
+func ignoredParameters(p cibconfig.Primitive) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(p.Parameters)) {
-		if p.Parameters[name] != "" && !slices.Contains(firstParameters, name) {
+		if p.Parameters[name] != "" && !slices.Contains(originalParameters, name) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// Older returns a line for each supervisor that ignores some of its parameters, and says what to do.
-func (c Cluster) Older(version string) (lines []string) {
+// OutdatedSupervisors returns a line, including the remedy, for each supervisor that ignores some of its parameters.
+func (c Cluster) OutdatedSupervisors(version string) (lines []string) {
 	for _, p := range c.Config.OfType(agents.Supervisor.Name) {
 		for _, node := range c.Config.Members() {
-			if c.runs(p, node) && c.Versions[node] == "" && len(ignored(p)) > 0 {
-				found, do := older(p, version)
-				lines = append(lines, fmt.Sprintf("%s: %s: %s", node, found, do))
+			if c.runs(p, node) && c.Versions[node] == "" && len(ignoredParameters(p)) > 0 {
+				found, remedy := outdatedFinding(p, version)
+				lines = append(lines, fmt.Sprintf("%s: %s: %s", node, found, remedy))
 			}
 		}
 	}
 	return lines
 }
 
-// older returns the finding about a supervisor that tells no version.
-func older(p cibconfig.Primitive, version string) (found, do string) {
+// outdatedFinding returns the finding about a supervisor that reports no version.
+func outdatedFinding(p cibconfig.Primitive, version string) (found, remedy string) {
 	found = ". New features wait until all controllers have the same version"
-	if names := ignored(p); len(names) > 0 {
+	if names := ignoredParameters(p); len(names) > 0 {
 		found = ", and ignores " + strings.Join(names, ", ") + " when it evacuates a host"
 	}
 	return "Its supervisor is older than " + version + found,
 		"install " + version + " there, then 'crm_resource --restart -r " + cmp.Or(p.Clone, p.ID) + "'"
 }
 
+// runs reports whether resource p is running, and has not failed, on a live node.
 func (c Cluster) runs(p cibconfig.Primitive, node string) bool {
 	return c.View.Nodes[node].Live() && slices.ContainsFunc(c.Resources, func(state cluster.Resource) bool {
 		return state.ID == p.ID && state.Active && !state.Failed && slices.Contains(state.Nodes, node)

@@ -14,7 +14,7 @@ import (
 // examineVolumes adds the evidence about the volumes of an instance on a host.
 func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
 	for _, id := range i.Volumes {
-		v, listed := c.Volumes.Answer[id]
+		v, listed := c.Volumes.Value[id]
 		if !listed {
 			if c.Volumes.Err == nil {
 				e.add(volumeMissing, "volume "+id)
@@ -57,17 +57,17 @@ func hasSurplusAttachment(v nova.VolumeSummary, i nova.Server) bool {
 // backendsOf returns the services that can attach a volume: its own, and the others of that one's cluster. If Cinder
 // has not listed the service, it counts as up and alone.
 func (c *Cloud) backendsOf(v nova.VolumeSummary) (up, down []nova.VolumeBackend) {
-	all, name := c.Backends.Answer, v.Backend()
+	all, name := c.Backends.Value, v.Backend()
 	if name == "" {
 		return nil, nil
 	}
-	at := slices.IndexFunc(all, func(b nova.VolumeBackend) bool { return b.Name == name })
-	if at < 0 {
+	own := slices.IndexFunc(all, func(b nova.VolumeBackend) bool { return b.Name == name })
+	if own < 0 {
 		return []nova.VolumeBackend{{Name: name}}, nil
 	}
 	for n, b := range all {
 		switch {
-		case n != at && (b.Cluster == "" || b.Cluster != all[at].Cluster):
+		case n != own && (b.Cluster == "" || b.Cluster != all[own].Cluster):
 		case b.Up:
 			up = append(up, b)
 		default:
@@ -91,7 +91,7 @@ type cinder interface {
 // queryVolumes fills in the volumes and, if Cinder shows which service manages them, the services.
 func (c *Cloud) queryVolumes(ctx context.Context, client cinder) {
 	c.Volumes = result(client.VolumeSummaries(ctx))
-	for _, v := range c.Volumes.Answer {
+	for _, v := range c.Volumes.Value {
 		if v.Backend() != "" {
 			c.Backends = result(client.VolumeBackends(ctx))
 			return

@@ -22,7 +22,7 @@ func TestServicesAreQueriedOnlyIfAVolumeNamesOne(t *testing.T) {
 	for pool, want := range map[oneVolume]int{"": 0, "ctl@rbd#rbd": 1} {
 		var c Cloud
 		c.queryVolumes(t.Context(), pool)
-		if len(c.Volumes.Answer) != 1 || len(c.Backends.Answer) != want {
+		if len(c.Volumes.Value) != 1 || len(c.Backends.Value) != want {
 			t.Errorf("pool %q: %+v, %+v", pool, c.Volumes, c.Backends)
 		}
 	}

@@ -9,15 +9,18 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
-// watchdogLevel looks at a level in which a host fences itself. hookAt is the place of its hook, -1 for none.
-func (ck *checker) watchdogLevel(c cibconfig.Config, n node, level cibconfig.Level, where string, hookAt int) {
-	const without = "remove the hook from this level: a supervisor records the host when the watchdog timeout has expired"
+// checkWatchdogLevel checks a level in which a host fences itself. hookAt is the position of its hook, or -1.
+func (ck *checker) checkWatchdogLevel(c cibconfig.Config, n node, level cibconfig.Level, where string, hookAt int) {
+	const removeHook = "remove the hook from this level: " +
+		"a supervisor records the host when the watchdog timeout has expired"
 	switch {
 	case hookAt >= 0 && hookAt < slices.Index(level.Devices, cluster.Watchdog):
 		ck.add(Broken, Level, n.name,
-			where+" calls the hook before the watchdog has reset the host: a running host may be evacuated (split brain)", without)
+			where+" calls the hook before the watchdog has reset the host: "+
+				"a running host may be evacuated (split brain)", removeHook)
 	case hookAt >= 0:
-		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it", without)
+		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it",
+			removeHook)
 	case !c.HasWatchdogFencing():
 		ck.add(Broken, Level, n.name, where+" always fails: watchdog fencing is not enabled in the cluster",
 			"run sbd on all nodes, and set "+c.OptionName("stonith-watchdog-timeout"))
@@ -31,8 +34,9 @@ func (ck *checker) watchdogLevel(c cibconfig.Config, n node, level cibconfig.Lev
 	}
 }
 
-// watchdogGate looks for the gate of the hosts that fence themselves. It returns false if there are none.
-func (ck *checker) watchdogGate(c cibconfig.Config, nodes []node, refence bool) bool {
+// checkWatchdogGate checks that hosts which fence themselves have the gate. It returns false if there are no such
+// hosts.
+func (ck *checker) checkWatchdogGate(c cibconfig.Config, nodes []node, refence bool) bool {
 	var names []string
 	for _, n := range nodes {
 		if cluster.ByWatchdog(c, n.name) {

@@ -13,7 +13,8 @@ import (
 
 // WriteCheck writes the findings of a check in the Prometheus text format. losses and bears are nil if placement
 // did not respond; their metrics are then omitted rather than 0.
-func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []check.Loss, bears *check.Bears) error {
+func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []check.Loss,
+	bears *check.Tolerance) error {
 	registry := prometheus.NewRegistry()
 	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
@@ -34,7 +35,7 @@ func WriteCheck(w io.Writer, at time.Time, findings []check.Finding, losses []ch
 		"Instances of a host for which the other hosts lack capacity.", "host")
 	for _, l := range losses {
 		instances.WithLabelValues(l.Host).Set(float64(l.Instances))
-		without.WithLabelValues(l.Host).Set(float64(l.Left))
+		without.WithLabelValues(l.Host).Set(float64(l.Unplaced))
 	}
 	if bears != nil {
 		vector("nova_evac_check_bearable_host_failures",

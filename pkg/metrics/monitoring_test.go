@@ -120,7 +120,7 @@ func checkMetrics(t *testing.T) string {
 	if err := WriteCheck(&b, time.Unix(1_800_000_000, 0),
 		[]check.Finding{{Severity: check.Broken, Topic: check.Level}, {Severity: check.Broken, Topic: check.Level},
 			{Severity: check.Fine, Topic: check.NPlusOne}},
-		[]check.Loss{{Host: "compute-1", Instances: 20, Left: 3}}, &check.Bears{Hosts: 1}); err != nil {
+		[]check.Loss{{Host: "compute-1", Instances: 20, Unplaced: 3}}, &check.Tolerance{Hosts: 1}); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -198,7 +198,7 @@ func TestAlertsPageOncePerCause(t *testing.T) {
 
 func TestSilentComputeAlert(t *testing.T) {
 	var tests []object
-	for topic, want := range map[check.Topic][]object{check.Silent: {{"labels": "{}", "value": 1}}, check.Down: nil} {
+	for topic, want := range map[check.Topic][]object{check.Heartbeats: {{"labels": "{}", "value": 1}}, check.Down: nil} {
 		var text strings.Builder
 		if err := WriteCheck(&text, time.Unix(0, 0), []check.Finding{{Severity: check.Warning, Topic: topic}}, nil, nil); err != nil {
 			t.Fatal(err)

@@ -58,7 +58,7 @@ func TestPlanComesTrue(t *testing.T) {
 		c.must(err)
 		c.must(json.Unmarshal([]byte(out), into))
 	}
-	var plan struct{ Instances []check.Prospect }
+	var plan struct{ Instances []check.InstanceForecast }
 	predict("plan", &plan)
 	type arrival struct{ ID, On string }
 	var rehearsed []struct{ Instances []arrival }
@@ -80,7 +80,7 @@ func TestPlanComesTrue(t *testing.T) {
 	defer func() { stop(); <-ended }()
 	// nova-evac spends no attempt on a volume in error, so the test shows that one would fail.
 	untried := ids["volume-error"]
-	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(plan.Instances), func(p check.Prospect) bool { return p.ID == untried }))
+	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(plan.Instances), func(p check.InstanceForecast) bool { return p.ID == untried }))
 	c.is("requests for the instance whose volume is in error", c.Actions(untried), 0)
 	cloud.post(cloud.novaAPI, "/servers/"+untried+"/action", object{"evacuate": object{}})
 	happened := cloud.awaitOutcomes(plan.Instances)
@@ -88,7 +88,7 @@ func TestPlanComesTrue(t *testing.T) {
 	c.is("instances in the plan", len(plan.Instances), len(kinds))
 	for _, kind := range kinds {
 		id := ids[kind.name]
-		p := plan.Instances[slices.IndexFunc(plan.Instances, func(p check.Prospect) bool { return p.ID == id })]
+		p := plan.Instances[slices.IndexFunc(plan.Instances, func(p check.InstanceForecast) bool { return p.ID == id })]
 		want := kind.want
 		if want == check.Unknown {
 			want = check.NoHost // placement has capacity for it, yet only its own host has huge pages
@@ -243,7 +243,7 @@ func (a awkwardCloud) inNewProject(name string) novaAPI {
 }
 
 // awaitOutcomes waits until the evacuation has tried each instance, and returns what happened, by id.
-func (a awkwardCloud) awaitOutcomes(plan []check.Prospect) map[string]check.Outcome {
+func (a awkwardCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check.Outcome {
 	c, happened := a.c, map[string]check.Outcome{}
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "a result for each instance that Nova accepts", func(context.Context) (open error) {
 		var listed struct {

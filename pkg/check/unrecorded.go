@@ -11,13 +11,14 @@ import (
 // unprotectedCauses are the causes of unprotected hosts that no other topic reports.
 var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown}
 
-// accounted reports the hosts that status names although they have no record. Each finding is a warning: the
-// supervisors' own alerts page for instances that are down.
-func (ck *checker) accounted(f Facts) {
+// checkUnrecordedHosts reports the hosts that status lists although they have no record. Each finding is only a
+// warning, because the supervisors' own alerts page for instances that are down.
+func (ck *checker) checkUnrecordedHosts(f Facts) {
 	var texts []string
 	hosts := map[string][]string{}
-	for _, h := range f.Named {
-		if h.Phase != status.Unfenced && (h.Phase != status.Unprotected || !slices.Contains(unprotectedCauses, h.Cause)) {
+	for _, h := range f.StatusHosts {
+		if h.Phase != status.Unfenced &&
+			(h.Phase != status.Unprotected || !slices.Contains(unprotectedCauses, h.Cause)) {
 			continue
 		}
 		if hosts[h.WaitingFor] == nil {
@@ -26,7 +27,7 @@ func (ck *checker) accounted(f Facts) {
 		hosts[h.WaitingFor] = append(hosts[h.WaitingFor], h.Host)
 	}
 	for _, text := range texts {
-		about := strings.TrimPrefix(sole(hosts[text]), record.AllHosts)
+		about := strings.TrimPrefix(soleName(hosts[text]), record.AllHosts)
 		ck.add(Warning, Hosts, about, text, strings.TrimSpace("nova-evac status "+about))
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// Text is the forecast for a terminal.
+// Text renders the forecast for a terminal.
 func (c Forecast) Text(terminal screen.Terminal) string {
 	var b strings.Builder
 	b.WriteString(screen.Note(c.summary(), terminal))
 	if c.Evacuated > 0 {
-		b.WriteString(screen.Note(c.room(), terminal))
-		b.WriteString(screen.Note(c.time(), terminal))
+		b.WriteString(screen.Note(c.capacityNote(), terminal))
+		b.WriteString(screen.Note(c.timeNote(), terminal))
 	}
 	for _, note := range c.Notes {
 		b.WriteString(screen.Note(note, terminal))
@@ -24,15 +24,15 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 		return b.String()
 	}
 	rows := [][]string{{"TURN", "INSTANCE", "FITS ON", "RULE"}}
-	tiers := len(c.tiers(c.Evacuated)) > 1
-	if tiers {
+	showTiers := len(c.tierSizes(c.Evacuated)) > 1
+	if showTiers {
 		rows[0] = slices.Insert(rows[0], 1, "TIER")
 	}
 	var styles []screen.Style
 	for _, i := range c.Instances {
-		turn, tier, style := "-", "-", screen.Yellow
-		if i.Turn > 0 {
-			turn, tier, style = fmt.Sprint(i.Turn), fmt.Sprint(i.Tier), screen.Plain
+		position, tier, style := "-", "-", screen.Yellow
+		if i.Position > 0 {
+			position, tier, style = fmt.Sprint(i.Position), fmt.Sprint(i.Tier), screen.Plain
 		}
 		switch i.Outcome {
 		case Refused, Fails, NoHost:
@@ -40,8 +40,8 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 		case Delayed, Unknown:
 			style = screen.Yellow
 		}
-		row := []string{turn, cmp.Or(i.Name, i.ID), i.fits(), i.Rule}
-		if tiers {
+		row := []string{position, cmp.Or(i.Name, i.ID), i.fitsOn(), i.Rule}
+		if showTiers {
 			row = slices.Insert(row, 1, tier)
 		}
 		rows, styles = append(rows, row), append(styles, style)
@@ -59,43 +59,44 @@ func (c Forecast) summary() string {
 	case len(c.Instances) == 0:
 		return fmt.Sprintf("If %s failed now, nothing would have to be evacuated: it has no instances.", host)
 	case c.Evacuated == 0:
-		return fmt.Sprintf("If %s failed now, none of its %s would be evacuated.", host, number(c.Left, "instance"))
-	case c.Left == 0:
+		return fmt.Sprintf("If %s failed now, none of its %s would be evacuated.", host, count(c.Remaining, "instance"))
+	case c.Remaining == 0:
 		return fmt.Sprintf("If %s failed now, its %s would be evacuated, %d at a time.", host,
-			number(c.Evacuated, "instance"), c.AtOnce)
+			count(c.Evacuated, "instance"), c.Concurrency)
 	}
 	return fmt.Sprintf("If %s failed now, %d of its %s would be evacuated, %d at a time, and %d would not.", host,
-		c.Evacuated, number(c.Evacuated+c.Left, "instance"), c.AtOnce, c.Left)
+		c.Evacuated, count(c.Evacuated+c.Remaining, "instance"), c.Concurrency, c.Remaining)
 }
 
-// room says whether the evacuated instances find room.
-func (c Forecast) room() string {
+// capacityNote describes whether the evacuated instances fit elsewhere.
+func (c Forecast) capacityNote() string {
 	switch {
-	case c.Room == nil:
+	case c.Capacity == nil:
 		return "Capacity: unknown."
-	case c.Room.Left > 0:
-		return fmt.Sprintf("Capacity: no host for %d of them. Missing: %s%s. To fix this: %s.", c.Room.Left,
-			listed(c.Room.Short), c.Room.otherZone(), c.Room.Remedy())
-	case c.Room.Uncertain > 0:
-		return fmt.Sprintf("Capacity: placement has enough, but the result is unknown for %d of them.", c.Room.Uncertain)
+	case c.Capacity.Unplaced > 0:
+		return fmt.Sprintf("Capacity: no host for %d of them. Missing: %s%s. To fix this: %s.", c.Capacity.Unplaced,
+			joinShortages(c.Capacity.Shortages), c.Capacity.otherZoneNote(), c.Capacity.Remedy())
+	case c.Capacity.Uncertain > 0:
+		return fmt.Sprintf("Capacity: placement has enough, but the result is unknown for %d of them.",
+			c.Capacity.Uncertain)
 	}
 	return "Capacity: all of them currently fit on other hosts."
 }
 
-// time says how long the evacuation takes, and on what that estimate rests.
-func (c Forecast) time() string {
+// timeNote describes how long the evacuation would take, and the basis of that estimate.
+func (c Forecast) timeNote() string {
 	if c.Time == nil {
 		return "Time: unknown, because Nova has no record of a successful evacuation."
 	}
 	return fmt.Sprintf("Time: about %s after the fencing, if they take as long as the last %s of this cloud (median "+
 		"%s, worst %s).",
-		c.Time.Whole, number(c.Time.Counted, "evacuation"), c.Time.Median, c.Time.Worst)
+		c.Time.Total, count(c.Time.Samples, "evacuation"), c.Time.Median, c.Time.Worst)
 }
 
-// fits says on how many hosts there is room for an instance.
-func (i Prospect) fits() string {
+// fitsOn describes the hosts that have capacity for the instance.
+func (i InstanceForecast) fitsOn() string {
 	switch {
-	case i.Turn == 0:
+	case i.Position == 0:
 		return "-"
 	case i.Outcome == NoHost:
 		return "no host"
