@@ -28,10 +28,10 @@ type accountant struct {
 	surveyedAt time.Time
 }
 
-// ask returns the supervisor's response. If there is none, OK is false, and Hosts and Census are those of a survey.
+// query returns the supervisor's response. If there is none, OK is false, and Hosts and Census are those of a survey.
 // Without a cluster there is no survey.
-func (a *accountant) ask(ctx context.Context, instances bool) control.Response {
-	response := askSupervisor(ctx, a.c.String("state-dir"), instances)
+func (a *accountant) query(ctx context.Context, instances bool) control.Response {
+	response := querySupervisor(ctx, a.c.String("state-dir"), instances)
 	if response.OK || a.c.String("records") != "" {
 		return response
 	}
@@ -55,7 +55,7 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 	}
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
-	options := conn.monitoring(conn.supervisor("", logrus.NewEntry(quiet)))
+	options := conn.withMonitoring(conn.supervisorOptions("", logrus.NewEntry(quiet)))
 	options.Settings = conn.cfg.Supervisor
 	account, err := supervisor.Survey(ctx, options)
 	if err != nil {
@@ -67,7 +67,7 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 // rebooted returns the hosts whose guests a boot has left off, by their names in Nova.
 func (a *accountant) rebooted(ctx context.Context) map[string]operator.Reboot {
 	hosts := map[string]operator.Reboot{}
-	for _, h := range a.ask(ctx, false).Hosts {
+	for _, h := range a.query(ctx, false).Hosts {
 		if h.Phase == status.Unfenced && h.Cause == status.Rebooted && !h.Outage.IsZero() {
 			hosts[h.Host] = operator.Reboot{Outage: h.Outage, Off: h.Total}
 		}
@@ -75,8 +75,8 @@ func (a *accountant) rebooted(ctx context.Context) map[string]operator.Reboot {
 	return hosts
 }
 
-// monitoring adds what a supervisor needs to account for all compute hosts.
-func (conn connections) monitoring(o supervisor.Options) supervisor.Options {
+// withMonitoring adds what a supervisor needs to account for all compute hosts.
+func (conn connections) withMonitoring(o supervisor.Options) supervisor.Options {
 	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime
 	return o
 }

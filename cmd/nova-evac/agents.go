@@ -19,20 +19,21 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// runOCF is the OCF agent nova-evacuate, or NovaEvacuate, which nova-evac replaces.
-// Its action start starts a supervisor.
+// runOCF runs the OCF agent nova-evacuate, or its predecessor NovaEvacuate, whose start action launches a supervisor.
 func runOCF(ctx context.Context, as agents.Agent, args []string) int {
-	self, _ := os.Executable() // it fails without /proc, and so does the agent
+	self, _ := os.Executable() // fails only without /proc, which the agent needs anyway
 	command := []string{self, "supervise", "--config-stdin"}
 	if as.Name == agents.NovaEvacuate.Name {
 		command = append(command, "--mirror")
 	}
-	a := agent.ResourceAgent{As: as, Parameters: agent.ParametersFromEnv(os.Environ()), Command: command, Stdout: printed{os.Stdout},
-		Stderr: printed{os.Stderr}}
+	a := agent.ResourceAgent{
+		As: as, Parameters: agent.ParametersFromEnv(os.Environ()), Command: command,
+		Stdout: sanitizer{os.Stdout}, Stderr: sanitizer{os.Stderr},
+	}
 	return a.Run(ctx, args)
 }
 
-// runFence is the hook fence_nova_evac, which records fenced hosts, or an older fence agent that nova-evac replaces.
+// runFence runs the hook fence_nova_evac, which records fenced hosts, or an older fence agent that it replaces.
 func runFence(ctx context.Context, as agents.Agent, args []string) int {
 	agent := fence.Hook{
 		Protocol: fenceProtocol(as),
@@ -43,14 +44,15 @@ func runFence(ctx context.Context, as agents.Agent, args []string) int {
 		},
 		Connection: cluster.NewPower(time.Now),
 		Supervised: anySupervisorRuns,
-		// If this notice gets lost, the supervisors see the change of the CIB a moment later.
+		// If this notice is lost, the supervisors see the change in the CIB a moment later.
 		Recorded: func() { _ = control.Notify(ctx, config.Default("state_dir"), control.Recorded) },
 		Now:      time.Now, Machine: machine(),
 	}
 	return agent.Run(ctx, args, stdin(ctx))
 }
 
-// runPatience is the fence agent fence_nova_patience, which asks silent hosts before Pacemaker cuts their power.
+// runPatience runs the fence agent fence_nova_patience, which probes unreachable hosts before Pacemaker cuts their
+// power.
 func runPatience(ctx context.Context, args []string) int {
 	agent := fence.Patience{
 		Protocol: fenceProtocol(agents.Patience),
@@ -64,11 +66,10 @@ func runPatience(ctx context.Context, args []string) int {
 }
 
 func fenceProtocol(as agents.Agent) fence.Protocol {
-	return fence.Protocol{As: as, Version: version, Stdout: printed{os.Stdout}, Stderr: printed{os.Stderr}}
+	return fence.Protocol{As: as, Version: version, Stdout: sanitizer{os.Stdout}, Stderr: sanitizer{os.Stderr}}
 }
 
-// runAlert tells this node's supervisor that something has happened in the cluster. The
-// supervisor then asks the cluster what it was.
+// runAlert notifies this node's supervisor of a cluster event. The supervisor then queries the cluster for the details.
 func runAlert(ctx context.Context) int {
 	notice := control.Alerted
 	if os.Getenv("CRM_alert_kind") == "fencing" {
@@ -82,8 +83,8 @@ func runAlert(ctx context.Context) int {
 	return exitDone
 }
 
-// machine returns this machine's host name, which says whose clock a time is from. It is
-// empty if a record cannot hold the name.
+// machine returns this machine's host name, which identifies the clock behind a timestamp. It returns "" if a record
+// cannot hold the name.
 func machine() string {
 	name, err := os.Hostname()
 	if err != nil || record.CheckHost(name) != nil {

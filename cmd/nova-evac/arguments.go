@@ -7,19 +7,19 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// completes is the last argument if a shell asks for completions.
-const completes = "--generate-bash-completion"
+// completionFlag is the last argument when a shell requests completions.
+const completionFlag = "--generate-bash-completion"
 
-// onlyCompletes reports whether a shell asks for completions that urfave/cli does not have. The command would run
-// instead, and a Tab must stop no supervisor.
-func onlyCompletes(args []string) bool {
-	return len(args) > 1 && args[len(args)-1] == completes &&
+// isUnsupportedCompletion reports whether a shell requests completions that urfave/cli does not provide. The command
+// would run instead, and pressing Tab must not stop a supervisor.
+func isUnsupportedCompletion(args []string) bool {
+	return len(args) > 1 && args[len(args)-1] == completionFlag &&
 		(agentCommands[args[1]] != "" || slices.Contains(args, "--"))
 }
 
-// former has the options that commands once took and never used. Commands ignore them, since scripts and drop-ins of
-// systemd may have them: a gate that refuses an option keeps nova-compute from starting.
-var former = map[string][]string{
+// obsoleteOptions lists the options that commands once accepted but never used. They are ignored, since scripts and
+// systemd drop-ins may still have them: a gate that rejects an option keeps nova-compute from starting.
+var obsoleteOptions = map[string][]string{
 	"host":   {"storm-share", "storm-hosts"},
 	"hold":   {"state-dir"},
 	"resume": {"state-dir"},
@@ -28,10 +28,10 @@ var former = map[string][]string{
 	"gate":   {"max-in-flight", "leave-error", "reset-states", "storm-share", "storm-hosts", "domain"},
 }
 
-// optionsFirst puts a command's options before its arguments, and removes former ones. People also write options after
-// a host's name, where urfave/cli would take them for names.
+// optionsFirst moves a command's options before its arguments, and removes obsolete ones. Operators also write options
+// after a host's name, where urfave/cli would treat them as names.
 func optionsFirst(commands []*cli.Command, args []string) []string {
-	if len(args) < 3 || args[len(args)-1] == completes {
+	if len(args) < 3 || args[len(args)-1] == completionFlag {
 		return args
 	}
 	n := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.Name == args[1] })
@@ -44,7 +44,7 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 			takesValue[name] = flag.(cli.DocGenerationFlag).TakesValue()
 		}
 	}
-	for _, name := range former[args[1]] {
+	for _, name := range obsoleteOptions[args[1]] {
 		takesValue[name] = name != "leave-error"
 	}
 	var options, names []string
@@ -55,18 +55,18 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 			continue
 		}
 		option, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
-		isFormer := slices.Contains(former[args[1]], option)
+		isObsolete := slices.Contains(obsoleteOptions[args[1]], option)
 		length := 1
 		if takesValue[option] && !hasValue {
 			length = 2
 		}
 		if length > len(rest) { // its value is missing
-			if !isFormer {
-				return slices.Concat(args[:2], options, rest) // so that the parser says so
+			if !isObsolete {
+				return slices.Concat(args[:2], options, rest) // let the parser report it
 			}
 			length = 1
 		}
-		if !isFormer {
+		if !isObsolete {
 			options = append(options, rest[:length]...)
 		}
 		rest = rest[length:]

@@ -10,12 +10,13 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// yesFlag is for scripts, which cannot answer a question.
+// yesFlag is for scripts, which cannot answer a prompt.
 var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation", DisableDefaultText: true}
 
 // maxAnswer limits the line that confirm reads, in bytes.
 const maxAnswer = 4096
 
+// confirm prompts the operator, unless --yes is set. It returns nil if the command may proceed.
 func confirm(c *cli.Context) error {
 	if c.Bool("yes") {
 		return nil
@@ -24,7 +25,7 @@ func confirm(c *cli.Context) error {
 	answer, err := bufio.NewReader(io.LimitReader(stdin(c.Context), maxAnswer)).ReadString('\n')
 	if errors.Is(err, errInterrupted) {
 		fmt.Fprintln(c.App.Writer)
-		return &exit{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
+		return &exitError{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
 	}
 	if word := strings.ToLower(strings.TrimSpace(answer)); word != "y" && word != "yes" {
 		if err != nil && word == "" {

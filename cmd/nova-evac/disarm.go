@@ -21,8 +21,10 @@ func disarmCommand() *cli.Command {
 		Name:      "disarm",
 		Usage:     "start a maintenance window: suspend evacuations until a given time",
 		ArgsUsage: "[NAME…]",
-		Description: "Without NAME, this applies to the whole cloud. A host that fails during the window is still fenced. It is\n" +
-			"evacuated when the window ends, or after 'nova-evac arm'; 'nova-evac resume NAME' starts its evacuation\n" +
+		Description: "Without NAME, this applies to the whole cloud. " +
+			"A host that fails during the window is still fenced. It is\n" +
+			"evacuated when the window ends, or after 'nova-evac arm'; " +
+			"'nova-evac resume NAME' starts its evacuation\n" +
 			"immediately. Evacuations in progress continue.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
 			&cli.StringFlag{Name: "until",
@@ -42,10 +44,10 @@ func disarmCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			names := disarmable(c)
-			for n, name := range names { // find all names before any host is disarmed
+			names := disarmTargets(c)
+			for n, name := range names { // resolve all names before disarming any host
 				if name != record.AllHosts {
-					if names[n], err = nameOf(c, b.members, name); err != nil {
+					if names[n], err = resolveDisarmName(c, b.members, name); err != nil {
 						return err
 					}
 				}
@@ -62,7 +64,8 @@ func disarmCommand() *cli.Command {
 				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", displayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, r := range recorded {
-					if r.Err == nil && r.Unfinished() && !r.OnHold() && (name == record.AllHosts || hostname.Of(r.Record).Matches(name)) {
+					if r.Err == nil && r.Unfinished() && !r.OnHold() &&
+						(name == record.AllHosts || hostname.Of(r.Record).Matches(name)) {
 						fmt.Fprintf(c.App.Writer, "%s: an evacuation that has started continues; "+
 							"'nova-evac hold %[1]s' pauses it\n",
 							r.Host)
@@ -87,12 +90,12 @@ func armCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			for _, name := range disarmable(c) {
+			for _, name := range disarmTargets(c) {
 				all, err := b.records.Disarmed(c.Context)
 				if err != nil {
 					return err
 				}
-				d, err := disarmedAs(all, name)
+				d, err := findDisarmed(all, name)
 				if err != nil {
 					return err
 				}
@@ -101,8 +104,8 @@ func armCommand() *cli.Command {
 				}
 				fmt.Fprintf(c.App.Writer, "%s: armed\n", displayName(d.Host))
 			}
-			left, err := b.records.Disarmed(c.Context)
-			for _, d := range left {
+			remaining, err := b.records.Disarmed(c.Context)
+			for _, d := range remaining {
 				fmt.Fprintf(c.App.Writer, "%s: still disarmed. %s\n", displayName(d.Host), d.Message())
 			}
 			return err
@@ -110,15 +113,15 @@ func armCommand() *cli.Command {
 	}
 }
 
-// disarmable returns the names that disarm or arm is for. Without arguments that is the whole cloud.
-func disarmable(c *cli.Context) []string {
+// disarmTargets returns the names to which disarm or arm applies. Without arguments, that is the whole cloud.
+func disarmTargets(c *cli.Context) []string {
 	if c.Args().Present() {
 		return c.Args().Slice()
 	}
 	return []string{record.AllHosts}
 }
 
-// displayName returns the name of a host, or of the whole cloud, as people read it.
+// displayName returns the name of a host, or of the whole cloud, for display.
 func displayName(host string) string {
 	if host == record.AllHosts {
 		return "the whole cloud"
@@ -126,15 +129,15 @@ func displayName(host string) string {
 	return host
 }
 
-// parseUntil returns when a maintenance ends. text is a time from now on, or a moment.
+// parseUntil returns the end of a maintenance window. text is a duration from now, or an absolute time.
 func parseUntil(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, errors.New("--until is missing: use a duration, such as 2h, or a time, " +
 			"such as 2026-03-01T06:00")
 	}
 	var end time.Time
-	if lasts, err := parseSpan(text); err == nil {
-		end = now.Add(lasts)
+	if duration, err := parseDuration(text); err == nil {
+		end = now.Add(duration)
 	}
 	for _, format := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02 15:04",
 		"2006-01-02 15:04:05", time.RFC3339} {
@@ -144,23 +147,24 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	}
 	switch {
 	case end.IsZero():
-		return end, fmt.Errorf("--until %s: use a duration, such as 90m or 2h, or a time, such as 2026-03-01T06:00", text)
+		return end, fmt.Errorf("--until %s: use a duration, such as 90m or 2h, or a time, "+
+			"such as 2026-03-01T06:00", text)
 	case !end.After(now):
 		return end, fmt.Errorf("--until %s: that time is in the past", text)
 	}
 	return end, nil
 }
 
-// nameOf returns the name under which a host is disarmed: that of a remote node, or Nova's. A misspelt name fails
-// here, and not at night. nameOf asks Nova only if the cluster has no such node.
-func nameOf(c *cli.Context, members supervisor.Membership, name string) (string, error) {
+// resolveDisarmName returns the name under which a host is disarmed: that of its remote node, or else Nova's. A
+// misspelt name thus fails now, and not when the host goes down. Nova is queried only if the cluster has no such node.
+func resolveDisarmName(c *cli.Context, members supervisor.Membership, name string) (string, error) {
 	view, err := members.View(c.Context)
 	if err != nil {
 		return "", err
 	}
 	var remote []string
-	for node, is := range view.Nodes {
-		if is.Remote {
+	for node, state := range view.Nodes {
+		if state.Remote {
 			remote = append(remote, node)
 		}
 	}
@@ -183,7 +187,8 @@ func nameOf(c *cli.Context, members supervisor.Membership, name string) (string,
 	return m.Service.Host, m.Err()
 }
 
-func disarmedAs(all []record.Disarmed, name string) (record.Disarmed, error) {
+// findDisarmed returns the maintenance window that name refers to.
+func findDisarmed(all []record.Disarmed, name string) (record.Disarmed, error) {
 	var names []hostname.Names
 	for _, d := range all {
 		if d.Host == name {
@@ -191,14 +196,14 @@ func disarmedAs(all []record.Disarmed, name string) (record.Disarmed, error) {
 		}
 		names = append(names, hostname.Names{Host: d.Host})
 	}
-	cloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
-	switch meant := hostname.Pick(names, name); {
-	case len(meant) == 1:
-		return all[meant[0]], nil
-	case len(meant) > 1:
+	wholeCloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
+	switch matches := hostname.Pick(names, name); {
+	case len(matches) == 1:
+		return all[matches[0]], nil
+	case len(matches) > 1:
 		return record.Disarmed{}, fmt.Errorf("arm: the name %s matches both %s and %s: use the full name", name,
-			all[meant[0]].Host, all[meant[1]].Host)
-	case cloud:
+			all[matches[0]].Host, all[matches[1]].Host)
+	case wholeCloud:
 		return record.Disarmed{}, fmt.Errorf("arm: %s is disarmed because the whole cloud is: "+
 			"run 'nova-evac arm' to end that window", name)
 	}

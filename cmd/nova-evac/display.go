@@ -12,22 +12,22 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// terminal returns the file behind out, and whether it is a terminal.
-func terminal(out io.Writer) (*os.File, bool) {
-	if p, ok := out.(printed); ok {
+// terminalFile returns the file behind out, and whether it is a terminal.
+func terminalFile(out io.Writer) (*os.File, bool) {
+	if p, ok := out.(sanitizer); ok {
 		out = p.Writer
 	}
 	file, ok := out.(*os.File)
 	return file, ok && term.IsTerminal(int(file.Fd()))
 }
 
-// dumb reports whether the terminal can neither move its cursor nor show colours.
-func dumb() bool { return os.Getenv("TERM") == "dumb" }
+// isDumbTerminal reports whether the terminal can neither move its cursor nor show colours.
+func isDumbTerminal() bool { return os.Getenv("TERM") == "dumb" }
 
-// terminalOf returns the layout for texts on out, and the writer for them. A terminal gets them without printed, which
+// terminalOf returns the layout for text on out, and the writer to use. For a terminal it bypasses the sanitizer, which
 // would remove the colours. Package screen has already removed all other control characters.
 func terminalOf(out io.Writer) (screen.Terminal, io.Writer) {
-	file, ok := terminal(out)
+	file, ok := terminalFile(out)
 	if !ok {
 		return screen.Terminal{}, out
 	}
@@ -35,56 +35,55 @@ func terminalOf(out io.Writer) (screen.Terminal, io.Writer) {
 	if width, _, err := term.GetSize(int(file.Fd())); err == nil {
 		t.Width = width
 	}
-	t.Colour = !dumb() && os.Getenv("NO_COLOR") == ""
+	t.Colour = !isDumbTerminal() && os.Getenv("NO_COLOR") == ""
 	return t, file
 }
 
-// display shows a picture at the lower end of a terminal. Each new picture replaces the last one.
+// display shows a frame of text at the bottom of a terminal. Each frame replaces the previous one.
 type display struct {
 	out  io.Writer
 	size func() (width, height int, err error)
 
 	mu     sync.Mutex
-	shown  string // the picture on the terminal
-	width  int    // of the terminal when the picture was drawn
+	shown  string // the frame on the terminal
+	width  int    // of the terminal when the frame was drawn
 	height int
 }
 
-// newDisplay returns the display of a terminal. It returns nil if out is no terminal,
-// or one that cannot move its cursor.
+// newDisplay returns a display for out, or nil if out is not a terminal that can move its cursor.
 func newDisplay(out io.Writer) *display {
-	file, ok := terminal(out)
-	if !ok || dumb() {
+	file, ok := terminalFile(out)
+	if !ok || isDumbTerminal() {
 		return nil
 	}
 	return &display{out: file, size: func() (int, int, error) { return term.GetSize(int(file.Fd())) }}
 }
 
-// draw replaces the picture.
-func (d *display) draw(picture string) {
+// draw replaces the frame.
+func (d *display) draw(frame string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, _ = io.WriteString(d.out, d.erase()+d.cut(picture)) // a terminal that is gone shows nothing
+	_, _ = io.WriteString(d.out, d.erase()+d.truncate(frame)) // nothing to do if the terminal is gone
 }
 
-// Write writes lines above the picture.
+// Write writes lines above the frame.
 func (d *display) Write(lines []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	picture := d.shown
-	_, err := io.WriteString(d.out, d.erase()+screen.Clean(string(lines))+d.cut(picture))
+	frame := d.shown
+	_, err := io.WriteString(d.out, d.erase()+screen.Clean(string(lines))+d.truncate(frame))
 	return len(lines), err
 }
 
-// leave leaves the picture where it stands: what is printed next goes below.
-func (d *display) leave() {
+// keep leaves the current frame on the terminal, so that further output appears below it.
+func (d *display) keep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.shown = ""
 }
 
-// erase returns the sequence that removes the picture. If the terminal has changed its width or lost lines, nobody
-// knows where the picture begins now. Then the sequence clears the whole screen.
+// erase returns the escape sequence that removes the frame. If the terminal has changed its width or lost lines, the
+// frame's position is unknown, and the sequence clears the whole screen.
 func (d *display) erase() string {
 	width, height, err := d.size()
 	if err != nil {
@@ -102,13 +101,13 @@ func (d *display) erase() string {
 	return "\r\x1b[J"
 }
 
-// cut cuts a picture to the height of the terminal: a higher one would scroll away.
-func (d *display) cut(picture string) string {
-	lines := strings.SplitAfter(picture, "\n")
-	if most := d.height - 1; d.height > 0 && len(lines)-1 > most {
-		more := fmt.Sprintf("… and %d more lines", len(lines)-max(most, 1))
-		picture = strings.Join(lines[:max(most-1, 0)], "") + more + "\n"
+// truncate cuts a frame to the terminal's height, since a taller one would scroll away, and remembers it as shown.
+func (d *display) truncate(frame string) string {
+	lines := strings.SplitAfter(frame, "\n")
+	if limit := d.height - 1; d.height > 0 && len(lines)-1 > limit {
+		more := fmt.Sprintf("… and %d more lines", len(lines)-max(limit, 1))
+		frame = strings.Join(lines[:max(limit-1, 0)], "") + more + "\n"
 	}
-	d.shown = picture
-	return picture
+	d.shown = frame
+	return frame
 }

@@ -259,14 +259,14 @@ func TestAPictureTakesThePlaceOfTheOneBefore(t *testing.T) {
 	width = 120
 	step("one that was made wider, too", "\x1b[H\x1b[2Jc\n", func() { d.draw("c\n") })
 	step("when it is over, lines go below", "\r\x1b[Jlost\n", func() {
-		d.leave()
+		d.keep()
 		fmt.Fprintln(d, "lost")
 	})
 }
 
 func TestAChangeIsALineWhereThereIsNoTerminal(t *testing.T) {
 	var out bytes.Buffer
-	show := viewer(&out, nil, false, "", nil)
+	show := newRenderer(&out, nil, false, "", nil)
 	host := status.Host{Host: "compute-1", Phase: "evacuating", Counts: record.Counts{Total: 2, Done: 1}}
 	for range 3 {
 		show([]status.Host{host}, nil, false)
@@ -285,7 +285,7 @@ func TestAChangeIsALineWhereThereIsNoTerminal(t *testing.T) {
 func TestAHostThatIsLetInWhileSomebodyLooksIsNotJustGone(t *testing.T) {
 	width, height := 80, 40
 	d, out := fakeTerminal(&width, &height)
-	show := viewer(out, d, false, "Ctrl-C leaves", nil)
+	show := newRenderer(out, d, false, "Ctrl-C leaves", nil)
 	const hint = "'nova-evac report compute-1'"
 	hosts := []status.Host{{Host: "compute-1", Phase: "returning"}, {Host: "compute-2", Phase: "evacuating"}}
 	if show(hosts, nil, false); strings.Contains(d.shown, hint) {
@@ -306,7 +306,7 @@ func TestAHostThatWasFencedAfterAllHasNoReport(t *testing.T) {
 	width, height := 80, 40
 	d, live := fakeTerminal(&width, &height)
 	var lines strings.Builder
-	for _, show := range []show{viewer(live, d, false, "", nil), lineViewer(&lines)} {
+	for _, show := range []renderer{newRenderer(live, d, false, "", nil), lineRenderer(&lines)} {
 		show([]status.Host{{Host: "compute-1", Phase: status.Unfenced, WaitingFor: "See to its power."}}, nil, false)
 		show(nil, nil, true)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
-// documentationCommand writes what packages install beside the binary: the manual pages and the
-// completion of fish. The manual pages come from the definitions of the commands and agents. bash and zsh
-// ask the binary itself for completions.
+// documentationCommand writes the files that packages install with the binary: the manual pages, which are generated
+// from the definitions of the commands and agents, and the fish completion. bash and zsh query the binary itself for
+// completions.
 func documentationCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "documentation",
@@ -42,13 +42,13 @@ func documentationCommand() *cli.Command {
 	}
 }
 
-// documentation returns the texts of the files, by their names.
+// documentation returns the contents of the files, by name.
 func documentation(app *cli.App) (map[string]string, error) {
 	fish, err := app.ToFishCompletion()
 	if err != nil {
 		return nil, fmt.Errorf("fish completion: %w", err)
 	}
-	fish = strings.ReplaceAll(fish, "`", "") // in a usage they mark the name of the flag's value
+	fish = strings.ReplaceAll(fish, "`", "") // in a usage text, they mark the name of the flag's value
 	files := map[string]string{"nova-evac.8": commandPage(app), "nova-evac.fish": fish}
 	for name, metadata := range map[string]string{
 		"fence_nova_evac.8":              agents.Hook.Metadata(),
@@ -63,38 +63,41 @@ func documentation(app *cli.App) (map[string]string, error) {
 	return files, nil
 }
 
-// page is a manual page as man(7) has it.
-type page struct{ strings.Builder }
+// manPage is a manual page in the format of man(7).
+type manPage struct{ strings.Builder }
 
-// newPage begins a page NAME.SECTION.
-func newPage(name, summary string) *page {
+// newManPage starts the page for name, which has the form NAME.SECTION.
+func newManPage(name, summary string) *manPage {
 	name, section, _ := strings.Cut(name, ".")
 	day := ""
-	if at, known := builtFrom(date); known {
+	if at, known := commitTime(date); known {
 		day = at.Format("2006-01-02")
 	}
-	p := &page{}
+	p := &manPage{}
 	fmt.Fprintf(p, ".TH %q %s %q %q\n", strings.ToUpper(name), section, day, "nova-evac "+version)
 	p.section("NAME")
 	p.paragraph(name + " - " + summary)
 	return p
 }
 
-func (p *page) section(title string) { fmt.Fprintf(p, ".SH %s\n", title) }
+func (p *manPage) section(title string) { fmt.Fprintf(p, ".SH %s\n", title) }
 
-func (p *page) paragraph(text string) { fmt.Fprintf(p, ".PP\n%s\n", roff(strings.TrimSpace(text))) }
-
-// item writes a term and what it means.
-func (p *page) item(term, text string) {
-	fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", roff(term), roff(text))
+func (p *manPage) paragraph(text string) {
+	fmt.Fprintf(p, ".PP\n%s\n", escapeRoff(strings.TrimSpace(text)))
 }
 
-// roff escapes a text. A line that begins with a dot or an apostrophe would be a request.
-func roff(text string) string {
+// item writes a term and its description.
+func (p *manPage) item(term, text string) {
+	fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escapeRoff(term), escapeRoff(text))
+}
+
+// escapeRoff escapes text for roff, which would interpret a line that starts with a dot or an apostrophe as a request.
+func escapeRoff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, `-`, `\-`).Replace(text)
 	lines := strings.Split(text, "\n")
 	for n, line := range lines {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, ".") || strings.HasPrefix(line, "'") {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, ".") || strings.HasPrefix(line, "'") {
 			line = `\&` + line
 		}
 		lines[n] = line
@@ -102,7 +105,7 @@ func roff(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-func (p *page) seeAlso(name string) string {
+func (p *manPage) seeAlso(name string) string {
 	p.section("SEE ALSO")
 	others := slices.DeleteFunc([]string{"nova-evac.8", "fence_nova_evac.8", "fence_nova_patience.8",
 		"ocf_openstack_nova-evacuate.7", "ocf_openstack_nova-evac-gate.7"},
@@ -117,10 +120,10 @@ func (p *page) seeAlso(name string) string {
 }
 
 func commandPage(app *cli.App) string {
-	p := newPage("nova-evac.8", app.Usage)
+	p := newManPage("nova-evac.8", app.Usage)
 	p.section("SYNOPSIS")
-	fmt.Fprintf(p, ".B %s\n.I COMMAND\n[\\fIOPTIONS\\fR] [\\fINAME\\fR...]\n", roff(app.Name))
-	fmt.Fprintf(p, ".br\n.B %s\n", roff(app.Name+" --version"))
+	fmt.Fprintf(p, ".B %s\n.I COMMAND\n[\\fIOPTIONS\\fR] [\\fINAME\\fR...]\n", escapeRoff(app.Name))
+	fmt.Fprintf(p, ".br\n.B %s\n", escapeRoff(app.Name+" --version"))
 	p.section("DESCRIPTION")
 	p.paragraph(app.Description)
 	p.section("COMMANDS")
@@ -128,7 +131,7 @@ func commandPage(app *cli.App) string {
 		if c.Name == "help" {
 			continue
 		}
-		fmt.Fprintf(p, ".SS %s\n", roff(strings.TrimSpace(app.Name+" "+c.Name+" "+c.ArgsUsage)))
+		fmt.Fprintf(p, ".SS %s\n", escapeRoff(strings.TrimSpace(app.Name+" "+c.Name+" "+c.ArgsUsage)))
 		p.paragraph(sentence(c.Usage))
 		if c.Description != "" {
 			p.paragraph(c.Description)
@@ -148,12 +151,12 @@ func commandPage(app *cli.App) string {
 	return p.seeAlso("nova-evac.8")
 }
 
-// sentence makes a whole sentence of a line of a help text.
+// sentence turns a line of help text into a sentence.
 func sentence(line string) string {
 	return strings.ToUpper(line[:1]) + line[1:] + "."
 }
 
-// agentPage is the page of an agent, from its metadata.
+// agentPage generates the manual page of an agent from its metadata.
 func agentPage(name, metadata string) (string, error) {
 	var agent struct {
 		Short      string `xml:"shortdesc"`
@@ -179,28 +182,28 @@ func agentPage(name, metadata string) (string, error) {
 		return "", err
 	}
 	summary := strings.TrimSpace(agent.Short + agent.ShortFence)
-	p := newPage(name, strings.ToLower(summary[:1])+summary[1:])
+	p := newManPage(name, strings.ToLower(summary[:1])+summary[1:])
 	p.section("DESCRIPTION")
 	p.paragraph(agent.Long)
 	p.section("PARAMETERS")
 	for _, parameter := range agent.Parameters {
-		about := []string{parameter.Content.Type}
+		attributes := []string{parameter.Content.Type}
 		if parameter.Required == "1" {
-			about = append(about, "required")
+			attributes = append(attributes, "required")
 		}
 		if parameter.Content.Default != "" {
-			about = append(about, "default "+parameter.Content.Default)
+			attributes = append(attributes, "default "+parameter.Content.Default)
 		}
 		if parameter.Reloadable == "1" {
-			about = append(about, "reloadable")
+			attributes = append(attributes, "reloadable")
 		}
 		text := cmp.Or(parameter.Long, parameter.Short) // the parameters of fence agents have no long text
-		p.item(parameter.Name, fmt.Sprintf("(%s) %s", strings.Join(about, ", "), text))
+		p.item(parameter.Name, fmt.Sprintf("(%s) %s", strings.Join(attributes, ", "), text))
 	}
 	p.section("ACTIONS")
 	for _, action := range agent.Actions {
 		if action.Timeout == "" {
-			fmt.Fprintf(p, ".br\n.B %s\n", roff(action.Name))
+			fmt.Fprintf(p, ".br\n.B %s\n", escapeRoff(action.Name))
 			continue
 		}
 		p.item(action.Name, "Minimum timeout: "+action.Timeout)

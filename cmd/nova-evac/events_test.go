@@ -55,7 +55,7 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 		startSupervisor(t, env, store, filepath.Join(dir, node), node, "--storm-share", "100", "--webhook",
 			hook.URL, "--webhook-secret-file", key)
 		for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-			if len(askSupervisor(t.Context(), filepath.Join(dir, node), false).Hosts) > 0 {
+			if len(querySupervisor(t.Context(), filepath.Join(dir, node), false).Hosts) > 0 {
 				break
 			}
 			if time.Now().After(end) {

@@ -11,7 +11,7 @@ import (
 var findingsFlag = &cli.BoolFlag{Name: "findings", DisableDefaultText: true,
 	Usage: "only dismiss the findings about instances that were evacuated from the hosts"}
 
-// dismissFindings is `forget --findings`.
+// dismissFindings implements `forget --findings`.
 func dismissFindings(c *cli.Context) error {
 	names, err := hostNames(c)
 	if err != nil {

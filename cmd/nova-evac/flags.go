@@ -8,16 +8,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
-// parameterFlag is the flag of a parameter. Its value stays a text, which package config
-// reads and checks like the text of any other source.
+// parameterFlag is the flag of a parameter. Its value remains a string, which package config parses and validates like
+// that of any other source.
 type parameterFlag struct {
 	*cli.GenericFlag
 	parameter config.Parameter
 }
 
-// parameterFlags gives the flags of the parameters that a command takes: see config.Offered.
-func parameterFlags(wanted ...string) (flags []cli.Flag) {
-	for _, p := range config.Offered(wanted...) {
+// parameterFlags returns the flags for the parameters that a command accepts: see config.Offered.
+func parameterFlags(groupsOrNames ...string) (flags []cli.Flag) {
+	for _, p := range config.Offered(groupsOrNames...) {
 		flags = append(flags, newFlag(p))
 	}
 	return flags
@@ -25,13 +25,13 @@ func parameterFlags(wanted ...string) (flags []cli.Flag) {
 
 func newFlag(p config.Parameter) *parameterFlag {
 	return &parameterFlag{&cli.GenericFlag{Name: flagName(p), Usage: p.Short,
-		Value: &text{p.Default, p.Kind == config.YesNo}}, p}
+		Value: &flagValue{p.Default, p.Kind == config.YesNo}}, p}
 }
 
 func flagName(p config.Parameter) string { return strings.ReplaceAll(p.Name, "_", "-") }
 
-// given gathers the flags that were set, under the names of their parameters.
-func given(c *cli.Context) map[string]string {
+// givenParameters returns the flags that were set, by parameter name.
+func givenParameters(c *cli.Context) map[string]string {
 	set := map[string]string{}
 	for _, flag := range c.Command.Flags {
 		if f, ok := flag.(*parameterFlag); ok && c.IsSet(f.Name) {
@@ -44,8 +44,7 @@ func given(c *cli.Context) map[string]string {
 // TakesValue reports whether the next argument is the flag's value.
 func (f *parameterFlag) TakesValue() bool { return f.parameter.Kind != config.YesNo }
 
-// String is the flag's line in a help text. A switch that is off by default needs no
-// mention of its default.
+// String returns the flag's line in a help text. It omits the default of a switch that is off by default.
 func (f *parameterFlag) String() string {
 	p := f.parameter
 	line := "--" + f.Name
@@ -68,18 +67,18 @@ func (f *parameterFlag) String() string {
 	return line
 }
 
-// text is the value of a parameterFlag. For a switch, the command line may leave the value out.
-type text struct {
+// flagValue is the value of a parameterFlag. For a switch, the value may be omitted on the command line.
+type flagValue struct {
 	text     string
 	isSwitch bool
 }
 
-func (t *text) Set(s string) error {
+func (t *flagValue) Set(s string) error {
 	t.text = s
 	return nil
 }
 
-func (t *text) String() string { return t.text }
+func (t *flagValue) String() string { return t.text }
 
 // IsBoolFlag makes package flag pass "true" where no value is given.
-func (t *text) IsBoolFlag() bool { return t.isSwitch }
+func (t *flagValue) IsBoolFlag() bool { return t.isSwitch }

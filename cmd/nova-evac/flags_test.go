@@ -139,7 +139,7 @@ func TestASwitchStandsAloneOrIsRefused(t *testing.T) {
 			app := cli.App{Commands: []*cli.Command{{
 				Name:   "c",
 				Flags:  []cli.Flag{newFlag(config.Parameter{Name: "p", Kind: config.YesNo, Default: "yes"})},
-				Action: func(c *cli.Context) error { got = given(c); return nil },
+				Action: func(c *cli.Context) error { got = givenParameters(c); return nil },
 			}}}
 			if err := app.Run(slices.Concat([]string{"app", "c"}, tt.args)); err != nil {
 				t.Fatal(err)

@@ -16,8 +16,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// gatePoll is the pause between two looks of the gate.
-const gatePoll = 2 * time.Second
+// gatePollInterval is the time between two polls of the gate.
+const gatePollInterval = 2 * time.Second
 
 func gateCommand() *cli.Command {
 	stateDir := config.Offered("state_dir")[0]
@@ -25,21 +25,24 @@ func gateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "gate",
 		Usage: "wait until nova-compute may start on this host (run it before nova-compute)",
-		Description: "Waits until the instances of this fenced host have moved. The gate reads the records. If they are unreachable\n" +
-			"and cloud credentials are set, it queries Nova. Exit codes: 0 nova-compute may start; 3 timeout, and it must not\n" +
-			"start; 5 timeout, and the host's state is unknown. Once the gate has opened in this boot, it also opens if\n" +
+		Description: "Waits until the instances of this fenced host have moved. The gate reads the records. " +
+			"If they are unreachable\n" +
+			"and cloud credentials are set, it queries Nova. Exit codes: 0 nova-compute may start; 3 timeout, " +
+			"and it must not\n" +
+			"start; 5 timeout, and the host's state is unknown. Once the gate has opened in this boot, " +
+			"it also opens if\n" +
 			"the state is unknown and nothing suggests a fencing.",
 		Flags: append(parameterFlags(config.Login, "records", "host"), newFlag(stateDir),
-			spanFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
-			spanFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
+			durationFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
+			durationFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
 				"queried; 0 means never")),
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return misuse("gate: unexpected argument %q: set the host's name with --host NAME", c.Args().First())
 			}
 			for _, name := range []string{"timeout", "open-if-unknown"} {
-				if spanOf(c, name) < 0 {
-					return misuse("gate: --%s %v: expected a positive duration, such as 10m", name, spanOf(c, name))
+				if durationOf(c, name) < 0 {
+					return misuse("gate: --%s %v: expected a positive duration, such as 10m", name, durationOf(c, name))
 				}
 			}
 			host := c.String("host")
@@ -56,13 +59,13 @@ func gateCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			g.OpenIfUnknown = spanOf(c, "open-if-unknown")
+			g.OpenIfUnknown = durationOf(c, "open-if-unknown")
 			if dir := c.String("state-dir"); dir != "" {
 				g.Stamp, g.OverrideCommand = agent.NewStamp(dir, host), overrideCommand(c)
 			}
 			g.Notify = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
 			ctx := c.Context
-			if limit := spanOf(c, "timeout"); limit > 0 {
+			if limit := durationOf(c, "timeout"); limit > 0 {
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, limit)
 				defer cancel()
@@ -70,9 +73,9 @@ func gateCommand() *cli.Command {
 			err = g.Wait(ctx)
 			switch {
 			case errors.Is(err, agent.ErrHeld):
-				return &exit{exitNotYet, err}
+				return &exitError{exitNotYet, err}
 			case errors.Is(err, agent.ErrUnknown):
-				return &exit{exitNoRecord, err}
+				return &exitError{exitNoRecord, err}
 			}
 			return err
 		},
@@ -90,49 +93,50 @@ func overrideCommand(c *cli.Context) string {
 	return command
 }
 
-// newGate makes the gate of a host. The gate asks Nova only if options or the environment name a cloud: newGate does
-// not read the parameters of the cluster's nova-evacuate.
+// newGate returns the gate of a host. The gate queries Nova only if the options or the environment name a cloud;
+// newGate does not read the parameters of the cluster's nova-evacuate resource.
 func newGate(c *cli.Context, host string) (agent.Gate, error) {
 	b, err := openBackend(c.String("records"))
 	if err != nil {
 		return agent.Gate{}, err
 	}
 	g := b.gate(host)
-	cfg, _, err := config.Load(config.Sources{Given: given(c), Env: os.Getenv})
+	cfg, _, err := config.Load(config.Sources{Given: givenParameters(c), Env: os.Getenv})
 	if err == nil && cfg.Nova.AuthURL == "" {
 		return g, nil
 	}
-	if err = cmp.Or(err, cfg.Validate()); err != nil {
-		return g, &exit{exitMisuse, err}
+	err = cmp.Or(err, cfg.Validate())
+	if err != nil {
+		return g, &exitError{exitMisuse, err}
 	}
 	g.Nova, err = connect(cfg, "gate")
 	return g, err
 }
 
-// gate returns a gate that never asks Nova.
+// gate returns a gate that never queries Nova.
 func (b backend) gate(host string) agent.Gate {
-	g := agent.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePoll}
+	g := agent.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePollInterval}
 	if b.power != nil {
 		g.Node, g.Attest = thisNode, attestGate
 	}
 	return g
 }
 
-// thisNode returns the cluster's name of this machine, empty if the cluster does not answer.
+// thisNode returns this machine's name in the cluster, or "" if the cluster does not respond.
 func thisNode(ctx context.Context) string {
 	name, err := cluster.Pacemaker{}.NodeName(ctx)
 	if err != nil {
-		return "" // the gate's other questions to the cluster report its errors
+		return "" // the gate's other cluster queries report the error
 	}
 	return name
 }
 
-// attestGate tells the cluster whether the gate on this node holds nova-compute back.
+// attestGate reports to the cluster whether the gate on this node is holding nova-compute back.
 func attestGate(ctx context.Context, holds bool) error {
 	return cluster.AttestGate(ctx, holds, time.Now())
 }
 
-// runGateAgent is the OCF agent nova-evac-gate. It asks only the cluster, never Nova.
+// runGateAgent runs the OCF agent nova-evac-gate. It queries only the cluster, never Nova.
 func runGateAgent(ctx context.Context, args []string) int {
 	a := agent.GateAgent{
 		Check: func(ctx context.Context, host string) (string, error) {
@@ -140,7 +144,7 @@ func runGateAgent(ctx context.Context, args []string) int {
 			return b.gate(host).Check(ctx)
 		},
 		Parameters: agent.ParametersFromEnv(os.Environ()), Update: agent.UpdateGateAttribute, Attest: attestGate,
-		Stdout: printed{os.Stdout}, Stderr: printed{os.Stderr},
+		Stdout: sanitizer{os.Stdout}, Stderr: sanitizer{os.Stderr},
 	}
 	return a.Run(ctx, args)
 }

@@ -18,9 +18,10 @@ func holdCommand() *cli.Command {
 		Flags: append(parameterFlags("records"),
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that is stored in the record, and shown by status"}),
 		Action: func(c *cli.Context) error {
-			return eachHost(c, "held; 'nova-evac resume' releases the hold", func(o operator.Commands, name string) error {
-				return o.Hold(c.Context, name, c.String("reason"))
-			})
+			return eachHost(c, "held; 'nova-evac resume' releases the hold",
+				func(o operator.Commands, name string) error {
+					return o.Hold(c.Context, name, c.String("reason"))
+				})
 		},
 	}
 }
@@ -32,13 +33,14 @@ func resumeCommand() *cli.Command {
 		ArgsUsage: "NAME…",
 		Flags:     parameterFlags("records"),
 		Action: func(c *cli.Context) error {
-			return eachHost(c, "resumed", func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })
+			return eachHost(c, "resumed",
+				func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })
 		},
 	}
 }
 
-// eachHost calls do for each host that the operator names, and then prints done. It continues after a failure: a
-// mistyped name must not leave the following hosts to be evacuated.
+// eachHost calls do for each host that the operator names, and prints done after each success. It continues after a
+// failure, so that one mistyped name does not get the following hosts evacuated.
 func eachHost(c *cli.Context, done string, do func(o operator.Commands, name string) error) error {
 	names, err := hostNames(c)
 	if err != nil {

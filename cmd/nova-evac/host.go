@@ -27,9 +27,12 @@ func hostCommand() *cli.Command {
 		Name:      "host",
 		Usage:     "evacuate failed hosts manually, and show the progress",
 		ArgsUsage: "NAME…",
-		Description: "NAME is the host's name in Nova. A host that may still be on is refused; --fence powers it off first.\n" +
-			"If supervisors run in the cluster, they evacuate the host with their own settings, and this command shows the\n" +
-			"progress. Otherwise this command evacuates the host itself; if you interrupt it, run it again to continue.",
+		Description: "NAME is the host's name in Nova. A host that may still be on is refused; " +
+			"--fence powers it off first.\n" +
+			"If supervisors run in the cluster, they evacuate the host with their own settings, " +
+			"and this command shows the\n" +
+			"progress. Otherwise this command evacuates the host itself; if you interrupt it, " +
+			"run it again to continue.",
 		Flags: append(evacuationFlags(),
 			&cli.BoolFlag{Name: "fence", Usage: "have Pacemaker power the hosts off first", DisableDefaultText: true},
 			&cli.BoolFlag{Name: "i-have-powered-it-off", Usage: "confirm that the hosts are off; if one is still " +
@@ -37,7 +40,7 @@ func hostCommand() *cli.Command {
 				DisableDefaultText: true},
 			&cli.BoolFlag{Name: "detach", Usage: "hand the evacuation to the supervisors, " +
 				"and return immediately", DisableDefaultText: true}),
-		Action: evacuateByHand,
+		Action: evacuateManually,
 	}
 }
 
@@ -47,15 +50,15 @@ func oneHost(c *cli.Context, f formats) (name, format string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	format, err = f.chosen(c)
+	format, err = f.selected(c)
 	if err == nil && len(names) > 1 {
 		err = misuse("%s: expected only one host: nova-evac %[1]s %s", c.Command.Name, names[0])
 	}
 	return names[0], format, err
 }
 
-// hostNames returns a command's arguments, sorted, each once. It fails if there is
-// none, or one that no host can have.
+// hostNames returns a command's arguments, sorted and without duplicates. It fails if there are none, or if one is not
+// a valid host name.
 func hostNames(c *cli.Context) ([]string, error) {
 	names := slices.Compact(slices.Sorted(slices.Values(c.Args().Slice())))
 	if len(names) == 0 {
@@ -69,18 +72,19 @@ func hostNames(c *cli.Context) ([]string, error) {
 	return names, nil
 }
 
-// evacuateByHand records the hosts and shows the progress. If no supervisor runs, it also evacuates the hosts itself.
-func evacuateByHand(c *cli.Context) error {
+// evacuateManually records the hosts and shows the progress. If no supervisor is running, it also evacuates them
+// itself.
+func evacuateManually(c *cli.Context) error {
 	names, err := hostNames(c)
 	if err != nil {
 		return err
 	}
-	s, err := begin(c)
+	conn, err := openConnections(c)
 	if err != nil {
 		return err
 	}
-	// First ask whether a supervisor runs: without one, --detach would leave the work undone.
-	view, err := s.members.View(c.Context)
+	// Check for a supervisor first: without one, --detach would leave the work undone.
+	view, err := conn.members.View(c.Context)
 	if err != nil {
 		return err
 	}
@@ -89,19 +93,19 @@ func evacuateByHand(c *cli.Context) error {
 		return refused("no supervisor is running, so nothing would be evacuated with --detach; start the " +
 			"nova-evacuate resource, or omit --detach to evacuate from this shell")
 	}
-	if err := checkPolicy(c, s.cfg, supervisorRuns); err != nil {
+	if err := checkPolicy(c, conn.cfg, supervisorRuns); err != nil {
 		return err
 	}
-	hand := s.byHand()
-	hand.PoweredOff = c.Bool("i-have-powered-it-off")
+	manual := conn.manualEvacuation()
+	manual.PoweredOff = c.Bool("i-have-powered-it-off")
 	var order []string
 	for _, name := range names {
 		if c.Bool("fence") {
-			if err := s.fenceFirst(c, view, name); err != nil {
+			if err := conn.fenceFirst(c, view, name); err != nil {
 				return err
 			}
 		}
-		r, err := hand.Record(c.Context, name)
+		r, err := manual.Record(c.Context, name)
 		if err != nil {
 			return err
 		}
@@ -111,15 +115,15 @@ func evacuateByHand(c *cli.Context) error {
 		fmt.Fprintf(c.App.Writer, "recorded: %s; 'nova-evac status' shows the progress\n", strings.Join(order, ", "))
 		return nil
 	}
-	f := follower{records: s.records, order: order, out: c.App.Writer, display: newDisplay(c.App.Writer),
-		newer: func(ctx context.Context) []status.Host { return askSupervisor(ctx, s.cfg.StateDir, false).Hosts }}
+	f := follower{records: conn.records, order: order, out: c.App.Writer, display: newDisplay(c.App.Writer),
+		live: func(ctx context.Context) []status.Host { return querySupervisor(ctx, conn.cfg.StateDir, false).Hosts }}
 	if supervisorRuns {
 		return f.follow(c.Context)
 	}
-	return s.workHere(c, f)
+	return conn.evacuateLocally(c, f)
 }
 
-// supervised reports whether a supervisor runs anywhere.
+// supervised reports whether a supervisor is running on any node.
 func supervised(view cluster.View) bool {
 	return slices.Contains(slices.Collect(maps.Values(view.Supervisors)), true)
 }
@@ -138,8 +142,8 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 		return err
 	}
 	names := []string{host}
-	if meant := hostname.Recorded(all, host); len(meant) == 1 {
-		names = []string{meant[0].NodeName(), host}
+	if matches := hostname.Recorded(all, host); len(matches) == 1 {
+		names = []string{matches[0].NodeName(), host}
 	}
 	node, err := conn.nodeOf(c.Context, names...)
 	if err != nil {
@@ -150,24 +154,25 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 			"stonith_admin --fence NODE", host)
 	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
-	if !supervised(view) { // supervisors would do this when the node is back
+	if !supervised(view) { // a supervisor would do this when the node returns
 		defer func() { _ = conn.power.UnbanRemote(context.WithoutCancel(c.Context), node) }()
 	}
 	_, err = supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node)
 	return err
 }
 
-// workHere evacuates the followed hosts in this process.
-func (conn connections) workHere(c *cli.Context, f follower) error {
-	var lines io.Writer = os.Stderr
-	if _, shown := terminal(os.Stderr); shown && f.display != nil {
-		lines = f.display
+// evacuateLocally evacuates the followed hosts in this process.
+func (conn connections) evacuateLocally(c *cli.Context, f follower) error {
+	var logOutput io.Writer = os.Stderr
+	if _, isTerminal := terminalFile(os.Stderr); isTerminal && f.display != nil {
+		logOutput = f.display
 	}
-	here, end, err := conn.superviseHere(c, func(r record.Record) bool { return slices.Contains(f.order, r.Host) }, lines)
+	local, end, err := conn.startLocalSupervisor(c,
+		func(r record.Record) bool { return slices.Contains(f.order, r.Host) }, logOutput)
 	if err != nil {
 		return err
 	}
-	f.here, f.newer = true, func(context.Context) []status.Host { return here.Status() }
+	f.isLocal, f.live = true, func(context.Context) []status.Host { return local.Status() }
 	err = f.follow(c.Context)
 	if c.Context.Err() != nil {
 		fmt.Fprintln(f.out, "interrupted: no more evacuations are requested; "+
@@ -176,39 +181,41 @@ func (conn connections) workHere(c *cli.Context, f follower) error {
 	return errors.Join(err, end())
 }
 
-// superviseHere runs a supervisor in this process, for some records only, until end is called. Its log goes to lines.
-func (conn connections) superviseHere(c *cli.Context, only func(record.Record) bool,
-	lines io.Writer) (here *supervisor.Supervisor, end func() error, err error) {
+// startLocalSupervisor runs a supervisor in this process, restricted to the records for which only is true, until end
+// is called. It logs to logOutput.
+func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Record) bool,
+	logOutput io.Writer) (local *supervisor.Supervisor, end func() error, err error) {
 	owner, dir, presence, err := announceShell(c.Context, conn.members, conn.cfg.StateDir)
 	if err != nil {
 		return nil, nil, err
 	}
-	log, flush := daemon.NewLogger(lines, conn.cfg.Verbose)
+	log, flush := daemon.NewLogger(logOutput, conn.cfg.Verbose)
 	if !conn.cfg.Verbose {
 		log.SetLevel(logrus.WarnLevel)
 	}
-	options := conn.supervisor(owner, logrus.NewEntry(log))
-	// The other settings decide whether and when hosts are evacuated. An operator who
-	// evacuates by hand has decided that.
-	chosen := conn.cfg.Supervisor
-	options.Settings = supervisor.Settings{Policy: chosen.Policy, Domain: chosen.Domain, KeepOff: chosen.KeepOff,
-		Refence: chosen.Refence}
+	options := conn.supervisorOptions(owner, logrus.NewEntry(log))
+	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already
+	// decided that.
+	configured := conn.cfg.Supervisor
+	options.Settings = supervisor.Settings{Policy: configured.Policy, Domain: configured.Domain,
+		KeepOff: configured.KeepOff,
+		Refence: configured.Refence}
 	options.Only = only
-	here = supervisor.New(options)
+	local = supervisor.New(options)
 	fmt.Fprintf(c.App.Writer, "no supervisor is running, so this command does the work, as %s (%s)\n", owner, dir)
-	working, stop := context.WithCancel(context.WithoutCancel(c.Context))
-	ended := make(chan error, 1)
-	go func() { ended <- here.Run(working) }()
-	return here, func() error {
+	runCtx, stop := context.WithCancel(context.WithoutCancel(c.Context))
+	result := make(chan error, 1)
+	go func() { result <- local.Run(runCtx) }()
+	return local, func() error {
 		defer presence.Withdraw()
 		defer flush()
 		stop()
-		return <-ended
+		return <-result
 	}, nil
 }
 
-// announceShell announces a supervisor in this shell. It returns the owner's name for
-// records, and the directory with the lock.
+// announceShell announces a supervisor in this shell. It returns the owner name to use in records, and the directory of
+// the lock.
 func announceShell(ctx context.Context, members supervisor.Membership,
 	stateDir string) (owner, dir string, p *cluster.Presence, err error) {
 	if local, ok := members.(cluster.Local); ok {
@@ -230,29 +237,30 @@ func announceShell(ctx context.Context, members supervisor.Membership,
 // follower shows the progress of some hosts until they are settled.
 type follower struct {
 	records cib.Records
-	newer   func(context.Context) []status.Host // what the owner knows, if it runs on this machine
-	here    bool                                // this process does the work
+	live    func(context.Context) []status.Host // the owner's own view, if it runs on this machine
+	isLocal bool                                // this process does the work
 	order   []string
 	out     io.Writer
-	display *display // nil if out is no terminal
+	display *display // nil if out is not a terminal
 }
 
-// follow shows the progress until the hosts are settled, or until the operator leaves the view.
+// follow shows the progress until the hosts are settled, or the operator closes the view.
 func (f *follower) follow(ctx context.Context) error {
 	hint := "Ctrl-C closes this view; the supervisors continue the evacuation"
 	interrupted := "interrupted; the supervisors continue the evacuation: 'nova-evac status --watch' shows its progress"
-	if f.here {
+	if f.isLocal {
 		hint = "Ctrl-C stops this evacuation cleanly; the hosts stay recorded"
 		interrupted = "interrupted; the hosts stay recorded: 'nova-evac status' lists them, " +
 			"and 'nova-evac host' continues the evacuation"
 	}
-	err := watch(ctx, f.look, viewer(f.out, f.display, false, hint, nil), f.ended)
+	err := watch(ctx, f.poll, newRenderer(f.out, f.display, false, hint, nil), f.allSettled)
 	if f.display != nil {
-		f.display.leave()
+		f.display.keep()
 	}
 	switch {
-	case err == nil && f.here:
-		fmt.Fprintf(f.out, "no supervisor verifies the evacuated instances; to check that they work: nova-evac report %s\n", f.order[0])
+	case err == nil && f.isLocal:
+		fmt.Fprintf(f.out, "no supervisor verifies the evacuated instances; to check that they work: "+
+			"nova-evac report %s\n", f.order[0])
 		return nil
 	case err == nil:
 		fmt.Fprintf(f.out, "'nova-evac report %s' shows the timeline\n", f.order[0])
@@ -260,39 +268,40 @@ func (f *follower) follow(ctx context.Context) error {
 	case !errors.Is(err, errInterrupted):
 		return err
 	}
-	fmt.Fprintln(f.out) // ends the line on which the terminal has shown ^C
-	return &exit{exitNotYet, errors.New(interrupted)}
+	fmt.Fprintln(f.out) // end the line on which the terminal echoed ^C
+	return &exitError{exitNotYet, errors.New(interrupted)}
 }
 
-func (f *follower) look(ctx context.Context) ([]status.Host, error) {
+func (f *follower) poll(ctx context.Context) ([]status.Host, error) {
 	stored, err := f.records.Query(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all := status.Newest(stored, f.newer(ctx))
+	all := status.Newest(stored, f.live(ctx))
 	var hosts []status.Host
 	for _, name := range f.order {
 		// An older supervisor may have merged its record into another one, under another name of the host.
-		if meant := status.Named(all, name); len(meant) == 1 {
-			hosts = append(hosts, meant[0])
+		if matches := status.Named(all, name); len(matches) == 1 {
+			hosts = append(hosts, matches[0])
 		}
 	}
 	return hosts, nil
 }
 
-// ended reports whether all hosts are settled. The error names the hosts on which instances stay.
-func (f *follower) ended(hosts []status.Host) (bool, error) {
-	var left []string
+// allSettled reports whether all hosts are settled. The error names the hosts on which instances remain.
+func (f *follower) allSettled(hosts []status.Host) (bool, error) {
+	var incomplete []string
 	for _, h := range hosts {
-		if h.Phase == record.Fenced || h.Phase == record.Evacuating || h.Phase == status.Malformed || h.Phase == status.Held {
+		if h.Phase == record.Fenced || h.Phase == record.Evacuating || h.Phase == status.Malformed ||
+			h.Phase == status.Held {
 			return false, nil
 		}
 		if h.Skipped > 0 {
-			left = append(left, fmt.Sprintf("%s: %s", h.Host, h.WaitingFor))
+			incomplete = append(incomplete, fmt.Sprintf("%s: %s", h.Host, h.WaitingFor))
 		}
 	}
-	if len(left) > 0 {
-		return true, refused("some instances were not evacuated: %s", strings.Join(left, "; "))
+	if len(incomplete) > 0 {
+		return true, refused("some instances were not evacuated: %s", strings.Join(incomplete, "; "))
 	}
 	return true, nil
 }

@@ -1,7 +1,8 @@
-// Command nova-evac brings the instances of dead OpenStack compute hosts back on other hosts. The name under
-// which it is called selects its role. It is nova-evac in the shell, the OCF agents nova-evacuate and
-// nova-evac-gate, and the fence agents fence_nova_evac and fence_nova_patience. It also answers in the place of
-// older agents, and Pacemaker calls it for alerts.
+// Command nova-evac recovers the instances of failed OpenStack compute hosts on other hosts.
+//
+// The name under which it is invoked selects its role: the nova-evac command line, the OCF agents nova-evacuate and
+// nova-evac-gate, or the fence agents fence_nova_evac and fence_nova_patience. It also stands in for the older agents,
+// and serves as Pacemaker's alert agent.
 package main
 
 import (
@@ -24,7 +25,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// The Makefile sets these. date is the commit's, in seconds since 1970.
+// The Makefile sets these. date is the time of the commit, in Unix seconds.
 var (
 	version string
 	commit  string
@@ -55,15 +56,15 @@ const (
 )
 
 func main() {
-	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}) // a core would hold the password
+	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}) // a core dump would contain the password
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx, os.Args))
 }
 
-// run selects the role: by the name under which the program is called, or by the command that stands for an agent.
+// run selects the role, by the name under which the program was invoked, or by a command that stands for an agent.
 func run(ctx context.Context, args []string) int {
-	if onlyCompletes(args) {
+	if isUnsupportedCompletion(args) {
 		return exitDone
 	}
 	name, rest := filepath.Base(args[0]), args[1:]
@@ -89,7 +90,7 @@ func run(ctx context.Context, args []string) int {
 	if len(args) == 1 && os.Getenv("CRM_alert_kind") != "" { // see Pacemaker Explained, "Alerts"
 		return runAlert(ctx)
 	}
-	return shell(ctx, args)
+	return runCLI(ctx, args)
 }
 
 // agentCommands are the commands that run an agent. Agents parse their arguments themselves, as their protocols
@@ -98,24 +99,27 @@ var agentCommands = map[string]string{
 	"ocf": agents.Supervisor.Name, "gate-agent": agents.Gate.Name, "fence": agents.Hook.Name,
 }
 
-func shell(ctx context.Context, args []string) int {
-	var unknown error // of 'nova-evac help COMMAND' if there is no such command
+// runCLI runs a command of the command line, and returns its exit code.
+func runCLI(ctx context.Context, args []string) int {
+	var unknown error // set by 'nova-evac help COMMAND' if there is no such command
 	app := &cli.App{
 		Name:  "nova-evac",
 		Usage: "instance high availability for OpenStack: evacuate failed compute hosts",
-		Description: "Exit codes: 0 done, 1 failed or refused, 2 usage error, 3 not finished yet, 4 Nova or Keystone unreachable,\n" +
-			"5 CIB or records file unreachable, 6 'check' has warnings. 'status' exits with 1 if the CIB is unreachable.",
+		Description: "Exit codes: 0 done, 1 failed or refused, 2 usage error, 3 not finished yet, " +
+			"4 Nova or Keystone unreachable,\n" +
+			"5 CIB or records file unreachable, 6 'check' has warnings. " +
+			"'status' exits with 1 if the CIB is unreachable.",
 		Version:              version,
 		EnableBashCompletion: true,
-		Writer:               printed{os.Stdout},
-		ErrWriter:            printed{os.Stderr},
+		Writer:               sanitizer{os.Stdout},
+		ErrWriter:            sanitizer{os.Stderr},
 		Commands:             commands(),
-		CommandNotFound:      func(_ *cli.Context, name string) { unknown = noCommand(name) },
+		CommandNotFound:      func(_ *cli.Context, name string) { unknown = unknownCommand(name) },
 		OnUsageError:         usageError,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
-				return noCommand(c.Args().First())
+				return unknownCommand(c.Args().First())
 			}
 			return cli.ShowAppHelp(c)
 		},
@@ -125,13 +129,13 @@ func shell(ctx context.Context, args []string) int {
 	}
 	if len(args) < 2 || args[1] != "supervise" {
 		var stop context.CancelFunc
-		ctx, stop = hangupEnds(ctx)
+		ctx, stop = cancelOnHangup(ctx)
 		defer stop()
 	}
 	err := cmp.Or(app.RunContext(ctx, optionsFirst(app.Commands, args)), unknown)
-	var known *exit
-	if err != nil && ctx.Err() != nil && !errors.As(err, &known) {
-		err = &exit{exitNotYet, err} // it failed because it was interrupted
+	var exitErr *exitError
+	if err != nil && ctx.Err() != nil && !errors.As(err, &exitErr) {
+		err = &exitError{exitNotYet, err} // it failed because it was interrupted
 	}
 	if err != nil && err.Error() != "" {
 		fmt.Fprintf(app.ErrWriter, "nova-evac: %v\n", err)
@@ -142,7 +146,7 @@ func shell(ctx context.Context, args []string) int {
 	return exitCode(err)
 }
 
-// commands are all commands of the shell, in the groups of the help text. urfave/cli sorts the groups by their names.
+// commands returns all commands, in the groups of the help text. urfave/cli sorts the groups by name.
 func commands() []*cli.Command {
 	all := []*cli.Command{versionCommand(), documentationCommand()}
 	add := func(group string, commands ...*cli.Command) {
@@ -155,7 +159,7 @@ func commands() []*cli.Command {
 	add("Maintenance", disarmCommand(), armCommand())
 	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
 		forgetCommand(), retryCommand(), reportCommand())
-	agent := func(name, usage, arguments string) *cli.Command { // run starts it, by agentCommands
+	agent := func(name, usage, arguments string) *cli.Command { // run dispatches these through agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}
 	add("Services and agents (started automatically)", superviseCommand(), gateCommand(),
@@ -165,41 +169,45 @@ func commands() []*cli.Command {
 	return all
 }
 
-type exit struct {
+// exitError is an error with an exit code. If err is nil, nothing is printed.
+type exitError struct {
 	code int
 	err  error
 }
 
-func (e *exit) Error() string {
+func (e *exitError) Error() string {
 	if e.err == nil {
 		return ""
 	}
 	return e.err.Error()
 }
 
-func (e *exit) Unwrap() error { return e.err }
+func (e *exitError) Unwrap() error { return e.err }
 
+// misuse returns an error that exits with exitMisuse.
 func misuse(format string, args ...any) error {
-	return &exit{exitMisuse, fmt.Errorf(format, args...)}
+	return &exitError{exitMisuse, fmt.Errorf(format, args...)}
 }
 
+// refused returns an error that exits with exitFailed.
 func refused(format string, args ...any) error {
-	return &exit{exitFailed, fmt.Errorf(format, args...)}
+	return &exitError{exitFailed, fmt.Errorf(format, args...)}
 }
 
-func noCommand(name string) error {
+func unknownCommand(name string) error {
 	return misuse("unknown command %q; 'nova-evac help' lists the commands", name)
 }
 
-func usageError(_ *cli.Context, err error, _ bool) error { return &exit{exitMisuse, err} }
+func usageError(_ *cli.Context, err error, _ bool) error { return &exitError{exitMisuse, err} }
 
+// exitCode maps the result of a command to its exit code.
 func exitCode(err error) int {
-	var known *exit
+	var exitErr *exitError
 	switch {
 	case err == nil:
 		return exitDone
-	case errors.As(err, &known):
-		return known.code
+	case errors.As(err, &exitErr):
+		return exitErr.code
 	case errors.Is(err, cib.ErrUnavailable), errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cib.ErrConflict):
 		return exitNoRecord
 	case errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrAnswered), errors.Is(err, nova.ErrUnknownOutcome):

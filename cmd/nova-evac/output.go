@@ -11,37 +11,37 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// formats are the output formats of a command. The first one is for people, and the default.
+// formats are the output formats of a command. The first is the human-readable default.
 type formats []string
 
-// flag returns the option --output. Its usage ends with the text more.
-func (f formats) flag(more string) cli.Flag {
-	return &cli.StringFlag{Name: "output", Usage: "`FORMAT`: " + f.either() + more, Value: f[0]}
+// flag returns the --output option. suffix is appended to its usage text.
+func (f formats) flag(suffix string) cli.Flag {
+	return &cli.StringFlag{Name: "output", Usage: "`FORMAT`: " + f.alternatives() + suffix, Value: f[0]}
 }
 
-// chosen returns the format that the operator asks for.
-func (f formats) chosen(c *cli.Context) (string, error) {
+// selected returns the format that the operator requested.
+func (f formats) selected(c *cli.Context) (string, error) {
 	format := c.String("output")
 	if !slices.Contains(f, format) {
-		return "", misuse("%s: --output %s: expected %s", c.Command.Name, format, f.either())
+		return "", misuse("%s: --output %s: expected %s", c.Command.Name, format, f.alternatives())
 	}
 	return format, nil
 }
 
-// either lists the formats, with "or" before the last one.
-func (f formats) either() string {
+// alternatives lists the formats, with "or" before the last one.
+func (f formats) alternatives() string {
 	last := len(f) - 1
 	return strings.Join(f[:last], ", ") + " or " + f[last]
 }
 
-// printout is what a command prints.
+// printout is a command's output, in each of its formats.
 type printout struct {
-	text  func(screen.Terminal) string
-	value any                   // for json
-	own   func(io.Writer) error // for html or prometheus
+	text   func(screen.Terminal) string
+	value  any                   // for json
+	custom func(io.Writer) error // for html or prometheus
 }
 
-// print prints an answer in a format that chosen has returned.
+// print prints the output in a format that selected has returned.
 func (p printout) print(c *cli.Context, format string) error {
 	switch format {
 	case "json":
@@ -49,20 +49,21 @@ func (p printout) print(c *cli.Context, format string) error {
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(p.value)
 	case "html", "prometheus":
-		return p.own(c.App.Writer)
+		return p.custom(c.App.Writer)
 	}
 	t, out := terminalOf(c.App.Writer)
 	_, err := io.WriteString(out, p.text(t))
 	return err
 }
 
-// printed writes texts, mostly to a terminal. Some come from Nova or a record, and any user of the cloud may have
-// written them. Their control characters must not move the cursor, or rewrite the lines above.
-type printed struct{ io.Writer }
+// sanitizer strips control characters from output, which mostly goes to a terminal. Some text comes from Nova or a
+// record, and any user of the cloud may have written it. It must not be able to move the cursor, or rewrite the lines
+// above.
+type sanitizer struct{ io.Writer }
 
-// Write writes a text without control characters.
-func (p printed) Write(text []byte) (int, error) {
-	if _, err := io.WriteString(p.Writer, screen.Clean(string(text))); err != nil {
+// Write writes text without its control characters.
+func (s sanitizer) Write(text []byte) (int, error) {
+	if _, err := io.WriteString(s.Writer, screen.Clean(string(text))); err != nil {
 		return 0, err
 	}
 	return len(text), nil

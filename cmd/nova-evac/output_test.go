@@ -18,7 +18,7 @@ func TestATextFromOutsideDoesNotSteerTheTerminal(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out bytes.Buffer
-			if n, err := fmt.Fprint(printed{&out}, c.text); err != nil || n != len(c.text) || out.String() != c.want {
+			if n, err := fmt.Fprint(sanitizer{&out}, c.text); err != nil || n != len(c.text) || out.String() != c.want {
 				t.Errorf("%q, %d, %v", out.String(), n, err)
 			}
 		})

@@ -14,7 +14,7 @@ import (
 func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	note := fence.GracePeriod{Hosts: 5, Since: now.Add(-10 * time.Second), Until: now.Add(80 * time.Second)}.String()
-	hosts := asked(map[string]string{fence.GracePeriodKey("compute-2"): note, fence.GracePeriodKey("compute-1"): note,
+	hosts := gracePeriodHosts(map[string]string{fence.GracePeriodKey("compute-2"): note, fence.GracePeriodKey("compute-1"): note,
 		"compute-3": "", "compute-4": "5/1/2"}, now)
 	if len(hosts) != 2 || hosts[0].Host != "compute-1" || hosts[0].Phase != status.Asked {
 		t.Fatalf("%+v", hosts)
@@ -32,7 +32,7 @@ func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	}
 
 	var out bytes.Buffer
-	show := lineViewer(&out)
+	show := lineRenderer(&out)
 	show(hosts[:1], nil, false)
 	show([]status.Host{}, nil, false)
 	if lines := strings.Split(out.String(), "\n"); len(lines) != 3 ||

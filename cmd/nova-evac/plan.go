@@ -22,7 +22,8 @@ func planCommand() *cli.Command {
 		Usage:     "show what would happen to a host's instances if it failed now",
 		ArgsUsage: "NAME",
 		Description: "" +
-			"Shows the evacuation order, which instances would not be recovered and why, where they fit, and the duration. It\n" +
+			"Shows the evacuation order, which instances would not be recovered and why, where they fit, " +
+			"and the duration. It\n" +
 			"changes nothing. It uses the settings of the supervisors; options given here override them.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
 			planFormats.flag("")),
@@ -40,7 +41,7 @@ func planCommand() *cli.Command {
 	}
 }
 
-// makePlan asks Nova, placement and the records what would be done with a host's instances.
+// makePlan queries Nova, placement and the records, and forecasts what would happen to a host's instances.
 func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	conn, h, err := findHost(c, name)
 	if err != nil {
@@ -49,34 +50,35 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	warnOfUnknownPolicy(c, conn.cfg)
 	host, settings := h.Service.Host, conn.cfg.Supervisor
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
-	foreseen, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now)
+	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now)
 	if err != nil {
 		return plan, err
 	}
 	services := &facts.Cloud.Services
-	if services.Value, services.Err = conn.nova.Services(c.Context); services.Err != nil {
+	services.Value, services.Err = conn.nova.Services(c.Context)
+	if services.Err != nil {
 		return plan, services.Err
 	}
 	facts.Cloud.QueryInventory(c.Context, conn.nova, settings.Policy.Rules)
 	if err := facts.Cloud.Instances[host].Err; err != nil {
 		return plan, err // its obstacles would go unnoticed
 	}
-	took, unknown := check.EvacuationDurations(c.Context, conn.nova)
-	plan = check.NewForecast(facts, host, foreseen, took)
+	durations, durationsErr := check.EvacuationDurations(c.Context, conn.nova)
+	plan = check.NewForecast(facts, host, predictions, durations)
 	if h.Recorded {
-		plan.Notes = append(plan.Notes, already(h.Record))
+		plan.Notes = append(plan.Notes, recordNote(h.Record))
 		if node := h.Record.NodeName(); node != host {
 			plan.Node = node
 		}
 	}
-	if unknown != nil {
-		plan.Notes = append(plan.Notes, unknown.Error())
+	if durationsErr != nil {
+		plan.Notes = append(plan.Notes, durationsErr.Error())
 	}
 	return plan, context.Cause(c.Context)
 }
 
-// already says what the record of a fenced host tells.
-func already(s cib.Stored) string {
+// recordNote describes the record of a host that is already fenced.
+func recordNote(s cib.Stored) string {
 	if s.Err != nil {
 		return "Its record cannot be read: " + s.Err.Error()
 	}

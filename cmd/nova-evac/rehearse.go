@@ -35,7 +35,7 @@ func rehearseCommand() *cli.Command {
 					"once a third of the instances have moved",
 				DisableDefaultText: true,
 			},
-			spanFlag("rebuild-time", "the `TIME` that one evacuation takes, such as 30 or 2m "+
+			durationFlag("rebuild-time", "the `TIME` that one evacuation takes, such as 30 or 2m "+
 				"(default: the mean of this cloud's recent evacuations, or 30s)"),
 			reportFormats.flag(", which is one page with a chart")),
 		Action: func(c *cli.Context) error {
@@ -43,25 +43,27 @@ func rehearseCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			format, err := reportFormats.chosen(c)
+			format, err := reportFormats.selected(c)
 			switch {
 			case err != nil:
 				return err
 			case format == "html" && len(names) > 1:
 				return misuse("rehearse: --output html: an HTML report covers only one host")
-			case c.IsSet("rebuild-time") && spanOf(c, "rebuild-time") <= 0:
-				return misuse("rehearse: --rebuild-time %v: it must be greater than zero", spanOf(c, "rebuild-time"))
+			case c.IsSet("rebuild-time") && durationOf(c, "rebuild-time") <= 0:
+				return misuse("rehearse: --rebuild-time %v: it must be greater than zero",
+					durationOf(c, "rebuild-time"))
 			}
 			facts, notes, err := rehearsalFacts(c, names)
 			if err != nil {
 				return err
 			}
-			reports, err := unlessEnded(c.Context, func() ([]report.Report, error) { return rehearsal.Run(facts) })
+			reports, err := runInterruptibly(c.Context, func() ([]report.Report, error) { return rehearsal.Run(facts) })
 			if err != nil {
 				return err
 			}
 			text := func(terminal screen.Terminal) string {
-				text := screen.Note(fmt.Sprintf("This is a simulation: nothing has happened to %s. Each evacuation takes about %s.",
+				text := screen.Note(fmt.Sprintf("This is a simulation: nothing has happened to %s. "+
+					"Each evacuation takes about %s.",
 					strings.Join(facts.FailingHosts, " and "), notes.basis), terminal)
 				for _, caveat := range notes.caveats {
 					text += screen.Note(caveat, terminal)
@@ -76,12 +78,12 @@ func rehearseCommand() *cli.Command {
 					fmt.Fprint(c.App.ErrWriter, screen.Note(caveat, screen.Terminal{}))
 				}
 			}
-			return printout{value: reports, text: text, own: reports[0].HTML}.print(c, format)
+			return printout{value: reports, text: text, custom: reports[0].HTML}.print(c, format)
 		},
 	}
 }
 
-// assumptions are what a rehearsal rests on.
+// assumptions are what a rehearsal is based on.
 type assumptions struct {
 	// basis is a phrase with the assumed duration of one evacuation, and its source.
 	basis string
@@ -91,7 +93,7 @@ type assumptions struct {
 
 // rehearsalFacts reads the current state of the cloud and the cluster.
 func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes assumptions, err error) {
-	conn, err := begin(c)
+	conn, err := openConnections(c)
 	if err != nil {
 		return f, notes, err
 	}
@@ -120,7 +122,8 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 	if f.Controllers, err = controllers(c.Context, conn.members); err != nil {
 		return f, notes, err
 	}
-	if f.OwnerDies = c.Bool("owner-dies"); f.OwnerDies && len(f.Controllers) < 2 {
+	f.OwnerDies = c.Bool("owner-dies")
+	if f.OwnerDies && len(f.Controllers) < 2 {
 		return f, notes, refused("rehearse: --owner-dies: there is no other controller that could take over")
 	}
 	if notes.caveats, err = cloudFacts(c.Context, conn.nova, settings, &f); err != nil {
@@ -177,7 +180,7 @@ func controllers(ctx context.Context, members supervisor.Membership) ([]string, 
 	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(view.Nodes)), func(name string) bool {
 		return view.Nodes[name].Remote || !view.Nodes[name].Live()
 	})
-	if _, alone := members.(cluster.Local); alone && len(nodes) == 0 {
+	if _, isLocal := members.(cluster.Local); isLocal && len(nodes) == 0 {
 		nodes = []string{"here"}
 	}
 	if len(nodes) == 0 {
@@ -191,7 +194,7 @@ const assumedRebuild = 30 * time.Second
 
 // rebuildTime returns the duration of one evacuation, and a phrase that names its source.
 func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, error) {
-	if given := spanOf(c, "rebuild-time"); given > 0 {
+	if given := durationOf(c, "rebuild-time"); given > 0 {
 		return given, given.String() + ", as set by --rebuild-time", nil
 	}
 	durations, err := check.EvacuationDurations(c.Context, client)

@@ -25,8 +25,10 @@ func reportCommand() *cli.Command {
 		Name:      "report",
 		Usage:     "show an evacuation's timeline, and each instance's downtime and verification",
 		ArgsUsage: "NAME",
-		Description: "Instances and their states come from Nova and the record, and are the same on every controller. The journal of\n" +
-			"this machine's supervisor adds owners, takeovers, holds and boot times. Instances that no supervisor has\n" +
+		Description: "Instances and their states come from Nova and the record, " +
+			"and are the same on every controller. The journal of\n" +
+			"this machine's supervisor adds owners, takeovers, holds and boot times. " +
+			"Instances that no supervisor has\n" +
 			"verified are probed now. The report lists any data that is missing.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir", "verify_timeout"),
 			&cli.IntFlag{Name: "gen", Usage: "the generation `NUMBER`, for a host that was fenced several times",
@@ -44,7 +46,7 @@ func reportCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return printout{value: r, text: r.Text, own: r.HTML}.print(c, format)
+			return printout{value: r, text: r.Text, custom: r.HTML}.print(c, format)
 		},
 	}
 }
@@ -69,7 +71,8 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 			gaps = append(gaps, fmt.Sprintf("the cluster's fencing history: %v", err))
 		}
 		for _, f := range all {
-			if !f.Failed && !f.MayRun && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.Service.Host)) {
+			if !f.Failed && !f.MayRun &&
+				(hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.Service.Host)) {
 				fencing.History = append(fencing.History, f.Completed)
 			}
 		}
@@ -79,7 +82,8 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 		return report.Report{}, err
 	}
 	if facts.Fencing.Since.IsZero() && len(facts.Migrations) == 0 {
-		return report.Report{}, refused("report: host %s: Nova shows no evacuation from it, and no fencing of it is recorded here", name)
+		return report.Report{},
+			refused("report: host %s: Nova shows no evacuation from it, and no fencing of it is recorded here", name)
 	}
 	stored, err := conn.records.Verifications(c.Context)
 	if err != nil {
@@ -122,8 +126,8 @@ func readJournal(dir, name, host string, r *record.Record) (events []event.Event
 		hosts = append(hosts, hostname.Names{Host: e.Host, Node: e.Node})
 	}
 	matching := map[int]bool{}
-	for _, by := range []string{name, host} {
-		for _, n := range hostname.Pick(hosts, by) {
+	for _, alias := range []string{name, host} {
+		for _, n := range hostname.Pick(hosts, alias) {
 			matching[n] = true
 		}
 	}

@@ -19,7 +19,7 @@ import (
 
 // request is a command that stores a request in the records of hosts, and waits until it is carried out.
 type request struct {
-	// effect is printed before the operator is asked, and done when a host's request was carried out.
+	// effect is printed before the confirmation prompt, and done once a host's request has been carried out.
 	effect, done string
 	// evacuates is true if carrying the request out may move instances.
 	evacuates bool
@@ -33,9 +33,12 @@ func admitCommand() *cli.Command {
 		Name:      "admit",
 		Usage:     "return fenced hosts to service now",
 		ArgsUsage: "NAME… | --all",
-		Description: "The supervisors do this automatically when it is safe. A host that is being kept off is powered on, and the\n" +
-			"instances that remain on it are started there. It returns to service once its nova-compute runs, but a service\n" +
-			"that an operator disabled stays disabled. Ctrl-C does not cancel the request: the supervisors complete it.",
+		Description: "The supervisors do this automatically when it is safe. " +
+			"A host that is being kept off is powered on, and the\n" +
+			"instances that remain on it are started there. It returns to service once its nova-compute runs, " +
+			"but a service\n" +
+			"that an operator disabled stays disabled. Ctrl-C does not cancel the request: " +
+			"the supervisors complete it.",
 		Flags: append(evacuationFlags(), yesFlag, &cli.BoolFlag{Name: "all", DisableDefaultText: true,
 			Usage: "admit all hosts that are held because too many are down, or have rebooted with guests off"}),
 		Action: request{done: "returned to service", evacuates: true, submit: operator.Commands.Admit,
@@ -56,12 +59,13 @@ func forgetCommand() *cli.Command {
 				return dismissFindings(c)
 			}
 			return request{done: "forgotten", submit: operator.Commands.Forget,
-				effect: "it will not be evacuated or returned to service; if Nova has it forced down or disabled, it stays so"}.run(c)
+				effect: "it will not be evacuated or returned to service; if Nova has it forced down or disabled, " +
+					"it stays so"}.run(c)
 		},
 	}
 }
 
-// run shows what the request does to all hosts, asks once, and has it carried out.
+// run shows the request's effect on all hosts, prompts once, and has the request carried out.
 func (r request) run(c *cli.Context) error {
 	names, err := hostNames(c)
 	switch all := c.Bool("all"); {
@@ -70,7 +74,7 @@ func (r request) run(c *cli.Context) error {
 	case !all && err != nil:
 		return err
 	}
-	conn, err := begin(c)
+	conn, err := openConnections(c)
 	if err != nil {
 		return err
 	}
@@ -99,14 +103,15 @@ func (r request) run(c *cli.Context) error {
 	for _, h := range hosts {
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, describeHost(h))
 		if off := r.rebooted[h.Service.Host].Off; off > 0 {
-			fmt.Fprintf(c.App.Writer, "%s: it has rebooted; guests that are off although no user stopped them: %d\n", h.Name, off)
+			fmt.Fprintf(c.App.Writer, "%s: it has rebooted; guests that are off although no user stopped them: %d\n",
+				h.Name, off)
 		}
 		for _, line := range record.Lines(h.Record.Status.String()) { // the operator may have to do something first
 			fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, line)
 		}
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, r.effect)
 	}
-	if err := conn.warnOfStormsEnd(c, hosts); err != nil {
+	if err := conn.warnOfStormRelease(c, hosts); err != nil {
 		return err
 	}
 	if err := confirm(c); err != nil {
@@ -127,7 +132,8 @@ func (conn connections) stormHosts(c *cli.Context, rebooted []string) ([]string,
 		return hosts, nil
 	}
 	if errors.Is(err, operator.ErrNoStorm) {
-		return nil, refused("admit --all: %w; 'nova-evac status' lists the fenced hosts, and 'nova-evac admit NAME…' admits any", err)
+		return nil, refused("admit --all: %w; 'nova-evac status' lists the fenced hosts, "+
+			"and 'nova-evac admit NAME…' admits any", err)
 	}
 	for _, s := range skipped {
 		fmt.Fprintf(c.App.Writer, "%s: skipped, because %s; 'nova-evac status %[1]s' has the details\n", s.Host, s.Why)
@@ -138,8 +144,8 @@ func (conn connections) stormHosts(c *cli.Context, rebooted []string) ([]string,
 	return hosts, err
 }
 
-// warnOfStormsEnd says what becomes of the other hosts of a storm hold if these hosts no longer count as down.
-func (conn connections) warnOfStormsEnd(c *cli.Context, hosts []operator.Host) error {
+// warnOfStormRelease explains what happens to the other hosts of a storm hold once these hosts no longer count as down.
+func (conn connections) warnOfStormRelease(c *cli.Context, hosts []operator.Host) error {
 	others, err := conn.operator().OthersInStorm(c.Context, hosts)
 	if err != nil || len(others) == 0 {
 		return err
@@ -149,7 +155,8 @@ func (conn connections) warnOfStormsEnd(c *cli.Context, hosts []operator.Host) e
 		loss = ""
 	}
 	fmt.Fprintf(c.App.Writer, "Also held by the storm: %s. As soon as fewer hosts are down, these are EVACUATED%s.\n"+
-		"To prevent that, admit them too, or first run: nova-evac hold %s\n", strings.Join(others, ", "), loss, strings.Join(others, " "))
+		"To prevent that, admit them too, or first run: nova-evac hold %s\n", strings.Join(others, ", "), loss,
+		strings.Join(others, " "))
 	return nil
 }
 
@@ -169,7 +176,8 @@ func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Hos
 	for _, h := range hosts {
 		names = append(names, h.Name)
 		recordNames[h.Record.Host], recordNames[h.Service.Host] = true, true
-		o.PurgeConfirmed[h.Name] = h.Record.Status.Reason == record.ReasonQueuedRPC // run has shown it, and the operator went on
+		// run has shown the reason, and the operator has confirmed.
+		o.PurgeConfirmed[h.Name] = h.Record.Status.Reason == record.ReasonQueuedRPC
 	}
 	several := len(hosts) > 1
 	o.Notice = func(host, text string) {
@@ -190,7 +198,7 @@ func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Hos
 		o.StartSupervisor = func() error {
 			// This supervisor has no storm guard, so it must leave a host alone whose request has ended.
 			requested := func(r record.Record) bool { return r.Request != "" && recordNames[r.Host] }
-			_, stop, err := conn.superviseHere(c, requested, c.App.ErrWriter)
+			_, stop, err := conn.startLocalSupervisor(c, requested, c.App.ErrWriter)
 			if err == nil {
 				end = stop
 			}
@@ -205,15 +213,15 @@ func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Hos
 func describeHost(h operator.Host) string {
 	var parts []string
 	r, service := h.Record, h.Service
-	switch left := r.Total - r.Done; {
+	switch remaining := r.Total - r.Done; {
 	case r.Err != nil:
 		parts = append(parts, r.Err.Error())
 	case !h.Recorded:
 		parts = append(parts, "it has no record")
 	case r.Phase == record.Fenced:
 		parts = append(parts, "fenced, and its instances have not been examined yet")
-	case r.Unfinished() || left > 0:
-		parts = append(parts, fmt.Sprintf("%s, and %d of %d instances have NOT moved", r.Phase, left, r.Total))
+	case r.Unfinished() || remaining > 0:
+		parts = append(parts, fmt.Sprintf("%s, and %d of %d instances have NOT moved", r.Phase, remaining, r.Total))
 	default:
 		parts = append(parts, fmt.Sprintf("%s, all %d instances have moved", r.Phase, r.Total))
 	}

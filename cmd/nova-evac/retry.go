@@ -16,8 +16,10 @@ func retryCommand() *cli.Command {
 		Name:      "retry",
 		Usage:     "abandon overdue rebuilds that you have verified are dead, and evacuate their instances again",
 		ArgsUsage: "NAME [ID…]",
-		Description: "Without IDs, this applies to all overdue rebuilds of the host. The instances are reset to error.\n" +
-			"If nova-conductor or a nova-compute is still rebuilding one, it runs on two hosts and may corrupt its disk\n" +
+		Description: "Without IDs, this applies to all overdue rebuilds of the host. " +
+			"The instances are reset to error.\n" +
+			"If nova-conductor or a nova-compute is still rebuilding one, " +
+			"it runs on two hosts and may corrupt its disk\n" +
 			"(split brain).",
 		Flags:  append(parameterFlags(config.Login, "domain", "records"), yesFlag),
 		Action: retry,
@@ -32,7 +34,7 @@ func retry(c *cli.Context) error {
 	if err := record.CheckHost(host); err != nil {
 		return misuse("retry: %v", err)
 	}
-	conn, err := begin(c)
+	conn, err := openConnections(c)
 	if err != nil {
 		return err
 	}
@@ -43,7 +45,8 @@ func retry(c *cli.Context) error {
 	var ids []string
 	for _, i := range overdue {
 		ids = append(ids, i.ID)
-		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: on %s since %s", i.ID, record.QuoteName(i.Name), cmp.Or(i.Dest, "no host yet"), i.Began)))
+		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: on %s since %s", i.ID, record.QuoteName(i.Name),
+			cmp.Or(i.Dest, "no host yet"), i.Began)))
 	}
 	fmt.Fprintln(c.App.Writer, "If Nova is still rebuilding one of these, "+
 		"it will run on two hosts and may corrupt its disk (split brain).")

@@ -19,11 +19,11 @@ import (
 // supervisors.
 func load(c *cli.Context) (config.Config, error) { return loadFrom(sources(c), c.App.ErrWriter) }
 
-// sources are where a command's configuration comes from.
+// sources returns the sources of a command's configuration.
 func sources(c *cli.Context) config.Sources {
-	from := config.Sources{Given: given(c), Env: os.Getenv}
+	src := config.Sources{Given: givenParameters(c), Env: os.Getenv}
 	if !c.IsSet("records") {
-		from.Resource = sync.OnceValue(func() config.Resource {
+		src.Resource = sync.OnceValue(func() config.Resource {
 			cib, err := cluster.ReadConfig(c.Context)
 			if err != nil {
 				return config.UnreadableResource(err)
@@ -31,17 +31,18 @@ func sources(c *cli.Context) config.Sources {
 			return config.FromResource(cib, config.SecretsDir)
 		})
 	}
-	return from
+	return src
 }
 
-// loadFrom puts a configuration together, and writes its warnings.
-func loadFrom(from config.Sources, warn io.Writer) (config.Config, error) {
-	cfg, warnings, err := config.Load(from)
+// loadFrom loads and validates a configuration, and writes its warnings to warn.
+func loadFrom(src config.Sources, warn io.Writer) (config.Config, error) {
+	cfg, warnings, err := config.Load(src)
 	for _, w := range warnings {
 		fmt.Fprintf(warn, "nova-evac: %s\n", w)
 	}
-	if err = errors.Join(err, cfg.Validate()); err != nil {
-		return cfg, &exit{exitMisuse, err}
+	err = errors.Join(err, cfg.Validate())
+	if err != nil {
+		return cfg, &exitError{exitMisuse, err}
 	}
 	return cfg, nil
 }
@@ -89,8 +90,8 @@ func evacuationFlags() []cli.Flag {
 	return flags
 }
 
-// checkPolicy begins a command that has evacuationFlags. If no supervisor runs, it is requirePolicy. Otherwise it names
-// the options that have no effect.
+// checkPolicy is the first step of a command that has evacuationFlags. If no supervisor runs, it calls requirePolicy.
+// Otherwise it warns of the options that have no effect.
 func checkPolicy(c *cli.Context, cfg config.Config, supervisorRuns bool) error {
 	if !supervisorRuns {
 		return requirePolicy(cfg)

@@ -27,10 +27,12 @@ func setupCommand() *cli.Command {
 		Name:  "setup",
 		Usage: "configure this cluster for nova-evac, or print the required changes",
 		Description: "" +
-			"Reads the cluster configuration and Nova's hosts, and prints the required changes with their reasons, as\n" +
+			"Reads the cluster configuration and Nova's hosts, " +
+			"and prints the required changes with their reasons, as\n" +
 			"crmsh or pcs commands or as a CIB patch. It reports anything that you must decide. It changes nothing\n" +
 			"without --apply, which needs neither crmsh nor pcs.\n" +
-			"Exit codes: 0 done, or nothing to do; 1 action required; 2 usage error; 3 with --diff, changes are needed;\n" +
+			"Exit codes: 0 done, or nothing to do; 1 action required; 2 usage error; 3 with --diff, " +
+			"changes are needed;\n" +
 			"4 Nova is unreachable; 5 the CIB is unavailable, or was changed concurrently.",
 		Flags: append(parameterFlags(config.Login, "domain", setup.TransportParameter),
 			&cli.StringFlag{
@@ -63,7 +65,7 @@ func setupCommand() *cli.Command {
 			},
 			yesFlag),
 		Action: func(c *cli.Context) error {
-			if err := checkSetup(c); err != nil {
+			if err := checkSetupFlags(c); err != nil {
 				return err
 			}
 			applier, err := setup.NewApplier()
@@ -74,7 +76,8 @@ func setupCommand() *cli.Command {
 			s := clusterSetup{c, c.Context, applier}
 			applier.BatchSize = c.Int("batch-size")
 			applier.Progress = func(text string) { fmt.Fprintln(c.App.Writer, text) }
-			if applier.Writing = c.Bool("apply") || c.IsSet("undo"); applier.Writing {
+			applier.Writing = c.Bool("apply") || c.IsSet("undo")
+			if applier.Writing {
 				applier.Note = func(text string) { s.note("%s", text) }
 			}
 			if c.IsSet("undo") {
@@ -89,7 +92,7 @@ func setupCommand() *cli.Command {
 				return err
 			}
 			plan := setup.New(in)
-			made, err := applier.Prepare(c.Context, text, in, &plan)
+			prepared, err := applier.Prepare(c.Context, text, in, &plan)
 			for _, text := range plan.Notes {
 				s.note("%s", text)
 			}
@@ -108,10 +111,11 @@ func setupCommand() *cli.Command {
 					fmt.Fprintln(c.App.Writer, "nothing to do")
 				}
 			case c.Bool("apply"):
-				err = s.apply(made, in, plan)
+				err = s.apply(prepared, in, plan)
 			case c.Bool("diff"):
-				if err = s.print(text, missing); err == nil && len(plan.Problems) == 0 {
-					return &exit{code: exitNotYet}
+				err = s.print(text, missing)
+				if err == nil && len(plan.Problems) == 0 {
+					return &exitError{code: exitNotYet}
 				}
 			default:
 				err = s.print(text, plan.Steps)
@@ -124,8 +128,8 @@ func setupCommand() *cli.Command {
 	}
 }
 
-// checkSetup refuses options that do not go together.
-func checkSetup(c *cli.Context) error {
+// checkSetupFlags rejects options that cannot be combined.
+func checkSetupFlags(c *cli.Context) error {
 	tool := c.String("for")
 	switch {
 	case c.Args().Present():
@@ -147,7 +151,7 @@ func checkSetup(c *cli.Context) error {
 	return nil
 }
 
-// clusterSetup is one run of the command setup.
+// clusterSetup is one run of the setup command.
 type clusterSetup struct {
 	*cli.Context
 	ctx     context.Context
@@ -161,7 +165,7 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	if in.Cluster, err = cluster.ParseWithAgents(s.ctx, text); err != nil {
 		return in, err
 	}
-	if in.HostMap, err = hostMapFlag(s.StringSlice("host-map")); err != nil {
+	if in.HostMap, err = parseHostMap(s.StringSlice("host-map")); err != nil {
 		return in, err
 	}
 	cfg, err := load(s.Context)
@@ -183,7 +187,8 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	in.Services = nova.WithoutIronic(in.Services, hypervisors)
 	in.Domain = cfg.Supervisor.Domain
 	var files []string
-	if in.BrokersNamed = s.IsSet("transport-url-file"); in.BrokersNamed {
+	in.BrokersNamed = s.IsSet("transport-url-file")
+	if in.BrokersNamed {
 		files = cfg.TransportURLFiles
 	} else if setup.IsLive() && in.NeedsTransportFiles() { // a CIB in a file may be another cluster's
 		files = setup.FindTransportFiles()
@@ -203,11 +208,11 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	return in, nil
 }
 
-func hostMapFlag(values []string) (map[string]string, error) {
+func parseHostMap(values []string) (map[string]string, error) {
 	hosts := map[string]string{}
 	for _, value := range values {
 		node, host, ok := strings.Cut(value, "=")
-		if _, twice := hosts[node]; !ok || node == "" || twice {
+		if _, duplicate := hosts[node]; !ok || node == "" || duplicate {
 			return nil, misuse("setup: --host-map %s: expected NODE=HOST, with each node at most once", value)
 		}
 		hosts[node] = host
@@ -236,7 +241,7 @@ func (s clusterSetup) print(text []byte, steps []setup.Step) error {
 	return err
 }
 
-// installedTool returns the value of --for that fits this machine: crmsh or pcs if it is installed, else a patch.
+// installedTool returns the default of --for on this machine: crmsh or pcs if it is installed, or else a patch.
 func installedTool() string {
 	if _, err := exec.LookPath("crm"); err == nil {
 		return string(setup.Crmsh)
@@ -248,8 +253,8 @@ func installedTool() string {
 }
 
 // apply shows the missing steps, asks for confirmation, and writes them.
-func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Proposal) error {
-	if err := made.Verify(s.ctx, in, plan); err != nil {
+func (s clusterSetup) apply(prepared setup.Prepared, in setup.Input, plan setup.Proposal) error {
+	if err := prepared.Verify(s.ctx, in, plan); err != nil {
 		return err
 	}
 	fmt.Fprint(s.App.Writer, setup.Changes(plan.Missing()))
@@ -261,7 +266,7 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 	if err := confirm(s.Context); err != nil {
 		return err
 	}
-	file, err := s.applier.Apply(s.ctx, made, s.String("save"))
+	file, err := s.applier.Apply(s.ctx, prepared, s.String("save"))
 	if err != nil {
 		return err
 	}
@@ -278,8 +283,8 @@ func (s clusterSetup) apply(made setup.Prepared, in setup.Input, plan setup.Prop
 // undo shows what an undo file reverts, asks for confirmation, and writes it.
 func (s clusterSetup) undo(file string) error {
 	patch, err := s.applier.PrepareUndo(s.ctx, file)
-	if bad, is := errors.AsType[*setup.UndoFileError](err); is {
-		return misuse("setup: --undo %w", bad)
+	if fileErr, ok := errors.AsType[*setup.UndoFileError](err); ok {
+		return misuse("setup: --undo %w", fileErr)
 	}
 	if err != nil {
 		return err

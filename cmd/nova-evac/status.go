@@ -38,7 +38,7 @@ func statusCommand() *cli.Command {
 }
 
 func showStatus(c *cli.Context) error {
-	format, err := statusFormats.chosen(c)
+	format, err := statusFormats.selected(c)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func showStatus(c *cli.Context) error {
 	onCluster := c.String("records") == ""
 	accounts := &accountant{c: c}
 	var supervisor control.Response // the last result of accounts
-	terminal := func(ctx context.Context) ([]status.Host, error) {
+	poll := func(ctx context.Context) ([]status.Host, error) {
 		stored, disarmed, err := b.records.All(ctx)
 		if err != nil {
 			return nil, err
@@ -61,17 +61,17 @@ func showStatus(c *cli.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		supervisor = accounts.ask(ctx, c.Bool("instances"))
+		supervisor = accounts.query(ctx, c.Bool("instances"))
 		hosts := status.Newest(stored, supervisor.Hosts)
 		if onCluster {
-			hosts = status.WithUnfenced(hosts, askedHosts(ctx))
+			hosts = status.WithUnfenced(hosts, queryGracePeriods(ctx))
 		}
 		hosts = status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts)
 		return status.WithNewestVerifications(hosts, verifications, supervisor.Hosts), nil
 	}
-	hosts, err := terminal(c.Context)
+	hosts, err := poll(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {
-		return &exit{exitFailed, err}
+		return &exitError{exitFailed, err}
 	}
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func showStatus(c *cli.Context) error {
 	}
 	if c.Bool("watch") {
 		return watchStatus(c, func(ctx context.Context) ([]status.Host, error) {
-			hosts, err := terminal(ctx)
+			hosts, err := poll(ctx)
 			return status.Named(hosts, names...), err
 		}, func() *status.Census { return supervisor.Census })
 	}
@@ -122,30 +122,31 @@ func showStatus(c *cli.Context) error {
 	}}.print(c, format)
 }
 
-// watchStatus shows the hosts that look gives until it is interrupted.
-func watchStatus(c *cli.Context, terminal func(context.Context) ([]status.Host, error),
+// watchStatus shows the hosts that poll returns, until it is interrupted.
+func watchStatus(c *cli.Context, poll func(context.Context) ([]status.Host, error),
 	census func() *status.Census) error {
-	show := viewer(c.App.Writer, newDisplay(c.App.Writer), c.Bool("instances"),
+	show := newRenderer(c.App.Writer, newDisplay(c.App.Writer), c.Bool("instances"),
 		"Ctrl-C closes this view; evacuations continue", census)
-	err := watch(c.Context, terminal, show, func([]status.Host) (bool, error) { return false, nil })
+	err := watch(c.Context, poll, show, func([]status.Host) (bool, error) { return false, nil })
 	if errors.Is(err, errInterrupted) {
-		return nil // nothing else ends it
+		return nil // the only way to end it
 	}
 	return err
 }
 
-// askSupervisor asks this machine's supervisor for its hosts. If none answers, the result is empty. The records are
-// true without it, but up to five seconds older.
-func askSupervisor(ctx context.Context, stateDir string, instances bool) control.Response {
+// querySupervisor queries this machine's supervisor for its hosts. If none responds, the result is empty. The records
+// are still correct without it, but up to five seconds older.
+func querySupervisor(ctx context.Context, stateDir string, instances bool) control.Response {
 	if safefile.CheckOwned(stateDir) != nil {
-		return control.Response{} // another user may answer there
+		return control.Response{} // the socket may be another user's
 	}
-	patience := 2 * time.Second
-	if instances { // the supervisor asks Nova for them
-		patience = 10 * time.Second
+	timeout := 2 * time.Second
+	if instances { // the supervisor has to query Nova for them
+		timeout = 10 * time.Second
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer, _ := control.Call(ctx, control.Socket(stateDir), control.Request{Op: control.OpStatus, Instances: instances})
-	return answer
+	response, _ := control.Call(ctx, control.Socket(stateDir),
+		control.Request{Op: control.OpStatus, Instances: instances})
+	return response
 }

@@ -50,17 +50,17 @@ func superviseConfig(c *cli.Context) (config.Config, error) {
 		}
 		return cfg, requirePolicy(cfg)
 	}
-	from, err := config.DecodeSources(stdin(c.Context))
+	src, err := config.DecodeSources(stdin(c.Context))
 	if errors.Is(err, errInterrupted) {
 		return config.Config{}, err
 	}
 	if err != nil {
-		return config.Config{}, &exit{exitMisuse, err}
+		return config.Config{}, &exitError{exitMisuse, err}
 	}
-	for _, unknown := range agents.UnknownParameters(from.Given) {
+	for _, unknown := range agents.UnknownParameters(src.Given) {
 		fmt.Fprintf(c.App.ErrWriter, "nova-evac: %s\n", unknown)
 	}
-	return loadFrom(from, c.App.ErrWriter)
+	return loadFrom(src, c.App.ErrWriter)
 }
 
 // supervise runs the supervisor of this node until ctx ends. If mirrored, it also maintains the node attribute
@@ -80,23 +80,23 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	if err := makeStateDir(stateDir); err != nil {
 		return err
 	}
-	role, collected := "supervisor "+node, metrics.New(version)
-	cfg.Nova.UserAgent, cfg.Nova.Log, cfg.Nova.Observe = userAgent(role), log, collected.ObserveRequest
+	role, registry := "supervisor "+node, metrics.New(version)
+	cfg.Nova.UserAgent, cfg.Nova.Log, cfg.Nova.Observe = userAgent(role), log, registry.ObserveRequest
 	client, err := connect(cfg, role)
 	if err != nil {
 		return err
 	}
 	conn := connections{cfg, client, b}
-	d := daemon.Daemon{Config: cfg, StateDir: stateDir, Version: version, Nova: client, Metrics: collected,
-		Supervisor: conn.monitoring(conn.supervisor(node, log))}
+	d := daemon.Daemon{Config: cfg, StateDir: stateDir, Version: version, Nova: client, Metrics: registry,
+		Supervisor: conn.withMonitoring(conn.supervisorOptions(node, log))}
 	d.Supervisor.Verifications, d.Supervisor.VerificationCloud = b.records, client
 	if mirrored {
-		d.Mirror = new(conn.byHand())
+		d.Mirror = new(conn.manualEvacuation())
 	}
 	return d.Run(ctx)
 }
 
-// nodeName is this node's name in the cluster. Without a cluster it is the machine's.
+// nodeName returns this node's name in the cluster, or the machine's host name if there is no cluster.
 func (b backend) nodeName(ctx context.Context) (string, error) {
 	if b.power == nil {
 		return os.Hostname()

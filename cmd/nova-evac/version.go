@@ -22,8 +22,8 @@ const devSuffix = "+dev"
 
 func init() {
 	module := ""
-	if about, known := debug.ReadBuildInfo(); known {
-		module = about.Main.Version
+	if info, ok := debug.ReadBuildInfo(); ok {
+		module = info.Main.Version
 	}
 	version = versionOf(version, strings.TrimSpace(versionFile), module)
 	// The default flag also takes -v, which means verbose in the fence agents.
@@ -31,21 +31,21 @@ func init() {
 	cli.VersionPrinter = printVersion
 }
 
-// aCommit matches the end of the version that Go gives to an untagged commit: the commit's time and hash.
-var aCommit = regexp.MustCompile(`[-.]([0-9]{14})-([0-9a-f]{12})(\+dirty)?$`)
+// pseudoVersionSuffix matches the end of the version that Go assigns to an untagged commit: its time and hash.
+var pseudoVersionSuffix = regexp.MustCompile(`[-.]([0-9]{14})-([0-9a-f]{12})(\+dirty)?$`)
 
 // versionOf returns the version of a build: the one that the Makefile has set, if any. Otherwise tree, the content of
 // VERSION, decides whether this is a release, and the module's version only identifies the commit.
 // packaging/version.sh follows the same rules.
-func versionOf(set, tree, module string) string {
+func versionOf(fromMakefile, tree, module string) string {
 	release, isDev := strings.CutSuffix(tree, devSuffix)
-	switch at := aCommit.FindStringSubmatch(module); {
-	case set != "":
-		return set
+	switch match := pseudoVersionSuffix.FindStringSubmatch(module); {
+	case fromMakefile != "":
+		return fromMakefile
 	case !isDev && !strings.HasSuffix(module, "+dirty"):
 		return release
-	case at != nil:
-		return release + "+" + at[1] + "." + at[2] + strings.Replace(at[3], "+", ".", 1)
+	case match != nil:
+		return release + "+" + match[1] + "." + match[2] + strings.Replace(match[3], "+", ".", 1)
 	}
 	return release + "+0.unknown"
 }
@@ -63,20 +63,20 @@ func versionCommand() *cli.Command {
 
 func printVersion(c *cli.Context) { fmt.Fprintln(c.App.Writer, versionLine(version, commit, date)) }
 
-// versionLine says which build this is. A build without git, such as one of a tarball, knows no commit.
+// versionLine identifies the build. A build without git, such as one from a tarball, has no commit.
 func versionLine(version, commit, date string) string {
-	var about []string
+	var details []string
 	if commit != "" {
-		about = append(about, "commit "+commit)
+		details = append(details, "commit "+commit)
 	}
-	if day, known := builtFrom(date); known {
-		about = append(about, day.Format(time.RFC3339))
+	if day, ok := commitTime(date); ok {
+		details = append(details, day.Format(time.RFC3339))
 	}
-	return fmt.Sprintf("nova-evac %s (%s)", version, strings.Join(append(about, runtime.Version()), ", "))
+	return fmt.Sprintf("nova-evac %s (%s)", version, strings.Join(append(details, runtime.Version()), ", "))
 }
 
-// builtFrom is the time of the commit that was built.
-func builtFrom(date string) (at time.Time, known bool) {
+// commitTime parses the time of the commit that was built.
+func commitTime(date string) (at time.Time, ok bool) {
 	seconds, err := strconv.ParseInt(date, 10, 64)
 	return time.Unix(seconds, 0).UTC(), err == nil
 }

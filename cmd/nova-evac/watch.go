@@ -11,82 +11,82 @@ import (
 )
 
 const (
-	// watchEvery is the pause between two looks at the progress.
-	watchEvery = time.Second
-	// mostFailures is how many looks may fail one after the other. The cluster may be electing a DC or
-	// losing a node.
-	mostFailures = 60
+	// watchInterval is the time between two polls of the progress.
+	watchInterval = time.Second
+	// maxPollFailures is how many consecutive polls may fail. The cluster may be electing a DC, or losing a node.
+	maxPollFailures = 60
 )
 
-// show shows hosts to the operator. If the last look has failed, trouble is its error, and hosts are those of the
-// last good look. ended is true for the last call.
-type show func(hosts []status.Host, trouble error, ended bool)
+// renderer shows hosts to the operator. If the last poll failed, pollErr is its error, and hosts are from the last
+// successful one. ended is true in the final call.
+type renderer func(hosts []status.Host, pollErr error, ended bool)
 
-// watch looks each second and shows the hosts, until over returns true. It returns over's error, or errInterrupted if
-// ctx ends first. It gives up after mostFailures.
-func watch(ctx context.Context, look func(context.Context) ([]status.Host, error),
-	show show, over func([]status.Host) (bool, error)) error {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
+// watch polls every second and renders the hosts, until isDone returns true. It returns isDone's error, or
+// errInterrupted if ctx ends first. It gives up after maxPollFailures.
+func watch(ctx context.Context, poll func(context.Context) ([]status.Host, error),
+	render renderer, isDone func([]status.Host) (bool, error)) error {
+	ticker := time.NewTicker(watchInterval)
+	defer ticker.Stop()
 	var last []status.Host
 	for failures := 0; ; {
-		hosts, err := look(ctx)
+		hosts, err := poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return errInterrupted
 		case err == nil:
 			last, failures = hosts, 0
-			ended, err := over(hosts)
-			show(hosts, nil, ended)
+			ended, err := isDone(hosts)
+			render(hosts, nil, ended)
 			if ended {
 				return err
 			}
 		default:
-			if failures++; failures > mostFailures {
+			failures++
+			if failures > maxPollFailures {
 				return err
 			}
-			show(last, err, false)
+			render(last, err, false)
 		}
 		select {
-		case <-tick.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// viewer shows hosts live on a terminal, and as a line for each change elsewhere. hint says what happens when
-// the user leaves the view. census is optional.
-func viewer(out io.Writer, d *display, instances bool, hint string, census func() *status.Census) show {
+// newRenderer returns a renderer that shows a live view on a terminal, and one line per change elsewhere. hint explains
+// what happens when the operator closes the view. census may be nil.
+func newRenderer(out io.Writer, d *display, instances bool, hint string, census func() *status.Census) renderer {
 	if d == nil {
-		return lineViewer(out)
+		return lineRenderer(out)
 	}
 	var live status.Live
-	return func(hosts []status.Host, trouble error, ended bool) {
+	return func(hosts []status.Host, pollErr error, ended bool) {
 		t, _ := terminalOf(out)
 		view := status.Viewer{Terminal: t, Now: time.Now(), Instances: instances}
 		if census != nil {
 			view.Census = census()
 		}
-		if trouble == nil {
+		if pollErr == nil {
 			live.Saw(hosts, view.Now)
 		}
-		picture := live.Picture(view)
-		if trouble != nil {
-			picture += screen.Note("cannot refresh: "+trouble.Error(), t)
+		frame := live.Picture(view)
+		if pollErr != nil {
+			frame += screen.Note("cannot refresh: "+pollErr.Error(), t)
 		}
 		if !ended {
-			picture += "\n" + screen.Note(hint, t)
+			frame += "\n" + screen.Note(hint, t)
 		}
-		d.draw(picture)
+		d.draw(frame)
 	}
 }
 
-// lineViewer prints a line for a host whenever it changes.
-func lineViewer(out io.Writer) show {
+// lineRenderer returns a renderer that prints a line whenever a host changes.
+func lineRenderer(out io.Writer) renderer {
 	var last []status.Host
-	return func(hosts []status.Host, trouble error, _ bool) {
-		if trouble != nil {
-			return // if the trouble lasts, watch returns it
+	return func(hosts []status.Host, pollErr error, _ bool) {
+		if pollErr != nil {
+			return // if the failure persists, watch returns it
 		}
 		for _, line := range status.Changes(last, hosts) {
 			fmt.Fprintln(out, line)

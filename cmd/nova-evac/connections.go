@@ -22,40 +22,40 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// connections are what a command needs if it asks Nova.
+// connections holds what a command needs if it queries Nova.
 type connections struct {
 	cfg  config.Config
 	nova *nova.Client
 	backend
 }
 
-// begin loads a command's settings, and opens Nova, the records and the cluster.
-func begin(c *cli.Context) (s connections, err error) {
-	if s.cfg, err = load(c); err != nil {
-		return s, err
+// openConnections loads a command's settings, and opens Nova, the records and the cluster.
+func openConnections(c *cli.Context) (conn connections, err error) {
+	if conn.cfg, err = load(c); err != nil {
+		return conn, err
 	}
-	if s.nova, err = connect(s.cfg, "shell"); err != nil {
-		return s, err
+	if conn.nova, err = connect(conn.cfg, "shell"); err != nil {
+		return conn, err
 	}
-	s.backend, err = openBackend(s.cfg.Records)
-	return s, err
+	conn.backend, err = openBackend(conn.cfg.Records)
+	return conn, err
 }
 
-// operator carries out an operator's commands.
+// operator returns the executor of an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Domain: conn.cfg.Supervisor.Domain,
 		Node:   conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
-// byHand records hosts that are to be evacuated without a fencing by the cluster.
-func (conn connections) byHand() operator.ManualEvacuation {
+// manualEvacuation returns the recorder of hosts that are to be evacuated without a fencing by the cluster.
+func (conn connections) manualEvacuation() operator.ManualEvacuation {
 	return operator.ManualEvacuation{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
 		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
 }
 
-// probe asks the machine of a host whether it is on, at the address that Nova has of its hypervisor.
+// probe checks whether a host's machine is on, at the address that Nova has for its hypervisor.
 func (conn connections) probe(ctx context.Context, host string) (string, cluster.ProbeResult) {
 	h, err := conn.nova.Hypervisor(ctx, host)
 	if err != nil {
@@ -64,8 +64,8 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 	return h.Address, cluster.Probe(ctx, h.Address)
 }
 
-// supervisor returns the options that every supervisor has, also one in a shell.
-func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.Options {
+// supervisorOptions returns the options that all supervisors share, including one in a shell.
+func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
 	options := supervisor.Options{
 		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Power: conn.power, Probe: cluster.Probe,
@@ -81,23 +81,23 @@ func (conn connections) supervisor(owner string, log *logrus.Entry) supervisor.O
 	return options
 }
 
-// backend keeps the records of fenced hosts: it is the cluster, or a records file in its place.
+// backend stores the records of fenced hosts. It is the cluster, or a records file that stands in for it.
 type backend struct {
 	records store
 	members supervisor.Membership
 
-	// With a records file there is no cluster, and the rest is nil.
+	// With a records file there is no cluster, and the remaining fields are nil.
 
 	power supervisor.Power
-	// fencings gives the fencing history.
+	// fencings returns the fencing history.
 	fencings func(context.Context) ([]cluster.Fencing, error)
-	// nodeOf returns the node of the host that has one of these names, empty if there is none.
+	// nodeOf returns the node of the host with one of these names, or "" if there is none.
 	nodeOf func(ctx context.Context, names ...string) (string, error)
-	// coverage says how the cluster's configuration has nodes recorded.
+	// coverage returns how the cluster's configuration gets fenced nodes recorded.
 	coverage func(context.Context) (cluster.Coverage, error)
 }
 
-// store has the records, the maintenance windows and the verifications.
+// store holds the records, the maintenance windows and the verifications.
 type store interface {
 	cib.Records
 	cib.Disarmings
@@ -106,16 +106,17 @@ type store interface {
 	All(ctx context.Context) ([]cib.Stored, []record.Disarmed, error)
 }
 
-// openBackend opens the records file at a path, or the cluster if the path is empty.
+// openBackend opens the records file at path, or the cluster if path is empty.
 func openBackend(path string) (backend, error) {
 	if path == "" {
 		return backend{
 			records: cib.Pacemaker{}, members: cluster.Pacemaker{},
-			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf, coverage: coverage,
+			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf,
+			coverage: coverage,
 		}, nil
 	}
-	// The processes that share the file meet in a directory beside it. So all of them need its real path. If the file
-	// cannot be used, the first query says so, and a gate waits for it.
+	// The processes that share the file find each other through a directory next to it, so they all need its real path.
+	// If the file is unusable, the first query reports that, and a gate waits for it.
 	if resolved, err := (cib.File{Path: path}).Resolve(); err == nil {
 		path = resolved
 	}
@@ -136,20 +137,20 @@ func coverage(ctx context.Context) (cluster.Coverage, error) {
 	return cluster.CoverageOf(c), err
 }
 
-// connect makes the client of a command. role names the command in nova-api's log.
+// connect creates the Nova client of a command. role identifies the command in nova-api's log.
 func connect(cfg config.Config, role string) (*nova.Client, error) {
 	cfg.Nova.UserAgent = userAgent(role)
 	client, err := nova.Connect(cfg.Nova)
 	if err != nil {
-		return nil, &exit{exitMisuse, err}
+		return nil, &exitError{exitMisuse, err}
 	}
 	return client, nil
 }
 
-// makeStateDir makes a process's state_dir. It refuses a directory that another user can change.
+// makeStateDir creates a process's state_dir. It refuses a directory that another user can modify.
 func makeStateDir(dir string) error {
 	if err := safefile.CheckOwned(dir); err != nil {
-		return &exit{exitMisuse, fmt.Errorf("state_dir: %w", err)}
+		return &exitError{exitMisuse, fmt.Errorf("state_dir: %w", err)}
 	}
 	if err := safefile.MakeOwned(dir); err != nil {
 		return fmt.Errorf("state_dir: %w", err)
@@ -157,9 +158,9 @@ func makeStateDir(dir string) error {
 	return nil
 }
 
-// findHost begins a command about one host.
+// findHost opens the connections, and looks up the host of a command that takes one.
 func findHost(c *cli.Context, name string) (connections, operator.Host, error) {
-	conn, err := begin(c)
+	conn, err := openConnections(c)
 	if err != nil {
 		return conn, operator.Host{}, err
 	}
@@ -170,7 +171,7 @@ func findHost(c *cli.Context, name string) (connections, operator.Host, error) {
 	return conn, hosts[0], nil
 }
 
-// findInNova looks hosts up. It fails if Nova does not say which host a name means.
+// findInNova looks up hosts. It fails if a name does not identify exactly one Nova host.
 func (conn connections) findInNova(c *cli.Context, names ...string) ([]operator.Host, error) {
 	hosts, err := conn.operator().Find(c.Context, names...)
 	for _, h := range hosts {

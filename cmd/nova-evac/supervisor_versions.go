@@ -9,9 +9,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
-// anySupervisorRuns reports whether a supervisor runs that would lift the hook's ban of a node, or true if that is unknown.
-// After an upgrade the hook is of this version immediately, but older supervisors run until the clone is restarted.
-// Those of be46dcd know no bans, and set neither attribute.
+// anySupervisorRuns reports whether a supervisor is running that would lift the hook's ban of a node. It returns true
+// if that is unknown. An upgrade replaces the hook immediately, but older supervisors keep running until the clone is
+// restarted. Those of the earliest build (record format 1 in docs/dev/design.md) do not know bans, and set neither
+// attribute.
 func anySupervisorRuns(ctx context.Context) bool {
 	for _, attribute := range []cluster.Attribute{cluster.VersionAttribute, cluster.ClockAttribute} {
 		if values, err := attribute.Values(ctx); err != nil || len(values) > 0 {
@@ -21,23 +22,24 @@ func anySupervisorRuns(ctx context.Context) bool {
 	return false
 }
 
-// olderSupervisors returns a line for each supervisor that is too old for some
-// parameters of the cluster, and ignores them.
+// olderSupervisors returns a line for each supervisor that ignores some of the cluster's parameters because it is too
+// old.
 func olderSupervisors(ctx context.Context) []string {
-	told, err := cluster.Versions(ctx)
+	versions, err := cluster.Versions(ctx)
 	if err != nil {
 		return nil
 	}
 	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(view.Supervisors)),
-		func(node string) bool { return view.Supervisors[node] && told[node] == "" }) {
+		func(node string) bool { return view.Supervisors[node] && versions[node] == "" }) {
 		return nil
 	}
 	config, err := cluster.ReadConfig(ctx)
 	if err != nil {
 		return nil
 	}
-	return check.Cluster{Config: config, View: view, Resources: resources, Versions: told}.OutdatedSupervisors(version)
+	return check.Cluster{Config: config, View: view, Resources: resources,
+		Versions: versions}.OutdatedSupervisors(version)
 }
 
 // requireCurrentSupervisors returns an error if a running supervisor predates release 0.1.0, as during an upgrade.
@@ -63,7 +65,8 @@ func (b backend) requireCurrentSupervisors(ctx context.Context) error {
 				return refused(tooOld+"Restart it (process %d) with this version, then run this again", node, pid)
 			}
 		case versions[node] == "":
-			return refused(tooOld+"Install this version there, then run: crm_resource --restart -r nova-evacuate-clone", node)
+			return refused(tooOld+"Install this version there, then run: crm_resource --restart -r nova-evacuate-clone",
+				node)
 		}
 	}
 	return nil
