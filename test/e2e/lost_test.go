@@ -80,6 +80,20 @@ func (c *cluster) nothingEvacuated() {
 	}
 }
 
+// awaitGuests waits until the guests of all instances run.
+func (c *cluster) awaitGuests() {
+	c.Helper()
+	c.must(lab.Wait(c.Context(), 4*time.Minute, "all guests to run", func(ctx context.Context) error {
+		state, err := c.sim.State(ctx)
+		for _, i := range state.Instances {
+			if i.Condition != "running" {
+				return errors.New(i.Name + " is " + i.Condition)
+			}
+		}
+		return err
+	}))
+}
+
 // TestLostWithoutRecord has hosts die that no hook records. ctl3 is hyperconverged: it is Nova's compute-4.
 func TestLostWithoutRecord(t *testing.T) {
 	c := upWith(t, lab.Options{IPMI: true, Config: exampleWith(t,
@@ -105,12 +119,33 @@ func TestLostWithoutRecord(t *testing.T) {
 		hypervisor("on")
 		c.must(c.Power(c.Context(), "on", "ctl2"))
 		c.must(c.WaitOnline(c.Context(), lab.Controllers...))
-		c.must(lab.Wait(c.Context(), 4*time.Minute, "its guests to run", func(ctx context.Context) error {
-			state, err := c.sim.State(ctx)
-			for _, i := range state.Instances {
-				if i.Condition != "running" {
-					return errors.New(i.Name + " is " + i.Condition)
-				}
+		c.awaitGuests()
+		c.nothingEvacuated()
+	})
+	run("a host reboots while no supervisor runs", func(c *cluster) {
+		c.fresh(map[string]int{"compute-1": 5})
+		c.do("crm", "resource", "stop", "nova-evacuate-clone")
+		c.must(lab.Wait(c.Context(), time.Minute, "all supervisors to stop", func(context.Context) error {
+			out, err := c.alive("nova-evac", "status")
+			if err == nil && !strings.Contains(out, "No supervisor runs in the cluster") {
+				err = errors.New(out)
+			}
+			return err
+		}))
+		for _, power := range []string{"off", "on"} {
+			c.must(c.sim.ChangeHost(c.Context(), "compute-1", novasim.HostChange{Power: power, ResumeGuests: new(false)}))
+		}
+		c.until("compute-1", 2*time.Minute, "to be named", func(h status.Host) bool { return h.Cause == status.Rebooted && h.Total == 5 })
+		if out, _ := c.alive("sh", "-c", "nova-evac check || true"); !strings.Contains(out, "Rebooted without a fencing: compute-1") {
+			c.Errorf("check: %s", out)
+		}
+		c.do("nova-evac", "admit", "--all", "--yes")
+		c.awaitGuests()
+		c.do("crm", "resource", "start", "nova-evacuate-clone")
+		c.must(lab.Wait(c.Context(), 2*time.Minute, "all hosts to be protected", func(context.Context) error {
+			out, err := c.alive("nova-evac", "status")
+			if err == nil && !strings.Contains(out, "4 of 4 hosts are protected") {
+				err = errors.New(out)
 			}
 			return err
 		}))
