@@ -28,8 +28,8 @@ func NewStamp(stateDir, host string) *Stamp {
 // history returns the stamp that records any opening of the gate in this boot. Unlike s, it is never removed.
 func (s *Stamp) history() *Stamp { return &Stamp{path: s.path + ".ever", proc: s.proc} }
 
-// guestsMayRun reports whether the gate has let nova-compute start in this boot. Guests outlive their nova-compute, so a
-// closed gate then proves nothing. s may be nil.
+// guestsMayRun reports whether the gate has let nova-compute start in this boot. Guests outlive their nova-compute, so
+// a closed gate then proves nothing. s may be nil.
 func (s *Stamp) guestsMayRun() bool { return s != nil && (s.isCurrent() || s.history().isCurrent()) }
 
 // boot identifies the current boot by the kernel's boot ID and the start time of process 1. The ID alone is not enough
