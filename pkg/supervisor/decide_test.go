@@ -66,6 +66,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		facts[queryStranded] = result{count: 2}
 		return facts
 	}
+	duplicate := func(h *hostState) { h.duplicateOf, h.Unreleased, h.computeAlive = "node-1", true, false }
 	purge := stored(record.Join(queuedUserRequest("compute-1", "compute-1", "web-1", "stop")))
 	const (
 		off = "phase=evacuated"
@@ -154,6 +155,8 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"this supervisor carries it", on, func(h *hostState) { h.claimed = true }, nil, "", write, blocker{}},
 		{"somebody may still carry it", off, func(h *hostState) { h.owner = ownership{} }, nil, "", write, blocker{}},
 		{"it has another record, which goes first", off, func(h *hostState) { h.duplicateOf = "node-1" }, nil, "", write, sameHost("compute-1", "node-1")},
+		{"its second record holds the gate", off, duplicate, yes(queryGate), by + " gate_closed=2026-03-01T03:00:00Z", releaseGate, blocker{}},
+		{"its second record holds no gate", on + wish, duplicate, nil, "", write, sameHost("compute-1", "node-1")},
 		{"Nova does not list it", off, func(h *hostState) { h.match.State = hostname.Unknown }, nil, "", write, notListed("compute-1")},
 		{"the cluster cannot power it on", off, func(h *hostState) { h.view.Nodes = nil; h.computeAlive = false }, nil, "", write, notStarted("compute-1")},
 

@@ -50,6 +50,8 @@ func (h *hostState) awaitsRelease() bool {
 		return false
 	case h.options.Power == nil, !h.isNode():
 		return true
+	case h.duplicateOf != "": // only the other record tracks the host's power and heartbeats
+		return h.resultOf(queryGate).ok
 	case h.Power == record.PowerOff:
 		return false
 	case h.admitRequested() && h.unreachableSince.IsZero() && !h.computeAlive: // the gate may be unable to report
