@@ -28,6 +28,7 @@ var (
 	// Faults that hardly ever meet in a thousand schedules do so if more goes wrong.
 	times   = flag.Int("troubles", 1, "how many times as much goes wrong")
 	replays = flag.Int("replays", 1, "how often TestASeedReplaysExactly repeats each schedule")
+	search  = flag.Uint64("search", 1000, "how many seeds to try if a guard's known seed shows no harm")
 	// A change that only moves or renames code leaves each hash as it was.
 	digests = flag.String("digests", "", "the file to write a hash of what each schedule did to")
 )

@@ -87,7 +87,7 @@ func (w *world) inBoot(host string, boot int, do func()) bool {
 
 // startCompute is systemd: it waits for the gate, if there is one, and starts nova-compute.
 func (w *world) startCompute(host string, boot int, by starter, poweredOn time.Time) {
-	if w.config.gate && !w.passGate(host, boot) {
+	if w.config.gate && !w.passGate(host, boot, by == byRestart) {
 		return
 	}
 	m := w.machines[host]
@@ -105,8 +105,9 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 	_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
 }
 
-// passGate runs the product's gate on a host. It returns false if the host loses its power first.
-func (w *world) passGate(host string, boot int) bool {
+// passGate runs the product's gate on a host. It returns false if the host loses its power first. A gate that
+// has opened before in this boot does not attest. The real one knows that from its agent.Stamp, which reads /proc.
+func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	gate := agent.Gate{
@@ -114,7 +115,7 @@ func (w *world) passGate(host string, boot int) bool {
 		Records: gateRecords{w.records, w}, Members: w,
 		PollInterval: 2*time.Second + 23*time.Nanosecond, Notify: func(string) {},
 		Attest: func(_ context.Context, holds bool) error {
-			w.inBoot(host, boot, func() { w.machines[host].holds = holds })
+			w.inBoot(host, boot, func() { w.machines[host].holds = holds && !openedBefore })
 			return nil
 		},
 		Node: func(context.Context) string { // the gate calls it in each poll
@@ -162,11 +163,4 @@ func (w *world) restartCompute(host string) {
 	w.log("an operator restarts nova-compute of %s", host)
 	_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "kill"})
 	w.startStoppedCompute(host)
-}
-
-// gateHolds reports whether a host's gate attests that it is closed.
-func (w *world) gateHolds(host string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.machines[host] != nil && w.machines[host].holds
 }

@@ -136,7 +136,10 @@ func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
 	case i.Condition == novasim.Lost && i.TaskState != "resize_reverting":
 		return w.env.diagnose(novasim.Lost, i.ID, what, causes.DiskDeleted...), true
 	case i.VMState == "error":
-		h = w.env.diagnose(leftInError, i.ID, what, causes.Failed)
+		h = w.env.diagnose(leftInError, i.ID, what, causes.Failed, w.rivalOf(causes.Failed))
+		if w.failedWithoutFailover(i, h, causes) {
+			h.cause = noFailover
+		}
 		w.env.ledger.update(func(l *ledger) { h.loggedAsShelved = i.Host == "" && l.loggedAsShelved[i.ID] })
 		return h, true
 	case i.TaskState != "":
@@ -149,12 +152,35 @@ func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
 	return w.env.diagnose(leftDown, i.ID, what, causes.Started), true
 }
 
+// rivalOf returns the evacuation that was in progress together with another one, or the zero Cause.
+func (w *world) rivalOf(evacuation novasim.Cause) novasim.Cause {
+	same := func(c novasim.Cause) bool {
+		return c.Request == evacuation.Request && c.Accepted.Equal(evacuation.Accepted)
+	}
+	for _, b := range w.cloud.Report().Breaches {
+		if at := slices.IndexFunc(b.Causes, same); b.Kind == novasim.DoubleSend && at >= 0 {
+			return b.Causes[1-at]
+		}
+	}
+	return novasim.Cause{}
+}
+
+// failedWithoutFailover reports whether a running instance is in error because a migration or a user's rebuild has met
+// a stopped nova-compute. Its guest has not lost its power since that request, and nobody has evacuated it.
+func (w *world) failedWithoutFailover(i novasim.InstanceState, h harm, causes novasim.Causes) bool {
+	asked := causes.Asked.Accepted
+	if i.Condition != "running" || !i.Down.Before(asked) || !causes.Evacuated.Accepted.Before(asked) {
+		return false
+	}
+	return h.event.Action == "live-migration" || h.event.Action == novasim.ComputeStart && h.start.by == byRestart
+}
+
 // stuckTask diagnoses an instance whose task does not end.
 func (w *world) stuckTask(i novasim.InstanceState, what string, causes novasim.Causes) harm {
 	h := harm{kind: leftInTask, instance: i.ID, what: what, cause: unexplained, event: causes.Asked}
 	switch {
 	case causes.Evacuated.Accepted.After(causes.Asked.Accepted):
-		return w.env.diagnose(leftInTask, i.ID, what, causes.Evacuated)
+		return w.env.diagnose(leftInTask, i.ID, what, causes.Evacuated, w.rivalOf(causes.Evacuated))
 	case w.awaitsStoppedCompute(i):
 		h.cause = noFailover
 	case causes.Dropped != causes.Asked || causes.Dropped.Action == "" || !w.up(i.Host):

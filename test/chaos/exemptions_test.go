@@ -27,11 +27,11 @@ const longQueued = 210 * time.Second
 
 // exemptions are tried in order. Each looks only at the events that diagnose has tied to the harm.
 var exemptions = []exemption{
-	{"other-evacuator", 60, func(h harm) bool { return h.by(otherEvacuator) }},
+	{"other-evacuator", 70, func(h harm) bool { return h.by(otherEvacuator) }},
 	{"forget-opens-gate", 10, func(h harm) bool {
 		return h.by(queuedRequest, queuedRebuild, earlyBoot) && h.start.forgotten && !h.is(unreported, leftStopped)
 	}},
-	{"queued-request", 60, func(h harm) bool {
+	{"queued-request", 20, func(h harm) bool {
 		return h.by(queuedRequest) && h.start.unsupervised() && !h.is(unreported)
 	}},
 	{"queued-rebuild-power-on", 10, func(h harm) bool {
@@ -43,23 +43,26 @@ var exemptions = []exemption{
 		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && h.event.Started.Sub(h.event.Queued) > longQueued
 	}},
 	{"queued-rebuild-shelved", 2, func(h harm) bool { return h.by(queuedRebuild) && h.is(leftInError) && h.loggedAsShelved }},
-	{"live-migration-early-boot", 15, func(h harm) bool {
+	{"live-migration-early-boot", 10, func(h harm) bool {
 		return h.by(earlyBoot) && h.is(novasim.SplitBrain) && h.start.unsupervised() && h.other.Action == "live-migration"
 	}},
-	{"live-migration-remains", 10, func(h harm) bool {
-		return h.by(queuedRequest, userRequest) && h.is(novasim.SplitBrain) && h.other.Action == "live-migration"
+	{"live-migration-remains", 3, func(h harm) bool {
+		return h.by(userRequest) && h.is(novasim.SplitBrain) && h.other.Action == "live-migration"
 	}},
-	{"early-boot-deletes-disk", 70, func(h harm) bool {
+	{"early-boot-deletes-disk", 60, func(h harm) bool {
 		return h.by(earlyBoot) && h.is(novasim.DeletedEarly, novasim.Lost) && h.start.unsupervised()
 	}},
-	{"refence-after-boot", 20, func(h harm) bool { return h.by(earlyBoot) && h.is(guestsFenced) && h.start.unsupervised() }},
+	{"refence-after-boot", 15, func(h harm) bool { return h.by(earlyBoot) && h.is(guestsFenced) && h.start.unsupervised() }},
 	{"boot-during-request", 3, func(h harm) bool { return h.by(bootInFlight) }},
 	{"request-outlives-timeout", 15, func(h harm) bool { return h.by(overdueRequest) && !h.is(novasim.DoubleSend) }},
-	{"gate-on-running-host", 10, func(h harm) bool { return h.by(liveBehindGate) }},
 	{"retry-slow-rebuild", 10, func(h harm) bool { return h.by(operatorRetry) }},
-	{"dropped-revert", 20, func(h harm) bool { return h.by(droppedRevert) }},
-	{"dropped-request", 60, func(h harm) bool { return h.by(droppedRequest) && h.is(leftInTask) }},
-	{"stays-stopped", 15, func(h harm) bool { return h.by(newRecord, userRebuild) && h.is(leftStopped, unreported) }},
+	{"dropped-revert", 5, func(h harm) bool { return h.by(droppedRevert) }},
+	{"dropped-request", 5, func(h harm) bool {
+		return h.by(droppedRequest) && h.is(leftInTask) && (h.event.Action == "resize" || h.event.Action == "migrate")
+	}},
+	{"stopped-compute", 10, func(h harm) bool { return h.by(noFailover) && h.is(leftInError, leftInTask) }},
+	{"second-reboot", 5, func(h harm) bool { return h.by(justStarted) && h.is(guestRebooted) }},
+	{"stays-stopped", 10, func(h harm) bool { return h.by(newRecord, userRebuild) && h.is(leftStopped, unreported) }},
 	{"stopped-instance-runs", 5, func(h harm) bool { return h.by(newRecord, stopInterrupted) && h.is(leftRunning) }},
 }
 

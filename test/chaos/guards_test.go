@@ -141,24 +141,24 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at evacuations between other hosts", guards{noElsewhere: true}, "split_brain", 198},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
-		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "stopped: ", 31},
+		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "is stopped by a message", 31},
 		{"whether users' messages wait for a host that is to be powered on: a start", guards{noUnread: true}, "split_brain", 108},
 		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
 		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 3},
-		{"whether an instance runs that an old request has put in error", guards{noReset: true}, "and Nova has it in error", 14},
+		{"whether an instance runs that an old request has put in error", guards{noReset: true}, leftInError, 14},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 87},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
 		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
 		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 190},
-		{"who has stopped an instance", guards{noSync: true}, "has stopped it for good", 24},
+		{"who has stopped an instance", guards{noSync: true}, leftStopped, 24},
 		{"which hosts share a disk", guards{noPeers: true}, "which does not reach its disk", 1},
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 3},
-		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "stopped: ", 312},
-		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "stopped: ", 6},
+		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "is stopped by a message", 312},
+		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "is stopped by a message", 6},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 8},
@@ -169,8 +169,8 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
 		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},
 		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 2},
-		{"the deletion of a host's queues", guards{noDeletion: true, config: "broker,gate"}, "by a user's queued request", 1},
-		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 1},
+		{"the deletion of a host's queues", guards{noDeletion: true, config: "broker,gate"}, "by a user's queued request", 6},
+		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
 		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -192,13 +192,13 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 
 // findViolation returns a seed whose schedule has the wanted violation while a guard is off. It tries the known seed first.
 func findViolation(t *testing.T, off guards, want string, known uint64) uint64 {
-	for n := range uint64(1001) {
+	for n := range *search + 1 {
 		seed := cmp.Or(n, known)
 		if strings.Contains(strings.Join(run(t, seed, off, false).violations, "\n"), want) {
 			return seed
 		}
 	}
-	t.Fatal("1000 schedules found nothing")
+	t.Fatalf("%d schedules found nothing", *search+1)
 	return 0
 }
 

@@ -41,7 +41,6 @@ const (
 	otherEvacuator  cause = "another evacuator"
 	bootInFlight    cause = "a boot while a request was in flight"
 	overdueRequest  cause = "a request that outlived api_timeout"
-	liveBehindGate  cause = "a closed gate on a host that never lost its power"
 	operatorRetry   cause = "retry of a live rebuild"
 	droppedRequest  cause = "a dropped request"
 	droppedRevert   cause = "a dropped revert"
@@ -83,8 +82,6 @@ type request struct {
 	inFlight time.Duration
 	// blind: a neighbour had sent the instance after the list on which the request rests.
 	blind bool
-	// behindGate is what had started the instance's guest, if that ran on the source although its gate was closed.
-	behindGate *novasim.Cause
 }
 
 // ledger holds a run's harm, and the events that can explain it. Its times are by Nova's clock.
@@ -229,8 +226,6 @@ func (s *surroundings) causeOf(h harm) cause {
 		return operatorRetry
 	case evacuations && h.event.Host == "" && s.ledger.retriedBetween(h.instance, h.event.Accepted, h.other.Accepted):
 		return operatorRetry
-	case ours.behindGate != nil && *ours.behindGate == h.other:
-		return liveBehindGate
 	case max(ours.inFlight, others.inFlight) > apiTime:
 		return overdueRequest
 	case ours.cluster != nil && s.bootedInFlight(h, ours):

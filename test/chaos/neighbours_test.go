@@ -274,9 +274,6 @@ func (p *process) send(ctx context.Context, id, dest, source string, stopped boo
 	r := request{cluster: w, blind: len(sends) > 0 && sends[len(sends)-1].After(s.seen(ctx, p.id+" "+source))}
 	s.mu.Unlock()
 	r.inFlight = time.Since(sent)
-	if w.gateHolds(source) && slices.Contains(w.cloud.Host(source).Guests, id) {
-		r.behindGate = new(w.cloud.GuestCause(id, source))
-	}
 	s.ledger.update(func(l *ledger) { l.requests["req-"+cloud.By+id] = r })
 	evacuate := cloud.Evacuate
 	if stopped {

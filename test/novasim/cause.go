@@ -67,14 +67,6 @@ func (c *Cloud) Causes(id string) Causes {
 	return Causes{}
 }
 
-// GuestCause returns the event that has last started a guest of an instance on a host.
-func (c *Cloud) GuestCause(id, host string) Cause {
-	defer c.look()()
-	if h := c.host(host); h != nil {
-		return h.startedBy[id]
-	}
-	return Cause{}
-}
 
 // EarlyDeletions returns the harm of the kind DeletedEarly. Report omits it, since the instance may still arrive.
 func (c *Cloud) EarlyDeletions() []Breach {

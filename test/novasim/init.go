@@ -38,7 +38,7 @@ func (c *Cloud) initInstance(i *instance, h *host) {
 		if i.vmState != "active" && i.vmState != "stopped" {
 			return
 		}
-		i.vmState = "error"
+		i.vmState, i.causes.Failed = "error", c.cause
 	case "migrating": // nova-compute resets the task of a live migration, wherever the guest is
 		for _, m := range c.migrations {
 			if m.of == i && m.Kind == LiveMigration && m.Status == "running" {
