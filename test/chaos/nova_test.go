@@ -137,7 +137,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 	if p.w.guards.noReadBack {
 		for n := range services {
 			if !services[n].Up || services[n].Host == p.w.hosts[0] {
-				services[n].ForcedDown, services[n].Enabled, services[n].DisabledReason = true, false, ""
+				services[n].ForcedDown = true
 			}
 		}
 	}
@@ -155,8 +155,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if p.w.guards.noWrites && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
 		}
-		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && found.Claim != "" {
-			services[n].DisabledReason = ""
+		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && !strings.HasPrefix(found.Claim, p.node.name+"/") {
+			found.Claim = ""
+			services[n].DisabledReason = found.DisabledReason()
 		}
 	}
 	return services, err
@@ -165,6 +166,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) error {
 	return p.ask(ctx, "service", s.Host, func() error {
 		p.w.log("%s forces %s down: %s", p.id, s.Host, reason)
+		if p.w.guards.noReadBack && reason != "" { // only the marker arrives
+			return p.w.cloud.SetService(s.Host, nova.Disabled(reason))
+		}
 		return p.direct().ForceDown(ctx, s, reason)
 	})
 }
