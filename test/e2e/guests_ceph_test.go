@@ -27,6 +27,11 @@ func TestGuestsOnCeph(t *testing.T) {
 	c.scenario("ceph-locks.sh ends the watches of a host", cephWatches)
 	c.scenario("a guest waits for the backup of its volume, and then runs", backingUp)
 	c.scenario("after failed rebuilds the commands of status bring a guest home", rebuildsFail)
+	c.scenario("stale requests: check and setup try the broker", brokerIsTried)
+	c.scenario("stale requests: nova-evac powers the host on", staleRequestsAndPowerOn)
+	c.scenario("stale requests: an operator powers the host on", staleRequestsAndManualPowerOn)
+	c.scenario("stale requests: the host boots early, behind the gate", staleRequestsAndEarlyBoot)
+	c.scenario("stale requests: without the broker, the gate waits for a purge", staleRequestsAndNoBroker)
 	c.scenario("the lab notices two writers", twoWriters)
 }
 

@@ -19,12 +19,25 @@ import (
 func TestSeveralFailures(t *testing.T) {
 	c := up(t, lab.Nova, 3)
 	c.scenario("a destination dies with requests in its queue", destinationDiesWithRequests)
+	c.scenario("a destination dies with requests in its queue, and reboots behind the gate", queuedRebuildsAreDeleted)
 	c.scenario("two hosts die, then an owner's controller", twoHostsAndAnOwnerDie)
 	c.scenario("the database is away while the rebuilds in all slots end", databaseIsAway)
 }
 
 func destinationDiesWithRequests(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
+	ids := c.diesWithRebuilds(source, dest)
+	retried := time.Now()
+	c.evacuated(source)
+	c.backUnaided(source, dest)
+	c.Logf("both hosts are in service %v after that", time.Since(retried).Round(time.Second))
+	c.allRun(ids)
+}
+
+// diesWithRebuilds has a source die, and then a destination for which rebuilds are queued. It returns the source's
+// instances when the first of these rebuilds has been retried.
+func (c *cluster) diesWithRebuilds(source, dest string) []string {
+	c.Helper()
 	ids := c.boot(9, source)
 	c.onceAtAnyMoment(ids)
 	c.must(c.ComputeKill(dest)) // Nova's scheduler keeps choosing it for a minute
@@ -48,10 +61,7 @@ func destinationDiesWithRequests(c *cluster) {
 		return nil
 	}))
 	c.Logf("a request was repeated %v after the record of %s", time.Since(recorded).Round(100*time.Millisecond), dest)
-	c.evacuated(source)
-	c.backUnaided(source, dest)
-	c.Logf("both hosts are in service %v after that record", time.Since(recorded).Round(time.Second))
-	c.allRun(ids)
+	return ids
 }
 
 func twoHostsAndAnOwnerDie(c *cluster) {

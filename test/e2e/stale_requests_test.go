@@ -1,0 +1,263 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// transportFile gives the controllers a file with the manual's least-privilege RabbitMQ user, and returns its path.
+// The URL's first node never answers, like a broker that has died with the host.
+func (c *cluster) transportFile() string {
+	c.Helper()
+	const path, user = "/root/transport.conf", "nova-evac"
+	if !strings.Contains(c.rabbitmqctl("list_users"), user) {
+		c.rabbitmqctl("add_user", user, "s3cret")
+		c.rabbitmqctl("set_permissions", "--vhost", "/", user, `^compute(-alt)?\.`, "^$", "^$")
+	}
+	url := fmt.Sprintf("rabbit://%[1]s:s3cret@%[2]s.249:15672,%[1]s:s3cret@cloud:15672/", user, c.Network())
+	for _, node := range lab.Controllers {
+		c.put(node, path, "[DEFAULT]\ntransport_url = "+url+"\n")
+	}
+	return path
+}
+
+// withBroker lets the supervisors delete queues, for the time of the test.
+func (c *cluster) withBroker() { c.parameter("transport_url_file", c.transportFile()) }
+
+// rebootsBehindTheGate has fenced hosts reboot immediately and wait behind the gate, for the time of the test.
+func (c *cluster) rebootsBehindTheGate() {
+	c.gated()
+	c.remapped()
+	c.parameter("refence", "no")
+}
+
+func brokerIsTried(c *cluster) {
+	for _, host := range lab.Hypervisors {
+		c.back(host)
+	}
+	expect := func(command string, patterns ...string) {
+		c.Helper()
+		out, err := c.Exec(c.Context(), "ctl1", "sh", "-c", "nova-evac "+command+" 2>&1 || true")
+		c.must(err)
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(out) || strings.Contains(out, "s3cret") {
+				c.Errorf("%s: want %s and no password, got:\n%s", command, pattern, out)
+			}
+		}
+	}
+	file := c.transportFile()
+	expect("check", `hint +queues `)
+	expect("check --transport-url-file "+file, `fine +queues .* 3 hosts`, `warning +queues .*\.249:15672`)
+	expect("setup --diff --for crmsh --transport-url-file "+file, `transport_url_file\W+root/transport.conf`)
+}
+
+// staleRequests are what users have asked of a host that has died before it read the requests.
+type staleRequests struct {
+	*cluster
+	api                 novaAPI
+	stop, start, reboot guest
+	requests            map[string]string // their IDs, by instance
+	powerCut            time.Time
+}
+
+const staleHost = "compute-1"
+
+// dieWithRequests has users stop, start and reboot instances of a host, and cuts its power. The cloud loses its
+// route to the host first, so that the requests cannot come after the evacuation. RabbitMQ assigns them to the host's
+// connection, which holds them until its heartbeat times out.
+func (c *cluster) dieWithRequests() *staleRequests {
+	c.Helper()
+	guests := c.bootGuests(staleHost, "stop", "start", "volume-reboot")
+	s := &staleRequests{cluster: c, api: c.nova(), stop: guests[0], start: guests[1], reboot: guests[2],
+		requests: map[string]string{}}
+	s.request(s.start, `{"os-stop":null}`)
+	c.statusIs(s.api, s.start, "SHUTOFF", staleHost)
+
+	address := c.Network() + ".101"
+	c.operate("ip", "route", "add", "blackhole", address)
+	defer c.operate("ip", "route", "delete", "blackhole", address)
+	s.requests[s.stop.ID] = s.request(s.stop, `{"os-stop":null}`)
+	s.requests[s.start.ID] = s.request(s.start, `{"os-start":null}`)
+	s.requests[s.reboot.ID] = s.request(s.reboot, `{"reboot":{"type":"HARD"}}`)
+	list := c.rabbitmqctl("list_queues", "name", "messages_unacknowledged")
+	_, count, _ := strings.Cut(list, "compute."+staleHost+"\t")
+	var held int
+	if _, err := fmt.Sscan(count, &held); err != nil || held < len(s.requests) {
+		c.Fatalf("the host's connection does not hold the requests:\n%s", list)
+	}
+	s.powerCut = time.Now()
+	c.must(c.Kill(c.Context(), staleHost, "power"))
+	return s
+}
+
+// request sends a user's request, and returns its ID.
+func (s *staleRequests) request(g guest, body string) string {
+	s.Helper()
+	s.is(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+g.ID+"/action", body), http.StatusAccepted)
+	var log struct {
+		Actions []struct {
+			Request string `json:"request_id"`
+		} `json:"instanceActions"`
+	}
+	s.api.get(s.cluster, "/servers/"+g.ID+"/os-instance-actions", &log)
+	return log.Actions[0].Request
+}
+
+func (s *staleRequests) reached(what string) {
+	s.Helper()
+	s.Logf("%4.0f s after the power cut: %s", time.Since(s.powerCut).Seconds(), what)
+}
+
+// moved waits until all instances are active on other hosts. That includes the one that its user wanted to start, so
+// the stale start would now make a second writer.
+func (s *staleRequests) moved() {
+	s.Helper()
+	s.must(lab.Wait(s.Context(), 5*time.Minute, "the instances to move", func(context.Context) error {
+		for id := range s.requests {
+			if i := s.api.server(s.cluster, id); i.Host == staleHost || i.Task != nil || i.Status != "ACTIVE" {
+				return fmt.Errorf("%s: %+v", id, i)
+			}
+		}
+		return nil
+	}))
+	s.reached("the instances have moved")
+}
+
+// returnsUnaided waits until the host is in service, and fails if its status asks for a purge meanwhile.
+func (s *staleRequests) returnsUnaided() {
+	s.Helper()
+	s.must(lab.Wait(s.Context(), 5*time.Minute, staleHost+" to return by itself", func(context.Context) error {
+		if h, err := s.record(staleHost); err == nil && h.Reason == record.ReasonQueuedRPC {
+			return fmt.Errorf("%w: %+v", lab.ErrNever, h)
+		}
+		return s.statusWithout(staleHost + " ")
+	}))
+	s.reached("the host is in service")
+}
+
+// expectNoHarm checks that the host, now in service, has executed none of the requests, and that each guest runs once.
+func (s *staleRequests) expectNoHarm() {
+	s.Helper()
+	// This request follows any stale ones in the queue. It also shows that nova-compute has its queue again.
+	fresh := s.bootGuests(staleHost, "fresh")[0]
+	for _, g := range []guest{s.stop, s.start, s.reboot} {
+		var log struct {
+			Action struct {
+				Events []struct{ Event, Host string }
+			} `json:"instanceAction"`
+		}
+		s.api.get(s.cluster, "/servers/"+g.ID+"/os-instance-actions/"+s.requests[g.ID], &log)
+		if len(log.Action.Events) > 0 {
+			s.Errorf("%s: the stale request was executed: %+v", g.Name, log.Action.Events)
+		}
+		disk := s.writes(g)
+		last := disk.Boots[len(disk.Boots)-1]
+		onOldHost := slices.ContainsFunc(disk.Boots[1:], func(b lab.Boot) bool { return b.Host == staleHost })
+		if disk.TwoWriters || onOldHost || last.Errors != 0 || !disk.Boots[0].First.Equal(g.before.Boots[0].First.Time) {
+			s.Errorf("%s: its disk was %+v, and is %+v", g.Name, g.before, disk)
+		}
+		s.statusIs(s.api, g, "ACTIVE", last.Host)
+	}
+	running, err := s.Running(s.Context(), staleHost)
+	if s.must(err); !slices.Equal(running, []string{fresh.ID}) {
+		s.Errorf("%s runs the guests %v, and should run only %s", staleHost, running, fresh.ID)
+	}
+}
+
+func staleRequestsAndPowerOn(c *cluster) {
+	c.withBroker()
+	s := c.dieWithRequests()
+	s.moved()
+	s.returnsUnaided()
+	s.expectNoHarm()
+}
+
+func staleRequestsAndManualPowerOn(c *cluster) {
+	c.withBroker()
+	c.parameter("power_on", "never")
+	s := c.dieWithRequests()
+	s.moved()
+	c.until(staleHost, 5*time.Minute, "to wait for its power",
+		func(h status.Host) bool { return h.Reason == record.ReasonPowerOn })
+	c.must(c.Power(c.Context(), "on", staleHost))
+	s.reached("an operator has powered the host on")
+	s.returnsUnaided()
+	s.expectNoHarm()
+}
+
+func staleRequestsAndEarlyBoot(c *cluster) {
+	c.withBroker()
+	c.rebootsBehindTheGate()
+	s := c.dieWithRequests()
+	s.bootsEarly()
+	s.moved()
+	s.returnsUnaided()
+	s.expectNoHarm()
+}
+
+// bootsEarly waits until the host is on while its evacuation is unfinished.
+func (s *staleRequests) bootsEarly() {
+	s.Helper()
+	s.until(staleHost, 2*time.Minute, "to be on before its evacuation ends", func(h status.Host) bool {
+		return h.Power == "on" && h.Phase != record.Evacuated && h.Phase != record.Returning
+	})
+	s.reached("the host is on")
+}
+
+func staleRequestsAndNoBroker(c *cluster) {
+	c.rebootsBehindTheGate()
+	s := c.dieWithRequests()
+	s.bootsEarly()
+	s.moved()
+	h := c.until(staleHost, 5*time.Minute, "to ask for a purge",
+		func(h status.Host) bool { return h.Reason == record.ReasonQueuedRPC })
+	s.reached(h.WaitingFor)
+	if h.Urgency != record.ActionRequired {
+		c.Errorf("%+v", h)
+	}
+	// The purge fails until RabbitMQ has closed the dead connection. The gate has to stay closed all that time.
+	c.must(lab.Wait(c.Context(), 5*time.Minute, "a purge", func(ctx context.Context) error {
+		if _, err := c.Running(ctx, staleHost); err == nil { // the lab starts libvirt together with nova-compute
+			return fmt.Errorf("%w: the gate has opened", lab.ErrNever)
+		}
+		if r := c.purge(staleHost); !r.reportsPurge() {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	}))
+	s.reached("the queue is purged")
+	if h, err := c.record(staleHost); err != nil || h.Reason != record.ReasonQueuedRPC {
+		c.Errorf("before admit: %+v, %v", h, err)
+	}
+	c.admits(staleHost)
+	s.reached("the host is in service")
+	s.expectNoHarm()
+}
+
+// queuedRebuildsAreDeleted: a destination that is on again may execute its queued rebuilds at any time. Without a
+// deletion, they are therefore not retried for minutes.
+func queuedRebuildsAreDeleted(c *cluster) {
+	const source, dest = "compute-1", "compute-2"
+	c.withBroker()
+	c.rebootsBehindTheGate()
+	ids := c.diesWithRebuilds(source, dest)
+	c.evacuated(source)
+	c.backUnaided(dest)
+	c.back(source)
+	c.allRun(ids)
+	api := c.nova()
+	for _, id := range ids {
+		if host := api.server(c, id).Host; host == dest {
+			c.Errorf("instance %s is on %s, which has executed its queued rebuild", id, dest)
+		}
+	}
+}
