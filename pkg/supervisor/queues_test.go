@@ -397,3 +397,15 @@ func TestRequestThatIsLostOnArrivalIsRepaired(t *testing.T) {
 		}
 	}, func(c *novasim.Config) { c.SettleTime = time.Second })
 }
+
+func TestGateThatDoesNotReportIsReleased(t *testing.T) {
+	powered(t, 2, func(w *world, h *hand) {
+		w.keepOff = true
+		w.start("ctl1")
+		w.must(h.cut("compute-1"))
+		w.until("evacuated", isFinished)
+		w.bootBehindGate("compute-1")
+		h.set(func() { h.gate = cluster.NoGate })
+		w.letIn()
+	})
+}

@@ -54,10 +54,13 @@ func (h *hostState) awaitsRelease() bool {
 		return h.resultOf(queryGate).ok
 	case h.Power == record.PowerOff:
 		return false
-	case h.admitRequested() && h.unreachableSince.IsZero() && !h.computeAlive: // the gate may be unable to report
+	case h.resultOf(queryGate).ok:
 		return true
+	case h.computeAlive, !h.unreachableSince.IsZero():
+		return false
 	}
-	return h.resultOf(queryGate).ok
+	// A gate does not report if it has opened before in this boot, and may be unable to.
+	return h.admitRequested() || h.view.Nodes[h.NodeName()].Live() && h.resultOf(queryComputeOverdue).ok
 }
 
 // planRelease opens the gate of an evacuated host that nova-evac has not powered on. No policy applies: somebody wants
