@@ -27,7 +27,8 @@ func TestJoin(t *testing.T) {
 		"an optional command": {[]Message{moving, delayed}, Status{Reason: ReasonDelay, Urgency: Deferred,
 			text: "Instances move. Tier 2 waits. Nothing to do; to see all: status"}},
 		"what requires action comes first": {[]Message{booting, onAgain}, Status{Reason: ReasonHostPoweredOn,
-			text: "It is on again. To keep it: admit | To move it: fence | The host boots. It returns by itself."}},
+			text: "It is on again. To keep it: admit | To move it: fence | The host boots. It returns by itself. " +
+				"If that takes more than 15 minutes: check its console."}},
 	} {
 		if got := Join(c.messages...); got != c.want {
 			t.Errorf("%s:\n got %#v\nwant %#v", name, got, c.want)

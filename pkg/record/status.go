@@ -57,6 +57,9 @@ func Join(messages ...Message) Status {
 	switch {
 	case len(lines) == 0:
 		s.Timeout, lines = rest.Timeout, []string{line(rest)}
+	case rest.Timeout > 0: // what the other lines ask for may depend on it
+		advice := fmt.Sprintf("If that takes more than %d minutes: %s", int(rest.Timeout.Minutes()), rest.Action)
+		lines = append(lines, line(Message{Problem: rest.Problem, Action: advice}))
 	case rest.Problem != "":
 		lines = append(lines, line(Message{Problem: rest.Problem}))
 	}
