@@ -16,7 +16,8 @@ func TestPhaseIsChangedOnlyByWithPhase(t *testing.T) {
 		t.Fatal(err, len(files))
 	}
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "../report/") { // the report's phase is a text
+		// The report's phase is a text, and the entries of losthosts have no record.
+		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "../report/") || file == "../losthosts/messages.go" {
 			continue
 		}
 		set := token.NewFileSet()

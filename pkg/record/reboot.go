@@ -37,8 +37,8 @@ func parseOutage(text string) (Outage, error) {
 // NewlyRebooted returns the record of a host that is up after a boot without a fencing, with off guests that do not run.
 // Nothing is evacuated, and its gate is open: the host only goes through the return to service.
 func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record {
-	r := NewlyFenced(host, node, now)
-	r.Phase, r.Power, r.Counts = Returning, ComputeRunning, Counts{Total: off, Skipped: off}
+	r := NewlyFenced(host, node, now).WithPhase(Returning)
+	r.Power, r.Counts = ComputeRunning, Counts{Total: off, Skipped: off}
 	r.Outage = Outage{outage.From.UTC().Truncate(time.Second), outage.To.UTC().Truncate(time.Second).Add(time.Second)}
 	r.Status = Join(NoActionNeeded(ReasonInstancesDown, fmt.Sprintf("%s has rebooted without a fencing.", host),
 		"nova-evac starts the guests that the boot has left off."))

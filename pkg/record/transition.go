@@ -155,7 +155,8 @@ func (r Record) FailedToBoot() bool { return r.NoBoot != 0 && r.NoBoot < r.Gen }
 // ColdStarted returns the record of a held host that keeps its instances, and is to be powered on. Its gate stays closed
 // until then.
 func (r Record) ColdStarted(instances int, status Status, now time.Time) Record {
-	r.Phase, r.ColdStart, r.Counts, r.Unreleased = Returning, r.Gen, Counts{Total: instances, Skipped: instances}, true
+	r = r.WithPhase(Returning)
+	r.ColdStart, r.Counts, r.Unreleased = r.Gen, Counts{Total: instances, Skipped: instances}, true
 	r.Hold, r.Status, r.Updated = "", status, now
 	return r
 }
