@@ -477,24 +477,13 @@ func oldRequests(c *cluster) {
 // sent returns an error until the conductor has sent the last request for an instance.
 func (n novaAPI) sent(c *cluster, id string) error {
 	c.Helper()
-	var all struct {
-		Actions []struct {
-			Request string `json:"request_id"`
-		} `json:"instanceActions"`
-	}
-	n.get(c, "/servers/"+id+"/os-instance-actions", &all)
-	var one struct {
-		Action struct {
-			Events []struct{ Event, Result string }
-		} `json:"instanceAction"`
-	}
-	n.get(c, "/servers/"+id+"/os-instance-actions/"+all.Actions[0].Request, &one)
-	for _, e := range one.Action.Events {
+	events := n.events(c, id, n.requests(c, id)[0])
+	for _, e := range events {
 		if e.Event == "rebuild_server" && e.Result == "Success" {
 			return nil
 		}
 	}
-	return fmt.Errorf("its events are %+v", one.Action.Events)
+	return fmt.Errorf("its events are %+v", events)
 }
 
 // novaService is a nova-compute as Nova shows it.

@@ -103,13 +103,7 @@ func (c *cluster) dieWithRequests() *staleRequests {
 func (s *staleRequests) request(g guest, body string) string {
 	s.Helper()
 	s.is(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+g.ID+"/action", body), http.StatusAccepted)
-	var log struct {
-		Actions []struct {
-			Request string `json:"request_id"`
-		} `json:"instanceActions"`
-	}
-	s.api.get(s.cluster, "/servers/"+g.ID+"/os-instance-actions", &log)
-	return log.Actions[0].Request
+	return s.api.requests(s.cluster, g.ID)[0]
 }
 
 func (s *staleRequests) reached(what string) {
@@ -150,14 +144,8 @@ func (s *staleRequests) expectNoHarm() {
 	// This request follows any stale ones in the queue. It also shows that nova-compute has its queue again.
 	fresh := s.bootGuests(staleHost, "fresh")[0]
 	for _, g := range []guest{s.stop, s.start, s.reboot} {
-		var log struct {
-			Action struct {
-				Events []struct{ Event, Host string }
-			} `json:"instanceAction"`
-		}
-		s.api.get(s.cluster, "/servers/"+g.ID+"/os-instance-actions/"+s.requests[g.ID], &log)
-		if len(log.Action.Events) > 0 {
-			s.Errorf("%s: the stale request was executed: %+v", g.Name, log.Action.Events)
+		if events := s.api.events(s.cluster, g.ID, s.requests[g.ID]); len(events) > 0 {
+			s.Errorf("%s: the stale request was executed: %+v", g.Name, events)
 		}
 		disk := s.writes(g)
 		last := disk.Boots[len(disk.Boots)-1]
@@ -243,8 +231,7 @@ func staleRequestsAndNoBroker(c *cluster) {
 	s.expectNoHarm()
 }
 
-// queuedRebuildsAreDeleted: a destination that is on again may execute its queued rebuilds at any time. Without a
-// deletion, they are therefore not retried for minutes.
+// queuedRebuildsAreDeleted: the rebuilds are retried elsewhere, and the destination returns without ever seeing them.
 func queuedRebuildsAreDeleted(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
 	c.withBroker()
@@ -256,8 +243,43 @@ func queuedRebuildsAreDeleted(c *cluster) {
 	c.allRun(ids)
 	api := c.nova()
 	for _, id := range ids {
-		if host := api.server(c, id).Host; host == dest {
-			c.Errorf("instance %s is on %s, which has executed its queued rebuild", id, dest)
+		var rebuiltOn []string
+		for _, request := range api.requests(c, id) {
+			for _, e := range api.events(c, id, request) {
+				if e.Event == "compute_rebuild_instance" {
+					rebuiltOn = append(rebuiltOn, e.Host)
+				}
+			}
+		}
+		if host := api.server(c, id).Host; host == dest || !slices.Equal(rebuiltOn, []string{host}) {
+			c.Errorf("instance %s is on %s, and was rebuilt on %q", id, host, rebuiltOn)
 		}
 	}
+}
+
+// requests returns the request IDs of an instance's actions, the newest first.
+func (n novaAPI) requests(c *cluster, id string) (requests []string) {
+	c.Helper()
+	var log struct {
+		Actions []struct {
+			Request string `json:"request_id"`
+		} `json:"instanceActions"`
+	}
+	n.get(c, "/servers/"+id+"/os-instance-actions", &log)
+	for _, action := range log.Actions {
+		requests = append(requests, action.Request)
+	}
+	return requests
+}
+
+// actionEvent is a step that one of Nova's services has begun for a request.
+type actionEvent struct{ Event, Host, Result string }
+
+func (n novaAPI) events(c *cluster, id, request string) []actionEvent {
+	c.Helper()
+	var log struct {
+		Action struct{ Events []actionEvent } `json:"instanceAction"`
+	}
+	n.get(c, "/servers/"+id+"/os-instance-actions/"+request, &log)
+	return log.Action.Events
 }
