@@ -81,10 +81,14 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 	case s.Source == SourceRuns:
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
-		return record.NoActionNeeded(record.ReasonHostPoweredOn,
+		m := record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute is running.",
-		).Unless(BootTimeout, "nova-evac host --fence "+host)
+		)
+		if s.History.SinceFencing() > BootTimeout { // each write of the record restarts the timeout of a message
+			return m.Requiring("Check its console. If it is not booting: nova-evac host --fence " + host)
+		}
+		return m.Unless(BootTimeout, "nova-evac host --fence "+host)
 	}
 	if plan.Held == 0 {
 		return record.Message{

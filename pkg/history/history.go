@@ -285,6 +285,14 @@ func (h History) HasInstance(instance string) bool { return h.onHost[instance] }
 // deleted instance.
 func (h History) HasRecordsOf(instance string) bool { return h.reader.byInstance[instance] != nil }
 
+// SinceFencing returns the time elapsed from the host's fencing to the snapshot's Now, or 0 if that is unknown.
+func (h History) SinceFencing() time.Duration {
+	if h.reader.fenced.from.IsZero() {
+		return 0
+	}
+	return h.Age(h.reader.fenced.from)
+}
+
 // Age returns the time elapsed from t to the snapshot's Now.
 func (h History) Age(t Time) time.Duration { return h.reader.now.Sub(t) }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -374,5 +375,21 @@ func TestInstancesAreRetriedWhileTheirHostCannotBePoweredOn(t *testing.T) {
 		time.Sleep(time.Hour)
 		w.setCapacity(0)
 		w.moveWithin(12 * time.Minute)
+	})
+}
+
+// The cluster reboots the host, which stays off. Nothing may be evacuated from a host that is recorded as on.
+func TestHostThatIsRecordedAsOnPagesAfterItsBootTime(t *testing.T) {
+	powered(t, 3, func(w *world, h *hand) {
+		w.refence = false
+		w.must(h.cut("compute-1"))
+		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+		w.must(err)
+		w.start("ctl1")
+		time.Sleep(14 * time.Minute)
+		if r := w.record(); isAlarm(r) {
+			w.Errorf("too early: %s", r.Encode())
+		}
+		w.until("an alarm", isAlarm)
 	})
 }

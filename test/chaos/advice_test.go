@@ -51,7 +51,7 @@ var advices = []advice{
 			w.repairDevice(host)
 			w.switchOff(w.nth("operator "+host), host)
 		}},
-	{"fence a host that does not return", regexp.MustCompile(`that takes more than 15 minutes: nova-evac host --fence`),
+	{"fence a host that does not return", regexp.MustCompile(`(that takes more than 15 minutes|If it is not booting): nova-evac host --fence`),
 		15 * time.Minute, func(w *world, _ cib.Stored, host string, _ []string) { w.switchOff(w.nth("late "+host), host) }},
 	{"check a host that does not boot",
 		regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`),
