@@ -1,0 +1,240 @@
+package chaos
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- a site under Pacemaker 3, whose hosts also leave cleanly: see site_test.go
+
+const (
+	// connectTime is how long the cluster tries a remote node before it fences it, and coldConnectTime at its own start.
+	connectTime, coldConnectTime = time.Minute, 20 * time.Second
+	// detectTime is how long the cluster takes to notice a crash, and fenceTime to fence a host.
+	detectTime, fenceTime = 12 * time.Second, 6 * time.Second
+	// recheckInterval is cluster-recheck-interval.
+	recheckInterval = 15 * time.Minute
+)
+
+// link is the state of the cluster's connection to a compute host.
+type link int
+
+const (
+	offline link = iota
+	connecting
+	connected
+	unclean
+)
+
+// siteHost is a compute host. The site's mutex guards it.
+type siteHost struct {
+	name   string
+	member bool // it is a full member, and not a remote node
+	// power is true from poweredAt on. The kernel answers from kernelAt on, and the cluster's daemon from daemonAt on.
+	power                         bool
+	poweredAt, kernelAt, daemonAt time.Time
+	computeStarted                bool // since the last boot
+	link                          link
+	linkSince, connectedAt        time.Time
+	giveUpAt                      time.Time // when the cluster ends its attempt to connect; zero: never
+	banned                        bool
+	// shutDownAt is when an operator shut the host down, and obvious is true once no supervisor can have missed that.
+	shutDownAt time.Time
+	obvious    bool
+}
+
+func (h *siteHost) setLink(l link) { h.link, h.linkSince = l, time.Now() }
+
+func (h *siteHost) kernelRuns() bool { return h.power && !time.Now().Before(h.kernelAt) }
+func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.daemonAt) }
+
+// site is one run of TestChaosOutages. It uses a world for its chance, its clocks, its trace, its cloud and its CIB.
+type site struct {
+	*world
+	blind, noProbes bool // guards that are off: see TestOutagesFindTheViolation
+	noUptime        bool
+	gated           bool
+
+	stamps sync.Map // see stamp
+
+	lock      sync.Mutex
+	computes  []*siteHost
+	running   map[string]*siteProcess // by controller
+	dark      bool                    // the cluster does not run
+	startedAt time.Time
+	// changedAt is the time of the last transition, and troubledAt that of the last fault of a supervisor or of Nova.
+	changedAt, troubledAt time.Time
+	novaDownUntil         time.Time
+	brokerDownUntil       time.Time
+	fencings              []cluster.Fencing
+	shutdowns             map[string][]string
+	// stopped are the instances whose guests are meant to be off.
+	stopped map[string]bool
+	found   []string // the violations
+	faults  map[string]int
+}
+
+var siteControllers = []string{"ctl1", "ctl2", "ctl3"}
+
+func (s *site) locked(do func()) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	do()
+}
+
+func (s *site) compute(name string) *siteHost {
+	return s.computes[slices.IndexFunc(s.computes, func(h *siteHost) bool { return h.name == name })]
+}
+
+// transition has the cluster try every remote node that is offline. Each change of the CIB causes one. The caller has
+// locked the site.
+func (s *site) transition() {
+	s.changedAt = time.Now()
+	for _, h := range s.computes {
+		if !h.member && h.link == offline && !h.banned {
+			h.setLink(connecting)
+			h.giveUpAt = time.Now().Add(connectTime)
+		}
+	}
+}
+
+// runCluster is Pacemaker, and the init system of the compute hosts.
+func (s *site) runCluster() {
+	for !s.over.Load() {
+		time.Sleep(time.Second + 41*time.Nanosecond)
+		records, _ := s.records.Query(context.Background())
+		var due []string
+		s.locked(func() {
+			if !s.dark && time.Since(s.changedAt) >= recheckInterval {
+				s.transition()
+			}
+			for _, h := range s.computes {
+				if !s.dark && s.monitor(h) {
+					due = append(due, h.name)
+				}
+				r, recorded := cib.Find(records, h.name)
+				held := s.gated && (h.link != connected || recorded && r.HoldsGate())
+				if h.daemonRuns() && !h.computeStarted && !held && s.brokerRuns() {
+					h.computeStarted = true
+					_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "start"})
+				}
+				undisturbed := s.troubledAt.Before(h.shutDownAt.Add(-3 * time.Minute))
+				h.obvious = h.obvious || undisturbed && h.link == offline && !recorded && time.Since(h.linkSince) > 3*time.Minute && !h.power
+			}
+		})
+		for _, name := range due {
+			s.log("the cluster fences %s", name)
+			s.fenceHost(name)
+		}
+	}
+}
+
+func (s *site) brokerRuns() bool { return !s.dark && time.Now().After(s.brokerDownUntil) }
+
+// monitor moves a host's connection on, and reports whether its fencing is complete now. The caller has locked the site.
+func (s *site) monitor(h *siteHost) (fenced bool) {
+	switch {
+	case h.link == unclean:
+		return time.Since(h.linkSince) >= fenceTime
+	case h.banned:
+		if h.link != offline {
+			h.setLink(offline)
+		}
+	case h.link == connected && (!h.power || h.poweredAt.After(h.linkSince)):
+		if time.Since(h.poweredAt) >= detectTime {
+			h.setLink(unclean)
+			s.alertOf(h)
+		}
+	case h.daemonRuns() && (h.link == connecting || h.link == offline && h.member):
+		h.setLink(connected)
+		h.connectedAt = time.Now()
+		s.alertOf(h)
+	case h.link == connecting && !h.giveUpAt.IsZero() && time.Now().After(h.giveUpAt):
+		h.setLink(unclean)
+	}
+	return false
+}
+
+// alertOf sends the alert of a node: to all controllers for a member, and otherwise to the one that holds its
+// connection. The caller has locked the site.
+func (s *site) alertOf(h *siteHost) {
+	holder := siteControllers[int(s.chance("holder "+h.name)*controllers)]
+	s.sendAlert(func(controller string) bool { return h.member || controller == holder }, false)
+}
+
+// sendAlert sends an alert, which is lost now and then. The caller has locked the site.
+func (s *site) sendAlert(to func(controller string) bool, fencing bool) {
+	for _, controller := range slices.Sorted(maps.Keys(s.running)) {
+		p := s.running[controller]
+		if id := p.about("alert"); to(controller) && s.chance(id) >= 0.05 {
+			s.boots.Go(func() {
+				s.pause(id, time.Millisecond, 100*time.Millisecond)
+				p.supervisor.OnClusterEvent(true)
+				if fencing {
+					p.supervisor.OnFencingEnded()
+				}
+			})
+		}
+	}
+}
+
+// setPower switches a host. It boots for firmware, and a little longer until its daemons run. The caller has locked the site.
+func (s *site) setPower(h *siteHost, on bool, firmware time.Duration) {
+	if h.power == on {
+		return
+	}
+	h.power, h.poweredAt, h.computeStarted = on, time.Now(), false
+	h.kernelAt, h.daemonAt = h.poweredAt.Add(firmware), h.poweredAt.Add(firmware+10*time.Second)
+	change := novasim.HostChange{Power: "off"}
+	if on {
+		change = novasim.HostChange{Power: "on", Compute: "held"}
+		h.shutDownAt, h.obvious = time.Time{}, false
+	}
+	_ = s.cloud.ChangeHost(h.name, change)
+}
+
+// firmware returns how long a host takes until its kernel runs.
+func (s *site) firmware(about string) time.Duration {
+	return 15*time.Second + time.Duration(s.chance("firmware "+about)*s.chance("slow "+about)*float64(5*time.Minute))
+}
+
+// fenceHost cuts a host's power, and runs the hook, which reaches Nova only sometimes.
+func (s *site) fenceHost(name string) {
+	ctx, about := context.Background(), s.nth("fencing "+name)
+	at := siteControllers[int(s.chance(about)*controllers)]
+	novaRuns := false
+	s.locked(func() {
+		h := s.compute(name)
+		s.setPower(h, false, 0)
+		h.setLink(offline)
+		h.banned, novaRuns = !h.member, s.novaRuns()
+	})
+	stored, _, err := cib.NoteFenced(ctx, s.records, name, "", record.Stamp{At: s.clock(at)(), By: at})
+	if err != nil {
+		s.t.Error(err)
+	}
+	if cloud := (novasim.Direct{Cloud: s.cloud}); novaRuns && s.chance("told "+about) < 0.7 {
+		services, _ := cloud.Services(ctx)
+		service, _ := history.ServiceOf(services, name)
+		marker := history.ClockOf(s.skew(at, 0)).LocalFencing(stored.Since).AddTo(stored.NovaMarker())
+		if reason, needed := service.HookUpdate(marker); needed {
+			_ = cloud.ForceDown(ctx, service, reason)
+		}
+	}
+	s.locked(func() {
+		s.fencings = slices.Insert(s.fencings, 0, cluster.Fencing{Target: name, Completed: time.Now()})
+		s.transition()
+		s.sendAlert(func(string) bool { return true }, true)
+	})
+}
+
+func (s *site) novaRuns() bool { return !s.dark && time.Now().After(s.novaDownUntil) }

@@ -1,0 +1,366 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- a supervisor of a site, and all that it reaches. Each action is checked against the truth
+
+// siteProcess is a supervisor's process.
+type siteProcess struct {
+	novasim.Direct
+	s          *site
+	node       string
+	began      time.Time
+	supervisor *supervisor.Supervisor
+	stop       context.CancelFunc
+	ended      chan struct{}
+	dead       atomic.Bool
+}
+
+// start has the cluster start the supervisor of a controller.
+func (s *site) start(node string) {
+	p := &siteProcess{Direct: novasim.Direct{Cloud: s.cloud}, s: s, node: node, began: time.Now(), ended: make(chan struct{})}
+	logger := logrus.New()
+	logger.SetOutput(io.Discard)
+	logger.AddHook(p)
+	o := supervisor.Options{
+		Settings: supervisor.Settings{Policy: evacuate.DefaultPolicy, Guard: supervisor.Guard{Share: 50}, Refence: !s.gated},
+		Owner:    node, Records: siteRecords{s.records, p}, Members: p, Nova: p, Power: p, Disarmings: s.records,
+		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p,
+		Now: s.clock(node), Machine: node, Log: logrus.NewEntry(logger),
+	}
+	if s.blind {
+		o.Coverage = nil
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	p.supervisor, p.stop = supervisor.New(o), cancel
+	started := false
+	s.locked(func() {
+		if started = !s.dark && s.running[node] == nil; started {
+			s.running[node] = p
+			s.transition()
+			s.sendAlert(func(string) bool { return true }, false)
+		}
+	})
+	if !started {
+		cancel()
+		return
+	}
+	s.log("the supervisor of %s starts", node)
+	go func() { defer close(p.ended); _ = p.supervisor.Run(ctx) }()
+}
+
+// kill ends the supervisor of a controller as SIGKILL does.
+func (s *site) kill(node string) {
+	var p *siteProcess
+	s.locked(func() {
+		p, s.troubledAt = s.running[node], time.Now()
+		delete(s.running, node)
+		for _, h := range s.computes {
+			h.obvious = false
+		}
+	})
+	if p != nil {
+		p.dead.Store(true)
+		p.stop()
+		<-p.ended
+	}
+}
+
+func (*siteProcess) Levels() []logrus.Level { return logrus.AllLevels }
+
+func (p *siteProcess) Fire(e *logrus.Entry) error {
+	if !p.dead.Load() {
+		p.s.log("%s says: %s %v", p.node, e.Message, e.Data["host"])
+	}
+	return nil
+}
+
+// about names a draw. It has no number, because several calls may come at one moment, in any order.
+func (p *siteProcess) about(what string) string {
+	return fmt.Sprint(p.node, " ", what, " ", time.Since(p.s.began))
+}
+
+// call takes a moment, and fails if the process is dead by then.
+func (p *siteProcess) call(what string) error {
+	p.s.pause(p.about(what), time.Millisecond, 30*time.Millisecond)
+	if p.dead.Load() {
+		return errDead
+	}
+	return nil
+}
+
+// inCluster is call, and then do with the site locked.
+func (p *siteProcess) inCluster(what string, do func(s *site)) error {
+	err := p.call(what)
+	if err == nil {
+		p.s.locked(func() { do(p.s) })
+	}
+	return err
+}
+
+// inNova is call for a request to Nova.
+func inNova[T any](p *siteProcess, what string, request func() (T, error)) (none T, _ error) {
+	runs := false
+	if err := p.inCluster(what, func(s *site) { runs = s.novaRuns() }); err != nil || !runs {
+		return none, &nova.Error{Op: what, Kind: nova.ErrNotSent, Message: "connection refused"}
+	}
+	return request()
+}
+
+func (p *siteProcess) change(what string, request func() error) error {
+	_, err := inNova(p, what, func() (struct{}, error) { return struct{}{}, request() })
+	return err
+}
+
+func (p *siteProcess) Skew() nova.Skew { return p.s.skew(p.node, time.Since(p.began)) }
+
+func (p *siteProcess) Services(ctx context.Context) ([]nova.Service, error) {
+	return inNova(p, "services", func() ([]nova.Service, error) { return p.Direct.Services(ctx) })
+}
+
+func (p *siteProcess) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	return inNova(p, "servers "+host, func() ([]nova.Server, error) { return p.Direct.Servers(ctx, host) })
+}
+
+func (p *siteProcess) Uptime(ctx context.Context, host string) (time.Duration, error) {
+	if p.s.noUptime {
+		return 0, nova.Refusal("uptime", 501, nil)
+	}
+	return inNova(p, "uptime "+host, func() (time.Duration, error) { return p.Direct.Uptime(ctx, host) })
+}
+
+func (p *siteProcess) ForceDown(ctx context.Context, service nova.Service, reason string) error {
+	return p.change("force down "+service.Host, func() error { return p.Direct.ForceDown(ctx, service, reason) })
+}
+
+func (p *siteProcess) ForceUp(ctx context.Context, service nova.Service) error {
+	return p.change("force up "+service.Host, func() error { return p.Direct.ForceUp(ctx, service) })
+}
+
+func (p *siteProcess) Evacuate(ctx context.Context, id, dest string) error {
+	return p.change("evacuate "+id, func() error { return p.Direct.Evacuate(ctx, id, dest) })
+}
+
+func (p *siteProcess) Reboot(ctx context.Context, id string) error {
+	return p.change("reboot "+id, func() error {
+		p.s.log("%s reboots %.8s", p.node, id)
+		if runs, _ := p.s.cloud.Runs(id); runs {
+			p.s.violate("%s reboots %.8s, whose guest runs", p.node, id)
+		}
+		if p.s.isStopped(id) {
+			p.s.violate("%s starts %.8s, which was off before its host", p.node, id)
+		}
+		return p.Direct.Reboot(ctx, id)
+	})
+}
+
+func (p *siteProcess) Quorum(context.Context) (bool, error) { return true, p.call("quorum") }
+
+func (p *siteProcess) View(context.Context) (cluster.View, error) {
+	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}
+	return v, p.inCluster("view", func(s *site) {
+		for _, controller := range siteControllers {
+			v.Nodes[controller] = cluster.Node{Online: true}
+			if s.running[controller] != nil {
+				v.Supervisors[controller] = true
+			}
+		}
+		for _, h := range s.computes {
+			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.link == unclean}
+		}
+	})
+}
+
+// stamp returns a moment as a controller has written it down. It does not change when that clock is set.
+func (s *site) stamp(controller string, t time.Time) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	stamp, _ := s.stamps.LoadOrStore(fmt.Sprint(controller, t.UnixNano()), s.clock(controller)().Add(-time.Since(t)).Truncate(time.Second))
+	return stamp.(time.Time)
+}
+
+func (p *siteProcess) Fencings(context.Context) (all []cluster.Fencing, err error) {
+	err = p.inCluster("fencings", func(s *site) {
+		all = slices.Clone(s.fencings)
+		for n := range all {
+			all[n].Completed = s.stamp(p.node, all[n].Completed)
+		}
+	})
+	return all, err
+}
+
+// Coverage has the times of the CIB's status, which each controller writes by its own clock.
+func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
+	c := cluster.Coverage{Nodes: map[string]cluster.Cover{}}
+	by := p.s.stamp
+	err := p.inCluster("coverage", func(s *site) {
+		c.Started = slices.MinFunc([]time.Time{by("ctl1", s.startedAt), by("ctl2", s.startedAt), by("ctl3", s.startedAt)}, time.Time.Compare)
+		for _, h := range s.computes {
+			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true,
+				Connection: cluster.Connection{Banned: h.banned, Began: by("ctl2", h.connectedAt)}}
+		}
+	})
+	return c, err
+}
+
+func (p *siteProcess) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
+	result, lost := cluster.Unreachable, p.s.chance("lost "+p.about(node)) < 0.02
+	err := p.inCluster("probe "+node, func(s *site) {
+		switch h := s.compute(node); {
+		case lost, s.noProbes:
+		case h.daemonRuns() && !h.member:
+			result = cluster.Connectable
+		case h.kernelRuns():
+			result = cluster.Reachable
+		}
+	})
+	return result, err
+}
+
+func (p *siteProcess) Gate(_ context.Context, node string) (gate cluster.GateState, err error) {
+	err = p.inCluster("gate "+node, func(s *site) {
+		if h := s.compute(node); s.gated && h.link == connected && !h.computeStarted {
+			gate = cluster.GateHolds
+		}
+	})
+	return gate, err
+}
+
+func (p *siteProcess) On(ctx context.Context, node string) error {
+	r, obvious := p.s.recordOfHost(node), false
+	if err := p.inCluster("on "+node, func(s *site) {
+		obvious = s.compute(node).obvious
+		s.setPower(s.compute(node), true, s.firmware(p.about(node)))
+	}); err != nil {
+		return err
+	}
+	if obvious && r.Request != record.RequestAdmit {
+		p.s.violate("%s powers %s on, which an operator had shut down", p.node, node)
+	}
+	_, _, err := cib.NotePowerOn(ctx, p.s.records, node, "", p.s.clock(p.node)())
+	return err
+}
+
+// fenceRace is how long before the end of a fencing a host may begin to answer without a supervisor seeing it.
+const fenceRace = 25 * time.Second
+
+func (p *siteProcess) Off(_ context.Context, node string) error {
+	time.Sleep(fenceTime)
+	r, healthy := p.s.recordOfHost(node), false
+	if err := p.inCluster("off "+node, func(s *site) {
+		h := s.compute(node)
+		healthy = h.power && time.Since(h.kernelAt) > fenceRace
+	}); err != nil {
+		return err
+	}
+	if healthy && (r.Refenced != r.Gen || r.Gen == 0) {
+		p.s.violate("%s powers %s off, which is healthy", p.node, node)
+	}
+	p.s.fenceHost(node)
+	return nil
+}
+
+func (p *siteProcess) BanRemote(_ context.Context, node string) error   { return p.ban(node, true) }
+func (p *siteProcess) UnbanRemote(_ context.Context, node string) error { return p.ban(node, false) }
+
+func (p *siteProcess) ban(node string, banned bool) error {
+	return p.inCluster("ban "+node, func(s *site) {
+		if h := s.compute(node); !h.member && h.banned != banned {
+			h.banned = banned
+			s.transition()
+			s.sendAlert(func(string) bool { return true }, false) // in truth, the CIB's file changes
+		}
+	})
+}
+
+func (p *siteProcess) BannedRemotes(context.Context) (nodes []string, err error) {
+	err = p.inCluster("bans", func(s *site) {
+		for _, h := range s.computes {
+			if h.banned {
+				nodes = append(nodes, h.name)
+			}
+		}
+	})
+	return nodes, err
+}
+
+// Reconnect must not have the cluster try a host that is rebooting.
+func (p *siteProcess) Reconnect(context.Context) error {
+	var rebooting string
+	err := p.inCluster("reconnect", func(s *site) {
+		for _, h := range s.computes {
+			left := !h.member && !h.banned && h.link == offline && time.Since(h.linkSince) > time.Second
+			if left && h.power && !h.daemonRuns() && time.Since(h.linkSince) < 10*time.Minute {
+				rebooting = cmp.Or(rebooting, h.name)
+			}
+		}
+		s.transition()
+	})
+	if rebooting != "" {
+		p.s.violate("%s starts a transition while %s reboots", p.node, rebooting)
+	}
+	return err
+}
+
+func (p *siteProcess) PublishShutdowns(_ context.Context, nodes []string) error {
+	return p.inCluster("publish", func(s *site) { s.shutdowns[p.node] = nodes })
+}
+
+func (p *siteProcess) Shutdowns(context.Context) (all map[string][]string, err error) {
+	err = p.inCluster("shutdowns", func(s *site) { all = maps.Clone(s.shutdowns) })
+	return all, err
+}
+
+// siteRecords is the CIB as a process reaches it. Each write starts a transition.
+type siteRecords struct {
+	cib.Records
+	p *siteProcess
+}
+
+func (r siteRecords) Query(ctx context.Context) ([]cib.Stored, error) {
+	if err := r.p.call("records"); err != nil {
+		return nil, err
+	}
+	return r.Records.Query(ctx)
+}
+
+func (r siteRecords) Create(ctx context.Context, next record.Record) (cib.Stored, error) {
+	if err := r.p.inCluster("create "+next.Host, (*site).transition); err != nil {
+		return cib.Stored{}, err
+	}
+	return r.Records.Create(ctx, next)
+}
+
+func (r siteRecords) Replace(ctx context.Context, old cib.Stored, next record.Record) (cib.Stored, error) {
+	if err := r.p.inCluster("replace "+next.Host, (*site).transition); err != nil {
+		return cib.Stored{}, err
+	}
+	return r.Records.Replace(ctx, old, next)
+}
+
+func (r siteRecords) Delete(ctx context.Context, old cib.Stored) error {
+	if err := r.p.inCluster("delete "+old.Host, (*site).transition); err != nil {
+		return err
+	}
+	return r.Records.Delete(ctx, old)
+}

@@ -1,0 +1,486 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- shutdowns, reboots and blackouts
+//
+// These take tens of minutes, and depend on when Pacemaker starts a transition. So they have schedules of their own, with
+// few faults and another model of the cluster.
+
+const (
+	// unlistedLimit is how long a guest may be down without its host being in status.
+	unlistedLimit = 5 * time.Minute
+	// namingTime is how long a supervisor needs to name a host, also after its own start.
+	namingTime = 2 * time.Minute
+	// quietTime is how long the supervisors have after the last fault, before an operator comes.
+	quietTime = 30 * time.Minute
+)
+
+// siteFaults are the faults of a site. Each is given a host.
+var siteFaults = []struct {
+	name   string
+	inject func(s *site, about string, h *siteHost)
+}{
+	{"a host shuts down", (*site).shutDown},
+	{"a host reboots", (*site).reboot},
+	{"a host reboots", (*site).reboot},
+	{"pacemaker_remote restarts", (*site).restartDaemon},
+	{"a host crashes", (*site).crash},
+	{"a host crashes, and Pacemaker keeps connecting", (*site).crashUnnoticed},
+	{"a blackout", (*site).blackout},
+	{"RabbitMQ stops", (*site).stopBroker},
+	{"a nova-compute stops", (*site).stopCompute},
+	{"Nova's API stops", (*site).stopNova},
+	{"a supervisor crashes", (*site).crashSupervisor},
+}
+
+// siteOutcome is what came of one run.
+type siteOutcome struct {
+	violations []string
+	faults     map[string]int
+	operator   []string // what status said about the hosts on which guests were down until an operator acted
+	trace      []event
+}
+
+// runSite runs the schedule of a seed. weaken, if not nil, turns guards off.
+func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o siteOutcome) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, seed, verbose)
+		if weaken != nil {
+			weaken(s)
+		}
+		s.boots.Go(s.runCluster)
+		s.boots.Go(s.watchStatus)
+		s.startCluster("first")
+		s.pause("calm", 3*time.Minute, 5*time.Minute)
+		var faults sync.WaitGroup
+		for n := range *times * (2 + int(s.chance("faults")*4)) {
+			about := fmt.Sprint("fault ", n)
+			fault, h := siteFaults[int(s.chance("kind "+about)*float64(len(siteFaults)))], s.computes[int(s.chance("host "+about)*float64(len(s.computes)))]
+			s.awaitRebuilds()
+			s.locked(func() { s.faults[fault.name]++ })
+			s.log("FAULT: %s (%s)", fault.name, h.name)
+			faults.Go(func() { fault.inject(s, about, h) })
+			s.pause("next "+about, time.Second, time.Duration(s.chance("gap "+about)*float64(25*time.Minute))+2*time.Second)
+		}
+		faults.Wait()
+		time.Sleep(quietTime)
+		o.operator = s.reasonsForOperator()
+		s.checkNoOperatorIsMissed()
+		s.attend()
+		for _, b := range s.cloud.Report().Breaches {
+			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
+		}
+		s.over.Store(true)
+		s.locked(func() { o.violations, o.faults = s.found, s.faults })
+		s.mu.Lock()
+		o.trace = inOrder(s.trace)
+		s.mu.Unlock()
+		for _, controller := range siteControllers {
+			s.kill(controller)
+		}
+		s.boots.Wait()
+		time.Sleep(2 * apiTime)
+	})
+	return o
+}
+
+func newSite(t *testing.T, seed uint64, verbose bool) *site {
+	w := &world{t: t, seed: seed, began: time.Now(), records: &cib.Memory{}, counter: map[string]int{}, verbose: verbose}
+	s := &site{world: w, gated: w.chance("gated") < 0.4, noUptime: w.chance("no uptime") < 0.15, running: map[string]*siteProcess{},
+		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}}
+	cfg := novasim.Config{Seed: seed, Now: w.clock(novaClock), RebuildTime: 10 * time.Second, ResumeGuests: w.chance("resume") < 0.3}
+	s.startedAt = w.began.Add(-24 * time.Hour)
+	for n := range 4 + int(w.chance("hosts")*2) {
+		h := &siteHost{name: fmt.Sprint("compute-", n+1), member: n == 0 && w.chance("member") < 0.5, power: true, computeStarted: true,
+			link: connected, linkSince: w.began, connectedAt: s.startedAt}
+		s.computes, cfg.Hosts = append(s.computes, h), append(cfg.Hosts, h.name)
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Host: h.name, Count: 1 + int(w.chance("guests "+h.name)*3)},
+			novasim.Batch{Host: h.name, FromImage: true}, novasim.Batch{Host: h.name, Name: shut, VMState: "stopped"},
+			novasim.Batch{Host: h.name, Name: "halts"})
+	}
+	w.cloud = novasim.New(cfg)
+	for _, i := range w.cloud.State().Instances {
+		if strings.HasPrefix(i.Name, "halts") {
+			_ = w.cloud.ShutDown(i.ID)
+		}
+		s.stopped[i.ID] = strings.HasPrefix(i.Name, "halts") || i.VMState == "stopped"
+	}
+	time.Sleep(2 * time.Hour) // a guest that has just shut itself down may be started: see docs/limits.md
+	return s
+}
+
+func (s *site) violate(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.log("VIOLATION: %s", text)
+	s.locked(func() { s.found = append(s.found, text) })
+}
+
+func (s *site) isStopped(id string) bool { return s.stopped[id] }
+
+func (s *site) recordOfHost(host string) record.Record {
+	all, _ := s.records.Query(context.Background())
+	r, _ := cib.Find(all, host)
+	return r.Record
+}
+
+// down returns the instances that are meant to run, and do not.
+func (s *site) down() []novasim.InstanceState {
+	return slices.DeleteFunc(s.cloud.State().Instances, func(i novasim.InstanceState) bool {
+		return s.isStopped(i.ID) || len(i.GuestsOn) > 0
+	})
+}
+
+// awaitRebuilds waits until no instance is being rebuilt. TestChaos has the hosts that fail during an evacuation.
+func (s *site) awaitRebuilds() {
+	rebuilds := func(i novasim.InstanceState) bool { return strings.HasPrefix(i.TaskState, "rebuild") }
+	for n := 0; n < 60 && slices.ContainsFunc(s.cloud.State().Instances, rebuilds); n++ {
+		time.Sleep(5 * time.Second)
+	}
+}
+
+func (s *site) startCluster(about string) {
+	for _, controller := range siteControllers {
+		s.pause(about+controller, 10*time.Millisecond, 3*time.Second)
+		s.start(controller)
+	}
+}
+
+// leave has a host that is in service leave the cluster cleanly, and reports whether it was.
+func (s *site) leave(h *siteHost, then func()) (left bool) {
+	recorded := s.recordOfHost(h.name).Gen > 0
+	s.locked(func() {
+		if left = h.link == connected && h.power && h.computeStarted && !recorded && !s.dark; left {
+			h.setLink(offline)
+			s.alertOf(h)
+			then()
+		}
+	})
+	return left
+}
+
+func (s *site) shutDown(_ string, h *siteHost) {
+	s.leave(h, func() {
+		s.setPower(h, false, 0)
+		h.shutDownAt = time.Now()
+	})
+}
+
+func (s *site) reboot(about string, h *siteHost) {
+	s.leave(h, func() {
+		s.setPower(h, false, 0)
+		s.setPower(h, true, s.firmware(about))
+	})
+}
+
+func (s *site) restartDaemon(about string, h *siteHost) {
+	s.leave(h, func() { h.daemonAt = time.Now().Add(time.Duration(s.chance(about) * float64(20*time.Second))) })
+}
+
+func (s *site) crash(_ string, h *siteHost) { s.locked(func() { s.setPower(h, false, 0) }) }
+
+// crashUnnoticed is the death of a remote node whose failed connections expire before Pacemaker has tried all controllers.
+func (s *site) crashUnnoticed(_ string, h *siteHost) {
+	s.locked(func() {
+		if s.setPower(h, false, 0); !h.member && h.link == connected {
+			h.setLink(connecting)
+			h.giveUpAt = time.Time{}
+		}
+	})
+}
+
+// blackout cuts all power. The machines that were on boot when it returns, each at its own pace.
+func (s *site) blackout(about string, _ *siteHost) {
+	var were []*siteHost
+	dark := false
+	s.locked(func() {
+		if dark = s.dark; dark {
+			return
+		}
+		s.dark, s.fencings, s.shutdowns = true, nil, map[string][]string{}
+		for _, h := range s.computes {
+			if h.power {
+				were = append(were, h)
+			}
+			s.setPower(h, false, 0)
+			h.setLink(offline)
+			h.connectedAt = time.Time{}
+		}
+	})
+	if dark {
+		return
+	}
+	for _, controller := range siteControllers {
+		s.kill(controller)
+	}
+	s.pause("dark "+about, time.Minute, 20*time.Minute)
+	s.log("the power returns")
+	late := time.Duration(max(0, s.chance("late "+about)-0.4) * float64(5*time.Minute))
+	s.locked(func() {
+		for _, h := range were {
+			s.setPower(h, true, late+s.firmware(about+h.name)/4)
+		}
+	})
+	s.pause("controllers "+about, time.Minute, 2*time.Minute)
+	s.log("the cluster starts")
+	s.locked(func() {
+		s.dark, s.startedAt = false, time.Now()
+		s.novaDownUntil = time.Now().Add(time.Duration(s.chance("nova "+about) * float64(3*time.Minute)))
+		s.brokerDownUntil = s.novaDownUntil
+		for _, h := range s.computes {
+			if !h.banned {
+				h.setLink(connecting)
+				h.giveUpAt = time.Now().Add(coldConnectTime)
+			}
+			if h.member && !h.daemonRuns() {
+				h.setLink(unclean)
+			}
+		}
+	})
+	s.pause("resources "+about, time.Second, 40*time.Second)
+	s.startCluster(about)
+}
+
+// stopBroker ends all heartbeats for up to twenty minutes.
+func (s *site) stopBroker(about string, _ *siteHost) {
+	s.locked(func() {
+		s.brokerDownUntil = time.Now().Add(time.Duration(s.chance(about) * float64(20*time.Minute)))
+		s.troubledAt = s.brokerDownUntil
+		for _, h := range s.computes {
+			h.computeStarted = false
+			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
+		}
+	})
+}
+
+// stopCompute ends the heartbeats of one healthy host for up to twenty minutes.
+func (s *site) stopCompute(about string, h *siteHost) {
+	var boot time.Time
+	runs := false
+	s.locked(func() {
+		if boot, runs = h.poweredAt, h.computeStarted; runs {
+			s.troubledAt = time.Now().Add(20 * time.Minute)
+			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
+		}
+	})
+	s.pause(about, time.Second, 20*time.Minute)
+	s.locked(func() { h.computeStarted = h.computeStarted && !(runs && h.poweredAt.Equal(boot)) })
+}
+
+func (s *site) stopNova(about string, _ *siteHost) {
+	s.locked(func() {
+		s.novaDownUntil = time.Now().Add(time.Duration(s.chance(about) * float64(15*time.Minute)))
+		s.troubledAt = s.novaDownUntil
+	})
+}
+
+func (s *site) crashSupervisor(about string, _ *siteHost) {
+	controller := siteControllers[int(s.chance(about)*controllers)]
+	s.kill(controller)
+	s.pause(about, time.Second, monitorTime)
+	s.start(controller)
+}
+
+func (s *site) processes() (all []*siteProcess) {
+	s.locked(func() {
+		for _, controller := range slices.Sorted(maps.Keys(s.running)) {
+			all = append(all, s.running[controller])
+		}
+	})
+	return all
+}
+
+// watchStatus checks on every controller that status has each guest that has been down for unlistedLimit.
+func (s *site) watchStatus() {
+	downSince := map[string]time.Time{}
+	for !s.over.Load() {
+		time.Sleep(30*time.Second + 53*time.Nanosecond)
+		since := map[string]time.Time{}
+		for _, i := range s.down() {
+			if since[i.ID] = downSince[i.ID]; since[i.ID].IsZero() {
+				since[i.ID] = time.Now()
+			}
+			for _, p := range s.processes() {
+				if time.Since(since[i.ID]) >= unlistedLimit && time.Since(p.began) >= namingTime && !s.over.Load() {
+					s.checkListed(p, i)
+				}
+			}
+		}
+		downSince = since
+	}
+}
+
+// checkListed requires that status has an instance's host as one with instances down, or says that Nova does not answer.
+func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
+	listed := func(h status.Host) bool { return h.Host == i.Host && h.Phase != status.Unprotected }
+	if slices.ContainsFunc(p.supervisor.Status(), listed) {
+		return
+	}
+	response := p.supervisor.Handle(context.Background(), control.Request{Op: control.OpStatus})
+	stored, _ := s.records.Query(context.Background())
+	hosts := status.WithUnprotected(status.Newest(stored, response.Hosts), response.Hosts)
+	still := slices.ContainsFunc(s.down(), func(now novasim.InstanceState) bool { return now.ID == i.ID })
+	if slices.ContainsFunc(hosts, listed) || response.Census != nil && response.Census.NovaUnavailable || !still || p.dead.Load() {
+		return
+	}
+	var novaRanFor time.Duration
+	s.locked(func() { novaRanFor = time.Since(s.novaDownUntil) })
+	if response.Census != nil && slices.Contains(response.Census.Pending, i.Host) && novaRanFor < time.Minute {
+		return // its probes began only when Nova answered again, and the headline names it as being checked
+	}
+	headline := status.Summary(hosts, status.Pace{}, status.Viewer{Now: p.supervisor.Now(), Census: response.Census})
+	s.violate("%.8s of %s is down, and status on %s says: %s", i.ID, i.Host, p.node, headline)
+}
+
+// reasonsForOperator describes the hosts on which guests are down.
+func (s *site) reasonsForOperator() []string {
+	reasons, down := map[string]bool{}, s.down()
+	for _, h := range s.processes()[0].supervisor.Status() {
+		if slices.ContainsFunc(down, func(i novasim.InstanceState) bool { return i.Host == h.Host }) {
+			reason := fmt.Sprint(h.Phase, ": ", cmp.Or(string(h.Cause), string(h.Reason)))
+			if s.noUptime && h.Cause == status.Rebooted {
+				reason += ", without an uptime"
+			}
+			reasons[reason] = true
+		}
+	}
+	if len(reasons) > 0 {
+		s.log("an operator is needed: %v", slices.Sorted(maps.Keys(reasons)))
+	}
+	return slices.Collect(maps.Keys(reasons))
+}
+
+// checkNoOperatorIsMissed requires that the guests of a healthy host run without anybody's help, if Nova has its uptime.
+func (s *site) checkNoOperatorIsMissed() {
+	for _, i := range s.down() {
+		var recent bool
+		s.locked(func() { h := s.compute(i.Host); recent = h.power && time.Since(h.poweredAt) < 50*time.Minute })
+		if recent && !s.noUptime && !s.blind && s.recordOfHost(i.Host).Gen == 0 {
+			s.violate("%.8s is still down on %s, which has booted", i.ID, i.Host)
+		}
+	}
+}
+
+// attend has an operator power all hosts on and follow status, until all guests run and all hosts are protected.
+func (s *site) attend() {
+	var headline string
+	for range 30 {
+		p := s.processes()[0]
+		response := p.supervisor.Handle(context.Background(), control.Request{Op: control.OpStatus})
+		headline = status.Summary(response.Hosts, status.Pace{}, status.Viewer{Now: p.supervisor.Now(), Census: response.Census})
+		if len(response.Hosts) == 0 && len(s.down()) == 0 {
+			return
+		}
+		s.log("an operator reads: %s", headline)
+		s.followStatus(p, response.Hosts)
+		time.Sleep(2 * time.Minute)
+	}
+	s.violate("%d guests are down at the end, and status says: %s", len(s.down()), headline)
+}
+
+func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
+	commands := operator.Commands{Records: siteRecords{s.records, p}, Nova: p, Members: p, Now: p.supervisor.Now,
+		APITimeout: apiTime, Rebooted: map[string]operator.Reboot{}}
+	var admitted []string
+	for _, h := range hosts {
+		s.log("%s %s: %s", h.Host, h.Phase, h.WaitingFor)
+		switch {
+		case h.Phase == status.Unfenced && h.Cause == status.Rebooted:
+			commands.Rebooted[h.Host], admitted = operator.Reboot{Outage: h.Outage, Off: h.Total}, append(admitted, h.Host)
+		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off":
+			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.about(h.Host))) })
+		case h.Reason == record.ReasonEvacuationsOpen:
+			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "kill"})
+			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "start"})
+		case h.Gen > 0 && h.Power == "off" && (h.Reason == record.ReasonPowerOn || h.Phase == status.Held):
+			admitted = append(admitted, h.Host)
+		}
+	}
+	if len(admitted) > 0 {
+		s.log("an operator admits %v: %v", admitted, commands.Admit(context.Background(), admitted...))
+	}
+}
+
+// TestChaosOutages runs schedules of shutdowns, reboots and blackouts, or with -seed one.
+func TestChaosOutages(t *testing.T) {
+	if *seed != 0 {
+		for _, v := range runSite(t, *seed, nil, true).violations {
+			t.Error(v)
+		}
+		return
+	}
+	const shortRun = 20
+	var mu sync.Mutex
+	schedules, attended, faults, reasons := 0, 0, map[string]int{}, map[string]int{}
+	eachSeed(t, func(t *testing.T, seed uint64) {
+		if testing.Short() && seed >= *first+shortRun {
+			return
+		}
+		o := runSite(t, seed, nil, false)
+		mu.Lock()
+		defer mu.Unlock()
+		schedules++
+		attended += min(len(o.operator), 1)
+		for _, reason := range o.operator {
+			reasons[reason]++
+		}
+		for name, n := range o.faults {
+			faults[name] += n
+		}
+		if len(o.violations) > 0 {
+			t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaosOutages -v -seed %[1]d", seed, o.violations[0])
+		}
+	})
+	t.Logf("%d schedules; in %d, guests were down until an operator acted:%s", schedules, attended, faultsOf(reasons))
+	t.Logf("the faults:%s", faultsOf(faults))
+}
+
+func TestOutagesReplayExactly(t *testing.T) {
+	for seed := range uint64(3) {
+		a, b := runSite(t, seed+1, nil, false).trace, runSite(t, seed+1, nil, false).trace
+		if at := differ(a, b); at >= 0 {
+			t.Errorf("seed %d: two runs differ at line %d:\n%v\n%v", seed+1, at, a[at:min(at+2, len(a))], b[at:min(at+2, len(b))])
+		}
+	}
+}
+
+// Each check has to fail if what it guards is turned off.
+func TestOutagesFindTheViolation(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		weaken func(*site)
+		want   string
+		seed   uint64 // to begin with
+	}{
+		{"the account of all hosts", func(s *site) { s.blind = true }, "is down, and status", 2},
+		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 25},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			for seed := c.seed; seed <= c.seed+*search; seed++ {
+				if strings.Contains(strings.Join(runSite(t, seed, c.weaken, false).violations, "\n"), c.want) {
+					t.Logf("found with seed %d", seed)
+					return
+				}
+			}
+			t.Errorf("%d schedules found nothing", *search+1)
+		})
+	}
+}
