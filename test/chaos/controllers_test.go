@@ -123,6 +123,7 @@ func (w *world) start(n *node) {
 	o.Commands = p.commands()
 	if w.devices.dead != nil {
 		o.Fencings, o.Coverage = p.Fencings, p.Coverage
+		p.recoverWith(&o)
 	}
 	s := supervisor.New(o)
 	w.mu.Lock()

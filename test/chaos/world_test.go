@@ -89,10 +89,12 @@ type world struct {
 	splitRecord         map[string]bool // hosts whose fencings are spread over several records
 	away                *atomic.Bool    // whether the cell's database is away
 	stall               stall
-	trace               []event
-	violations          []string // violations that the cloud does not know of
-	crashes             int
-	verbose             bool
+	// shutdowns has the nodes that each controller has published as shut down.
+	shutdowns  sync.Map
+	trace      []event
+	violations []string // violations that the cloud does not know of
+	crashes    int
+	verbose    bool
 }
 
 // chance is a number in [0,1) that depends on the seed and on what it is for, and not

@@ -1,0 +1,41 @@
+package chaos
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+)
+
+// ---- the recovery of hosts without a record, which must do no harm among failures; site_test.go shows that it works
+
+// recoverWith lets a supervisor act on hosts without a record. Runs with a guard off look for other harm.
+func (p *process) recoverWith(o *supervisor.Options) {
+	if p.w.guards.areOn() {
+		o.Recovery, o.Uptime = p, p.Uptime
+	}
+}
+
+func (p *process) Uptime(ctx context.Context, host string) (uptime time.Duration, err error) {
+	err = p.ask(ctx, "uptime", host, func() (err error) { uptime, err = p.direct().Uptime(ctx, host); return err })
+	return uptime, err
+}
+
+// Reconnect has nothing to do: this cluster connects to every host that is not banned.
+func (p *process) Reconnect(context.Context) error { return p.ready() }
+
+func (p *process) PublishShutdowns(_ context.Context, nodes []string) error {
+	err := p.ready()
+	if err == nil {
+		p.w.shutdowns.Store(p.node.name, nodes)
+	}
+	return err
+}
+
+func (p *process) Shutdowns(context.Context) (map[string][]string, error) {
+	all := map[string][]string{}
+	for controller, nodes := range p.w.shutdowns.Range {
+		all[controller.(string)] = nodes.([]string)
+	}
+	return all, p.ready()
+}
