@@ -208,6 +208,9 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 			g.complete, g.next, g.off = true, time.Time{}, nil
 			return nil
 		}
+		if len(g.off) > 0 && g.outage.from.Before(o.from) { // they have been off since an earlier boot
+			o.from = g.outage.from
+		}
 		g.outage, g.states = o, map[guestVersion]guestState{}
 	}
 	off, err := m.guestsOff(ctx, h)

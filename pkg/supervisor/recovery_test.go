@@ -753,3 +753,15 @@ func TestLostRecordOfABootIsNamed(t *testing.T) {
 		s.expect("compute-1 unfenced rebooted")
 	})
 }
+
+func TestGuestsThatAreOffStayNamedAfterASecondBoot(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.manual = true
+		s.supervise()
+		for range 2 {
+			s.reboot("compute-1", 2*time.Minute)
+			time.Sleep(time.Hour)
+		}
+		s.expect("compute-1 unfenced rebooted")
+	})
+}
