@@ -79,8 +79,11 @@ type site struct {
 	shutdowns             map[string][]string
 	// stopped are the instances whose guests are meant to be off.
 	stopped map[string]bool
-	found   []string // the violations
-	faults  map[string]int
+	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
+	// the supervisors. They may stay stopped: see stays-stopped in docs/limits.md.
+	abandoned sync.Map
+	found     []string // the violations
+	faults    map[string]int
 }
 
 var siteControllers = []string{"ctl1", "ctl2", "ctl3"}
@@ -207,11 +210,20 @@ func (s *site) firmware(about string) time.Duration {
 	return 15*time.Second + time.Duration(s.chance("firmware "+about)*s.chance("slow "+about)*float64(5*time.Minute))
 }
 
+func (s *site) abandonStopped(host string) {
+	for _, i := range s.cloud.State().Instances {
+		if i.Host == host && i.CrashStopped {
+			s.abandoned.Store(i.ID, true)
+		}
+	}
+}
+
 // fenceHost cuts a host's power, and runs the hook, which reaches Nova only sometimes.
 func (s *site) fenceHost(name string) {
 	ctx, about := context.Background(), s.nth("fencing "+name)
 	at := siteControllers[int(s.chance(about)*controllers)]
 	novaRuns := false
+	s.abandonStopped(name)
 	s.locked(func() {
 		h := s.compute(name)
 		s.setPower(h, false, 0)

@@ -57,7 +57,9 @@ type siteOutcome struct {
 	violations []string
 	faults     map[string]int
 	operator   []string // what status said about the hosts on which guests were down until an operator acted
-	trace      []event
+	// staysStopped is true if a guest is off at the end by the one known limit: see site.abandoned.
+	staysStopped bool
+	trace        []event
 }
 
 // runSite runs the schedule of a seed. weaken, if not nil, turns guards off.
@@ -89,6 +91,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
+		o.staysStopped = slices.ContainsFunc(s.cloud.State().Instances, s.staysStopped)
 		s.over.Store(true)
 		s.locked(func() { o.violations, o.faults = s.found, s.faults })
 		s.mu.Lock()
@@ -145,8 +148,13 @@ func (s *site) recordOfHost(host string) record.Record {
 // down returns the instances that are meant to run, and do not.
 func (s *site) down() []novasim.InstanceState {
 	return slices.DeleteFunc(s.cloud.State().Instances, func(i novasim.InstanceState) bool {
-		return s.isStopped(i.ID) || len(i.GuestsOn) > 0
+		return s.isStopped(i.ID) || len(i.GuestsOn) > 0 || s.staysStopped(i)
 	})
+}
+
+func (s *site) staysStopped(i novasim.InstanceState) bool {
+	_, abandoned := s.abandoned.Load(i.ID)
+	return abandoned && i.VMState == "stopped"
 }
 
 // awaitRebuilds waits until no instance is being rebuilt. TestChaos has the hosts that fail during an evacuation.
@@ -220,6 +228,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 			if h.power {
 				were = append(were, h)
 			}
+			s.abandonStopped(h.name)
 			s.setPower(h, false, 0)
 			h.setLink(offline)
 			h.connectedAt = time.Time{}
@@ -428,6 +437,7 @@ func TestChaosOutages(t *testing.T) {
 		return
 	}
 	const shortRun = 20
+	staysStopped, limited := exemption{id: "stays-stopped", ceiling: 30}, []uint64(nil)
 	var mu sync.Mutex
 	schedules, attended, faults, reasons := 0, 0, map[string]int{}, map[string]int{}
 	eachSeed(t, func(t *testing.T, seed uint64) {
@@ -438,6 +448,9 @@ func TestChaosOutages(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		schedules++
+		if o.staysStopped {
+			limited = append(limited, seed)
+		}
 		attended += min(len(o.operator), 1)
 		for _, reason := range o.operator {
 			reasons[reason]++
@@ -450,6 +463,10 @@ func TestChaosOutages(t *testing.T) {
 		}
 	})
 	t.Logf("%d schedules; in %d, guests were down until an operator acted:%s", schedules, attended, faultsOf(reasons))
+	t.Logf("the limit %s applied to the seeds %v", staysStopped.id, limited)
+	if *times == 1 && len(limited) > staysStopped.allowance(schedules) {
+		t.Errorf("%s exceeds its ceiling", staysStopped.id)
+	}
 	t.Logf("the faults:%s", faultsOf(faults))
 }
 
