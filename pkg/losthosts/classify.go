@@ -166,7 +166,7 @@ func (h host) judgeEvidence() condition {
 		return recovering
 	case len(h.guests.off) > 0 && h.startVeto() == noVeto && h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
 		return pending // some supervisor is about to start them
-	case len(h.guests.off) > 0 && !h.isAbsent():
+	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
 	case h.maintenance && !h.isHealthy():
 		return inMaintenance

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -115,7 +114,7 @@ func (c instanceCount) provesNoneDown() bool { return c.known() && c.running+c.s
 // noteSession discards the inspection if the host may have rebooted since. A record takes care of the guests.
 func (h host) noteSession(monitorBegan time.Time) {
 	g := &h.guests
-	now := session{g.session.up, h.isConnected(), h.probe == cluster.Unreachable, cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
+	now := session{g.session.up, h.isConnected(), h.unreachable(), cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
 	if h.novaKnows() {
 		now.up = h.isUp()
 	}

@@ -115,7 +115,7 @@ func (h host) isUp() bool { return h.novaKnows() && h.nova.Service.Up }
 // isConnected reports whether the cluster is connected to the host. Pacemaker shows even a dead remote node as online
 // while it tries to connect.
 func (h host) isConnected() bool {
-	return h.node.Live() && !(h.node.Remote && h.probe == cluster.Unreachable)
+	return h.node.Live() && !(h.node.Remote && h.unreachable())
 }
 
 // isMonitored reports whether the cluster would act on the host's failure, unless it is in maintenance mode.
@@ -124,8 +124,10 @@ func (h host) isMonitored() bool { return h.isConnected() && !h.cover.Connection
 // isHealthy reports whether both Nova and the cluster hear from the host.
 func (h host) isHealthy() bool { return h.isUp() && h.isMonitored() }
 
-// machineIsOn reports whether the machine is proven to be on.
-func (h host) machineIsOn() bool { return h.probe.On() || h.node.Live() && !h.node.Remote }
+// machineIsOn reports whether the machine is proven to be on. A single lost probe does not undo that.
+func (h host) machineIsOn() bool {
+	return h.probe.On() || h.answered && !h.unreachable() || h.node.Live() && !h.node.Remote
+}
 
 // isAbsent reports whether the cluster has no connection to the host, and nothing shows that it is on.
 func (h host) isAbsent() bool { return !h.isConnected() && !h.machineIsOn() && !h.isUp() }

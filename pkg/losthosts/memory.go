@@ -45,6 +45,8 @@ type Memory struct {
 	probe                      cluster.ProbeResult
 	failedProbes               int
 	unreachableSince, probedAt time.Time
+	// answered is true if the probe before those failures succeeded.
+	answered bool
 	// othersAlive is true if Nova has stored several heartbeats of another host since this host's last one. heartbeats
 	// tracks those.
 	othersAlive bool
@@ -128,7 +130,7 @@ func (h host) needsProbe() bool {
 
 func (h host) noteProbe(result cluster.ProbeResult) {
 	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {
-		h.failedProbes, h.unreachableSince = 0, time.Time{}
+		h.failedProbes, h.unreachableSince, h.answered = 0, time.Time{}, result.On()
 	}
 	h.probe, h.probedAt = result, h.now
 	if result == cluster.Unreachable {
@@ -200,7 +202,7 @@ func (h host) noteAbsence() {
 			h.healthyAt = h.now
 		}
 		return
-	case h.isHealthy() && h.probe != cluster.Reachable: // otherwise the cluster only tries to connect
+	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
 		h.healthyAt = h.now
 		h.offlineSince, h.leftCleanly, h.shutDown = time.Time{}, false, false
 		if h.guests.complete && len(h.guests.off) == 0 {

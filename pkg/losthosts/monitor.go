@@ -289,7 +289,7 @@ func (m *Monitor) neededDelay() time.Duration {
 
 func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
-	case c.pages(), c == pending, h.judgeFencing() == awaited, h.isUp() && !h.guests.complete && h.left && c != uninspected:
+	case c.pages(), c == pending, h.answered && h.failedProbes > 0 && !h.unreachable(), h.judgeFencing() == awaited, h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
 	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable, h.wouldBeFencedByTransition():
 		return urgentInterval

@@ -413,3 +413,14 @@ func TestSurvey(t *testing.T) {
 		}
 	})
 }
+
+func TestAccountIgnoresALostProbe(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.supervise()
+		s.change("compute-1", novasim.HostChange{Compute: "kill"})
+		time.Sleep(5 * time.Minute)
+		s.hand.set(func() { s.hand.burst = time.Second })
+		time.Sleep(2 * time.Minute)
+		s.expect("compute-1 unprotected compute_down")
+	})
+}
