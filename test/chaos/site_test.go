@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -405,6 +406,8 @@ func (s *site) attend() {
 	s.violate("%d guests are down at the end, and status says: %s", len(s.down()), headline)
 }
 
+var fenceAdvice = regexp.MustCompile(`nova-evac host --fence (\S+)`)
+
 func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 	commands := operator.Commands{Records: siteRecords{s.records, p}, Nova: p, Members: p, Now: p.supervisor.Now,
 		APITimeout: apiTime, Rebooted: map[string]operator.Reboot{}}
@@ -416,6 +419,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 			commands.Rebooted[h.Host], admitted = operator.Reboot{Outage: h.Outage, Off: h.Total}, append(admitted, h.Host)
 		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off":
 			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.about(h.Host))) })
+		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
+			s.fenceHost(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 		case h.Reason == record.ReasonEvacuationsOpen:
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "kill"})
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "start"})
