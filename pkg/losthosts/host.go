@@ -85,13 +85,13 @@ func (h host) isComputeHost() bool {
 
 // isRecovering reports whether the host's record covers its present state. A record that is kept only for instances that
 // are off does not cover another outage.
-func (h host) isRecovering() bool {
-	if h.record == nil {
-		return false
-	}
-	inService := h.record.Err == nil && h.record.Phase == record.Returning && (h.record.Failed > 0 || h.record.IsReboot()) &&
+func (h host) isRecovering() bool { return h.record != nil && (!h.isInService() || h.isUp()) }
+
+// isInService reports whether the host, which has a record, has it only for instances that are off.
+func (h host) isInService() bool {
+	r := h.record
+	return r.Err == nil && r.Phase == record.Returning && (r.Failed > 0 || r.IsReboot()) &&
 		h.novaKnows() && !h.nova.Service.OutOfService()
-	return !inService || h.isUp()
 }
 
 // novaName returns the host's name in Nova, or else the one under which it would be recorded.

@@ -197,7 +197,8 @@ func (h host) noteAbsence() {
 	h.wasConnected = h.wasConnected || h.provesConnection()
 	switch {
 	case h.isRecovering():
-		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff}
+		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff,
+			treatedAsFailure: !h.isHealthy() && !h.isInService()} // the record may be forgotten
 		if h.isHealthy() && h.record.Power != record.PowerOff {
 			h.healthyAt = h.now
 		}
@@ -228,7 +229,8 @@ func (h host) noteAbsence() {
 // noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its
 // history and the hook's record may be read a moment later. So it does a remote node whose controller has failed.
 func (h host) noteShutdown() {
-	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff
+	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
+		h.nova.Service.ForcedDown
 	clean := !h.healthyAt.IsZero() && !h.treatedAsFailure && !h.cover.Connection.Banned
 	switch {
 	case !clean:

@@ -275,6 +275,15 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
 			s.shutDown("compute-1")
 		},
+		"its first record is lost": func(s *recoveringSite) {
+			disarm(s) // so that Nova gets no marker
+			s.must(s.hand.cut("compute-1"))
+			time.Sleep(time.Minute)
+			all, err := s.records.Query(s.Context())
+			s.must(err)
+			s.must(s.records.Delete(s.Context(), all[0]))
+			s.must(s.records.Arm(s.Context(), record.Disarmed{Host: "compute-1"}))
+		},
 		"it dies with its controller": func(s *recoveringSite) {
 			s.members.set(func(v *cluster.View) { v.Nodes["ctl4"] = cluster.Node{Unclean: true} })
 			s.shutDown("compute-1")
