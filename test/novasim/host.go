@@ -51,7 +51,7 @@ type host struct {
 	burnt                   bool
 	capacity                int
 	syncDelay               time.Duration
-	storage                 string
+	storage, address        string
 }
 
 func (c *Cloud) host(name string) *host {
@@ -132,6 +132,8 @@ type HostChange struct {
 	SyncDelay string `json:"sync_delay,omitempty"`
 	// Storage names where the host keeps root and ephemeral disks. Hosts with the same name share them.
 	Storage string `json:"storage,omitempty"`
+	// Address is my_ip of the host's nova.conf. By default it is a loopback address, at which nothing is probed.
+	Address string `json:"address,omitempty"`
 	// Queue is purge: the broker drops what waits for nova-compute, as rabbitmqctl purge_queue does.
 	Queue string `json:"queue,omitempty"`
 	// Capacity is the number of instances for which the scheduler finds room, 0 for any.
@@ -161,7 +163,7 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 		return err
 	}
 	h.rebuildTime, h.claimDelay, h.syncDelay = rebuildTime, claimDelay, syncDelay
-	h.storage = cmp.Or(change.Storage, h.storage)
+	h.storage, h.address = cmp.Or(change.Storage, h.storage), cmp.Or(change.Address, h.address)
 	if change.Fail != nil {
 		h.fail, h.failLeft = *change.Fail, -1
 		if change.FailCount > 0 {

@@ -1,6 +1,7 @@
 package novasim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -18,11 +19,14 @@ type Service struct {
 	Answers bool
 	// Capacity is the number of instances for which the host has room, 0 for any.
 	Capacity int
+	// Address is the hypervisor's host_ip.
+	Address string
 }
 
 func (c *Cloud) service(h *host) Service {
 	return Service{
 		Number: h.number, Hypervisor: h.hypervisor, Answers: h.compute, Capacity: h.capacity,
+		Address: cmp.Or(h.address, "127.0.0.1"),
 		Service: nova.Service{
 			ID: h.id, Host: h.name, Up: c.up(h), Enabled: h.enabled, ForcedDown: h.forced, DisabledReason: h.reason,
 			Updated: seconds(c.shown(h)),

@@ -56,6 +56,11 @@ func (c Client) SetDefect(ctx context.Context, id string, d novasim.Defect) erro
 	return c.post(ctx, "instances/"+url.PathEscape(id), object{"defect": d})
 }
 
+// LiveMigrate begins the live migration of an instance, as an operator would.
+func (c Client) LiveMigrate(ctx context.Context, id, host string) error {
+	return c.post(ctx, "instances/"+id+"/migration", object{"host": host})
+}
+
 // ChangeHost changes a host.
 func (c Client) ChangeHost(ctx context.Context, name string, change novasim.HostChange) error {
 	return c.post(ctx, "hosts/"+url.PathEscape(name), change)

@@ -63,6 +63,9 @@ func (s *Server) controlRoutes() {
 		"POST /control/instances/{id}": reading(func(r *http.Request, change struct{ Defect novasim.Defect }) (any, error) {
 			return object{}, s.cloud.SetDefect(r.PathValue("id"), change.Defect)
 		}),
+		"POST /control/instances/{id}/migration": reading(func(r *http.Request, to struct{ Host string }) (any, error) {
+			return object{}, s.cloud.LiveMigrate(r.PathValue("id"), to.Host, "")
+		}),
 		"POST /control/outage": reading(func(_ *http.Request, o novasim.Outage) (any, error) {
 			s.cloud.SetOutage(o)
 			return object{}, nil

@@ -137,7 +137,7 @@ func hypervisorBody(r *request, s novasim.Service) object {
 		body["id"], service["id"] = s.Hypervisor, s.ID
 	}
 	if r.URL.Path != "/v2.1/os-hypervisors" { // the short list has no service
-		body["service"], body["host_ip"], body["hypervisor_type"] = service, "127.0.0.1", "fake"
+		body["service"], body["host_ip"], body["hypervisor_type"] = service, s.Address, "fake"
 	}
 	return body
 }
