@@ -56,7 +56,8 @@ start)
     [ $rc = 0 ] || { echo "$name did not come up in 300 s, or has ended, its last lines:" >&2; tail -3 "$RUN/log/$name.log" >&2; exit 1; } ;;
 kill)   stop "$name" KILL ;;
 stop)   stop "$name" TERM 60 ;;
-cut)    if [ -d "$REAL" ]; then "$hypervisor" off "$name"
+cut)    [ ! -d "$S" ] || : >"$S/cut"
+        if [ -d "$REAL" ]; then "$hypervisor" off "$name"
         elif [ -e "$S/guests.json" ]; then
             jq 'map_values(.cut = true)' "$S/guests.json" >"$S/guests.cut" && mv "$S/guests.cut" "$S/guests.json"
         fi ;;
