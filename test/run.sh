@@ -174,7 +174,9 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
     begin_tests TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
-    lab site go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site
+    site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
+    lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
+    lab site "${site[@]}" -run '^TestSite$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
@@ -185,6 +187,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
     part "Debian 13: the packages and the manual's commands under systemd" outcome site
+    part "Debian 13: shutdowns, reboots and blackouts" outcome away
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi

@@ -56,7 +56,7 @@ func admit(arguments string) func(*site) {
 			s.addInstances(novasim.Batch{Host: host, Count: 2, FromImage: true})
 		}
 		before := s.evacuationRequests()
-		s.concurrently(computes, func(host string) error { return s.Power(s.Context(), "off", host) })
+		s.switchPower("off", computes...)
 		for _, host := range computes {
 			s.awaitRecord(host, "to be held", func(h status.Host) bool { return h.Phase == "held" })
 		}

@@ -40,6 +40,8 @@ type site struct {
 	*lab.Lab
 	manual manual
 	cloud  api.Client
+	// cutsBefore is what powerCuts returned when the step began.
+	cutsBefore map[string]int
 }
 
 // boot starts the machines, which have no cluster software yet.
@@ -54,7 +56,7 @@ func boot(t *testing.T) *site {
 	s.cloud = api.Client{URL: s.CloudURL(), HTTP: s.HTTP()}
 	t.Cleanup(func() {
 		if t.Failed() {
-			dir := filepath.Join(cmp.Or(os.Getenv("NOVA_EVAC_FAILED_LOGS"), os.TempDir()), "nova-evac-site-logs")
+			dir := filepath.Join(cmp.Or(os.Getenv("NOVA_EVAC_FAILED_LOGS"), os.TempDir()), "nova-evac-site-logs", t.Name())
 			if err := s.Logs(dir); err != nil {
 				t.Log(err)
 			}
@@ -152,7 +154,12 @@ func forNode(node, commands string) string {
 // await waits until check succeeds. The limit is for an idle machine: see [lab.Wait].
 func (s *site) await(what string, check func() error) {
 	s.Helper()
-	s.must(lab.Wait(s.Context(), 2*time.Minute, what, func(context.Context) error { return check() }))
+	s.awaitWithin(2*time.Minute, what, check)
+}
+
+func (s *site) awaitWithin(limit time.Duration, what string, check func() error) {
+	s.Helper()
+	s.must(lab.Wait(s.Context(), limit, what, func(context.Context) error { return check() }))
 }
 
 // awaitScript waits until a script succeeds on a machine.
@@ -262,21 +269,23 @@ func (s *site) addInstances(batch novasim.Batch) {
 // awaitInstances waits until every instance runs, and fails if the simulated cloud has seen any harm.
 func (s *site) awaitInstances() {
 	s.Helper()
-	s.await("all instances to run", func() error {
-		r, err := s.cloud.Check(s.Context())
-		switch {
-		case err != nil:
-			return err
-		case len(r.Breaches) > 0:
-			return fmt.Errorf("%w: %+v", lab.ErrNever, r.Breaches)
-		case r.Running != r.Instances:
-			return fmt.Errorf("%+v", r)
-		}
-		return nil
-	})
+	s.await("all instances to run", s.allRun)
 }
 
-// powerCuts returns how often the cluster has switched each machine off.
+func (s *site) allRun() error {
+	r, err := s.cloud.Check(s.Context())
+	switch {
+	case err != nil:
+		return err
+	case len(r.Breaches) > 0:
+		return fmt.Errorf("%w: %+v", lab.ErrNever, r.Breaches)
+	case r.Running != r.Instances:
+		return fmt.Errorf("%+v", r)
+	}
+	return nil
+}
+
+// powerCuts returns how often the cluster has switched each machine off. Fencing one that is off does not count.
 func (s *site) powerCuts() map[string]int {
 	s.Helper()
 	nodes, err := s.Nodes()

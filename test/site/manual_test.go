@@ -19,6 +19,10 @@ type manual struct {
 	build, install, writePassword, propose, verify, drill, report string
 	protectHost, disconnectHost, stopServices, cleanUpHost        string
 	undo, unconfigure, purgeController, purgeCompute              string
+	// The procedure for patching a host
+	beforePatching, patch, afterPatching string
+	// The planned shutdown of a site
+	stopConnections, startHosts string
 	// The README
 	quickStart string
 }
@@ -42,6 +46,9 @@ func readManual(t *testing.T) manual {
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.build, &m.install,
 		&m.writePassword, &m.propose, &m.verify, &m.drill, &m.report, &m.protectHost, &m.disconnectHost,
 		&m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
+	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)
+	_, section, _ = strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
+	assign("A planned shutdown", codeBlocks(section), &m.stopConnections, &m.startHosts)
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {

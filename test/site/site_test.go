@@ -9,12 +9,7 @@ import (
 
 // TestSite takes a site from bare machines to the removal of nova-evac. Each step builds on those before it.
 func TestSite(t *testing.T) {
-	booted := boot(t)
-	for _, step := range []struct {
-		name        string
-		run         func(*site)
-		mayBeFenced []string
-	}{
+	runSteps(t, []step{
 		{"a cloud without a cluster", startCloud, nil},
 		{"no cluster yet", buildCluster, nil},
 		{"installation", install, nil},
@@ -34,14 +29,27 @@ func TestSite(t *testing.T) {
 		{"setup --undo", undo, nil},
 		{"a manual configuration is removed", unconfigure, nil},
 		{"removal of the packages", purge, nil},
-	} {
+	})
+}
+
+// step is a part of a test. The cluster must power off no machine but those that may be fenced.
+type step struct {
+	name        string
+	run         func(*site)
+	mayBeFenced []string
+}
+
+// runSteps boots a site, and runs the steps on it until one fails.
+func runSteps(t *testing.T, steps []step) {
+	booted := boot(t)
+	for _, step := range steps {
 		passed := t.Run(step.name, func(t *testing.T) {
 			s := *booted
 			s.T = t
-			before := s.powerCuts()
+			s.cutsBefore = s.powerCuts()
 			step.run(&s)
 			for node, cuts := range s.powerCuts() {
-				if cuts > before[node] && !slices.Contains(step.mayBeFenced, node) {
+				if cuts > s.cutsBefore[node] && !slices.Contains(step.mayBeFenced, node) {
 					t.Errorf("%s was healthy, and has been powered off", node)
 				}
 			}

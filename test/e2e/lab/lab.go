@@ -204,6 +204,17 @@ func (l *Lab) CIB(node string) string {
 // Shared is the directory that each machine of a lab with [Options.Systemd] sees, read-only, as /mnt.
 func (l *Lab) Shared() string { return filepath.Join("/tmp/nova-evac-lab-"+l.name, "shared") }
 
+// SlowFirmware sets how long a machine of a lab with [Options.Systemd] is silent before each boot, until restore.
+func (l *Lab) SlowFirmware(node string, d time.Duration) (restore func() error, err error) {
+	path := filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "firmware")
+	return func() error { return os.Remove(path) }, os.WriteFile(path, fmt.Appendf(nil, "%.0f\n", d.Seconds()), 0o600)
+}
+
+// Promtool is the path of Prometheus's tool, which is installed with the first lab.
+func Promtool() string {
+	return filepath.Join(getenv("NOVA_EVAC_CACHE", "/var/cache/nova-evac-lab"), "promtool")
+}
+
 // Network is the first three numbers of the lab's addresses.
 func (l *Lab) Network() string { return l.net }
 

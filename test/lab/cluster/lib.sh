@@ -97,7 +97,7 @@ cloud_net() {
 }
 # the effect of a compute host's power on its nova-compute and its guests
 cloud_power() {  # on|off NODE
-    case $2 in compute-*) ;; *) return 0;; esac
+    [[ $2 = compute-* ]] || [ -e "$DIR/nodes/$2/disk/etc/init.d/nova-compute" ] || return 0  # a hyperconverged machine
     local out body="{\"power\":\"$1\"}" gated=
     [ "$1" = on ] && [ -e "$DIR/gated" ] && gated=1
     [ "$1" = on ] && { [ -n "$gated" ] || has_systemd; } && body='{"power":"on","compute":"held"}'

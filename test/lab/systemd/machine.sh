@@ -31,7 +31,7 @@ boot() {
 }
 
 while :; do
-    [ ! -e "$DIR/booted" ] || sleep $firmware_seconds
+    [ ! -e "$DIR/booted" ] || sleep "$(cat "$d/firmware" 2>/dev/null || echo $firmware_seconds)"
     link_set "$node" up
     (boot)
     status=$?

@@ -1,0 +1,300 @@
+package site
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// hyperconverged is the controller that also runs nova-compute in TestHostsGoAway.
+const hyperconverged = "ctl3"
+
+var allHosts = append(slices.Clone(computes), hyperconverged)
+
+// TestHostsGoAway takes hosts away in the ways that fail no monitor. In the end all instances run, and nobody has run a
+// command of nova-evac for that. Each step leaves all hosts in service.
+func TestHostsGoAway(t *testing.T) {
+	runSteps(t, []step{
+		{"a site", buildSite, nil},
+		{"restart of pacemaker_remote", restartRemote, nil},
+		{"reboot", reboot, nil},
+		{"rolling reboot", rollingReboot, nil},
+		{"poweroff, and an unrelated transition", powerOffBeforeTransition, nil},
+		{"poweroff of a member and a remote node", powerOff, nil},
+		{"blackout", blackout, nil},
+		{"blackout with slow hosts", blackoutWithSlowHosts, computes},
+		{"planned shutdown of the site", plannedShutdown, nil},
+		{"a host is being added", addHostSlowly, nil},
+	})
+}
+
+// buildSite follows the manual, and adds metrics. Only compute-1 has the gate.
+func buildSite(s *site) {
+	startCloud(s)
+	s.run(hyperconverged, "apt install nova-compute")
+	s.must(s.cloud.ChangeHost(s.Context(), hyperconverged, novasim.HostChange{Address: s.Network() + ".13"}))
+	s.addInstances(novasim.Batch{Host: hyperconverged, Count: 4})
+	buildCluster(s)
+	install(s)
+	s.follow(s.manual.quickStart)
+	s.run("compute-1", noHang+"apt install "+gatePackages)
+	s.run("ctl1", "crm_resource --resource nova-evacuate --set-parameter metrics --parameter-value 127.0.0.1:"+metricsPort)
+	s.awaitService(allHosts...)
+}
+
+func restartRemote(s *site) {
+	const host = "compute-2"
+	defer s.watch().expectNoPage()
+	s.run(host, "systemctl restart pacemaker_remote")
+	s.awaitConnection(host)
+	s.awaitService(host)
+	s.awaitInstances()
+}
+
+// reboot keeps the host away for longer than Pacemaker tries to connect. Any transition would have it fenced.
+func reboot(s *site) {
+	const host = "compute-2"
+	defer s.watch().stop()
+	s.bootsIn(100*time.Second, host)
+	s.expectNoEvacuation(func() {
+		s.shutDown(host, "reboot")
+		s.awaitConnection(host)
+		s.awaitInstances()
+		s.awaitService(host)
+	})
+}
+
+// rollingReboot follows the manual's procedure for a planned reboot. The first host is away for long enough to be named.
+func rollingReboot(s *site) {
+	defer s.watch().expectNoPage()
+	s.bootsIn(namedWithin+30*time.Second, computes[0])
+	s.expectNoEvacuation(func() {
+		for n, host := range computes {
+			s.migrateAll(host, computes[(n+1)%len(computes)])
+			s.follow(forNode(host, s.manual.beforePatching))
+			s.run(host, s.manual.patch)
+			s.shutDown(host, "reboot")
+			s.awaitScript("pacemaker_remote to run", host, "systemctl is-active pacemaker_remote")
+			s.follow(forNode(host, s.manual.afterPatching))
+			s.awaitService(host)
+		}
+		s.awaitInstances()
+	})
+}
+
+// powerOffBeforeTransition has Pacemaker itself fence a host that has shut down.
+func powerOffBeforeTransition(s *site) {
+	const host = "compute-3"
+	defer s.watch().stop()
+	s.addInstances(novasim.Batch{Host: host, Count: 4})
+	s.shutDown(host, "poweroff")
+	s.awaitListed(host)
+	s.run("ctl1", "attrd_updater --name unrelated --update $RANDOM")
+	s.awaitInstances()
+	s.expectLeftOff(host)
+}
+
+// powerOff shuts two hosts down, which Pacemaker has no reason to fence. Their ten minutes overlap.
+func powerOff(s *site) {
+	hosts := []string{hyperconverged, "compute-2"}
+	defer s.watch().stop()
+	for _, host := range hosts {
+		s.addInstances(novasim.Batch{Host: host, Count: 4})
+		s.run("ctl1", "crm_resource --wait --timeout 5min") // after any transition, Pacemaker would fence a remote node
+		s.shutDown(host, "poweroff")
+	}
+	left := time.Now()
+	for _, host := range hosts {
+		s.awaitListed(host)
+	}
+	s.awaitWithin(10*time.Minute, "a host to be fenced", func() error {
+		records, err := s.records()
+		if err == nil && !slices.ContainsFunc(hosts, func(host string) bool { return records[host].Gen > 0 }) {
+			err = fmt.Errorf("%v have been gone for %v", hosts, time.Since(left).Round(time.Minute))
+		}
+		return err
+	})
+	if gone := time.Since(left); gone < 9*time.Minute {
+		s.Errorf("a host is fenced after only %v", gone)
+	}
+	s.awaitInstances()
+	s.expectLeftOff(hosts...)
+}
+
+func blackout(s *site) {
+	defer s.watch().stop()
+	s.expectNoEvacuation(s.survivesBlackout)
+}
+
+// blackoutWithSlowHosts has Pacemaker power all remote nodes off while they boot. The last one is still booting when the
+// others are back, and the storm is over.
+func blackoutWithSlowHosts(s *site) {
+	defer s.watch().stop()
+	s.bootsIn(2*time.Minute, "compute-1", "compute-2")
+	s.bootsIn(5*time.Minute, "compute-3")
+	s.expectNoEvacuation(s.survivesBlackout)
+	for _, host := range computes {
+		if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
+			s.Errorf("%s was powered off %d times, not once", host, cuts)
+		}
+	}
+}
+
+// plannedShutdown follows the manual's procedure for shutting the whole site down, and for starting it.
+func plannedShutdown(s *site) {
+	defer s.watch().stop()
+	forAll := strings.NewReplacer("compute-1 compute-2", strings.Join(computes, " ")).Replace
+	s.expectNoEvacuation(func() {
+		s.follow(forAll(s.manual.stopConnections))
+		for _, host := range computes {
+			s.shutDown(host, "poweroff")
+		}
+		s.run("ctl1", "crm cluster stop --all")
+		s.runOnAll(controllers, soon+"systemctl poweroff")
+		for _, node := range controllers {
+			s.awaitPowerOff(node)
+		}
+		s.switchPower("off", slices.Concat(controllers, computes)...)
+
+		s.switchPower("on", controllers...)
+		s.awaitIdle()
+		for _, host := range computes {
+			s.awaitRecord(host, "to be held", func(h status.Host) bool { return h.Phase == status.Held })
+		}
+		s.follow(forAll(s.manual.startHosts))
+		s.awaitInstances()
+		s.awaitService(allHosts...)
+	})
+}
+
+func (s *site) survivesBlackout() {
+	for _, host := range allHosts {
+		s.addInstances(novasim.Batch{Host: host, Count: 2})
+	}
+	s.switchPower("off", controllers...) // first, so that none survives to fence a host
+	s.switchPower("off", computes...)
+	s.switchPower("on", slices.Concat(controllers, computes)...)
+	s.awaitWithin(10*time.Minute, "all instances to run", s.allRun)
+	s.awaitService(allHosts...)
+}
+
+// addHostSlowly leaves a new host unfinished for long enough to be named: once outside the cluster, and once inside.
+func addHostSlowly(s *site) {
+	w := s.watch()
+	defer w.expectNoPage()
+	s.run(newHost, "apt install nova-compute")
+	s.awaitHost(newHost, "to be in service", inService)
+	s.addInstances(novasim.Batch{Host: newHost, Count: 2})
+	w.observeFor(namedWithin + 30*time.Second)
+
+	s.follow(forNode(newHost, s.manual.addFenceDevice))
+	s.run(newHost, s.manual.installRemote)
+	s.follow(forNode(newHost, s.manual.addRemoteNode))
+	s.awaitListed(newHost)
+	w.observeFor(namedWithin + 30*time.Second)
+
+	s.follow(s.manual.protectHost)
+	s.awaitService(newHost)
+	s.awaitInstances()
+}
+
+// namedWithin is how soon status has to list a host that is not fine.
+const namedWithin = 2 * time.Minute
+
+// bootsIn sets how long machines are silent before they boot, until the end of the step.
+func (s *site) bootsIn(d time.Duration, nodes ...string) {
+	s.Helper()
+	for _, node := range nodes {
+		restore, err := s.SlowFirmware(node, d)
+		s.must(err)
+		s.Cleanup(func() { s.must(restore()) })
+	}
+}
+
+func (s *site) switchPower(action string, nodes ...string) {
+	s.Helper()
+	s.concurrently(nodes, func(node string) error { return s.Power(s.Context(), action, node) })
+}
+
+// soon runs a command that ends the machine, after the script has returned.
+const soon = "systemd-run --on-active=1 --timer-property=AccuracySec=1 "
+
+// shutDown runs reboot or poweroff on a compute host, and waits until its guests have ended.
+func (s *site) shutDown(host, command string) {
+	s.Helper()
+	s.run(host, soon+"systemctl "+command)
+	s.awaitPowerOff(host)
+}
+
+// awaitPowerOff waits until a machine has shut down, whether or not it boots again.
+func (s *site) awaitPowerOff(node string) {
+	s.Helper()
+	s.await(node+" to shut down", func() error {
+		if _, err := s.try(node, "true"); err == nil {
+			return errors.New("it runs")
+		}
+		if h := s.host(node); len(h.Guests) > 0 {
+			return fmt.Errorf("%+v", h)
+		}
+		return nil
+	})
+}
+
+// awaitConnection waits until the cluster is connected to a remote node. crm_mon shows the node as online while the
+// connection is only starting, but works on the node itself only once it is established.
+func (s *site) awaitConnection(host string) {
+	s.Helper()
+	s.awaitScript("the cluster to connect", host, "timeout 10 crm_mon -1")
+}
+
+// awaitListed waits until status lists a host.
+func (s *site) awaitListed(host string) {
+	s.Helper()
+	s.awaitRecord(host, "to be listed", func(status.Host) bool { return true })
+}
+
+func (s *site) expectNoEvacuation(during func()) {
+	s.Helper()
+	before := s.evacuationRequests()
+	during()
+	if sent := s.evacuationRequests() - before; sent > 0 {
+		s.Errorf("%d instances were evacuated", sent)
+	}
+}
+
+// expectLeftOff checks that nova-evac does not power evacuated hosts on. Then it presses their power buttons.
+func (s *site) expectLeftOff(hosts ...string) {
+	s.Helper()
+	for _, host := range hosts {
+		s.awaitRecord(host, "to be evacuated", func(h status.Host) bool { return h.Phase == record.Evacuated })
+	}
+	// A host that has crashed is powered on within seconds of its evacuation.
+	for range 12 {
+		for _, host := range hosts {
+			if h := s.host(host); h.Power != "off" {
+				s.Fatalf("%s was shut down, and has been powered on: %+v", host, h)
+			}
+		}
+		time.Sleep(sampleInterval)
+	}
+	s.Log(s.run("ctl1", "nova-evac status"))
+	s.switchPower("on", hosts...)
+	s.awaitService(hosts...)
+}
+
+// migrateAll live-migrates the instances of a host, as its operator does before a reboot.
+func (s *site) migrateAll(from, to string) {
+	s.Helper()
+	for _, id := range s.host(from).Guests {
+		s.must(s.cloud.LiveMigrate(s.Context(), id, to))
+	}
+	s.awaitHost(from, "to be empty", func(h novasim.HostState) bool { return len(h.Guests) == 0 })
+	s.awaitInstances()
+}
