@@ -250,7 +250,7 @@ func (i offInstance) remedy() (remedy, blocker) {
 	case i.guestOn != "":
 		return byOperator, mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
 	case i.misplacedErr != nil:
-		return byOperator, bindingsUnknown(i.Server, i.misplacedErr)
+		return byOperator, bindingsUnknown(i.Server, i.misplacedErr, i.power.StaysStopped())
 	case !i.misplaced.IsZero():
 		return byOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
 	case i.Starting() && !i.requestLost: // it stays in error until the reboot has ended

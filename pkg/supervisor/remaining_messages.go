@@ -226,14 +226,18 @@ func notInspected(i nova.Server, err error) blocker {
 		Next:    "nova-evac retries.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
-func bindingsUnknown(i nova.Server, err error) blocker {
+func bindingsUnknown(i nova.Server, err error, wasStopped bool) blocker {
+	then := hardReboot
+	if wasStopped {
+		then = "stop"
+	}
 	return blocker{
 		Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			nameOf(i), novaMessage(err)),
 		Next: notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("Verify that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
-			i.Host, i.ID), "Then: "+serverCommand(i, hardReboot)),
+			i.Host, i.ID), "Then: "+serverCommand(i, then)),
 	}
 }
 
