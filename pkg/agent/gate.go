@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Errors that Wait returns when its context ends.
@@ -70,9 +71,14 @@ type Gate struct {
 	Notify func(string)
 }
 
-// lostRecordDelay is how long a gate stays closed after the record that held it has disappeared. Either an operator ran
-// `forget`, or the CIB lost the record. Supervisors check for lost records every 30 s, and restore them.
-const lostRecordDelay = time.Minute
+// lostRecordDelay returns how long a gate stays closed after the record that held it has disappeared. Unless an operator
+// ran `forget`, the CIB has lost it. Supervisors restore it within a minute, but only while Nova responds.
+func lostRecordDelay(last *cib.Stored) time.Duration {
+	if last.Request == record.RequestForget {
+		return time.Minute
+	}
+	return 10 * time.Minute
+}
 
 // joinTimeout is how long the gate of a fenced host waits for the cluster before it relies on Nova alone. A booting
 // node can reach Nova before a controller has connected to it.
@@ -99,8 +105,9 @@ func (g Gate) Wait(ctx context.Context) error {
 		reason := state.reason
 		if state.record != nil {
 			heldBy, heldAt = state.record, time.Now()
-		} else if err == nil && reason == "" && time.Since(heldAt) < lostRecordDelay && g.recordLost(ctx, heldBy) {
-			reason = "its record has disappeared, and may be restored within a minute"
+		} else if err == nil && reason == "" && heldBy != nil && time.Since(heldAt) < lostRecordDelay(heldBy) &&
+			g.recordLost(ctx, heldBy) {
+			reason = fmt.Sprintf("its record has disappeared, and may be restored within %v", lostRecordDelay(heldBy))
 		} else if state.unreleased && time.Now().Before(joinDeadline) {
 			reason = "Nova has the host as fenced, and only the cluster knows whether it is released; " +
 				"the gate waits up to two minutes for the cluster"

@@ -295,20 +295,27 @@ func TestAClusterThatCannotBeToldIsNamedOnceAndChangesNothing(t *testing.T) {
 	})
 }
 
-func TestAGateWhoseRecordVanishesStaysClosedForAMinute(t *testing.T) {
+func TestGateStaysClosedWhenItsRecordVanishes(t *testing.T) {
 	earlier := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Unix(1e9, 0)}).Finished(time.Unix(1e9, 0))
 	for name, c := range map[string]struct {
 		instead map[string]string
 		again   time.Duration // when the record is written again
 		want    error
 	}{
-		"a supervisor writes it again":                   {nil, lostRecordDelay - 5*time.Second, ErrHeld},
-		"an older CIB has the end of another evacuation": {map[string]string{"compute-1": earlier.Encode()}, lostRecordDelay / 2, ErrHeld},
+		"a supervisor writes it again":                   {nil, 55 * time.Second, ErrHeld},
+		"an older CIB has the end of another evacuation": {map[string]string{"compute-1": earlier.Encode()}, 30 * time.Second, ErrHeld},
 		"the host was forgotten":                         {nil, time.Hour, nil},
+		"Nova is down, so that nobody restores it":       {nil, time.Hour, ErrHeld},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g := waiting()
+				if forgotten := c.want == nil; forgotten {
+					_, _, err := cib.Modify(t.Context(), g.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+						return r.WithRequest(record.RequestForget, time.Now()), true
+					})
+					must(t, err)
+				}
 				err := g.passes(t, func() {
 					before := g.records.Copy()
 					g.records.Restore(c.instead)
