@@ -234,7 +234,7 @@ func cellDown(host string) blocker {
 // notMember reports that the host's node is not a live member of the cluster.
 func notMember(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s is evacuated, but not online in the cluster.", node),
+		fmt.Sprintf("%s has not returned: it is not online in the cluster.", node),
 		"It returns to service automatically when it is.",
 	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
 }
@@ -248,7 +248,7 @@ func awaitsCompute(host string) blocker {
 // notStarted reports that the host's nova-compute does not run.
 func notStarted(host string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s is evacuated, but its nova-compute is not running.", host),
+		fmt.Sprintf("%s has not returned: its nova-compute is not running.", host),
 		"The host returns to service automatically when it is.",
 	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
 }
