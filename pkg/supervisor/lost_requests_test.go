@@ -218,3 +218,20 @@ func TestQueuedColdMigrationKeepsTheHostOff(t *testing.T) {
 		})
 	}
 }
+
+// The CIB loses the record just as its owner returns the host to service, and the owner writes it again.
+func TestRecordOfDownInstancesIsKeptWhenItReappears(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		id := w.add(novasim.Batch{FromImage: true, VMState: "suspended"})
+		w.loseRequest(id, (*novasim.Cloud).Resume)
+		w.until("kept", func(r record.Record) bool { return r.Failed > 0 && r.Owner == "" })
+		kept := w.records.Copy()
+		w.records.Restore(nil)
+		time.Sleep(time.Minute)
+		w.records.Restore(kept)
+		time.Sleep(10 * time.Minute)
+		if r := w.record(); r.Failed != 1 {
+			w.Errorf("the record is %q", r.Encode())
+		}
+	})
+}

@@ -203,7 +203,8 @@ func (s *Supervisor) fencedAt(r record.Record) time.Time {
 }
 
 // deleteReappeared deletes the records that a rollback of the CIB has brought back after their hosts returned to
-// service. A host that is still forced down, or disabled by nova-evac, has not returned, and keeps its record.
+// service. A host that is still forced down, or disabled by nova-evac, has not returned, and keeps its record. So does
+// one whose record reports instances that are down: the watch deletes that once they run.
 func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 	reappeared := s.cache.reappearedRecords()
 	if len(reappeared) == 0 {
@@ -214,7 +215,8 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range reappeared {
-		if slices.ContainsFunc(servicesOf(s.cloud(services), r.Record), nova.Service.OutOfService) {
+		reportsDown := r.Phase == record.Returning && r.Failed > 0
+		if reportsDown || slices.ContainsFunc(servicesOf(s.cloud(services), r.Record), nova.Service.OutOfService) {
 			s.cache.forgetReturn(r.Record)
 			s.reread()
 			continue
