@@ -67,7 +67,6 @@ func (c *Cloud) Causes(id string) Causes {
 	return Causes{}
 }
 
-
 // EarlyDeletions returns the harm of the kind DeletedEarly. Report omits it, since the instance may still arrive.
 func (c *Cloud) EarlyDeletions() []Breach {
 	defer c.look()()
