@@ -106,6 +106,7 @@ fi
 race=(env CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
 plain=(go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
 units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
+units=$(grep -v '/pkg/broker$' <<<"$units")  # it has a part of its own
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 # These would take half of the race detector's time. Only `all` runs them with it.
 long='^Test(NoOrderOfCommandsLosesAnInstance|MonitorSucceedsWhileAHundredHostsAreClaimed'
@@ -116,6 +117,9 @@ long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBo
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 # Go commands that start together do not wait for each other: each would compile the same packages.
 part "compile" tended go list -export -test -f '{{""}}' ./...
+# Before all else: beside the other tests, its RabbitMQ does not start within five minutes.
+if [ -n "$all" ] && command -v gcc >/dev/null; then broker=("${race[@]}"); else broker=("${plain[@]}"); fi
+part "the deletion of queues on the real RabbitMQ" tended "${broker[@]}" ./pkg/broker
 if [ -n "$root" ] && [ -n "$all" ]; then
     begin_tests TestClusterWithRealNova TestBadDays
 elif [ -n "$root" ]; then
