@@ -10,7 +10,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/metrics"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -93,7 +92,7 @@ func checkOutput(findings []check.Finding, facts check.Facts) printout {
 		value: result,
 		text:  func(terminal screen.Terminal) string { return findingsText(findings, terminal) },
 		custom: func(w io.Writer) error {
-			return metrics.WriteCheck(w, facts.Now, findings, result.Losses, result.Tolerance)
+			return check.WriteMetrics(w, facts.Now, findings, result.Losses, result.Tolerance)
 		},
 	}
 }

@@ -1,4 +1,4 @@
-// Package metrics exports the state of a supervisor, and the findings of `nova-evac check`, to Prometheus.
+// Package metrics exports the state of a supervisor to Prometheus.
 package metrics
 
 import (

@@ -117,7 +117,7 @@ func queries(t *testing.T) string {
 func checkMetrics(t *testing.T) string {
 	t.Helper()
 	var b strings.Builder
-	if err := WriteCheck(&b, time.Unix(1_800_000_000, 0),
+	if err := check.WriteMetrics(&b, time.Unix(1_800_000_000, 0),
 		[]check.Finding{{Severity: check.Broken, Topic: check.Level}, {Severity: check.Broken, Topic: check.Level},
 			{Severity: check.Fine, Topic: check.NPlusOne}},
 		[]check.Loss{{Host: "compute-1", Instances: 20, Unplaced: 3}}, &check.Tolerance{Hosts: 1}); err != nil {
@@ -141,7 +141,7 @@ func TestACheckIsShownToPrometheus(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	if err := WriteCheck(&b, time.Now(), nil, nil, nil); err != nil || strings.Contains(b.String(), "bearable") || strings.Contains(b.String(), "room") {
+	if err := check.WriteMetrics(&b, time.Now(), nil, nil, nil); err != nil || strings.Contains(b.String(), "bearable") || strings.Contains(b.String(), "room") {
 		t.Errorf("what is not known is shown: %v\n%s", err, b.String())
 	}
 }
@@ -200,7 +200,7 @@ func TestSilentComputeAlert(t *testing.T) {
 	var tests []object
 	for topic, want := range map[check.Topic][]object{check.Heartbeats: {{"labels": "{}", "value": 1}}, check.Down: nil} {
 		var text strings.Builder
-		if err := WriteCheck(&text, time.Unix(0, 0), []check.Finding{{Severity: check.Warning, Topic: topic}}, nil, nil); err != nil {
+		if err := check.WriteMetrics(&text, time.Unix(0, 0), []check.Finding{{Severity: check.Warning, Topic: topic}}, nil, nil); err != nil {
 			t.Fatal(err)
 		}
 		tests = append(tests, object{"interval": "1m", "input_series": steadySeries(text.String(), "nova_evac_check"),
