@@ -29,13 +29,8 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 		systemd: newOutputQueue(func(int64) {}), // the log has the lost events, too
 	}
 	if cfg.Webhook != "" {
-		to := event.Receiver{URL: cfg.Webhook, First: first, Agent: d.Config.Nova.UserAgent, Log: log}
-		if cfg.WebhookSecretFile != "" {
-			to.Secret = func() (string, error) {
-				secret, _, err := config.ReadSecret("webhook_secret_file", cfg.WebhookSecretFile)
-				return string(secret), err
-			}
-		}
+		to := WebhookReceiver(cfg)
+		to.First, to.Log = first, log
 		e.webhook = event.NewWebhook(to)
 	}
 	var notifications event.Notifications
@@ -54,6 +49,18 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 		},
 	}}
 	return e
+}
+
+// WebhookReceiver returns the receiver that the parameters webhook and webhook_secret_file describe.
+func WebhookReceiver(cfg config.Config) event.Receiver {
+	to := event.Receiver{URL: cfg.Webhook, Agent: cfg.Nova.UserAgent}
+	if cfg.WebhookSecretFile != "" {
+		to.Secret = func() (string, error) {
+			secret, _, err := config.ReadSecret("webhook_secret_file", cfg.WebhookSecretFile)
+			return string(secret), err
+		}
+	}
+	return to
 }
 
 // flush waits until both journals have all events, for two flushTimeouts at most.

@@ -9,7 +9,11 @@ import (
 func TestTheReferenceHasTheEvents(t *testing.T) {
 	rows := [][]string{{"event", "MESSAGE_ID", ""}}
 	for _, event := range golden.Constants(t, "event.go", "The events that operators are notified of.") {
-		rows = append(rows, []string{"`" + event.Value + "`", "`" + messageIDs[Name(event.Value)] + "`", event.About})
+		id := messageIDs[Name(event.Value)]
+		if id != "" {
+			id = "`" + id + "`"
+		}
+		rows = append(rows, []string{"`" + event.Value + "`", id, event.About})
 	}
 	golden.Table(t, "../../docs/reference/metrics.md", "events", rows)
 }

@@ -48,6 +48,8 @@ const (
 	Working Name = "working"
 	// NotVerified: evacuated instances cannot be verified. This is notified once for each cause.
 	NotVerified Name = "not_verified"
+	// Test: an operator is testing the webhook. The host is empty, and systemd's journal does not get this event.
+	Test Name = "test"
 )
 
 // The events that only the journal and the metrics have. A Notification has another name for some of them.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -75,6 +76,18 @@ func NewWebhook(to Receiver) *Webhook {
 	}}
 }
 
+// SendTest delivers one event Test from a machine, without a retry, and waits at most requestTimeout for the response.
+// It returns nil if the receiver has accepted the event. The error names the receiver's host, but not its URL. First
+// and Log may be nil.
+func (r Receiver) SendTest(ctx context.Context, machine string) error {
+	id := make([]byte, 16)
+	_, _ = rand.Read(id) // it never fails
+	return NewWebhook(r).post(ctx, Notification{
+		ID: hex.EncodeToString(id), Name: Test, Time: time.Now().UTC(), By: machine,
+		Text: "nova-evac: This is a test from " + machine + ". Nothing to do.",
+	})
+}
+
 // Enqueue queues a notification without blocking. If the queue is full, the notification is dropped.
 func (w *Webhook) Enqueue(n Notification) {
 	select {
@@ -129,7 +142,7 @@ func (w *Webhook) first(ctx context.Context) bool {
 
 // errRefused means that the receiver rejects the notification itself. Every other error may be temporary, even a wrong
 // secret, and is retried.
-var errRefused = errors.New("it answers")
+var errRefused = errors.New("the receiver rejects the event with")
 
 // send retries a notification until the receiver accepts or rejects it, or until it exceeds maxAge.
 func (w *Webhook) send(ctx context.Context, n Notification) {
@@ -178,7 +191,7 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the address is none")
+		return errors.New("the webhook is not a valid URL")
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", w.Agent)

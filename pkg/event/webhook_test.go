@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -137,5 +138,26 @@ func TestAReceiverThatHangsIsInNobodysWay(t *testing.T) {
 	}
 	if lost := w.dropped.Load(); lost != 7 {
 		t.Errorf("%d are lost", lost)
+	}
+}
+
+func TestSendTest(t *testing.T) {
+	for code, want := range map[int]string{204: "", 302: "302 Found", 400: "400 Bad Request", 503: "503 Service"} {
+		var got []Notification
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var n Notification
+			_ = json.NewDecoder(r.Body).Decode(&n)
+			got = append(got, n)
+			w.WriteHeader(code)
+		}))
+		err := Receiver{URL: server.URL + "/token"}.SendTest(t.Context(), "ctl1")
+		server.Close()
+		if len(got) != 1 || got[0].Name != Test || got[0].ID == "" || got[0].By != "ctl1" {
+			t.Errorf("%d: the receiver has %+v", code, got)
+		}
+		if (err == nil) != (want == "") ||
+			err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "token")) {
+			t.Errorf("%d: %v", code, err)
+		}
 	}
 }
