@@ -1,0 +1,17 @@
+package status
+
+import "time"
+
+// Snapshot is what `nova-evac status` shows at one moment on a controller whose supervisor is running.
+type Snapshot struct {
+	Hosts []Host
+	// Census accounts for the hosts without an entry. It is nil if only the records are known.
+	Census *Census
+	// NoQuorum is true if the controller's partition of the cluster has no quorum.
+	NoQuorum bool
+}
+
+// Headline returns the first line of `nova-evac status`.
+func (s Snapshot) Headline(now time.Time) string {
+	return Summary(s.Hosts, Pace{}, Viewer{Now: now, Census: s.Census, NoQuorum: s.NoQuorum})
+}
