@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/fence"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -64,7 +65,7 @@ func showStatus(c *cli.Context) error {
 		supervisor = accounts.query(ctx, c.Bool("instances"))
 		hosts := status.Newest(stored, supervisor.Hosts)
 		if onCluster {
-			hosts = status.WithUnfenced(hosts, queryGracePeriods(ctx))
+			hosts = status.WithUnfenced(hosts, fence.QueryGracePeriods(ctx))
 		}
 		hosts = status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts)
 		return status.WithNewestVerifications(hosts, verifications, supervisor.Hosts), nil

@@ -1,4 +1,4 @@
-package main
+package fence
 
 import (
 	"context"
@@ -8,26 +8,25 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/fence"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// queryGracePeriods returns the hosts that fence_nova_patience is currently probing before their power is cut. It
+// QueryGracePeriods returns the hosts that fence_nova_patience is currently probing before their power is cut. It
 // returns none if the cluster does not respond, so that `status` still shows the records.
-func queryGracePeriods(ctx context.Context) []status.Host {
-	values, err := cluster.Attribute(fence.GracePeriodAttribute).Values(ctx)
+func QueryGracePeriods(ctx context.Context) []status.Host {
+	values, err := cluster.Attribute(GracePeriodAttribute).Values(ctx)
 	if err != nil {
 		return nil
 	}
-	return gracePeriodHosts(values, time.Now())
+	return GracePeriodHosts(values, time.Now())
 }
 
-// gracePeriodHosts converts the values that fence_nova_patience has published into status entries.
-func gracePeriodHosts(values map[string]string, now time.Time) (hosts []status.Host) {
+// GracePeriodHosts converts the values that fence_nova_patience has published into status entries.
+func GracePeriodHosts(values map[string]string, now time.Time) (hosts []status.Host) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		node := fence.GracePeriodNode(name)
-		grace, active := fence.ParseGracePeriod(values[name], now)
+		node := GracePeriodNode(name)
+		grace, active := ParseGracePeriod(values[name], now)
 		if !active {
 			continue
 		}
