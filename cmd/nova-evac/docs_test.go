@@ -125,7 +125,7 @@ const mostWords = 25
 
 var (
 	// noProse matches comments, code, tables and headings.
-	noProse = regexp.MustCompile(`(?s:<!--.*?-->)|(?m:^(?:    |[|#]).*$)`)
+	noProse = regexp.MustCompile("(?s:<!--.*?-->|```.*?```)|(?m:^(?:    |[|#]).*$)")
 	// Code counts as one word. The target of a link and a text in brackets do not count.
 	code          = regexp.MustCompile("`[^`]*`")
 	target        = regexp.MustCompile(`\]\([^)]*\)`)

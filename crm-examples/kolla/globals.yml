@@ -18,3 +18,7 @@ nova_evac_volumes:
   - /etc/nova-evac:/etc/nova-evac:ro
   - /etc/kolla/nova-conductor:/etc/kolla/nova-conductor:ro
   - nova_evac:/var/lib/nova-evac
+
+# The program for the gate, on the compute hosts. A directory is mounted, so that an upgrade needs no
+# restart of the container.
+hacluster_pacemaker_remote_extra_volumes: "{{ hacluster_extra_volumes + ['/opt/nova-evac:/opt/nova-evac:ro'] }}"

@@ -21,7 +21,7 @@ func (w *world) olderCIB(some some) {
 
 // restoresNova reports whether Nova's database is restored in this world. Besides, one host dies, stays off, and
 // controllers fail. If more goes wrong, Nova itself runs instances twice: a host that boots starts all that the old
-// database has on it (docs/limits.md).
+// database has on it (docs/reference/known-problems.md).
 func (w *world) restoresNova() bool {
 	return w.guards.against() == "nova" || ordinaries == "nova" || w.has("nova") && w.chance("older Nova") < 0.03
 }

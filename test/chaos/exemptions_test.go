@@ -14,7 +14,8 @@ import (
 
 // ---- the one table of harm that does not fail a schedule
 
-// exemption is an entry of docs/limits.md. Adding or widening one is a decision about the product.
+// exemption is an entry of docs/limits.md or docs/reference/known-problems.md. Adding or widening one is a decision
+// about the product.
 type exemption struct {
 	id string // the entry's anchor
 	// ceiling is in how many of 1,000 schedules it may be needed.
@@ -96,14 +97,18 @@ func (e exemption) allowance(schedules int) int {
 }
 
 func TestEachExemptionIsADocumentedLimit(t *testing.T) {
-	limits, err := os.ReadFile("../../docs/limits.md")
-	if err != nil {
-		t.Fatal(err)
+	var limits []byte
+	for _, page := range []string{"docs/limits.md", "docs/reference/known-problems.md"} {
+		text, err := os.ReadFile("../../" + page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		limits = append(limits, text...)
 	}
 	seen := map[string]bool{}
 	for _, e := range exemptions {
 		if !strings.Contains(string(limits), fmt.Sprintf("<a id=%q>", e.id)) {
-			t.Errorf("docs/limits.md has no anchor %s", e.id)
+			t.Errorf("neither the limits nor the known problems have the anchor %s", e.id)
 		}
 		if seen[e.id] || e.ceiling <= 0 {
 			t.Errorf("%s is in the table twice, or has no ceiling", e.id)

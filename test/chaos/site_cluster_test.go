@@ -80,7 +80,7 @@ type site struct {
 	// stopped are the instances whose guests are meant to be off.
 	stopped map[string]bool
 	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
-	// the supervisors. They may stay stopped: see stays-stopped in docs/limits.md.
+	// the supervisors. They may stay stopped: see stays-stopped in docs/reference/known-problems.md.
 	abandoned sync.Map
 	found     []string // the violations
 	faults    map[string]int

@@ -128,7 +128,8 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 		}
 		s.stopped[i.ID] = strings.HasPrefix(i.Name, "halts") || i.VMState == "stopped"
 	}
-	time.Sleep(2 * time.Hour) // a guest that has just shut itself down may be started: see docs/limits.md
+	// A guest that has just shut itself down may be started: see docs/reference/known-problems.md.
+	time.Sleep(2 * time.Hour)
 	return s
 }
 

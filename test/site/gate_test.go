@@ -15,7 +15,7 @@ const (
 )
 
 func installGate(s *site) {
-	s.runOnAll(computes, noHang+"apt install "+gatePackages+`
+	s.runOnAll(computes, noHang+s.manual.installGate+`
 		systemctl show --property ExecStartPre nova-compute | grep 'nova-evac gate'
 		systemd-analyze verify --man=no nova-compute.service
 		systemctl is-active nova-compute`)

@@ -16,9 +16,10 @@ type manual struct {
 	installCluster, configureCluster, startCluster, showCluster string
 	addFenceDevice, installRemote, addRemoteNode                string
 	// The installation page
-	build, install, writePassword, propose, verify, drill, report string
-	protectHost, disconnectHost, stopServices, cleanUpHost        string
-	undo, unconfigure, purgeController, purgeCompute              string
+	build, install, writePassword, propose, installGate    string
+	verify, drill, report                                  string
+	protectHost, disconnectHost, stopServices, cleanUpHost string
+	undo, unconfigure, purgeController, purgeCompute       string
 	// The procedure for patching a host
 	beforePatching, patch, afterPatching string
 	// The planned shutdown of a site
@@ -44,8 +45,8 @@ func readManual(t *testing.T) manual {
 	assign("No cluster yet", codeBlocks(section), &m.installCluster, &m.configureCluster, &m.startCluster,
 		&m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode)
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.build, &m.install,
-		&m.writePassword, &m.propose, &m.verify, &m.drill, &m.report, &m.protectHost, &m.disconnectHost,
-		&m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
+		&m.writePassword, &m.propose, &m.installGate, &m.verify, &m.drill, &m.report, &m.protectHost,
+		&m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)
 	_, section, _ = strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
 	assign("A planned shutdown", codeBlocks(section), &m.stopConnections, &m.startHosts)

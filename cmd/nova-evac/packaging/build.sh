@@ -22,7 +22,7 @@ home=https://github.com/nova-evac/nova-evac/blob/HEAD
 mkdir -p "$PAGES/docs/reference"
 for page in $source/docs/*.md $source/docs/reference/*.md; do
     up=; case $page in */reference/*) up=../;; esac
-    sed -E "s#\]\($up\.\./crm-examples#](${up}examples#g; s#\]\($up\.\./#]($home/#g; s#\]\(${up}dev/#]($home/docs/dev/#g; s#\]\(([a-z-]+\.png)#]($home/docs/\1#g" \
+    sed -E "s#\]\($up\.\./crm-examples#](${up}examples#g; s#\]\($up\.\./#]($home/#g; s#\]\(${up}dev/#]($home/docs/dev/#g; s#\]\(([a-z/-]+\.png)#]($home/docs/\1#g" \
         "$page" >"$PAGES/docs/${page#"$source"/docs/}"
 done
 sed -E "s#\]\(([^):\#][^):]*)\)#]($home/\1)#g" $source/README.md >"$PAGES/README.md"
