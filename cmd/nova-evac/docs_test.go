@@ -228,3 +228,43 @@ func TestTheReferenceHasTheExitCodes(t *testing.T) {
 	}
 	golden.Table(t, filepath.Join(repository, "docs/reference/exit-codes.md"), "exit codes", rows)
 }
+
+// The README copies its figures, so that it cannot claim more than the benchmarks have measured.
+func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
+	benchmarks := pages(t)["docs/reference/benchmarks.md"]
+	rows := [][]string{{"what", "measured", "conditions"}}
+	for _, figure := range []struct {
+		what, conditions string
+		row              string // the beginning of the benchmarks' row
+		pattern          string // its group is the figure
+	}{
+		{
+			"from a power loss until the guests write to their disks on new hosts",
+			"four emulated guests on Ceph, OVN and Cinder",
+			"| from a power cut, with four real guests", `first disk writes after ([\d.]+(?: to [\d.]+)? s)`,
+		},
+		{
+			"from a power loss of 8 of 24 hosts until all 128 instances are back",
+			"real Pacemaker, simulated cloud, 10 s per rebuild",
+			"| `rack` | 8 of 24 hosts, from the power cut |", `all back after ([\d.]+ s)`,
+		},
+		{
+			"time for 50 instances, relative to a loop that only sends the requests",
+			"a real Nova that saturates its CPUs; median and range",
+			"| `nova` | nova-evac |", `([\d.]+ × the loop \([\d.]+ to [\d.]+\))`,
+		},
+		{
+			"resident memory of an idle supervisor", "real Pacemaker; includes the program's file",
+			"| `cluster` | an idle supervisor", `([\d.]+ MB) resident`,
+		},
+	} {
+		_, row, _ := strings.Cut(benchmarks, "\n"+figure.row)
+		row, _, _ = strings.Cut(strings.ReplaceAll(row, "**", ""), "\n")
+		match := regexp.MustCompile(figure.pattern).FindStringSubmatch(row)
+		if match == nil {
+			t.Fatalf("the benchmarks have no row %q that matches %s", figure.row, figure.pattern)
+		}
+		rows = append(rows, []string{figure.what, match[1], figure.conditions})
+	}
+	golden.Table(t, filepath.Join(repository, "README.md"), "figures", rows)
+}
