@@ -3,7 +3,6 @@ package evacuate
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -87,7 +86,7 @@ func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, 
 	var overdue []Verdict
 	plan := Decide(s, DefaultPolicy)
 	for k, i := range plan.Instances {
-		if server := s.History.Instances[k].Server; i.State != Rebuilding && strings.HasPrefix(server.TaskState, "rebuild") {
+		if server := s.History.Instances[k].Server; i.State != Rebuilding && server.Rebuilding() {
 			i.Began = history.Stamp(server.Updated)
 			i.Overdue = s.History.Age(i.Began) > plan.OverdueAfter
 		}

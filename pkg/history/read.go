@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -192,7 +191,7 @@ func (i Instance) mayBeOvertaken() bool {
 // instance has no task but still has its old host. If it was stopped, Nova then stops it again, and its user may
 // request anything.
 func (i Instance) mayBeRebuilt() bool {
-	return strings.HasPrefix(i.Server.TaskState, "rebuild") || i.reader.now.Sub(Stamp(i.Server.Updated)) < hostUpdateTimeout
+	return i.Server.Rebuilding() || i.reader.now.Sub(Stamp(i.Server.Updated)) < hostUpdateTimeout
 }
 
 // unlisted reports whether another process may have started an evacuation of the instance between the listing of the
@@ -201,7 +200,7 @@ func (i Instance) mayBeRebuilt() bool {
 func (r *reader) unlisted(i Instance) bool {
 	set := Stamp(i.Server.Updated)
 	known := slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool { return r.mayBeCurrent(e, i) && r.setBeforeEnd(set, e) })
-	return !known && strings.HasPrefix(i.Server.TaskState, "rebuild") && r.began.Sub(set) < unlistedTaskMaxAge
+	return !known && i.Server.Rebuilding() && r.began.Sub(set) < unlistedTaskMaxAge
 }
 
 // setBeforeEnd reports whether a task was set before the listed evacuation e ended, and so does not belong to a later

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // The kinds of Error. Test for them with errors.Is.
@@ -223,4 +225,18 @@ func pageOf(body []byte) string {
 	}
 	title := strings.Fields(html.UnescapeString(string(tag.ReplaceAll(found[2], nil))))
 	return fmt.Sprintf("an HTML page (%s)", strings.Join(title, " "))
+}
+
+// IsRefusal reports whether Nova has rejected a request permanently, or its driver does not implement it.
+func IsRefusal(err error) bool {
+	return errors.Is(err, ErrRefused) || details(err).Code == http.StatusNotImplemented
+}
+
+// MessageOf returns Nova's own message if err has one, and otherwise err's text, for embedding in a sentence.
+func MessageOf(err error) string {
+	text := err.Error()
+	if e := (*Error)(nil); errors.As(err, &e) {
+		text = e.Message
+	}
+	return record.Foreign(text)
 }

@@ -218,3 +218,14 @@ func (c *Client) migrations(
 	})
 	return found, empty, err
 }
+
+// NewestFrom returns each instance's newest evacuation from a host.
+func NewestFrom(host string, evacuations []Migration) map[string]Migration {
+	newest := map[string]Migration{}
+	for _, m := range evacuations {
+		if m.Source == host && m.ID > newest[m.Instance].ID {
+			newest[m.Instance] = m
+		}
+	}
+	return newest
+}

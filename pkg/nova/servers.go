@@ -1,12 +1,15 @@
 package nova
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Server is a Nova instance, with the fields that matter for evacuation.
@@ -70,6 +73,12 @@ func (s Server) Settled() bool {
 func (s Server) Starting() bool {
 	return s.TaskState == "powering-on" || strings.HasPrefix(s.TaskState, "reboot")
 }
+
+// Rebuilding reports whether the instance has the task of a rebuild, which an evacuation has too.
+func (s Server) Rebuilding() bool { return strings.HasPrefix(s.TaskState, "rebuild") }
+
+// QuotedName returns the instance's name, or its ID if it has none, for embedding in a message.
+func (s Server) QuotedName() string { return record.QuoteName(cmp.Or(s.Name, s.ID)) }
 
 // server is an instance in Nova's JSON.
 type server struct {

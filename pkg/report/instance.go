@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -49,7 +48,7 @@ func (b *builder) instance(id string) Instance {
 		i.Stopped = server.VMState == "stopped" && !stoppedAfterArrival(b.ActionLogs[id], len(b.Actions[id]))
 	case !listed:
 		i.State = Deleted
-	case last.Result == AttemptInProgress && (!b.hostReturned() || strings.HasPrefix(server.TaskState, "rebuild")):
+	case last.Result == AttemptInProgress && (!b.hostReturned() || server.Rebuilding()):
 		i.State = Rebuilding
 	case b.evacuationEnded():
 		i.State = Remains

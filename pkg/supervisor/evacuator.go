@@ -104,8 +104,7 @@ func (e *evacuator) run() {
 	}
 	// Only a nova-compute declares a deleted queue again.
 	e.purged = e.purged || engine.QueueDeleted() && e.isComputeStopped()
-	inShell := e.s.Only != nil
-	e.releases = err == nil && inShell && e.stored().Request == "" && e.isQueueHarmless(host)
+	e.releases = err == nil && e.s.inShell() && e.stored().Request == "" && e.isQueueHarmless(host)
 	cause := context.Cause(e.ctx)
 	done()
 	background.Wait()
@@ -187,6 +186,12 @@ func (c *claim) fenced(clock history.Clock, marker record.NovaMarker) history.Fe
 // fencingTime returns when the host of a record was fenced, by Nova's clock.
 func (s *Supervisor) fencingTime(r record.Record, clock history.Clock, marker record.NovaMarker) history.FencingTime {
 	return clock.RecordedFencing(r, marker, s.Machine, s.cache.firstSeen(r))
+}
+
+// serviceFencingTime is fencingTime with the marker on the host's service, and the current skew of Nova's clock.
+func (s *Supervisor) serviceFencingTime(r record.Record, service nova.Service) history.FencingTime {
+	marker, _ := record.ParseMarker(service.DisabledReason)
+	return s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
 }
 
 // end writes the outcome of the evacuation to the record. err is the engine's result, and cause is why the claim was

@@ -110,7 +110,7 @@ func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (remedy, blocker) {
 // moment to the old host. Instances in healthy are skipped, and those without such a request are added to it.
 func (in inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migration, healthy map[string]bool) ([]downInstance, error) {
 	var stuck []downInstance
-	newest := newestFrom(in.host, evacuations)
+	newest := nova.NewestFrom(in.host, evacuations)
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
 		if healthy[id] || !in.fencing.FirstPossiblyBefore(history.Stamp(newest[id].Created)) {
 			continue

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -478,7 +479,7 @@ func powerOnError(node string, err error) blocker {
 func notAdmitted(host string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("%s could not return to service (%s).", host, novaMessage(err)),
+		Problem: fmt.Sprintf("%s could not return to service (%s).", host, nova.MessageOf(err)),
 		Next:    "nova-evac retries automatically.",
 		Action:  "If this persists, check the host's nova-compute, and nova-api.",
 	}

@@ -17,7 +17,7 @@ import (
 
 // newMonitor returns nil if the supervisor has no cluster, or handles only some records.
 func (s *Supervisor) newMonitor() *losthosts.Monitor {
-	if s.Only != nil || s.Fencings == nil || s.Coverage == nil || s.Power == nil {
+	if s.inShell() || s.Fencings == nil || s.Coverage == nil || s.Power == nil {
 		return nil
 	}
 	return losthosts.New(losthosts.Options{

@@ -134,7 +134,7 @@ func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker
 		case err != nil:
 			return blocker{}, err
 		case i.Host != host && (i.TaskState == "migrating" || strings.HasPrefix(i.TaskState, "resize_")):
-			return migrationToHost(nameOf(i), i.Host, host), nil
+			return migrationToHost(i.QuotedName(), i.Host, host), nil
 		}
 	}
 	return blocker{}, nil
@@ -150,7 +150,7 @@ func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]
 	servers, err := s.Nova.Servers(ctx, host)
 	return slices.DeleteFunc(open, func(m nova.Migration) bool {
 		return !slices.ContainsFunc(servers, func(i nova.Server) bool {
-			return i.ID == m.Instance && (i.Partial || strings.HasPrefix(i.TaskState, "rebuild"))
+			return i.ID == m.Instance && (i.Partial || i.Rebuilding())
 		})
 	}), err
 }
@@ -187,9 +187,9 @@ func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostn
 			if !chosen {
 				continue
 			}
-			found = rebuildQueuedOnHost(nameOf(server), from.name, host)
+			found = rebuildQueuedOnHost(server.QuotedName(), from.name, host)
 			open := slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool { return m.Instance != server.ID || !m.Open() })
-			if len(open) > 1 && strings.HasPrefix(server.TaskState, "rebuild") {
+			if len(open) > 1 && server.Rebuilding() {
 				return found, true, nil
 			}
 		}

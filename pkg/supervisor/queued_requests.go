@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -30,9 +29,7 @@ func (s *Supervisor) queuedRPC(ctx context.Context, r record.Record, service nov
 	if err != nil || !found.IsZero() || r.Skipped == 0 {
 		return found, err
 	}
-	marker, _ := record.ParseMarker(service.DisabledReason)
-	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
-	migrated, err := s.Nova.LiveMigrations(ctx, service.Host, fencing.LiveMigrationsSince())
+	migrated, err := s.Nova.LiveMigrations(ctx, service.Host, s.serviceFencingTime(r, service).LiveMigrationsSince())
 	if err != nil {
 		return blocker{}, err
 	}
@@ -51,24 +48,13 @@ func (s *Supervisor) queuedForEvacuated(ctx context.Context, recorded, host stri
 	if err != nil || len(evacuations) == 0 || evacuations[0] == *emptyAt {
 		return blocker{}, err
 	}
-	newest := newestFrom(host, evacuations)
+	newest := nova.NewestFrom(host, evacuations)
 	maps.DeleteFunc(newest, func(_ string, m nova.Migration) bool { return m.Status == nova.StatusCompleted })
 	found, err := s.firstQueued(ctx, recorded, host, slices.Sorted(maps.Keys(newest)))
 	if err == nil && found.IsZero() {
 		*emptyAt = evacuations[0]
 	}
 	return found, err
-}
-
-// newestFrom returns each instance's newest evacuation from a host.
-func newestFrom(host string, evacuations []nova.Migration) map[string]nova.Migration {
-	newest := map[string]nova.Migration{}
-	for _, m := range evacuations {
-		if m.Source == host && m.ID > newest[m.Instance].ID {
-			newest[m.Instance] = m
-		}
-	}
-	return newest
 }
 
 // firstQueued returns a blocker for the first of some instances that has a request queued for host.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -209,7 +208,7 @@ func (s *Supervisor) hasLostInstances(ctx context.Context, host string) (bool, e
 		case err != nil:
 			return false, err
 		case i.Host == host, i.Host == "":
-		case !strings.HasPrefix(i.TaskState, "rebuild"):
+		case !i.Rebuilding():
 			return true, nil
 		default:
 			evacuations, err := s.Nova.EvacuationsOf(ctx, id)

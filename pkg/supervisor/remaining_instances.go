@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -117,7 +116,7 @@ func (in inspection) down(ctx context.Context, healthy map[string]bool) ([]downI
 		switch {
 		case nova.IsUnreachable(err):
 			return nil, err
-		case isRefusal(err):
+		case nova.IsRefusal(err):
 			remedy, why = byOperator, notInspected(i, err)
 		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
 			remedy, why = byWaiting, notInspected(i, err)
@@ -238,7 +237,7 @@ type offInstance struct {
 // remedy returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.
 func (i offInstance) remedy() (remedy, blocker) {
 	// These tasks never finish: the message was dropped, or nova-compute ignores it.
-	rebuilding := strings.HasPrefix(i.TaskState, "rebuild")
+	rebuilding := i.Rebuilding()
 	idle := i.TaskState == "" || i.requestLost || rebuilding && i.requested || !rebuilding && i.VMState == "error"
 	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
 		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
@@ -275,10 +274,4 @@ func (i offInstance) remedy() (remedy, blocker) {
 		return byOperator, offAgain(i.Server)
 	}
 	return byReboot, beingStarted(i.Server)
-}
-
-// isRefusal reports whether Nova has rejected a request permanently.
-func isRefusal(err error) bool {
-	var refused *nova.Error
-	return errors.Is(err, nova.ErrRefused) || errors.As(err, &refused) && refused.Code == http.StatusNotImplemented
 }

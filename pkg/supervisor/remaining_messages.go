@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,7 +25,7 @@ func instancesOff(host string, down []downInstance) blocker {
 	}
 	var names []string
 	for _, i := range down {
-		names = append(names, nameOf(i.Server))
+		names = append(names, i.QuotedName())
 	}
 	m := down[0].why
 	state := "there are not running"
@@ -57,8 +56,6 @@ func (i downInstance) mayRun() bool {
 	return i.remedy == byDismissal || i.TaskState != "" || i.VMState == "resized"
 }
 
-func nameOf(i nova.Server) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
-
 // notStartedByUs is the Next of an instance that needs an operator.
 const notStartedByUs = "nova-evac does not start it."
 
@@ -85,17 +82,8 @@ func restoreCommand(i nova.Server, wasStopped bool) string {
 	return "start it: " + serverCommand(i, hardReboot)
 }
 
-// novaMessage returns an error's message in a form that can be embedded in a sentence.
-func novaMessage(err error) string {
-	text := err.Error()
-	if e := (*nova.Error)(nil); errors.As(err, &e) {
-		text = e.Message
-	}
-	return record.Foreign(text)
-}
-
 func beingStarted(i nova.Server) blocker {
-	return record.NoActionNeeded(record.ReasonInstancesDown, nameOf(i)+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
+	return record.NoActionNeeded(record.ReasonInstancesDown, i.QuotedName()+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func inTask(i nova.Server, wasStopped bool) blocker {
@@ -103,12 +91,12 @@ func inTask(i nova.Server, wasStopped bool) blocker {
 	if wasStopped {
 		action = "stop"
 	}
-	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, with the task state '%s'.", nameOf(i), i.TaskState), "nova-evac waits for the task to end.").
+	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, with the task state '%s'.", i.QuotedName(), i.TaskState), "nova-evac waits for the task to end.").
 		Unless(startTime, serverCommand(i, action))
 }
 
 func suspended(i nova.Server) blocker {
-	return record.AsConfigured(record.ReasonInstancesDown, nameOf(i)+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
+	return record.AsConfigured(record.ReasonInstancesDown, i.QuotedName()+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted reports an instance that was in a state from which only its user knows how to proceed.
@@ -121,14 +109,14 @@ func interrupted(i nova.Server, state string) blocker {
 		action = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s was %s when its host failed, and is off.", nameOf(i), state),
+		Problem: fmt.Sprintf("%s was %s when its host failed, and is off.", i.QuotedName(), state),
 		Next:    notStartedByUs, Action: action}
 }
 
 func inError(i nova.Server, wasStopped bool) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s is in error (%s).", nameOf(i), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
+		Problem: fmt.Sprintf("%s is in error (%s).", i.QuotedName(), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
 		Next:    notStartedByUs,
 		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
@@ -136,14 +124,14 @@ func inError(i nova.Server, wasStopped bool) blocker {
 
 func neverArrived(i nova.Server, wasStopped bool) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: nameOf(i) + " was being evacuated, but has not arrived.", Next: notStartedByUs,
+		Problem: i.QuotedName() + " was being evacuated, but has not arrived.", Next: notStartedByUs,
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
 func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 	return blocker{
 		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("A guest of %s may be running on %s without Nova's knowledge.", nameOf(i), host),
+		Problem: fmt.Sprintf("A guest of %s may be running on %s without Nova's knowledge.", i.QuotedName(), host),
 		Next:    notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
 			"Then "+restoreCommand(i, wasStopped)),
@@ -163,13 +151,13 @@ const transitTime = 10 * time.Minute
 
 func requestInTransit(i nova.Server, action, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInstancesDown,
-		fmt.Sprintf("A user's '%s' of %s has not reached %s yet.", action, nameOf(i), host),
+		fmt.Sprintf("A user's '%s' of %s has not reached %s yet.", action, i.QuotedName(), host),
 		"nova-evac waits until it arrives or is lost.",
 	).Unless(transitTime, "check nova-compute on the host, and RabbitMQ.")
 }
 
 func lostProblem(i nova.Server, action string) string {
-	return fmt.Sprintf("A user's '%s' of %s was lost while a host was down.", action, nameOf(i))
+	return fmt.Sprintf("A user's '%s' of %s was lost while a host was down.", action, i.QuotedName())
 }
 
 func beingRepaired(i nova.Server, action, command string) blocker {
@@ -210,19 +198,19 @@ func revertLost(i nova.Server, m nova.Migration) blocker {
 
 func offAgain(i nova.Server) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: nameOf(i) + " was started, and is off again.", Next: notStartedByUs,
+		Problem: i.QuotedName() + " was started, and is off again.", Next: notStartedByUs,
 		Action: record.Steps("To find the cause: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
 func startRefused(i nova.Server, err error) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("Nova refuses to start %s (%s).", nameOf(i), novaMessage(err)), Next: notStartedByUs,
+		Problem: fmt.Sprintf("Nova refuses to start %s (%s).", i.QuotedName(), nova.MessageOf(err)), Next: notStartedByUs,
 		Action: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
 }
 
 func notInspected(i nova.Server, err error) blocker {
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("Nova does not report whether %s is running (%s).", nameOf(i), novaMessage(err)),
+		Problem: fmt.Sprintf("Nova does not report whether %s is running (%s).", i.QuotedName(), nova.MessageOf(err)),
 		Next:    "nova-evac retries.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
@@ -234,7 +222,7 @@ func bindingsUnknown(i nova.Server, err error, wasStopped bool) blocker {
 	return blocker{
 		Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
-			nameOf(i), novaMessage(err)),
+			i.QuotedName(), nova.MessageOf(err)),
 		Next: notStartedByUs,
 		Action: record.Steps(fmt.Sprintf("Verify that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
 			i.Host, i.ID), "Then: "+serverCommand(i, then)),
@@ -273,6 +261,6 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 		}
 	}
 	return blocker{Reason: record.ReasonInstancesDown,
-		Problem: nameOf(i) + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
+		Problem: i.QuotedName() + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
 		Action: record.Steps(steps...)}
 }

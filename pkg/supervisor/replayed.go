@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -45,7 +44,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 		if err != nil {
 			return err
 		}
-		if i.Host == host || i.VMState != "error" || !strings.HasPrefix(i.TaskState, "rebuild") {
+		if i.Host == host || i.VMState != "error" || !i.Rebuilding() {
 			continue
 		}
 		if i.Host == "" { // Nova's API can reset an instance only to active or error
@@ -55,7 +54,7 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 		if at, _ := history.ServiceOf(services, i.Host); !at.Up {
 			continue
 		}
-		if err := c.clear(i); err != nil && !errors.Is(err, nova.ErrNotFound) && !isRefusal(err) {
+		if err := c.clear(i); err != nil && !errors.Is(err, nova.ErrNotFound) && !nova.IsRefusal(err) {
 			return err
 		}
 	}

@@ -45,7 +45,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 				switch err := c.apply(i); {
 				case nova.IsUnreachable(err):
 					return nil, err
-				case err == nil, isRefusal(err) && !nova.IsConflict(err): // after any other error the next poll decides
+				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err): // after any other error the next poll decides
 					results[i.ID] = err
 				}
 			}
@@ -92,9 +92,7 @@ func (c *claim) apply(i downInstance) error {
 
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing.
 func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
-	marker, _ := record.ParseMarker(service.DisabledReason)
-	fencing := s.fencingTime(r, history.ClockOf(s.Nova.Skew()), marker)
-	return s.inspect(r, service.Host, fencing, false).down(ctx, map[string]bool{})
+	return s.inspect(r, service.Host, s.serviceFencingTime(r, service), false).down(ctx, map[string]bool{})
 }
 
 // downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start

@@ -224,7 +224,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.watchHosts(ctx) })
-	if s.Only == nil {
+	if !s.inShell() {
 		watching.Go(func() { s.watchMarkers(ctx) })
 	}
 	if s.monitor != nil {
@@ -236,7 +236,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.Verifications != nil {
 		watching.Go(func() { s.verifyArrivals(ctx) })
 	}
-	if s.Only == nil && s.Reserve != "" {
+	if !s.inShell() && s.Reserve != "" {
 		watching.Go(func() { s.keepReserve(ctx) })
 	}
 	leaseCtx, done := context.WithCancel(context.WithoutCancel(ctx)) // a stopping supervisor still needs the lease
@@ -315,11 +315,17 @@ func (s *Supervisor) onRecordsChanged(changed bool) {
 	}
 }
 
+// inShell reports whether the supervisor is part of an operator's command, and so handles only that command's hosts.
+func (s *Supervisor) inShell() bool { return s.Only != nil }
+
+// handles reports whether r's host is among those that this supervisor may act on.
+func (s *Supervisor) handles(r record.Record) bool { return !s.inShell() || s.Only(r) }
+
 // evacuates reports whether this supervisor would evacuate r's host. It would not if the host's name is unresolved;
 // watchHosts handles such records.
 func (s *Supervisor) evacuates(r cib.Stored) bool {
 	nameless := r.Hold == record.HeldByName && r.Owner == ""
-	return r.Err == nil && r.Unfinished() && !nameless && (s.Only == nil || s.Only(r.Record))
+	return r.Err == nil && r.Unfinished() && !nameless && s.handles(r.Record)
 }
 
 // stop cancels all claims together, and waits until their tasks have ended.

@@ -95,7 +95,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	all := slices.SortedFunc(maps.Values(t.free), func(a, b freeRecord) int {
 		return cmp.Compare(a.record.Host, b.record.Host)
 	})
-	if len(all) == 1 || t.s.Only != nil {
+	if len(all) == 1 || t.s.inShell() {
 		return all
 	}
 	view, err := t.s.view(ctx, idlePollInterval)

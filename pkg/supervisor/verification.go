@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/verify"
@@ -212,8 +211,7 @@ func (v *verifier) identify(ctx context.Context, hosts []string) ([]string, erro
 			h.listed = h.stage
 			continue
 		}
-		marker, _ := record.ParseMarker(m.Service.DisabledReason)
-		since := v.s.fencingTime(h.record, history.ClockOf(v.s.Nova.Skew()), marker).ArrivalsSince()
+		since := v.s.serviceFencingTime(h.record, m.Service).ArrivalsSince()
 		v.tracker.Track(verify.Verification{Host: name, Source: m.Service.Host, Since: since.UTC().Truncate(time.Second)})
 	}
 	return slices.DeleteFunc(hosts, untracked), err

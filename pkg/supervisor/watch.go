@@ -59,12 +59,12 @@ func (w *watch) poll(ctx context.Context) error {
 	}
 	w.maintenanceErrors.observe(w.endMaintenance(ctx), w.s.Log, "end expired maintenance windows")
 	recorded := w.s.cache.all()
-	if w.s.Only == nil {
+	if !w.s.inShell() {
 		if err := w.s.deleteReappeared(ctx); err != nil {
 			return err
 		}
 	}
-	if w.s.Power != nil && w.s.Only == nil && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
+	if w.s.Power != nil && !w.s.inShell() && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
 		// A failure for one host must not keep the others from returning to service.
 		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "check the connections to fenced hosts")
 	}
@@ -119,10 +119,10 @@ func (w *watch) concerns(r cib.Stored) bool {
 	case r.Unfinished():
 		// With an operator request the record is not on hold, so the main loop does not remove a dead owner from it.
 		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
-		return (w.s.Only == nil || w.s.Only(r.Record)) && held && (r.Owner == "" || r.Request != "")
+		return w.s.handles(r.Record) && held && (r.Owner == "" || r.Request != "")
 	}
 	// A nova-evac in a shell returns to service only the hosts for which that was requested.
-	return w.s.Only == nil || r.Request != "" && w.s.Only(r.Record)
+	return !w.s.inShell() || r.Request != "" && w.s.Only(r.Record)
 }
 
 // reset discards the observed heartbeats, the supervisors' turns, and the start times of pending queries.
@@ -169,7 +169,8 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		if s.query == queryCluster {
 			var err error
 			now.view, err = w.s.viewNow(ctx)
-			if now.fresh = true; err != nil || !now.view.Quorum {
+			now.fresh = true
+			if err != nil || !now.view.Quorum {
 				return err
 			}
 			return w.decide(ctx, r, now)
