@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
@@ -76,7 +77,7 @@ func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) 
 		}
 		e.log.Warnf("%s: %v; retrying", parameter, err)
 		e.setCommandStatus(commandFails(parameter, err))
-		if !sleep(e.ctx, backoff) {
+		if !loop.Sleep(e.ctx, backoff) {
 			break
 		}
 	}

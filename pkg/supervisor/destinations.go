@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -28,7 +29,7 @@ const (
 // watchDestinations keeps the view of the cluster and the probes of fenced hosts current while this supervisor has
 // claims, until ctx ends. It ignores errors: its callers then work with older facts, and the other loops log them.
 func (s *Supervisor) watchDestinations(ctx context.Context) {
-	for range every(ctx, destinationPollInterval, afterInterval) {
+	for range loop.Every(ctx, destinationPollInterval, loop.AfterInterval) {
 		if s.claims.count() == 0 {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -149,7 +150,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		AdmitRequested: claimed.Request == record.RequestAdmit,
 	}
 	if e.s.Broker != nil {
-		e.queues = &evacuationQueues{e: e, host: host, failures: map[string]*failureLog{}}
+		e.queues = &evacuationQueues{e: e, host: host, failures: map[string]*loop.FailureLog{}}
 		engine.Queues = e.queues
 	}
 	if before := e.s.Commands.Before; before != nil {
@@ -287,7 +288,7 @@ func (e *evacuator) markUnconfirmed(context.Context) error {
 // finish records that the host is evacuated. It retries until it succeeds, the claim is lost, or the supervisor stops.
 func (e *evacuator) finish() {
 	final := e.current()
-	var writeErrors failureLog
+	var writeErrors loop.FailureLog
 	for {
 		withdrawn := false
 		err := e.update(sameGeneration, func(r *record.Record) {
@@ -320,8 +321,8 @@ func (e *evacuator) finish() {
 			e.log.Warnf("the host is evacuated, but its record could not be written: %v", err)
 			return
 		}
-		writeErrors.observe(err, e.log, "the host is evacuated, but its record cannot be updated yet")
-		if !sleep(e.s.running, time.Second) {
+		writeErrors.Observe(err, e.log, "the host is evacuated, but its record cannot be updated yet")
+		if !loop.Sleep(e.s.running, time.Second) {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -182,7 +183,7 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 	if e.s.EvacuateDelay > settleTime {
 		e.setStatus(delayed(e.s.EvacuateDelay))
 	}
-	sleep(e.ctx, fenced.Add(e.s.EvacuateDelay).Sub(e.s.Now()))
+	loop.Sleep(e.ctx, fenced.Add(e.s.EvacuateDelay).Sub(e.s.Now()))
 	g, err := <-prefetched, error(nil)
 	if e.s.Now().Sub(g.at) > guardViewMaxAge {
 		g, err = e.s.guardResults.get(e.ctx)
@@ -208,7 +209,7 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 		default:
 			return true
 		}
-		sleep(e.ctx, delay)
+		loop.Sleep(e.ctx, delay)
 	}
 	return true // the claim has ended, which the engine notices and reports
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -31,7 +32,7 @@ func (e *evacuator) watchAddress(ctx context.Context, host string, probed chan<-
 		round.on, round.gate, round.gateQueried = round.result.On(), cluster.NoGate, true
 		e.recordProbes(round)
 		ready()
-		if !sleep(ctx, probeInterval) {
+		if !loop.Sleep(ctx, probeInterval) {
 			return
 		}
 	}
@@ -49,7 +50,7 @@ func (e *evacuator) address(ctx context.Context, host string) string {
 			return h.Address
 		}
 		e.setStatus(evacuate.ErrorMessage(err))
-		if !sleep(ctx, probeInterval) {
+		if !loop.Sleep(ctx, probeInterval) {
 			return ""
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -362,7 +363,7 @@ func (e *evacuator) refence(ctx context.Context) {
 		*r, decided = r.Refencing(seen, e.s.Now())
 	}
 	for e.update(sameGeneration, decide) != nil { // no backoff, because the host is booting
-		if !sleep(ctx, retryTick) || !e.mayRefence() {
+		if !loop.Sleep(ctx, retryTick) || !e.mayRefence() {
 			return
 		}
 	}
@@ -389,7 +390,7 @@ func Fence(ctx context.Context, power Power, view func(context.Context) (cluster
 	node string) (disconnected bool, err error) {
 	waiting, cancel := context.WithTimeout(ctx, disconnectTime)
 	defer cancel()
-	for range every(waiting, disconnectPollInterval, immediately) {
+	for range loop.Every(waiting, disconnectPollInterval, loop.Immediately) {
 		// Ban each time: another supervisor may just have unbanned the node.
 		if power.BanRemote(waiting, node) != nil {
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -28,7 +29,7 @@ const (
 // watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, until ctx ends.
 func (s *Supervisor) watchMarkers(ctx context.Context) {
 	compared, foreign := s.Fencings == nil, map[string]record.NovaMarker{}
-	var failures failureLog
+	var failures loop.FailureLog
 	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
 		vanished := s.cache.vanishedRecords()
@@ -38,16 +39,16 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 			s.cache.dropVanished(vanished)
 			s.probes.forget(vanished)
 		case len(vanished) > 0:
-			s.cache.onVanish.signal()
+			s.cache.onVanish.Signal()
 		}
 		if ctx.Err() == nil {
-			failures.observe(err, s.Log, "compare the records with Nova")
+			failures.Observe(err, s.Log, "compare the records with Nova")
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(markerInterval):
 		case <-s.cache.onVanish:
-			sleep(ctx, restoreDelay)
+			loop.Sleep(ctx, restoreDelay)
 		}
 	}
 }

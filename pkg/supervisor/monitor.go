@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -56,7 +57,7 @@ func (st sharedState) Ban(ctx context.Context, node string) error {
 func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
 
 func (st sharedState) TurnDelay(view cluster.View) time.Duration {
-	return time.Duration(supervisorsBefore(st.s.Owner, view)) * turnDelay
+	return time.Duration(supervisorsBefore(st.s.Owner, view)) * loop.TurnDelay
 }
 
 func (st sharedState) Fence(ctx context.Context, node string) error {

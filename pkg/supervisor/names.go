@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -109,7 +110,7 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 // is nil if the claim ends, or if the host cannot be evacuated under this record now, in which case the record is held.
 // Nothing has been submitted at that point.
 func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
-	for range every(e.ctx, time.Second, immediately) {
+	for range loop.Every(e.ctx, time.Second, loop.Immediately) {
 		host, err := e.identifyNow()
 		switch {
 		case e.ctx.Err() != nil, err == nil && host == "":

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -23,9 +24,9 @@ const (
 
 // writeProgress writes changed progress to the record until ctx ends.
 func (e *evacuator) writeProgress(ctx context.Context) {
-	var writeErrors failureLog
+	var writeErrors loop.FailureLog
 	var written, changed time.Time // changed is when a change that is not written yet was noticed
-	for delay := progressInterval; sleep(ctx, delay); {
+	for delay := progressInterval; loop.Sleep(ctx, delay); {
 		e.mu.Lock()
 		old := e.record
 		next := e.withProgress(old.Record)
@@ -49,7 +50,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 			e.setRecord(s)
 		}
 		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
-			writeErrors.observe(err, e.log, "the progress could not be written")
+			writeErrors.Observe(err, e.log, "the progress could not be written")
 		}
 	}
 }

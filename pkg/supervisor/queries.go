@@ -28,7 +28,7 @@ func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result
 	name, memory := h.match.Service.Host, w.memoryOf(h.Host)
 	switch q {
 	case queryTurn:
-		res.ok = w.turns.isOurTurn(h.Host, q, w.s.Now())
+		res.ok = w.turns.IsOurTurn(h.Host, q, w.s.Now())
 	case queryNameConflict:
 		res.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
 	case queryMovableInstances:

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -79,8 +80,8 @@ type evacuationQueues struct {
 	host string
 
 	mu       sync.Mutex
-	failures map[string]*failureLog // by host
-	broker   string                 // on which the host's own queue was deleted
+	failures map[string]*loop.FailureLog // by host
+	broker   string                      // on which the host's own queue was deleted
 }
 
 // Delete implements evacuate.Queues.
@@ -94,10 +95,10 @@ func (q *evacuationQueues) Delete(ctx context.Context, host string) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.failures[host] == nil {
-		q.failures[host] = new(failureLog)
+		q.failures[host] = new(loop.FailureLog)
 	}
 	if ctx.Err() == nil {
-		q.failures[host].observe(err, q.e.log, "delete the RPC queues of "+host)
+		q.failures[host].Observe(err, q.e.log, "delete the RPC queues of "+host)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -93,7 +94,7 @@ func (s *Supervisor) revokeLease(ctx context.Context, why error) {
 // renewLease queries quorum every second while this supervisor has claims. The main loop cannot do that, because it may
 // block for longer than a lease lasts.
 func (s *Supervisor) renewLease(ctx context.Context) {
-	for range every(ctx, leaseRenewInterval, afterInterval) {
+	for range loop.Every(ctx, leaseRenewInterval, loop.AfterInterval) {
 		if s.claims.count() > 0 {
 			_, _ = s.quorum.get(ctx) // CheckQuorum reports the result
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -35,14 +36,14 @@ type recordCache struct {
 	// vanished holds the last seen value of each record that has disappeared from the CIB, until it has been compared
 	// with Nova. onVanish is signalled for each.
 	vanished map[string]cib.Stored
-	onVanish wakeup
+	onVanish loop.Wakeup
 	// changedAt is when a record was last seen to change, or was about to; see reserveWrite.
 	changedAt time.Time
 }
 
 func newRecordCache() *recordCache {
 	return &recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{},
-		vanished: map[string]cib.Stored{}, onVanish: make(wakeup, 1)}
+		vanished: map[string]cib.Stored{}, onVanish: make(loop.Wakeup, 1)}
 }
 
 // outageID identifies an outage: the time from a host's first fencing until its return to service. One record covers
@@ -92,7 +93,7 @@ func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []c
 		}
 		if !found && r.Request != record.RequestForget {
 			k.vanished[r.Host] = r
-			k.onVanish.signal()
+			k.onVanish.Signal()
 		}
 	}
 	k.reappeared, k.records = nil, nil

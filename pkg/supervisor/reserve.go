@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
@@ -24,8 +25,8 @@ func (e *evacuator) enableReserve(ctx context.Context, host string) {
 		return
 	}
 	var calledAt time.Time
-	var enableErrors failureLog
-	for sleep(ctx, reservePollInterval) {
+	var enableErrors loop.FailureLog
+	for loop.Sleep(ctx, reservePollInterval) {
 		e.mu.Lock()
 		lacking, guests := e.progress.NoCapacity, []string(nil)
 		for _, i := range e.progress.Instances {
@@ -39,7 +40,7 @@ func (e *evacuator) enableReserve(ctx context.Context, host string) {
 		}
 		calledAt = e.s.Now()
 		name, err := e.s.enableNext(ctx, host, lacking, guests)
-		enableErrors.observe(err, e.log, "no reserved host could be enabled")
+		enableErrors.Observe(err, e.log, "no reserved host could be enabled")
 		switch {
 		case slices.Contains(guests, name):
 			e.log.Warnf("an instance may be running on the reserved host %s: it is enabled", name)
@@ -77,10 +78,10 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 
 // keepReserve periodically disables reserved hosts that are no longer needed, whoever enabled them, until ctx ends.
 func (s *Supervisor) keepReserve(ctx context.Context) {
-	var disableErrors failureLog
-	for sleep(ctx, markerInterval) {
+	var disableErrors loop.FailureLog
+	for loop.Sleep(ctx, markerInterval) {
 		if err := s.disableIdleReserve(ctx); ctx.Err() == nil {
-			disableErrors.observe(err, s.Log, "empty reserved hosts could not be disabled again")
+			disableErrors.Observe(err, s.Log, "empty reserved hosts could not be disabled again")
 		}
 	}
 }

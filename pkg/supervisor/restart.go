@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -24,7 +25,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
-	for range every(c.ctx, restartPoll, immediately) {
+	for range loop.Every(c.ctx, restartPoll, loop.Immediately) {
 		if down, err = in.down(c.ctx, healthy); err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -157,7 +158,7 @@ func (c *claim) service() (nova.Service, error) {
 // unmet condition in the error.
 func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (service nova.Service, err error) {
 	end := c.s.Now().Add(serviceUpdateTimeout)
-	for range every(c.ctx, time.Second, immediately) {
+	for range loop.Every(c.ctx, time.Second, loop.Immediately) {
 		service, err = c.service()
 		if err == nil && ready(service) {
 			return service, nil

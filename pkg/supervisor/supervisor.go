@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -158,7 +159,7 @@ type Supervisor struct {
 	running context.Context
 	quit    context.CancelFunc
 	// wake starts the next round of the main loop immediately.
-	wake wakeup
+	wake loop.Wakeup
 	// lastBeat is the time of the main loop's last heartbeat, in Unix nanoseconds.
 	lastBeat atomic.Int64
 
@@ -194,7 +195,7 @@ func New(o Options) *Supervisor {
 	s := &Supervisor{
 		Options: o,
 		began:   o.Now(),
-		wake:    make(wakeup, 1),
+		wake:    make(loop.Wakeup, 1),
 		lease:   quorumLease{refusal: errNotSeenYet},
 		probes:  newProbeHistory(),
 		cache:   newRecordCache(),
@@ -285,7 +286,7 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 
 // awaitWakeup waits until delay has passed or the loop is woken. It returns false if the supervisor has to stop.
 func (s *Supervisor) awaitWakeup(ctx context.Context, delay time.Duration) bool {
-	if !sleep(ctx, minRoundInterval) {
+	if !loop.Sleep(ctx, minRoundInterval) {
 		return false
 	}
 	end := s.Now().Add(delay - minRoundInterval)
@@ -304,7 +305,7 @@ func (s *Supervisor) awaitWakeup(ctx context.Context, delay time.Duration) bool 
 
 func (s *Supervisor) beat() { s.lastBeat.Store(s.Now().UnixNano()) }
 
-func (s *Supervisor) reread() { s.wake.signal() }
+func (s *Supervisor) reread() { s.wake.Signal() }
 
 // onRecordsChanged handles a notification from the store of whether the records have changed since its last one.
 func (s *Supervisor) onRecordsChanged(changed bool) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -35,7 +36,7 @@ type takeover struct {
 	// free are the records that may be claimed, by host.
 	free map[string]freeRecord
 	// viewErrors tracks failures to query the cluster, and claimErrors failures to write claims.
-	viewErrors, claimErrors failureLog
+	viewErrors, claimErrors loop.FailureLog
 }
 
 // freeRecord is a record that this supervisor may claim, and the step that the claim is for. since is when this
@@ -53,7 +54,7 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 	delay, free := idlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
 		o, err := t.judge(ctx, r)
-		t.viewErrors.observe(err, t.s.Log, "ask the cluster about the hosts' owners")
+		t.viewErrors.Observe(err, t.s.Log, "ask the cluster about the hosts' owners")
 		if err != nil {
 			return retryTick
 		}
@@ -135,7 +136,7 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 	}
 	_ = claiming.Wait()
 	for n, f := range free {
-		t.claimErrors.observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
+		t.claimErrors.Observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
 	}
 }
 

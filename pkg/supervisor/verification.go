@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
@@ -28,7 +29,7 @@ const (
 type verifier struct {
 	s       *Supervisor
 	tracker verify.Tracker
-	turns   turns
+	turns   loop.Turns
 	hosts   map[string]*verifiedHost // by the names of their records
 	// stored is the store's content as of the record cache's read number reads, and storedAt is when it last changed.
 	stored   map[string]verify.Verification
@@ -59,18 +60,18 @@ type evacuationStage struct {
 
 // verifyArrivals verifies evacuated instances until ctx ends.
 func (s *Supervisor) verifyArrivals(ctx context.Context) {
-	v := &verifier{s: s, turns: turns{due: map[string]pendingTask{}}, hosts: map[string]*verifiedHost{}, reads: -1}
+	v := &verifier{s: s, hosts: map[string]*verifiedHost{}, reads: -1}
 	v.tracker = verify.Tracker{Nova: s.VerificationCloud, Timeout: s.VerifyTimeout, Now: s.Now,
 		OnUnverified: func(host string, err error) {
 			s.Log.WithField("host", host).Debugf("an instance is not verified: %v", err)
 		}}
-	var failures failureLog
-	for range every(ctx, watchInterval, afterInterval) {
+	var failures loop.FailureLog
+	for range loop.Every(ctx, watchInterval, loop.AfterInterval) {
 		err := v.round(ctx)
 		if ctx.Err() != nil { // after a long round, the next one is due too
 			return
 		}
-		failures.observe(err, s.Log, "verify the evacuated instances")
+		failures.Observe(err, s.Log, "verify the evacuated instances")
 	}
 }
 
@@ -94,7 +95,7 @@ func (v *verifier) round(ctx context.Context) error {
 	if err != nil || !view.Quorum {
 		return err
 	}
-	v.turns.rank = supervisorsBefore(v.s.Owner, view)
+	v.turns.Rank = supervisorsBefore(v.s.Owner, view)
 	pollErr := v.poll(ctx)
 	if err := v.load(ctx); err != nil { // a poll takes seconds
 		return err
@@ -172,7 +173,7 @@ func (h *verifiedHost) pollInterval(results verify.Verification) time.Duration {
 
 // poll polls the hosts that are due.
 func (v *verifier) poll(ctx context.Context) error {
-	delay := time.Duration(v.turns.rank) * turnDelay
+	delay := v.turns.Delay()
 	var due []string
 	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
 		h := v.hosts[name]
@@ -234,7 +235,7 @@ func (v *verifier) save(ctx context.Context) error {
 	for _, ours := range v.tracker.All() {
 		theirs, isStored := v.stored[ours.Host]
 		needed := isStored || ours.Open() || len(ours.Results) > 0 && v.hosts[ours.Host].stage.recorded
-		if needed && ours.Encode() != theirs.Encode() && v.turns.isOurTurn(ours.Host, theirs.Encode(), now) {
+		if needed && ours.Encode() != theirs.Encode() && v.turns.IsOurTurn(ours.Host, theirs.Encode(), now) {
 			changed = append(changed, ours)
 			urgent = urgent || ours.Count(verify.NeedsLook) > theirs.Count(verify.NeedsLook)
 		}
@@ -276,8 +277,8 @@ func (v *verifier) finish() (stored []string) {
 		case !isStored:
 			v.tracker.Forget(name)
 			delete(v.hosts, name)
-			delete(v.turns.due, name)
-		case !theirs.Open() && now.Sub(v.storedAt) >= verificationLinger+time.Duration(v.turns.rank)*turnDelay:
+			v.turns.Forget(name)
+		case !theirs.Open() && now.Sub(v.storedAt) >= verificationLinger+v.turns.Delay():
 			stored = append(stored, name)
 		}
 	}

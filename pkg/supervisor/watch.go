@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -21,12 +22,12 @@ const watchInterval = 5 * time.Second
 type watch struct {
 	s             *Supervisor
 	heartbeats    history.Heartbeats
-	turns         turns
+	turns         loop.Turns
 	services      []nova.Service         // as Nova listed them last
 	memories      map[string]*hostMemory // by the names under which the hosts are recorded
 	configuration configuration
 	// connectionErrors tracks the failures of reconnect, and maintenanceErrors those of endMaintenance.
-	connectionErrors, maintenanceErrors failureLog
+	connectionErrors, maintenanceErrors loop.FailureLog
 }
 
 func (w *watch) memoryOf(host string) *hostMemory {
@@ -40,14 +41,13 @@ func (s *Supervisor) watchHosts(ctx context.Context) {
 	w := &watch{
 		s:             s,
 		heartbeats:    history.Heartbeats{},
-		turns:         turns{due: map[string]pendingTask{}},
 		memories:      map[string]*hostMemory{},
 		configuration: configuration{reads: -1},
 	}
-	var failures failureLog
-	for range every(ctx, watchInterval, afterInterval) {
+	var failures loop.FailureLog
+	for range loop.Every(ctx, watchInterval, loop.AfterInterval) {
 		if err := w.poll(ctx); ctx.Err() == nil {
-			failures.observe(err, s.Log, "check the hosts without an owner")
+			failures.Observe(err, s.Log, "check the hosts without an owner")
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (w *watch) poll(ctx context.Context) error {
 	if err := w.readConfiguration(ctx); err != nil {
 		return err
 	}
-	w.maintenanceErrors.observe(w.endMaintenance(ctx), w.s.Log, "end expired maintenance windows")
+	w.maintenanceErrors.Observe(w.endMaintenance(ctx), w.s.Log, "end expired maintenance windows")
 	recorded := w.s.cache.all()
 	if !w.s.inShell() {
 		if err := w.s.deleteReappeared(ctx); err != nil {
@@ -66,7 +66,7 @@ func (w *watch) poll(ctx context.Context) error {
 	}
 	if w.s.Power != nil && !w.s.inShell() && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
 		// A failure for one host must not keep the others from returning to service.
-		w.connectionErrors.observe(w.reconnect(ctx, recorded), w.s.Log, "check the connections to fenced hosts")
+		w.connectionErrors.Observe(w.reconnect(ctx, recorded), w.s.Log, "check the connections to fenced hosts")
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
 	if len(records) == 0 {
@@ -92,7 +92,7 @@ func (w *watch) poll(ctx context.Context) error {
 		w.reset()
 		return nil
 	}
-	w.turns.rank = supervisorsBefore(w.s.Owner, view)
+	w.turns.Rank = supervisorsBefore(w.s.Owner, view)
 	cloud := w.s.cloud(services)
 	now := snapshot{cloud: cloud, records: recorded, byHost: cloud.ByHost(recorded), view: view}
 	return w.decideAll(ctx, records, now)
@@ -128,7 +128,7 @@ func (w *watch) concerns(r cib.Stored) bool {
 // reset discards the observed heartbeats, the supervisors' turns, and the start times of pending queries.
 func (w *watch) reset() {
 	clear(w.heartbeats)
-	clear(w.turns.due)
+	w.turns.Reset()
 	for _, m := range w.memories {
 		clear(m.since)
 	}
@@ -230,7 +230,7 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s step) er
 	unchanged := r.Record
 	unchanged.Updated = s.next.Updated
 	switch {
-	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.isOurTurn(r.Host, s.turn, w.s.Now()):
+	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.IsOurTurn(r.Host, s.turn, w.s.Now()):
 		return nil
 	case s.warn:
 		w.s.Log.WithField("host", r.Host).Warn(s.log)
