@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -197,7 +198,7 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already
 	// decided that.
 	configured := conn.cfg.Supervisor
-	options.Settings = supervisor.Settings{Policy: configured.Policy, Domain: configured.Domain,
+	options.Settings = settings.Settings{Policy: configured.Policy, Domain: configured.Domain,
 		KeepOff: configured.KeepOff,
 		Refence: configured.Refence}
 	options.Only = only

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rehearsal"
 	"github.com/nova-evac/nova-evac/pkg/report"
 	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -111,10 +112,10 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 		}
 	}
 	warnOfUnknownPolicy(c, conn.cfg)
-	settings := conn.cfg.Supervisor
-	f.Settings = supervisor.Settings{
-		Policy: settings.Policy, Guard: settings.Guard,
-		EvacuateDelay: settings.EvacuateDelay, Reserve: settings.Reserve,
+	configured := conn.cfg.Supervisor
+	f.Settings = settings.Settings{
+		Policy: configured.Policy, Guard: configured.Guard,
+		EvacuateDelay: configured.EvacuateDelay, Reserve: configured.Reserve,
 	}
 	if f.Records, err = conn.records.Query(c.Context); err != nil {
 		return f, notes, err
@@ -126,7 +127,7 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 	if f.OwnerDies && len(f.Controllers) < 2 {
 		return f, notes, refused("rehearse: --owner-dies: there is no other controller that could take over")
 	}
-	if notes.caveats, err = cloudFacts(c.Context, conn.nova, settings, &f); err != nil {
+	if notes.caveats, err = cloudFacts(c.Context, conn.nova, configured, &f); err != nil {
 		return f, notes, err
 	}
 	f.Now = time.Now()
@@ -136,7 +137,7 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 
 // cloudFacts copies the cloud into f, and returns the caveats about the failing hosts.
 func cloudFacts(
-	ctx context.Context, client *nova.Client, settings supervisor.Settings, f *rehearsal.Facts,
+	ctx context.Context, client *nova.Client, configured settings.Settings, f *rehearsal.Facts,
 ) (caveats []string, err error) {
 	start := time.Now()
 	cloud := check.Cloud{Reached: true}
@@ -144,7 +145,7 @@ func cloudFacts(
 		return nil, err
 	}
 	f.Latency = time.Since(start)
-	cloud.QueryInventory(ctx, client, settings.Policy.Rules)
+	cloud.QueryInventory(ctx, client, configured.Policy.Rules)
 	f.Services, f.Aggregates, f.Images = cloud.Services.Value, cloud.Aggregates.Value, cloud.Images.Value
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Value
 	f.Instances = map[string][]nova.Server{}
@@ -163,7 +164,7 @@ func cloudFacts(
 			f.Faults[id] = o.Cause
 		}
 	}
-	facts := check.Facts{Cloud: &cloud, Supervisor: settings}
+	facts := check.Facts{Cloud: &cloud, Supervisor: configured}
 	if s := check.NewScheduler(facts); s != nil {
 		f.Fits = s.Fits
 	}

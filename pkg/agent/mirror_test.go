@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -153,7 +154,7 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 				logger, _ := logtest.NewNullLogger()
 				log, records := logrus.NewEntry(logger), &cib.Memory{}
 				s := supervisor.New(supervisor.Options{
-					Settings: supervisor.Settings{Policy: evacuate.DefaultPolicy},
+					Settings: settings.Settings{Policy: evacuate.DefaultPolicy},
 					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
 				m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: log,

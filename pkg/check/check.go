@@ -17,8 +17,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 // Severity is how serious a finding is.
@@ -173,7 +173,7 @@ type Facts struct {
 	StatusHosts []status.Host
 	// Disarmed are the operators' maintenance windows.
 	Disarmed   []record.Disarmed
-	Supervisor supervisor.Settings
+	Supervisor settings.Settings
 	// Version is the version of the program that runs the check.
 	Version string
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -70,7 +70,7 @@ func sound(t *testing.T, change edits) Facts {
 	versions := map[string]string{"ctl1": "1.0", "ctl2": "1.0", "ctl3": "1.0"}
 	return Facts{Now: noon, Cluster: &Cluster{Config: configuration, View: view, Resources: resources,
 		Versions: versions, Results: map[string]map[string]cluster.Result{"ctl1": {}, "ctl2": {}}},
-		Cloud: c, Supervisor: supervisor.Settings{Refence: true}, Version: "1.0"}
+		Cloud: c, Supervisor: settings.Settings{Refence: true}, Version: "1.0"}
 }
 
 // powerDevice is a fence device with the settings that setup gives it.

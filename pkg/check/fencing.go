@@ -8,7 +8,7 @@ import (
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // checkLevels checks the fencing levels of a compute host.
@@ -99,7 +99,7 @@ func staysOn(device cibconfig.Primitive) bool {
 
 // checkPower checks that fenced compute hosts stay off until their instances have moved, and that controllers can be
 // fenced.
-func (ck *checker) checkPower(c Cluster, h computeHosts, settings supervisor.Settings) {
+func (ck *checker) checkPower(c Cluster, h computeHosts, configured settings.Settings) {
 	checked := map[string]bool{}
 	compute := map[string]bool{}
 	for _, n := range h.nodes {
@@ -145,8 +145,8 @@ func (ck *checker) checkPower(c Cluster, h computeHosts, settings supervisor.Set
 				"set pcmk_off_action=reboot on a fence device that serves only controllers")
 		}
 	}
-	if !ck.checkWatchdogGate(c.Config, h.nodes, settings.Refence) && !off && len(h.nodes) > 0 {
-		ck.checkImmediateReboot(c, option, action, settings.Refence)
+	if !ck.checkWatchdogGate(c.Config, h.nodes, configured.Refence) && !off && len(h.nodes) > 0 {
+		ck.checkImmediateReboot(c, option, action, configured.Refence)
 	}
 }
 

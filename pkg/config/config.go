@@ -39,7 +39,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // Secret is a password or a similar value. It is printed, logged and marshalled as "***".
@@ -58,7 +58,7 @@ type Config struct {
 	PasswordFile string
 
 	// Supervisor holds the operator's settings for the supervisors.
-	Supervisor supervisor.Settings
+	Supervisor settings.Settings
 	// PowerOn is "evacuated" or powerOnNever.
 	PowerOn string
 	// BeforeEvacuation and AfterEvacuation are the operator's own commands. Each may run for CommandTimeout.
@@ -147,7 +147,7 @@ func selectAuthType(source map[string]string) map[string]string {
 // the log. The error joins one line for each invalid value. cfg still holds all other values, so that the caller can
 // add the errors of Validate.
 func Load(sources Sources) (cfg Config, warnings []string, err error) {
-	layers, settings, err := sources.layers()
+	layers, resource, err := sources.layers()
 	var entry map[string]string // from clouds.yaml
 	explicit := merge(layers)
 	if cloud := explicit["cloud"]; cloud != "" {
@@ -179,8 +179,8 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 			continue
 		}
 		// An invalid resource must not keep an operator from inspecting the cluster, or from disarming it.
-		if settings.Parameters[p.Name] != "" {
-			settings.Unreadable[p.Name] = invalid
+		if resource.Parameters[p.Name] != "" {
+			resource.Unreadable[p.Name] = invalid
 			warnings = append(warnings, "the cluster's resource is invalid: "+invalid.Error())
 			continue
 		}
@@ -192,7 +192,7 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 	for i, path := range cfg.TransportURLFiles {
 		cfg.TransportURLFiles[i] = sources.expandPath(path)
 	}
-	cfg.UnknownPolicy = settings.unknownPolicy()
+	cfg.UnknownPolicy = resource.unknownPolicy()
 	cfg.Nova.Renew = func() (nova.Options, error) {
 		renewed, _, err := Load(sources)
 		return renewed.Nova, err

@@ -18,7 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 func file(t *testing.T, name, text string, mode os.FileMode) string {
@@ -89,7 +89,7 @@ func TestTheFirstSourceThatHasAValueWins(t *testing.T) {
 	cloudsYAML := file(t, "clouds.yaml", prodYAML, 0o600)
 	dirs := []string{filepath.Dir(cloudsYAML)}
 	defaults, _, err := Load(Sources{})
-	if n := defaults.Nova; err != nil || defaults.Supervisor.Guard != (supervisor.Guard{Share: 50}) ||
+	if n := defaults.Nova; err != nil || defaults.Supervisor.Guard != (settings.Guard{Share: 50}) ||
 		n.UserDomain != "Default" || n.ProjectDomain != "Default" || n.EndpointType != "internal" || n.Timeout != 75*time.Second || n.Insecure {
 		t.Fatalf("nothing at all gives %+v, %v", defaults, err)
 	}

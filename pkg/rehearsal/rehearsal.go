@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/report"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -32,7 +33,7 @@ type Facts struct {
 
 	// Controllers are the nodes with a supervisor.
 	Controllers []string
-	supervisor.Settings
+	settings.Settings
 	Records []cib.Stored
 
 	Services  []nova.Service

@@ -14,14 +14,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/report"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // cloudOf is a cloud of four hosts, with n instances on the first.
 func cloudOf(n int) Facts {
 	f := Facts{Now: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC), FailingHosts: []string{"compute-1"},
 		Controllers: []string{"ctl1", "ctl2", "ctl3"},
-		Settings:    supervisor.Settings{Policy: evacuate.DefaultPolicy, Guard: supervisor.Guard{Share: 50}}, Instances: map[string][]nova.Server{},
+		Settings:    settings.Settings{Policy: evacuate.DefaultPolicy, Guard: settings.Guard{Share: 50}}, Instances: map[string][]nova.Server{},
 		Rebuild: 20 * time.Second, Latency: 50 * time.Millisecond}
 	f.Policy.MaxInFlight = 4
 	for n := range 4 {

@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -26,7 +26,7 @@ func afterPowerLoss(t *testing.T, n int, test func(w *world, hosts []string)) {
 		hosts = append(hosts, fmt.Sprint("compute-", i+1))
 	}
 	powered(t, 0, func(w *world, h *hand) {
-		w.guard, h.takes = supervisor.Guard{Share: 50}, time.Minute
+		w.guard, h.takes = settings.Guard{Share: 50}, time.Minute
 		for _, host := range hosts {
 			w.members.set(func(v *cluster.View) { v.Nodes[host] = cluster.Node{Remote: true} })
 			w.must(h.cut(host))
@@ -141,7 +141,7 @@ func TestTheHostsOfAStorm(t *testing.T) {
 
 func TestAStormSkipsAHostThatWasPartlyEvacuatedBeforeItsLastFencing(t *testing.T) {
 	powered(t, 20, func(w *world, h *hand) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
 		w.until("begun", func(r record.Record) bool { return r.Done > 0 })

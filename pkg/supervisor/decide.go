@@ -174,8 +174,8 @@ func (h *hostState) planReturn() step {
 		return h.returnStep()
 	case h.options.ManualReturn:
 		return h.waitQuietly(manualAdmit(h.Host))
-	case !h.options.Flapping.check(h.Host, name, h.resultOf(queryEvacuations).evacuations).IsZero():
-		return h.waitQuietly(h.options.Flapping.check(h.Host, name, h.resultOf(queryEvacuations).evacuations))
+	case !h.flapping().IsZero():
+		return h.waitQuietly(h.flapping())
 	case h.resultOf(queryHealthyDelay).ok:
 		return h.waitQuietly(healthyDelayPending(h.Host, h.options.HealthyDelay))
 	}

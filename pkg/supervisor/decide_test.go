@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // decided asks for decisions until there is a step, and returns it with the questions on the way. It answers a
@@ -198,7 +199,7 @@ func TestWhatBecomesOfAHost(t *testing.T) {
 		{"an instance of another host is headed for it", on, nil, because(queryInboundEvacuations), "", write, cellDown("compute-1")},
 		{"it has rebooted while an instance was being moved to it", on, nil, because(queryInboundMigrations), "", write, cellDown("compute-1")},
 		{"an operator lets it in", on, func(h *hostState) { h.options.ManualReturn = true }, nil, "", write, manualAdmit("compute-1")},
-		{"it was fenced too often", on, func(h *hostState) { h.options.Flapping = Flapping{1, time.Hour} }, from("compute-1", nova.StatusCompleted), "", write, flaps("compute-1", 1, time.Hour)},
+		{"it was fenced too often", on, func(h *hostState) { h.options.Flapping = settings.Flapping{Fencings: 1, Within: time.Hour} }, from("compute-1", nova.StatusCompleted), "", write, flaps("compute-1", 1, time.Hour)},
 		{"it has not been well for long", on, nil, yes(queryHealthyDelay), "", write, healthyDelayPending("compute-1", 0)},
 		{"another supervisor lets it in", on, nil, map[query]result{queryTurn: {}}, "", write, blocker{}},
 

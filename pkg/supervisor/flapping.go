@@ -7,13 +7,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// Flapping defines which hosts only an operator may return to service: those that were fenced at least Fencings times
-// within the period Within, the last fencing included. Zero Fencings disables the limit.
-type Flapping struct {
-	Fencings int
-	Within   time.Duration
-}
-
 // fencings counts how often a host was fenced, evacuated and powered on, from the period within before its last such
 // fencing. It uses Nova's evacuation records and timestamps, which outlive the host's record and the cluster. The first
 // evacuation stands for the time of a fencing.
@@ -44,13 +37,14 @@ func fencings(evacuations []nova.Migration, host string, within time.Duration) i
 	return count
 }
 
-// check returns a blocker if the host was fenced too often. record is its name in the record, and host that in Nova.
-func (f Flapping) check(record, host string, evacuations []nova.Migration) blocker {
-	if f.Fencings == 0 {
+// flapping returns a blocker if the host was fenced too often to return to service without an operator.
+func (h *hostState) flapping() blocker {
+	limit, evacuations := h.options.Flapping, h.resultOf(queryEvacuations).evacuations
+	if limit.Fencings == 0 {
 		return blocker{}
 	}
-	if n := fencings(evacuations, host, f.Within); n >= f.Fencings {
-		return flaps(record, n, f.Within)
+	if n := fencings(evacuations, h.match.Service.Host, limit.Within); n >= limit.Fencings {
+		return flaps(h.Host, n, limit.Within)
 	}
 	return blocker{}
 }

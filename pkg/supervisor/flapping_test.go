@@ -7,13 +7,13 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func TestAHostThatIsFencedAgainAndAgainWaitsForAnOperator(t *testing.T) {
 	simulate(t, 2, func(w *world) {
-		w.flapping = supervisor.Flapping{Fencings: 3, Within: time.Hour}
+		w.flapping = settings.Flapping{Fencings: 3, Within: time.Hour}
 		w.start("ctl1")
 		dies := func(offFor time.Duration) {
 			w.fence()

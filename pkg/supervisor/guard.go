@@ -79,7 +79,7 @@ func (s *Supervisor) guardBlocker(ctx context.Context, now snapshot) (blocker, e
 	if now.view.Maintenance {
 		return inMaintenance(), nil
 	}
-	if storm := s.Guard.storm(now.down(*s.aliveComputes.Load(), s.Now())); !storm.IsZero() {
+	if storm := now.down(*s.aliveComputes.Load(), s.Now()).storm(s.Guard); !storm.IsZero() {
 		s.lastStorm.Store(s.Now().UnixNano())
 		return storm, nil
 	}
@@ -133,7 +133,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 		return undetectedFailures{}
 	}
 	var fallback undetectedFailures
-	if s.Guard.limitsShare() || s.Guard.Hosts > 0 {
+	if s.Guard.LimitsShare() || s.Guard.Hosts > 0 {
 		fallback.minDelay = settleTime
 	}
 	if s.Power == nil {
@@ -164,7 +164,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 		}
 	}
 	switch {
-	case unreachable > 0 && !s.Guard.storm(now.down(nil, s.Now())).IsZero():
+	case unreachable > 0 && !now.down(nil, s.Now()).storm(s.Guard).IsZero():
 		return undetectedFailures{detectionTimeout, unreachable, true}
 	case upInNova > 0:
 		return undetectedFailures{detectionTimeout, upInNova, false}

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -108,19 +109,19 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 
 func TestTheBoundsOfTheGuard(t *testing.T) {
 	for _, c := range []struct {
-		guard Guard
+		guard settings.Guard
 		down  int
 		want  blocker
 	}{
-		{Guard{}, 10, blocker{}},
-		{Guard{Share: 100}, 10, blocker{}},
-		{Guard{Share: 50}, 5, blocker{}},
-		{Guard{Share: 50}, 6, tooLargeShare(outage{unnamed: 6, all: 10}, 50)},
-		{Guard{Hosts: 2}, 2, blocker{}},
-		{Guard{Hosts: 2}, 3, tooManyHosts(outage{unnamed: 3, all: 10}, 2)},
-		{Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(outage{unnamed: 3, all: 10}, 20)},
+		{settings.Guard{}, 10, blocker{}},
+		{settings.Guard{Share: 100}, 10, blocker{}},
+		{settings.Guard{Share: 50}, 5, blocker{}},
+		{settings.Guard{Share: 50}, 6, tooLargeShare(outage{unnamed: 6, all: 10}, 50)},
+		{settings.Guard{Hosts: 2}, 2, blocker{}},
+		{settings.Guard{Hosts: 2}, 3, tooManyHosts(outage{unnamed: 3, all: 10}, 2)},
+		{settings.Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(outage{unnamed: 3, all: 10}, 20)},
 	} {
-		if got := c.guard.storm(outage{unnamed: c.down, all: 10}); got != c.want {
+		if got := (outage{unnamed: c.down, all: 10}).storm(c.guard); got != c.want {
 			t.Errorf("%+v with %d of 10: %#v", c.guard, c.down, got)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -77,7 +77,7 @@ func TestAnAdmittedHostRunsWhatItHad(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
 		resume := false
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume}))
-		w.guard = supervisor.Guard{Hosts: 1}
+		w.guard = settings.Guard{Hosts: 1}
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		time.Sleep(5 * time.Minute)
 		w.start("ctl1")

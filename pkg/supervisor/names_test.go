@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -556,7 +556,7 @@ func TestAHostWithCapitalsComesBackAsAnyOther(t *testing.T) {
 
 func TestTheGuardCountsNodesWhoseNamesOnlyTheHostMapKnows(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.members.set(func(v *cluster.View) {
 			for _, node := range []string{"node-1", "node-2", "node-3"} {
 				v.Nodes[node] = cluster.Node{Remote: true, Unclean: true}

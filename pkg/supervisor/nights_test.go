@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/golden"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -54,7 +54,7 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		t.Run(name, func(t *testing.T) { simulate(t, 6, test) })
 	}
 	simple("too many hosts down", func(w *world) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.members.set(func(v *cluster.View) {
 			for _, host := range []string{"compute-1", "compute-2"} {
 				v.Nodes[host] = cluster.Node{Remote: true, Unclean: host == "compute-2"}

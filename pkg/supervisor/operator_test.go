@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -27,7 +27,7 @@ var states = []struct {
 		w.must(h.cut("compute-1"))
 	}},
 	{"held", func(w *world, h *hand) {
-		w.guard = supervisor.Guard{Hosts: 1}
+		w.guard = settings.Guard{Hosts: 1}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		time.AfterFunc(20*time.Minute, func() {
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })

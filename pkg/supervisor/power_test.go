@@ -15,7 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -914,7 +914,7 @@ func TestAHostThatIsBackBeforeAnythingWasSentKeepsItsInstances(t *testing.T) {
 
 func TestAHostThatIsBackWhileTheGuardHoldsItKeepsItsInstances(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
-		w.guard = supervisor.Guard{Share: 30}
+		w.guard = settings.Guard{Share: 30}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 		w.start("ctl1")
 		w.must(h.cut("compute-1"))
@@ -932,7 +932,7 @@ func TestAHostThatCameOnWhileTheGuardHeldItWaitsForItsNovaCompute(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			powered(t, 5, func(w *world, h *hand) {
 				h.compute = "held"
-				w.guard = supervisor.Guard{Share: 50}
+				w.guard = settings.Guard{Share: 50}
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 				w.start("ctl1")
 				w.must(h.cut("compute-1"))
@@ -1158,7 +1158,7 @@ func TestManyHostsThatAreOffKeepNoneFromComingBack(t *testing.T) {
 
 func TestWhenItsOwnerDiesBeforeTheGuardHasJudgedTheNextOneAsks(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.fence()
 		w.until("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })

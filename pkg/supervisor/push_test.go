@@ -9,7 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -44,7 +44,7 @@ func TestAnEvacuationWaitsForHostsThatMayHaveDiedToo(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			powered(t, 5, func(w *world, h *hand) {
-				w.guard, w.members.takes, h.silence = supervisor.Guard{Share: c.share}, 15*time.Millisecond, 300*time.Millisecond
+				w.guard, w.members.takes, h.silence = settings.Guard{Share: c.share}, 15*time.Millisecond, 300*time.Millisecond
 				w.start("ctl1")
 				time.Sleep(9 * time.Minute)
 				h.set(func() { h.says = c.says })
@@ -133,7 +133,7 @@ func TestNoInstanceIsSentToAHostThatDiedAtTheSameTime(t *testing.T) {
 
 func TestTheGuardHoldsAHostThatWasFencedBeforeTheOthersWereNoticed(t *testing.T) {
 	powered(t, 5, func(w *world, h *hand) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		w.must(h.cut("compute-1"))
@@ -180,7 +180,7 @@ func TestWhoeverOnlyWaitsLeavesTheClusterAlone(t *testing.T) {
 			w.until("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 		},
 		"the guard holds a host": func(w *world, h *hand) {
-			w.guard = supervisor.Guard{Hosts: 1}
+			w.guard = settings.Guard{Hosts: 1}
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 			w.must(h.cut("compute-1"))

@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -75,7 +76,7 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 	t.Helper()
 	newSite(t, func(plain *site) {
 		s, options := &recoveringSite{site: plain, shutdowns: map[string][]string{}}, plain.options
-		s.guard = supervisor.Guard{Share: 50}
+		s.guard = settings.Guard{Share: 50}
 		s.options = func(o *supervisor.Options) {
 			options(o)
 			o.Recovery, o.Versions = recovery{s, o.Owner}, s.versions

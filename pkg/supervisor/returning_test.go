@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -236,7 +236,7 @@ func TestAnEvacuationBeginsWhenItsDelayIsOver(t *testing.T) {
 
 func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.members.set(func(v *cluster.View) {
 			for _, host := range []string{"compute-1", "compute-2"} { // 2 of 3
 				v.Nodes[host] = cluster.Node{Remote: true, Unclean: host == "compute-2"}
@@ -262,7 +262,7 @@ func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 
 func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50, Cooldown: 5 * time.Minute}
+		w.guard = settings.Guard{Share: 50, Cooldown: 5 * time.Minute}
 		w.members.set(func(v *cluster.View) {
 			v.Nodes["compute-1"], v.Nodes["compute-2"] = cluster.Node{Remote: true}, cluster.Node{Remote: true}
 		})
@@ -286,7 +286,7 @@ func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 
 func TestAHoldStandsWhoseAnswerIsLate(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Hosts: 1}
+		w.guard = settings.Guard{Hosts: 1}
 		p := w.start("ctl1")
 		w.fence()
 		w.until("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
@@ -304,7 +304,7 @@ func TestAHoldStandsWhoseAnswerIsLate(t *testing.T) {
 
 func TestAnOperatorOverrulesTheGuard(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Hosts: 1}
+		w.guard = settings.Guard{Hosts: 1}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		w.start("ctl1")
 		w.fence()

@@ -8,21 +8,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
-
-// Guard limits how many hosts may be down when a new evacuation starts. If half of a cloud is gone, the likely cause is
-// a broken switch rather than the hosts.
-type Guard struct {
-	// Share is the limit in percent of the compute hosts; 0 and 100 disable it.
-	Share int
-	// Hosts is the limit as a number of compute hosts; 0 disables it.
-	Hosts int
-	// Cooldown is how long no evacuation starts after too many hosts were down, because hosts boot one after another
-	// when power is restored.
-	Cooldown time.Duration
-}
-
-func (g Guard) limitsShare() bool { return g.Share > 0 && g.Share < 100 }
 
 // outage counts the compute hosts that are down.
 type outage struct {
@@ -36,9 +23,9 @@ type outage struct {
 func (o outage) down() int { return len(o.hosts) + o.unnamed }
 
 // storm returns a blocker if the outage exceeds one of the guard's limits.
-func (g Guard) storm(o outage) blocker {
+func (o outage) storm(g settings.Guard) blocker {
 	switch {
-	case g.limitsShare() && o.down()*100 > g.Share*o.all:
+	case g.LimitsShare() && o.down()*100 > g.Share*o.all:
 		return tooLargeShare(o, g.Share)
 	case g.Hosts > 0 && o.down() > g.Hosts:
 		return tooManyHosts(o, g.Hosts)

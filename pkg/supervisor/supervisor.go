@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -60,34 +61,9 @@ type Observer interface {
 	OnVerifications(all []verify.Verification)
 }
 
-// Settings are the operator-configurable settings of a supervisor. Each field is set by a parameter in the table of
-// package config.
-type Settings struct {
-	Policy evacuate.Policy
-	Guard  Guard
-	// EvacuateDelay is the time from a host's fencing to the start of its evacuation.
-	EvacuateDelay time.Duration
-	// ManualReturn disables the automatic return to service: an operator has to admit each evacuated host.
-	ManualReturn bool
-	// Flapping disables the automatic return to service only for hosts that were fenced repeatedly.
-	Flapping Flapping
-	// HealthyDelay is how long a host has to be ready before it returns to service.
-	HealthyDelay time.Duration
-	// KeepOff disables the automatic power-on of evacuated hosts.
-	KeepOff bool
-	// Refence fences a host once more if it is powered on before its instances have moved.
-	Refence bool
-	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
-	Reserve string
-	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
-	VerifyTimeout time.Duration
-	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
-	Domain string
-}
-
 // Options are the settings and dependencies of a supervisor.
 type Options struct {
-	Settings
+	settings.Settings
 	// Owner is the name under which the supervisor claims records. The process must hold the presence of that name
 	// (cluster.Announce). A record that already names this owner was therefore claimed by an earlier process, now dead.
 	Owner   string

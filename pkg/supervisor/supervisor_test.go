@@ -23,6 +23,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -35,11 +36,11 @@ type world struct {
 	members *members
 	running map[string]*process
 
-	guard    supervisor.Guard
+	guard    settings.Guard
 	delay    time.Duration
 	commands supervisor.Commands
 	manual   bool
-	flapping supervisor.Flapping
+	flapping settings.Flapping
 	healthy  time.Duration // healthy_delay
 	hand     *hand         // the power of the hosts; nil: no supervisor controls it
 	keepOff  bool
@@ -322,9 +323,9 @@ func (w *world) start(node string) *process {
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
 	policy.Total = cmp.Or(w.total, policy.Total)
-	settings := supervisor.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manual,
+	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manual,
 		Flapping: w.flapping, HealthyDelay: w.healthy, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
-	o := supervisor.Options{Settings: settings, Owner: node, Records: mortalRecords{w.records, p, w.deaf}, Members: w.members,
+	o := supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.deaf}, Members: w.members,
 		Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands, Disarmings: w.records,
 		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.failures.or(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
 	if w.hand != nil {
@@ -834,7 +835,7 @@ func TestARequestThatWaitsForItsTokenIsNotSentAfterTheEnd(t *testing.T) {
 // The hook ran on a controller whose clock is half an hour fast.
 func TestAFencingThatLiesInTheFutureIsCarriedAtOnceAndNamed(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.guard = supervisor.Guard{Share: 50}
+		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now().Add(30 * time.Minute), By: "ctl9"})

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -108,7 +109,7 @@ func (w *world) start(n *node) {
 	logger.AddHook(hook{p})
 	delay := time.Duration(max(0, w.chance("evacuate_delay")-0.8) * float64(2*time.Minute))
 	o := supervisor.Options{
-		Settings: supervisor.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
+		Settings: settings.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
 			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
 		Owner: n.name, Records: records{p}, Members: p, Nova: p, Power: p,
 		Now: w.clock(n.name), Machine: w.machine(n.name), Log: logrus.NewEntry(logger)}

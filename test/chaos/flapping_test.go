@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -15,7 +16,7 @@ import (
 // again and again, or until they have been healthy for a while.
 func (w *world) delayReturns(o *supervisor.Options) {
 	if w.chance("flapping") < 0.1 {
-		o.Flapping = supervisor.Flapping{Fencings: 2 + int(w.chance("fencings")*2), Within: 24 * time.Hour}
+		o.Flapping = settings.Flapping{Fencings: 2 + int(w.chance("fencings")*2), Within: 24 * time.Hour}
 	}
 	if w.chance("healthy") < 0.1 {
 		o.HealthyDelay = time.Duration(w.chance("healthy delay") * float64(2*time.Minute))

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -42,7 +43,7 @@ func (s *site) start(node string) {
 	logger.SetOutput(io.Discard)
 	logger.AddHook(p)
 	o := supervisor.Options{
-		Settings: supervisor.Settings{Policy: evacuate.DefaultPolicy, Guard: supervisor.Guard{Share: 50}, Refence: !s.gated},
+		Settings: settings.Settings{Policy: evacuate.DefaultPolicy, Guard: settings.Guard{Share: 50}, Refence: !s.gated},
 		Owner:    node, Records: siteRecords{s.records, p}, Members: p, Nova: p, Power: p, Disarmings: s.records,
 		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p,
 		Now: s.clock(node), Machine: node, Log: logrus.NewEntry(logger),

@@ -9,13 +9,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rehearsal"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 func main() {
 	reports, err := rehearsal.Run(rehearsal.Facts{
 		Now: time.Now(), FailingHosts: []string{"a"}, Controllers: []string{"ctl"}, Rebuild: time.Minute,
-		Settings:  supervisor.Settings{Policy: evacuate.DefaultPolicy},
+		Settings:  settings.Settings{Policy: evacuate.DefaultPolicy},
 		Services:  []nova.Service{{Host: "a", Up: true, Enabled: true}, {Host: "b", Up: true, Enabled: true}},
 		Instances: map[string][]nova.Server{"a": {{ID: "1", VMState: "active"}}},
 	})

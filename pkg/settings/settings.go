@@ -1,0 +1,56 @@
+// Package settings holds what an operator can configure about a supervisor. It lets the packages that read or check the
+// configuration do without the supervisor itself.
+package settings
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+)
+
+// Settings are the operator-configurable settings of a supervisor. Each field is set by a parameter in the table of
+// package config.
+type Settings struct {
+	Policy evacuate.Policy
+	Guard  Guard
+	// EvacuateDelay is the time from a host's fencing to the start of its evacuation.
+	EvacuateDelay time.Duration
+	// ManualReturn disables the automatic return to service: an operator has to admit each evacuated host.
+	ManualReturn bool
+	// Flapping disables the automatic return to service only for hosts that were fenced repeatedly.
+	Flapping Flapping
+	// HealthyDelay is how long a host has to be ready before it returns to service.
+	HealthyDelay time.Duration
+	// KeepOff disables the automatic power-on of evacuated hosts.
+	KeepOff bool
+	// Refence fences a host once more if it is powered on before its instances have moved.
+	Refence bool
+	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
+	Reserve string
+	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
+	VerifyTimeout time.Duration
+	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
+	Domain string
+}
+
+// Guard limits how many hosts may be down when a new evacuation starts. If half of a cloud is gone, the likely cause is
+// a broken switch rather than the hosts.
+type Guard struct {
+	// Share is the limit in percent of the compute hosts; 0 and 100 disable it.
+	Share int
+	// Hosts is the limit as a number of compute hosts; 0 disables it.
+	Hosts int
+	// Cooldown is how long no evacuation starts after too many hosts were down, because hosts boot one after another
+	// when power is restored.
+	Cooldown time.Duration
+}
+
+// LimitsShare reports whether Share is in effect.
+func (g Guard) LimitsShare() bool { return g.Share > 0 && g.Share < 100 }
+
+// Flapping defines which hosts only an operator may return to service: those that were fenced at least Fencings times
+// within the period Within, the last fencing included. Zero Fencings disables the limit.
+type Flapping struct {
+	Fencings int
+	Within   time.Duration
+}
