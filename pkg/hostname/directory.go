@@ -238,6 +238,9 @@ func (m Match) Names() []string {
 	return names
 }
 
+// MaxNamed is how many hosts or instances a status message lists by name.
+const MaxNamed = 3
+
 // Abridged joins up to limit names with commas, and appends "and N more" for the rest.
 func Abridged(names []string, limit int) string {
 	if len(names) <= limit {

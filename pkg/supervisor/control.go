@@ -106,10 +106,10 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 	var instances []status.Instance
 	for _, i := range down {
 		state := evacuate.Skipped
-		if i.remedy.manual() {
+		if i.Remedy.Manual() {
 			state = evacuate.Failed
 		}
-		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.why.String()})
+		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.Why.String()})
 	}
 	return instances, err
 }

@@ -321,10 +321,10 @@ func TestEachReasonToWaitHasARow(t *testing.T) {
 		return all
 	}
 	decisions, rows := read("decide.go", "guard.go"), read("decide_test.go", "guard_test.go")
-	for _, m := range messages() {
-		returned := regexp.MustCompile(`return .*\b` + m.name + `\(`).MatchString(decisions)
-		if returned && !strings.Contains(rows, m.name+"(") {
-			t.Errorf("%s: no row of decide_test.go or guard_test.go shows when a host waits for it", m.name)
+	for _, m := range regexp.MustCompile(`(?m)^func (\w+)\(`).FindAllStringSubmatch(read("messages.go"), -1) {
+		returned := regexp.MustCompile(`return .*\b` + m[1] + `\(`).MatchString(decisions)
+		if returned && !strings.Contains(rows, m[1]+"(") {
+			t.Errorf("%s: no row of decide_test.go or guard_test.go shows when a host waits for it", m[1])
 		}
 	}
 }

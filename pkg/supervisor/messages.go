@@ -41,7 +41,7 @@ func tooManyHosts(o outage, hosts int) blocker {
 func tooManyDown(o outage, limit string) blocker {
 	names := ""
 	if len(o.hosts) > 0 {
-		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), maxNamed) + ")"
+		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), hostname.MaxNamed) + ")"
 	}
 	return blocker{
 		Reason:  record.ReasonStorm,
@@ -86,7 +86,7 @@ func hostUnknown(host string, candidates []string) blocker {
 		action = fmt.Sprintf("If it is %s: nova-evac host %[1]s", candidates[0])
 	case len(candidates) > 1:
 		action = fmt.Sprintf("In Nova, %s are down. To evacuate one of them: nova-evac host NAME",
-			hostname.Abridged(candidates, maxNamed))
+			hostname.Abridged(candidates, hostname.MaxNamed))
 	}
 	return blocker{Reason: record.ReasonHostUnknown,
 		Problem: host + " was fenced, but Nova has no host of that name.", Next: "Nothing is evacuated.",
@@ -254,9 +254,6 @@ func notStarted(host string) blocker {
 	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
 }
 
-// maxNamed is the maximum number of hosts or instances that a message lists by name.
-const maxNamed = 3
-
 // evacuationsOpen reports that the evacuations of these instances are not completed in Nova.
 func evacuationsOpen(host string, power record.PowerSeen, instances []string) blocker {
 	m := blocker{
@@ -271,7 +268,7 @@ func evacuationsOpen(host string, power record.PowerSeen, instances []string) bl
 	}
 	if power == record.ComputeRunning { // nova-compute may have started guests there before they were evacuated
 		m.Problem = fmt.Sprintf("DANGER: split brain: instances may be running both on %s and elsewhere: %s.",
-			host, hostname.Abridged(instances, maxNamed))
+			host, hostname.Abridged(instances, hostname.MaxNamed))
 		m.Next = "nova-compute destroys the stale guests on this host when it starts."
 	}
 	return m

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 )
 
 const (
@@ -19,14 +20,21 @@ const (
 	downPoll                 = time.Minute
 )
 
+// inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
+func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
+	now := func() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
+	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: now,
+		QueueDropped: r.Broker != "" || r.PurgedUnder != ""}
+}
+
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
-func (c *claim) restart(host string, fencing history.FencingTime) (down []downInstance, err error) {
+func (c *claim) restart(host string, fencing history.FencingTime) (down []remaining.Instance, err error) {
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
 	for range loop.Every(c.ctx, restartPoll, loop.Immediately) {
-		if down, err = in.down(c.ctx, healthy); err != nil {
+		if down, err = in.Down(c.ctx, healthy); err != nil {
 			return nil, err
 		}
 		next, delayed := order.next(down, results)
@@ -34,11 +42,9 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 		for n, i := range down {
 			result, tried := results[i.ID]
 			switch {
-			case !i.remedy.automatic():
-			case tried && result == nil:
-				down[n].remedy, down[n].why = byOperator, offAgain(i.Server)
+			case !i.Remedy.Automatic():
 			case tried:
-				down[n].remedy, down[n].why = byOperator, startRefused(i.Server, result)
+				down[n] = i.AfterAttempt(result)
 			case slices.Contains(next, i.ID):
 				if err := c.s.CheckQuorum(); err != nil {
 					return nil, err
@@ -54,9 +60,9 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 		if order.paced && (delayed || len(results) > requests) {
 			end = c.s.Now().Add(restartWait)
 		}
-		pending := func(i downInstance) bool { return i.remedy.automatic() || i.remedy == byWaiting }
+		pending := func(i remaining.Instance) bool { return i.Remedy.Automatic() || i.Remedy == remaining.ByWaiting }
 		if !slices.ContainsFunc(down, pending) || c.s.Now().After(end) {
-			return byUrgency(down), nil
+			return remaining.ByUrgency(down), nil
 		}
 	}
 	return nil, context.Cause(c.ctx)
@@ -65,11 +71,11 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []downIn
 // apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
 // instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
 // it fails.
-func (c *claim) apply(i downInstance) error {
+func (c *claim) apply(i remaining.Instance) error {
 	ctx := context.WithoutCancel(c.ctx)
 	if i.TaskState != "" {
 		state := "error" // if this process dies now, the next inspection reports the instance
-		if i.remedy == byReset {
+		if i.Remedy == remaining.ByReset {
 			state = "active"
 		}
 		if err := c.s.Nova.Reset(ctx, i.ID, state); err != nil {
@@ -77,11 +83,11 @@ func (c *claim) apply(i downInstance) error {
 		}
 		c.log.WithField("instance", i.ID).Infof("its task '%s' would never have ended, and is reset", i.TaskState)
 	}
-	if i.remedy == byReset {
+	if i.Remedy == remaining.ByReset {
 		return nil
 	}
 	request, became := c.s.Nova.Reboot, "is being started on "+i.Host
-	if i.remedy == byStop {
+	if i.Remedy == remaining.ByStop {
 		request, became = c.s.Nova.Stop, "is stopped, as its user wants"
 	}
 	err := request(ctx, i.ID)
@@ -92,8 +98,8 @@ func (c *claim) apply(i downInstance) error {
 }
 
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing.
-func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]downInstance, error) {
-	return s.inspect(r, service.Host, s.serviceFencingTime(r, service), false).down(ctx, map[string]bool{})
+func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]remaining.Instance, error) {
+	return s.inspect(r, service.Host, s.serviceFencingTime(r, service), false).Down(ctx, map[string]bool{})
 }
 
 // downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start
@@ -110,11 +116,11 @@ func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error)
 	}
 	startable := ""
 	for _, i := range down {
-		if i.remedy.automatic() {
+		if i.Remedy.Automatic() {
 			startable += i.ID + i.Updated.String()
 		}
 	}
-	m.down = result{blocker: instancesOff(h.Host, down), ok: startable != m.restarted && startable != "", count: len(down)}
+	m.down = result{blocker: remaining.Summary(h.Host, down), ok: startable != m.restarted && startable != "", count: len(down)}
 	if startable != "" && !m.down.ok {
 		m.down.blocker = blocker{} // the record has Nova's refusal, which only another request would show
 	}

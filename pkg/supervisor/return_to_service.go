@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 )
 
 // serviceUpdateTimeout is how long Nova may take to show a host as up or enabled after the update.
@@ -79,13 +80,13 @@ func (c *claim) returnToService() error {
 	}
 	if len(down) > 0 {
 		for _, i := range down {
-			c.log.WithField("instance", i.ID).Warn(i.why)
+			c.log.WithField("instance", i.ID).Warn(i.Why)
 		}
 		c.log.Warnf("the host is back, and its record is kept; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
 			r.Unreleased = false
-			r.Failed, r.Request, r.Status = len(down), "", record.Join(instancesOff(r.Host, down))
+			r.Failed, r.Request, r.Status = len(down), "", record.Join(remaining.Summary(r.Host, down))
 		})
 	}
 	if err := c.deleteRecord(); err != nil {

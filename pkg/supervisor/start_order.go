@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 )
 
 // This file paces the start of the guests of a host that has kept all its instances. After a blackout every host starts
@@ -29,14 +30,14 @@ func startsAllGuests(r record.Record) bool { return r.IsReboot() || r.IsColdStar
 
 // next returns the IDs of the instances whose remedy may be applied now. requested has those that had a request.
 // delayed is true if others wait for tier_delay.
-func (o *startOrder) next(down []downInstance, requested map[string]error) (ids []string, delayed bool) {
-	var waiting []downInstance
+func (o *startOrder) next(down []remaining.Instance, requested map[string]error) (ids []string, delayed bool) {
+	var waiting []remaining.Instance
 	starting := 0
 	for _, i := range down {
 		switch err, tried := requested[i.ID]; {
-		case !tried && i.remedy.automatic():
+		case !tried && i.Remedy.Automatic():
 			waiting = append(waiting, i)
-		case tried && err == nil && i.remedy == byWaiting:
+		case tried && err == nil && i.Remedy == remaining.ByWaiting:
 			starting++
 		}
 	}
@@ -50,10 +51,10 @@ func (o *startOrder) next(down []downInstance, requested map[string]error) (ids 
 }
 
 // pace returns the instances of the lowest tier for which there are slots, once the previous tier runs.
-func (o *startOrder) pace(waiting []downInstance, starting int) (next []downInstance, delayed bool) {
+func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []remaining.Instance, delayed bool) {
 	policy, now := o.s.Policy, o.s.Now()
-	tierOf := func(i downInstance) int { return policy.Rules.Tiers.Of(i.Server) }
-	lowest := tierOf(slices.MinFunc(waiting, func(a, b downInstance) int { return cmp.Compare(tierOf(a), tierOf(b)) }))
+	tierOf := func(i remaining.Instance) int { return policy.Rules.Tiers.Of(i.Server) }
+	lowest := tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int { return cmp.Compare(tierOf(a), tierOf(b)) }))
 	if starting > 0 {
 		o.busyAt = now
 	}
@@ -61,7 +62,7 @@ func (o *startOrder) pace(waiting []downInstance, starting int) (next []downInst
 		return nil, starting == 0
 	}
 	o.tier, o.busyAt = lowest, now
-	next = slices.DeleteFunc(waiting, func(i downInstance) bool { return tierOf(i) != lowest })
+	next = slices.DeleteFunc(waiting, func(i remaining.Instance) bool { return tierOf(i) != lowest })
 	return next[:min(len(next), max(o.slots()-starting, 0))], false
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
@@ -34,20 +35,15 @@ type Membership interface {
 // Nova is the part of the Nova API that a supervisor uses. *nova.Client implements it.
 type Nova interface {
 	evacuate.Nova
+	remaining.Nova
 	ForceUp(ctx context.Context, service nova.Service) error
 	Enable(ctx context.Context, service nova.Service) error
 	Disown(ctx context.Context, service nova.Service) error
 	HoldInReserve(ctx context.Context, service nova.Service) error
 	MissingServices(ctx context.Context) ([]string, error)
-	IsGuestRunning(ctx context.Context, id string) (bool, error)
 	Reboot(ctx context.Context, id string) error
-	Server(ctx context.Context, id string) (nova.Server, error)
-	StaleBindings(ctx context.Context, server nova.Server) (nova.StaleBindings, error)
 	AllocationsOn(ctx context.Context, host string) ([]string, error)
 	PendingActions(ctx context.Context, id, host string) ([]string, error)
-	AwaitsCompute(ctx context.Context, id, action string) (bool, error)
-	DecidedResizes(ctx context.Context, host string) ([]nova.Migration, error)
-	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
 }
 
 // Observer receives a supervisor's observations, to report them to operators. Its methods must not block.

@@ -1,4 +1,4 @@
-package supervisor
+package remaining
 
 import (
 	"cmp"
@@ -11,29 +11,27 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file holds the messages about instances that are down on a returned host.
-
 // maxActionLength is the maximum length of the commands for an instance in a record's status, which holds 600
 // characters.
 const maxActionLength = 490
 
-// instancesOff reports that instances are down on a host that has returned to service. It is based on the message of
+// Summary reports that instances are down on a host that has returned to service. It is based on the message of
 // the first one, and zero if down is empty.
-func instancesOff(host string, down []downInstance) blocker {
+func Summary(host string, down []Instance) record.Message {
 	if len(down) == 0 {
-		return blocker{}
+		return record.Message{}
 	}
 	var names []string
 	for _, i := range down {
 		names = append(names, i.QuotedName())
 	}
-	m := down[0].why
+	m := down[0].Why
 	state := "there are not running"
-	if slices.ContainsFunc(down, downInstance.mayRun) {
+	if slices.ContainsFunc(down, Instance.mayRun) {
 		state = "need attention"
 	}
 	m.Next = fmt.Sprintf("%s is in service, but instances %s: %d (%s).",
-		host, state, len(down), hostname.Abridged(names, maxNamed))
+		host, state, len(down), hostname.Abridged(names, hostname.MaxNamed))
 	list := fmt.Sprintf("nova-evac status %s --instances", host)
 	if len(m.Action) > maxActionLength {
 		return m.Requiring("To see the commands: " + list)
@@ -42,7 +40,7 @@ func instancesOff(host string, down []downInstance) blocker {
 	switch {
 	case len(down) > 1:
 		more = "To see all: " + list
-	case down[0].remedy == byDismissal: // its own commands end with forget
+	case down[0].Remedy == ByDismissal: // its own commands end with forget
 		return m
 	}
 	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= maxActionLength {
@@ -52,8 +50,8 @@ func instancesOff(host string, down []downInstance) blocker {
 }
 
 // mayRun reports whether the instance is reported for another cause than a guest that is off on the host.
-func (i downInstance) mayRun() bool {
-	return i.remedy == byDismissal || i.TaskState != "" || i.VMState == "resized"
+func (i Instance) mayRun() bool {
+	return i.Remedy == ByDismissal || i.TaskState != "" || i.VMState == "resized"
 }
 
 // notStartedByUs is the Next of an instance that needs an operator.
@@ -82,11 +80,11 @@ func restoreCommand(i nova.Server, wasStopped bool) string {
 	return "start it: " + serverCommand(i, hardReboot)
 }
 
-func beingStarted(i nova.Server) blocker {
+func beingStarted(i nova.Server) record.Message {
 	return record.NoActionNeeded(record.ReasonInstancesDown, i.QuotedName()+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
 }
 
-func inTask(i nova.Server, wasStopped bool) blocker {
+func inTask(i nova.Server, wasStopped bool) record.Message {
 	action := hardReboot
 	if wasStopped {
 		action = "stop"
@@ -95,12 +93,12 @@ func inTask(i nova.Server, wasStopped bool) blocker {
 		Unless(startTime, serverCommand(i, action))
 }
 
-func suspended(i nova.Server) blocker {
+func suspended(i nova.Server) record.Message {
 	return record.AsConfigured(record.ReasonInstancesDown, i.QuotedName()+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted reports an instance that was in a state from which only its user knows how to proceed.
-func interrupted(i nova.Server, state string) blocker {
+func interrupted(i nova.Server, state string) record.Message {
 	action := "To boot it: " + serverCommand(i, hardReboot)
 	switch state {
 	case "rescued":
@@ -108,13 +106,13 @@ func interrupted(i nova.Server, state string) blocker {
 	case "resized":
 		action = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
 	}
-	return blocker{Reason: record.ReasonInstancesDown,
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("%s was %s when its host failed, and is off.", i.QuotedName(), state),
 		Next:    notStartedByUs, Action: action}
 }
 
-func inError(i nova.Server, wasStopped bool) blocker {
-	return blocker{
+func inError(i nova.Server, wasStopped bool) record.Message {
+	return record.Message{
 		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("%s is in error (%s).", i.QuotedName(), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
 		Next:    notStartedByUs,
@@ -122,14 +120,14 @@ func inError(i nova.Server, wasStopped bool) blocker {
 	}
 }
 
-func neverArrived(i nova.Server, wasStopped bool) blocker {
-	return blocker{Reason: record.ReasonInstancesDown,
+func neverArrived(i nova.Server, wasStopped bool) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " was being evacuated, but has not arrived.", Next: notStartedByUs,
 		Action: "If no other host has a guest of it, " + restoreCommand(i, wasStopped)}
 }
 
-func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
-	return blocker{
+func mayRunOn(i nova.Server, host string, wasStopped bool) record.Message {
+	return record.Message{
 		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A guest of %s may be running on %s without Nova's knowledge.", i.QuotedName(), host),
 		Next:    notStartedByUs,
@@ -140,7 +138,7 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) blocker {
 
 // mayHaveMigrated reports an instance whose live migration from host to dest was interrupted. Nova never learns whether
 // a guest runs on dest, so nothing but an operator's forget ends this message.
-func mayHaveMigrated(i nova.Server, dest, host string) blocker {
+func mayHaveMigrated(i nova.Server, dest, host string) record.Message {
 	m := mayRunOn(i, dest, false)
 	m.Action = record.Steps(m.Action, "Then end this warning: nova-evac forget "+host)
 	return m
@@ -149,7 +147,7 @@ func mayHaveMigrated(i nova.Server, dest, host string) blocker {
 // transitTime is an upper estimate of how long it takes to establish that a request is lost, and to repair that.
 const transitTime = 10 * time.Minute
 
-func requestInTransit(i nova.Server, action, host string) blocker {
+func requestInTransit(i nova.Server, action, host string) record.Message {
 	return record.NoActionNeeded(record.ReasonInstancesDown,
 		fmt.Sprintf("A user's '%s' of %s has not reached %s yet.", action, i.QuotedName(), host),
 		"nova-evac waits until it arrives or is lost.",
@@ -160,15 +158,15 @@ func lostProblem(i nova.Server, action string) string {
 	return fmt.Sprintf("A user's '%s' of %s was lost while a host was down.", action, i.QuotedName())
 }
 
-func beingRepaired(i nova.Server, action, command string) blocker {
+func beingRepaired(i nova.Server, action, command string) record.Message {
 	return record.NoActionNeeded(record.ReasonInstancesDown, lostProblem(i, action), "nova-evac resets its task.").
 		Unless(startTime, command)
 }
 
 // requestLost reports a lost request that a supervisor cannot undo. A reset forgets that the instance was paused,
 // suspended or rescued, and Nova has recorded the image of a rebuild as the instance's.
-func requestLost(i nova.Server, action string) blocker {
-	m := blocker{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, action), Next: notStartedByUs,
+func requestLost(i nova.Server, action string) record.Message {
+	m := record.Message{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, action), Next: notStartedByUs,
 		Action: "To boot it from its own disk: " + serverCommand(i, hardReboot)}
 	if action == "rebuild" {
 		m.Action = record.Steps(m.Action, "Its user can then repeat the rebuild.")
@@ -184,42 +182,42 @@ func repeatDecision(i nova.Server, m nova.Migration, decision string) string {
 		fmt.Sprintf("Then: openstack server resize %s %s", decision, i.ID))
 }
 
-func confirmationLost(i nova.Server, m nova.Migration) blocker {
+func confirmationLost(i nova.Server, m nova.Migration) record.Message {
 	b := record.AsConfigured(record.ReasonInstancesDown, lostProblem(i, "confirmResize"), "It stays in VERIFY_RESIZE.")
 	b.Action = "to repeat the request, run " + repeatDecision(i, m, "confirm")
 	return b
 }
 
 // revertLost does not advise a reboot: the destination may have deleted its copy of the disk.
-func revertLost(i nova.Server, m nova.Migration) blocker {
-	return blocker{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, "revertResize"), Next: notStartedByUs,
+func revertLost(i nova.Server, m nova.Migration) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, "revertResize"), Next: notStartedByUs,
 		Action: "To repeat the request, run " + repeatDecision(i, m, "revert")}
 }
 
-func offAgain(i nova.Server) blocker {
-	return blocker{Reason: record.ReasonInstancesDown,
+func offAgain(i nova.Server) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " was started, and is off again.", Next: notStartedByUs,
 		Action: record.Steps("To find the cause: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
 }
 
-func startRefused(i nova.Server, err error) blocker {
-	return blocker{Reason: record.ReasonInstancesDown,
+func startRefused(i nova.Server, err error) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("Nova refuses to start %s (%s).", i.QuotedName(), nova.MessageOf(err)), Next: notStartedByUs,
 		Action: "Fix the cause, then start it: " + serverCommand(i, hardReboot)}
 }
 
-func notInspected(i nova.Server, err error) blocker {
-	return blocker{Reason: record.ReasonInstancesDown,
+func notInspected(i nova.Server, err error) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("Nova does not report whether %s is running (%s).", i.QuotedName(), nova.MessageOf(err)),
 		Next:    "nova-evac retries.", Action: "If it is off, start it: " + serverCommand(i, hardReboot)}
 }
 
-func bindingsUnknown(i nova.Server, err error, wasStopped bool) blocker {
+func bindingsUnknown(i nova.Server, err error, wasStopped bool) record.Message {
 	then := hardReboot
 	if wasStopped {
 		then = "stop"
 	}
-	return blocker{
+	return record.Message{
 		Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			i.QuotedName(), nova.MessageOf(err)),
@@ -231,7 +229,7 @@ func bindingsUnknown(i nova.Server, err error, wasStopped bool) blocker {
 
 // misplaced reports ports or volumes that point to the destination of a failed rebuild. nova-manage refreshes the
 // attachments only of a stopped instance (since Nova 24).
-func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
+func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) record.Message {
 	var steps []string
 	if len(m.SRIOV) > 0 {
 		steps = append(steps, fmt.Sprintf("For each SR-IOV port's PCI address, on %s: virsh dumpxml %s", i.Host, i.ID))
@@ -260,7 +258,7 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) blocker {
 			steps = append(steps, fmt.Sprintf("Then: openstack server %s %s", hardReboot, i.ID))
 		}
 	}
-	return blocker{Reason: record.ReasonInstancesDown,
+	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " is not started: a failed rebuild has moved its ports or volumes.", Next: next,
 		Action: record.Steps(steps...)}
 }

@@ -1,4 +1,4 @@
-package supervisor
+package remaining
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file finds the users' requests that a returned host never received. nova-api records a task and casts a message.
@@ -67,22 +68,22 @@ const (
 
 // delivery returns the state of the request behind the task of an instance on the host. runs is whether its guest runs,
 // and is valid only for a lost request.
-func (in inspection) delivery(ctx context.Context, i nova.Server) (state delivery, runs bool, err error) {
+func (in Inspection) delivery(ctx context.Context, i nova.Server) (state delivery, runs bool, err error) {
 	r, known := requests[i.TaskState]
 	if !known {
 		return delivered, false, nil
 	}
-	if waits, err := in.nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
+	if waits, err := in.Nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
 		return delivered, false, err
 	}
-	if history.MayBeInTransit(i.Updated, in.now()) {
+	if history.MayBeInTransit(i.Updated, in.Now()) {
 		return inTransit, false, nil
 	}
 	// This call passes through the host's queue. Its response proves that the host has read all earlier messages.
-	if runs, err = in.nova.IsGuestRunning(ctx, i.ID); err != nil {
+	if runs, err = in.Nova.IsGuestRunning(ctx, i.ID); err != nil {
 		return delivered, false, err
 	}
-	if waits, err := in.nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
+	if waits, err := in.Nova.AwaitsCompute(ctx, i.ID, r.action); !waits {
 		return inTransit, false, err // i is out of date, and the next poll decides
 	}
 	return lost, runs, nil
@@ -90,40 +91,40 @@ func (in inspection) delivery(ctx context.Context, i nova.Server) (state deliver
 
 // lostRemedy returns the remedy for an instance whose request is lost. If its guest is off, the caller has verified
 // that it may start on the host.
-func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (remedy, blocker) {
+func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (Remedy, record.Message) {
 	r := requests[i.TaskState]
 	ran := i.VMState == "active" || i.VMState == "stopped" && stoppedByCrash
 	start := r.repair == startIt || r.repair == cancelIt && ran
 	switch {
 	case start && runs:
-		return byReset, beingRepaired(i, r.action, "openstack server set --state active "+i.ID)
+		return ByReset, beingRepaired(i, r.action, "openstack server set --state active "+i.ID)
 	case start:
-		return byReboot, beingRepaired(i, r.action, serverCommand(i, hardReboot))
+		return ByReboot, beingRepaired(i, r.action, serverCommand(i, hardReboot))
 	case r.repair == stopIt, r.repair == cancelIt && i.VMState == "stopped":
-		return byStop, beingRepaired(i, r.action, serverCommand(i, "stop"))
+		return ByStop, beingRepaired(i, r.action, serverCommand(i, "stop"))
 	}
-	return byOperator, requestLost(i, r.action)
+	return ByOperator, requestLost(i, r.action)
 }
 
 // lostOnArrival returns the instances that were evacuated from the host, and whose user's request was lost with its
 // queue. A destination ends the rebuild's task before it changes the instance's host, and Nova casts a request of that
 // moment to the old host. Instances in healthy are skipped, and those without such a request are added to it.
-func (in inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migration, healthy map[string]bool) ([]downInstance, error) {
-	var stuck []downInstance
-	newest := nova.NewestFrom(in.host, evacuations)
+func (in Inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migration, healthy map[string]bool) ([]Instance, error) {
+	var stuck []Instance
+	newest := nova.NewestFrom(in.Host, evacuations)
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
-		if healthy[id] || !in.fencing.FirstPossiblyBefore(history.Stamp(newest[id].Created)) {
+		if healthy[id] || !in.Fencing.FirstPossiblyBefore(history.Stamp(newest[id].Created)) {
 			continue
 		}
-		i, err := in.nova.Server(ctx, id)
+		i, err := in.Nova.Server(ctx, id)
 		switch {
 		case nova.IsUnreachable(err):
 			return nil, err
-		case err != nil, i.Host == in.host: // it was deleted, or is inspected with the others on the host
+		case err != nil, i.Host == in.Host: // it was deleted, or is inspected with the others on the host
 			continue
 		}
 		if remedy, why := in.arrivalRemedy(ctx, i); remedy != 0 {
-			stuck = append(stuck, downInstance{i, remedy, why})
+			stuck = append(stuck, Instance{i, remedy, why})
 		} else {
 			healthy[id] = true
 		}
@@ -133,13 +134,13 @@ func (in inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migra
 
 // arrivalRemedy returns the remedy for an instance on another host, or 0 if it is not known to have a lost request. A
 // query fails if that host is down, which must not keep this one from returning.
-func (in inspection) arrivalRemedy(ctx context.Context, i nova.Server) (remedy, blocker) {
+func (in Inspection) arrivalRemedy(ctx context.Context, i nova.Server) (Remedy, record.Message) {
 	delivery, runs, err := in.delivery(ctx, i)
 	switch {
 	case err != nil, delivery == delivered:
-		return 0, blocker{}
+		return 0, record.Message{}
 	case delivery == inTransit:
-		return byWaiting, requestInTransit(i, requests[i.TaskState].action, i.Host)
+		return ByWaiting, requestInTransit(i, requests[i.TaskState].action, i.Host)
 	}
 	return lostRemedy(i, runs, false)
 }
@@ -149,14 +150,14 @@ const failureDetectionTime = time.Hour
 
 // lostDecisions returns the instances whose resize the host was asked to confirm or revert, and has not. They may be on
 // another host. Nova accepts neither request a second time, and only an update of its database helps.
-func (in inspection) lostDecisions(ctx context.Context) ([]downInstance, error) {
-	resizes, err := in.nova.DecidedResizes(ctx, in.host)
+func (in Inspection) lostDecisions(ctx context.Context) ([]Instance, error) {
+	resizes, err := in.Nova.DecidedResizes(ctx, in.Host)
 	if err != nil {
 		return nil, err
 	}
-	var stuck []downInstance
+	var stuck []Instance
 	for _, m := range resizes {
-		if !in.fencing.FirstPossiblyBefore(history.Stamp(m.Updated).Add(failureDetectionTime)) || has(stuck, m.Instance) {
+		if !in.Fencing.FirstPossiblyBefore(history.Stamp(m.Updated).Add(failureDetectionTime)) || has(stuck, m.Instance) {
 			continue
 		}
 		i, err := in.lostDecision(ctx, m)
@@ -164,7 +165,7 @@ func (in inspection) lostDecisions(ctx context.Context) ([]downInstance, error) 
 		case errors.Is(err, nova.ErrNotFound): // it was deleted
 		case err != nil:
 			return nil, err
-		case i.remedy != 0:
+		case i.Remedy != 0:
 			stuck = append(stuck, i)
 		}
 	}
@@ -172,28 +173,28 @@ func (in inspection) lostDecisions(ctx context.Context) ([]downInstance, error) 
 }
 
 // lostDecision returns the instance of one such resize. Its remedy is 0 if the host has begun its part.
-func (in inspection) lostDecision(ctx context.Context, m nova.Migration) (downInstance, error) {
+func (in Inspection) lostDecision(ctx context.Context, m nova.Migration) (Instance, error) {
 	action, task := "revertResize", "resize_reverting"
 	if m.Status == nova.StatusConfirming {
 		action, task = "confirmResize", ""
 	}
-	i, err := in.nova.Server(ctx, m.Instance)
+	i, err := in.Nova.Server(ctx, m.Instance)
 	if err != nil || i.VMState != "resized" || i.TaskState != task || i.Host != m.Dest || i.Launched.After(m.Updated) {
-		return downInstance{}, err // the resize is over, and the instance may have been resized again
+		return Instance{}, err // the resize is over, and the instance may have been resized again
 	}
-	waits, err := in.nova.AwaitsCompute(ctx, i.ID, action)
+	waits, err := in.Nova.AwaitsCompute(ctx, i.ID, action)
 	switch {
 	case !waits:
-		return downInstance{}, err
-	case history.MayBeInTransit(m.Updated, in.now()):
-		return downInstance{i, byWaiting, requestInTransit(i, action, in.host)}, nil
+		return Instance{}, err
+	case history.MayBeInTransit(m.Updated, in.Now()):
+		return Instance{i, ByWaiting, requestInTransit(i, action, in.Host)}, nil
 	case m.Status == nova.StatusConfirming:
-		return downInstance{i, byUser, confirmationLost(i, m)}, nil
+		return Instance{i, ByUser, confirmationLost(i, m)}, nil
 	}
-	return downInstance{i, byOperator, revertLost(i, m)}, nil
+	return Instance{i, ByOperator, revertLost(i, m)}, nil
 }
 
 // has reports whether an instance is among those that are down.
-func has(down []downInstance, id string) bool {
-	return slices.ContainsFunc(down, func(i downInstance) bool { return i.ID == id })
+func has(down []Instance, id string) bool {
+	return slices.ContainsFunc(down, func(i Instance) bool { return i.ID == id })
 }

@@ -1,0 +1,201 @@
+// Package remaining determines which instances on a host that has returned do not run, and the remedy for each. It only
+// reads from Nova; the supervisor carries the remedies out.
+//
+// Nova starts such guests only with resume_guests_state_on_host_boot, which is off by default. Otherwise its first power
+// sync stops them (see history.Power).
+package remaining
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Nova is the part of the Nova API that an inspection uses. *nova.Client implements it.
+type Nova interface {
+	Servers(ctx context.Context, host string) ([]nova.Server, error)
+	Server(ctx context.Context, id string) (nova.Server, error)
+	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
+	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	DecidedResizes(ctx context.Context, host string) ([]nova.Migration, error)
+	Actions(ctx context.Context, id string) ([]nova.Action, error)
+	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
+	AwaitsCompute(ctx context.Context, id, action string) (bool, error)
+	IsGuestRunning(ctx context.Context, id string) (bool, error)
+	StaleBindings(ctx context.Context, server nova.Server) (nova.StaleBindings, error)
+}
+
+// Inspection examines the instances of a returned host.
+type Inspection struct {
+	Nova Nova
+	// Host is its name in Nova. Its nova-compute must be running.
+	Host    string
+	Fencing history.FencingTime
+	// First is true if no down instances have been reported to an operator yet.
+	First bool
+	// QueueDropped is true if the host's RPC queue was deleted or purged. Only then are the evacuated instances
+	// inspected, at one request each.
+	QueueDropped bool
+	// Now returns the time by Nova's clock.
+	Now func() history.Time
+
+	evacuations map[string][]nova.Migration // from the host, by instance
+	moving      map[string]string           // the destinations of live migrations that the host's death interrupted
+}
+
+// Down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
+// each that needs no remedy. An instance about which a query fails counts as down. Down fails only if
+// Nova is unreachable or a query about the host fails.
+func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Instance, error) {
+	down, err := in.lostDecisions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	servers, err := in.Nova.Servers(ctx, in.Host)
+	if err != nil {
+		return nil, err
+	}
+	evacuations, err := in.Nova.Evacuations(ctx, in.Host, time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	if in.QueueDropped {
+		moved, err := in.lostOnArrival(ctx, evacuations, healthy)
+		if err != nil {
+			return nil, err
+		}
+		down = append(down, moved...)
+	}
+	if len(servers) == 0 {
+		return ByUrgency(down), nil
+	}
+	in.evacuations = map[string][]nova.Migration{}
+	for _, m := range evacuations {
+		if m.Source == in.Host {
+			in.evacuations[m.Instance] = append(in.evacuations[m.Instance], m)
+		}
+	}
+	if in.moving, err = in.Nova.LiveMigrations(ctx, in.Host, in.Fencing.LiveMigrationsSince()); err != nil {
+		return nil, err
+	}
+	if !in.First {
+		// Nova no longer has the fencing time, so it may be unproven. Without assuming it, every guest that shuts
+		// itself down while the record exists would be restarted.
+		in.Fencing = in.Fencing.Assumed()
+	}
+	for _, i := range servers {
+		if healthy[i.ID] || has(down, i.ID) {
+			continue
+		}
+		remedy, why, err := in.instance(ctx, i)
+		switch {
+		case nova.IsUnreachable(err):
+			return nil, err
+		case nova.IsRefusal(err):
+			remedy, why = ByOperator, notInspected(i, err)
+		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
+			remedy, why = ByWaiting, notInspected(i, err)
+		}
+		if healthy[i.ID] = remedy == 0; remedy != 0 {
+			down = append(down, Instance{i, remedy, why})
+		}
+	}
+	return ByUrgency(down), nil
+}
+
+// ByUrgency sorts instances by their remedies.
+func ByUrgency(down []Instance) []Instance {
+	slices.SortStableFunc(down, func(a, b Instance) int { return cmp.Compare(a.Remedy, b.Remedy) })
+	return down
+}
+
+// instance returns the remedy for one instance, or 0 if it needs none.
+func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, record.Message, error) {
+	movedTo := in.moving[i.ID]
+	switch {
+	case i.Partial:
+		return 0, record.Message{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
+	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
+		return 0, record.Message{}, nil
+	case movedTo != "": // whatever its state here: a guest that runs here may be the second one
+		return ByDismissal, mayHaveMigrated(i, movedTo, in.Host), nil
+	}
+	delivery, runs, err := in.delivery(ctx, i)
+	switch {
+	case err != nil:
+		return 0, record.Message{}, err
+	case delivery == inTransit:
+		return ByWaiting, requestInTransit(i, requests[i.TaskState].action, in.Host), nil
+	case delivery == lost && runs:
+		remedy, why := lostRemedy(i, true, false)
+		return remedy, why, nil
+	case delivery == lost:
+	case i.VMState == "stopped" && !in.Fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
+		return 0, record.Message{}, nil
+	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
+		// Query the hypervisor first, because a reboot harms a running guest.
+		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
+			return 0, record.Message{}, err
+		}
+	}
+	actions, err := in.Nova.Actions(ctx, i.ID)
+	if err != nil {
+		return 0, record.Message{}, err
+	}
+	off := offInstance{Server: i, power: history.ReadPower(actions, in.Fencing), retried: startedSinceEvacuation(actions)}
+	off.requested, off.open, off.started = in.evacuationsOf(i)
+	off.requestLost = delivery == lost
+	if remedy, _ := off.decide(); remedy == 0 && !off.started {
+		return 0, record.Message{}, nil
+	}
+	evacuateActions, err := in.Nova.EvacuateActions(ctx, i.ID, time.Time{})
+	if err != nil {
+		return 0, record.Message{}, err
+	}
+	if off.guestOn = history.GuestElsewhere(in.Host, evacuateActions); off.requested {
+		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
+	}
+	if off.started {
+		off.misplaced, off.misplacedErr = in.Nova.StaleBindings(ctx, i)
+	}
+	remedy, why := off.decide()
+	if i.VMState == "error" && remedy.Automatic() {
+		// Query only now: if the guest is off, Nova overwrites the instance's fault with its refusal (seen on Nova
+		// 26.2).
+		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
+			return 0, record.Message{}, err
+		}
+	}
+	return remedy, why, nil
+}
+
+// evacuationsOf derives the offInstance fields of the same names from the instance's evacuation records.
+func (in Inspection) evacuationsOf(i nova.Server) (requested, open, started bool) {
+	for _, m := range in.evacuations[i.ID] {
+		// If the starting nova-compute destroyed the guest because of an older record, it also updated that record.
+		changed := i.VMState == "error" && in.Fencing.FirstPossiblyBefore(history.Stamp(m.Updated))
+		if !in.Fencing.FirstPossiblyBefore(history.Stamp(m.Created)) && !changed {
+			continue
+		}
+		failed := m.Status == nova.StatusError || m.Status == nova.StatusFailed
+		requested = true
+		open = open || !failed && (changed || !history.Stamp(m.Created).Before(in.Fencing.Earliest()))
+		started = started || m.Status != nova.StatusError || m.Dest != "" // an audit may have marked the record 'error'
+	}
+	return requested, open, started
+}
+
+// startedSinceEvacuation reports whether anybody has tried to start an instance since its last evacuation.
+func startedSinceEvacuation(actions []nova.Action) bool {
+	at := slices.IndexFunc(actions, func(a nova.Action) bool {
+		return a.Name == "evacuate" || a.Name == "reboot" || a.Name == "start"
+	})
+	return at >= 0 && actions[at].Name != "evacuate"
+}

@@ -1,0 +1,49 @@
+package remaining
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/test/wording"
+)
+
+// Each message tells an operator what is wrong, what happens next, and what to do.
+func TestMessages(t *testing.T) {
+	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
+	web := nova.Server{ID: "6f0c8a52", Name: "web-1", Host: "compute-1", Fault: "The key of its vTPM is not available."}
+	busy := web
+	busy.TaskState = "shelving"
+	var c wording.Catalog
+	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, offAgain(web)}}))
+	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, offAgain(web)}, {Server: nova.Server{Name: "web-2"}}}))
+	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, misplaced(web, nova.StaleBindings{Ports: make([]string, 20)}, false)}}))
+	c.Add("beingStarted", beingStarted(web))
+	c.Add("inTask", inTask(busy, false))
+	c.Add("inTask, stopped", inTask(busy, true))
+	c.Add("suspended", suspended(web))
+	c.Add("interrupted", interrupted(web, "paused"))
+	c.Add("interrupted", interrupted(web, "rescued"))
+	c.Add("interrupted", interrupted(web, "resized"))
+	c.Add("inError", inError(web, false))
+	c.Add("inError", inError(busy, true))
+	c.Add("neverArrived", neverArrived(web, false))
+	c.Add("mayRunOn", mayRunOn(web, "compute-2", false))
+	c.Add("mayHaveMigrated", mayHaveMigrated(web, "compute-2", "compute-1"))
+	c.Add("requestInTransit", requestInTransit(busy, "shelve", "compute-1"))
+	c.Add("beingRepaired", beingRepaired(busy, "shelve", serverCommand(busy, hardReboot)))
+	c.Add("requestLost", requestLost(busy, "unrescue"))
+	c.Add("requestLost", requestLost(busy, "rebuild"))
+	c.Add("confirmationLost", confirmationLost(web, nova.Migration{ID: 17}))
+	c.Add("revertLost", revertLost(web, nova.Migration{ID: 17}))
+	c.Add("offAgain", offAgain(web))
+	c.Add("startRefused", startRefused(web, refused))
+	c.Add("notInspected", notInspected(web, refused))
+	c.Add("bindingsUnknown", bindingsUnknown(web, errors.New("HTTP 503"), false))
+	c.Add("bindingsUnknown, stopped", bindingsUnknown(web, errors.New("HTTP 503"), true))
+	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}}, false))
+	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af", "5e0c77d1"}, SRIOV: []string{"5e0c77d1"}}, false))
+	c.Add("misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c82c9"}}, true))
+	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false))
+	c.Check(t)
+}

@@ -1,0 +1,103 @@
+package remaining
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Instance is an instance on a returned host that does not run, and whose user has not stopped it. It may also be
+// one that is stuck because the host lost a request (see lost_requests.go), or that may have two guests.
+type Instance struct {
+	nova.Server
+	Remedy Remedy
+	// Why gives an operator the cause and the command to run.
+	Why record.Message
+}
+
+// AfterAttempt returns i for the case that it is still down after its automatic remedy. err is Nova's response to that
+// request. There is no second attempt.
+func (i Instance) AfterAttempt(err error) Instance {
+	if err != nil {
+		return Instance{i.Server, ByOperator, startRefused(i.Server, err)}
+	}
+	return Instance{i.Server, ByOperator, offAgain(i.Server)}
+}
+
+// Remedy is what must be done about an Instance. The values are ordered by urgency for an operator; 0 means none.
+type Remedy int
+
+// The remedies.
+const (
+	ByDismissal Remedy = iota + 1 // it may have a guest elsewhere, and only an operator can tell when that has ended
+	ByOperator                    // an operator runs the commands in Instance.Why
+	ByReboot                      // a supervisor reboots it hard
+	ByStop                        // it is to be stopped, but is in error or has a lost request: a supervisor stops it
+	ByReset                       // its guest runs: a supervisor resets the task of a lost request
+	ByWaiting                     // a task of Nova's is in progress
+	ByUser                        // it is suspended as it was before, or runs with an unconfirmed resize
+)
+
+// Automatic reports whether a supervisor carries the remedy out.
+func (r Remedy) Automatic() bool { return r == ByReboot || r == ByStop || r == ByReset }
+
+// Manual reports whether an operator has to carry the remedy out.
+func (r Remedy) Manual() bool { return r == ByDismissal || r == ByOperator }
+
+// offInstance is what is known about an instance whose guest does not run on its host.
+type offInstance struct {
+	nova.Server
+	power history.Power
+	// requested is true if an evacuation was requested since the fencing. open is true if one of those has not failed,
+	// and started if a destination may have started one. retried is true if a start was attempted after the last one.
+	requested, open, started, retried bool
+	// requestLost is true if its task belongs to a request that the host never received.
+	requestLost bool
+	// guestOn is another host on which a guest of the instance may run, or empty.
+	guestOn string
+	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
+	misplaced    nova.StaleBindings
+	misplacedErr error
+}
+
+// decide returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.
+func (i offInstance) decide() (Remedy, record.Message) {
+	// These tasks never finish: the message was dropped, or nova-compute ignores it.
+	rebuilding := i.Rebuilding()
+	idle := i.TaskState == "" || i.requestLost || rebuilding && i.requested || !rebuilding && i.VMState == "error"
+	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
+		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
+	switch {
+	case asWanted && !i.Starting() && !i.requestLost && i.misplaced.IsZero():
+		return 0, record.Message{}
+	case !idle:
+		return ByWaiting, inTask(i.Server, i.power.StaysStopped() && !i.Starting())
+	case i.guestOn != "":
+		return ByOperator, mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
+	case i.misplacedErr != nil:
+		return ByOperator, bindingsUnknown(i.Server, i.misplacedErr, i.power.StaysStopped())
+	case !i.misplaced.IsZero():
+		return ByOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
+	case i.Starting() && !i.requestLost: // it stays in error until the reboot has ended
+		return ByWaiting, inTask(i.Server, false)
+	case i.open:
+		return ByOperator, neverArrived(i.Server, i.power.StaysStopped())
+	case i.requestLost:
+		return lostRemedy(i.Server, false, i.power.StoppedByCrash)
+	case i.TaskState == "powering-off" && i.power.SinceFencing: // it stays in error until it has stopped
+		return ByWaiting, inTask(i.Server, true)
+	case i.VMState == "error" && (!i.requested || i.retried):
+		return ByOperator, inError(i.Server, i.power.StaysStopped())
+	case i.VMState == "error" && i.power.StaysStopped():
+		return ByStop, beingStarted(i.Server)
+	case i.VMState == "suspended":
+		return ByUser, suspended(i.Server)
+	case !i.Evacuable():
+		return ByOperator, interrupted(i.Server, i.VMState)
+	case i.power.Wanted == history.Paused:
+		return ByOperator, interrupted(i.Server, "paused")
+	case i.VMState == "active" && i.power.SinceFencing: // it was started, and is off again
+		return ByOperator, offAgain(i.Server)
+	}
+	return ByReboot, beingStarted(i.Server)
+}
