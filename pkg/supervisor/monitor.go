@@ -3,12 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
-	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -26,43 +21,6 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn, Observer: s.Observer,
 		Machine: s.Machine, Now: s.Now, Log: s.Log,
 	})
-}
-
-// sharedState implements losthosts.State.
-type sharedState struct{ s *Supervisor }
-
-func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }
-func (st sharedState) Reread()                     { st.s.reread() }
-func (st sharedState) ReceivesAlerts() bool        { return st.s.cluster.receivesAlerts() }
-
-func (st sharedState) EnsureQuorum(ctx context.Context) error { return st.s.ensureQuorum(ctx) }
-func (st sharedState) VersionsAgree(ctx context.Context) bool { return st.s.versionsAgree(ctx) }
-
-func (st sharedState) View(ctx context.Context, maxAge time.Duration) (cluster.View, error) {
-	return st.s.view(ctx, maxAge)
-}
-
-func (st sharedState) Directory(services []nova.Service) hostname.Directory {
-	return st.s.cloud(services)
-}
-
-func (st sharedState) Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error) {
-	return st.s.probeAll(ctx, nodes)
-}
-
-func (st sharedState) Ban(ctx context.Context, node string) error {
-	return st.s.Power.BanRemote(ctx, node)
-}
-
-func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
-
-func (st sharedState) TurnDelay(view cluster.View) time.Duration {
-	return time.Duration(supervisorsBefore(st.s.Owner, view)) * loop.TurnDelay
-}
-
-func (st sharedState) Fence(ctx context.Context, node string) error {
-	_, err := Fence(ctx, st.s.Power, st.s.viewNow, node)
-	return err
 }
 
 // notifyingMonitor wraps the query of Nova's services, so that the monitor gets every result and needs no poll of its own.

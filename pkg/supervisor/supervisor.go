@@ -149,7 +149,7 @@ type Supervisor struct {
 	aliveComputes atomic.Pointer[map[string]bool]
 	// monitor accounts for all compute hosts. It is nil without a cluster, and in a shell.
 	monitor *losthosts.Monitor
-	// verifications are the latest results of verifyArrivals.
+	// verifications are the latest results of the verifier.
 	verifications atomic.Pointer[[]verify.Verification]
 
 	quorum       *sharedQuery[bool]
@@ -207,7 +207,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		watching.Go(func() { s.watchDestinations(ctx) })
 	}
 	if s.Verifications != nil {
-		watching.Go(func() { s.verifyArrivals(ctx) })
+		watching.Go(func() { s.newVerifier().Run(ctx) })
 	}
 	if !s.inShell() && s.Reserve != "" {
 		watching.Go(func() { s.keepReserve(ctx) })

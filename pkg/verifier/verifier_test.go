@@ -1,4 +1,4 @@
-package supervisor
+package verifier
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
-func TestAHostIsPolledWhileItsResultsCanChange(t *testing.T) {
+func TestHostIsPolledWhileItsResultsCanChange(t *testing.T) {
 	recorded := func(phase record.Phase, active bool) verifiedHost {
 		stage := evacuationStage{known: true, recorded: true, phase: phase}
 		return verifiedHost{record: record.Record{Phase: phase}, stage: stage, listed: stage, active: active}
@@ -19,13 +19,13 @@ func TestAHostIsPolledWhileItsResultsCanChange(t *testing.T) {
 		result verify.State
 		want   time.Duration
 	}{
-		{"an owner evacuates it", recorded(evacuating, true), verify.Working, verify.PollInterval},
-		{"its phase has changed", verifiedHost{stage: evacuationStage{phase: evacuated}}, verify.Working, verify.PollInterval},
+		{"an owner evacuates it", recorded(record.Evacuating, true), verify.Working, verify.PollInterval},
+		{"its phase has changed", verifiedHost{stage: evacuationStage{phase: record.Evacuated}}, verify.Working, verify.PollInterval},
 		{"an instance is starting", verifiedHost{}, verify.Starting, verify.PollInterval},
 		{"an instance is faulty", verifiedHost{}, verify.NeedsLook, verify.RecheckInterval},
-		{"it is held, and an earlier owner's rebuilds may end", recorded(evacuating, false), verify.Working, verify.RecheckInterval},
-		{"it is evacuated, and its instances work", recorded(evacuated, false), verify.Working, 0},
-		{"its unfinished record was deleted", verifiedHost{record: record.Record{Phase: evacuating}}, verify.Working, 0},
+		{"it is held, and an earlier owner's rebuilds may end", recorded(record.Evacuating, false), verify.Working, verify.RecheckInterval},
+		{"it is evacuated, and its instances work", recorded(record.Evacuated, false), verify.Working, 0},
+		{"its unfinished record was deleted", verifiedHost{record: record.Record{Phase: record.Evacuating}}, verify.Working, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			results := verify.Verification{Results: []verify.Result{{State: c.result}}}

@@ -1,0 +1,63 @@
+package supervisor
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// sharedState is what the loops in other packages see of a supervisor. It implements losthosts.State and verifier.State.
+type sharedState struct{ s *Supervisor }
+
+func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }
+func (st sharedState) Reread()                     { st.s.reread() }
+func (st sharedState) ReceivesAlerts() bool        { return st.s.cluster.receivesAlerts() }
+
+func (st sharedState) EnsureQuorum(ctx context.Context) error { return st.s.ensureQuorum(ctx) }
+func (st sharedState) VersionsAgree(ctx context.Context) bool { return st.s.versionsAgree(ctx) }
+
+func (st sharedState) View(ctx context.Context, maxAge time.Duration) (cluster.View, error) {
+	return st.s.view(ctx, maxAge)
+}
+
+func (st sharedState) Directory(services []nova.Service) hostname.Directory {
+	return st.s.cloud(services)
+}
+
+func (st sharedState) Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error) {
+	return st.s.probeAll(ctx, nodes)
+}
+
+func (st sharedState) Ban(ctx context.Context, node string) error {
+	return st.s.Power.BanRemote(ctx, node)
+}
+
+func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
+
+func (st sharedState) TurnDelay(view cluster.View) time.Duration {
+	return time.Duration(st.Rank(view)) * loop.TurnDelay
+}
+
+func (st sharedState) Fence(ctx context.Context, node string) error {
+	_, err := Fence(ctx, st.s.Power, st.s.viewNow, node)
+	return err
+}
+
+func (st sharedState) Rank(view cluster.View) int { return supervisorsBefore(st.s.Owner, view) }
+func (st sharedState) ReserveWrite() bool         { return st.s.cache.reserveWrite(st.s.Now()) }
+
+func (st sharedState) Reads() int {
+	_, reads := st.s.cache.lastRead()
+	return reads
+}
+
+func (st sharedState) FencingTime(r record.Record, service nova.Service) history.FencingTime {
+	return st.s.serviceFencingTime(r, service)
+}

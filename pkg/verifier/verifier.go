@@ -1,0 +1,238 @@
+// Package verifier runs the verification of evacuated instances, which package verify defines. It has no owner: every
+// supervisor follows every host, and merges its results with the stored ones. The first supervisor by name does the
+// work. Each following one is half a minute later, and so finds nothing left to do unless those before it are dead, cut
+// off or of an older version.
+package verifier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+)
+
+const (
+	// roundInterval is the interval between rounds.
+	roundInterval = 5 * time.Second
+	// busyViewMaxAge is the maximum age of the cluster view while guests are starting, because no alert reports that the
+	// first supervisor was stopped. idleViewMaxAge applies otherwise.
+	busyViewMaxAge, idleViewMaxAge = 10 * time.Second, 5 * time.Minute
+	// writeInterval is the minimum interval between writes of results that are not new findings. After maxWriteDelay they
+	// are written even if Pacemaker's scheduler has not had its time.
+	writeInterval, maxWriteDelay = 15 * time.Second, 90 * time.Second
+	// linger is how long a finished verification stays in the store, so that every supervisor journals it.
+	linger = 30 * time.Second
+)
+
+// State is what the verifier needs of the supervisor in which it runs.
+type State interface {
+	// CachedRecords returns the records as last read, and Reads how often they were read. A change of the CIB causes a
+	// read.
+	CachedRecords() []cib.Stored
+	Reads() int
+	// View returns a view of the cluster that is no older than maxAge.
+	View(ctx context.Context, maxAge time.Duration) (cluster.View, error)
+	// Rank returns how many live supervisors come before this one.
+	Rank(view cluster.View) int
+	// EnsureQuorum returns an error unless this node may write.
+	EnsureQuorum(ctx context.Context) error
+	// ReserveWrite reports whether Pacemaker's scheduler has had its time since the last write. If so, it counts a write.
+	ReserveWrite() bool
+	// Directory returns the means to find a record's host among Nova's services.
+	Directory(services []nova.Service) hostname.Directory
+	// FencingTime returns when r's host, which has the given service, was fenced.
+	FencingTime(r record.Record, service nova.Service) history.FencingTime
+}
+
+// Options are the dependencies of a Verifier.
+type Options struct {
+	State State
+	Store cib.Verifications
+	// Services lists Nova's compute services, and Nova answers the queries about instances.
+	Services func(ctx context.Context) ([]nova.Service, error)
+	Nova     verify.Nova
+	// Timeout is how long an evacuated guest may show no sign of life. With zero, nothing is verified, and the stored
+	// verifications are deleted.
+	Timeout time.Duration
+	// OnResults receives all verifications every few seconds. It must not block.
+	OnResults func([]verify.Verification)
+	Now       func() time.Time
+	Log       *logrus.Entry
+}
+
+// Verifier verifies evacuated instances. Create one with New, and call Run once.
+type Verifier struct {
+	Options
+	tracker verify.Tracker
+	turns   loop.Turns
+	hosts   map[string]*verifiedHost // by the names of their records
+	// stored is the store's content as of the record cache's read number reads, and storedAt is when it last changed.
+	stored   map[string]verify.Verification
+	storedAt time.Time
+	reads    int
+	// unsavedSince is when a result was first found missing from the store; zero if none is.
+	unsavedSince time.Time
+}
+
+// verifiedHost is a host whose evacuated instances are being verified, or were while it still has a record.
+type verifiedHost struct {
+	// record is the last record that was seen; zero if only a stored verification was.
+	record record.Record
+	// stage is how far the evacuation is now, and listed how far it was when Nova's evacuations were last listed.
+	stage, listed evacuationStage
+	// active is true while the host is being evacuated. Rebuilds also continue during a hold.
+	active bool
+	// seen is when the host was first seen, or last had a record. polled is the time of its last poll.
+	seen, polled time.Time
+}
+
+// evacuationStage changes whenever instances may have arrived without an owner being at work any longer.
+type evacuationStage struct {
+	known, recorded bool
+	phase           record.Phase
+	claim           string
+}
+
+// New returns a verifier that is ready to Run.
+func New(o Options) *Verifier {
+	v := &Verifier{Options: o, hosts: map[string]*verifiedHost{}, reads: -1}
+	v.tracker = verify.Tracker{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now,
+		OnUnverified: func(host string, err error) {
+			o.Log.WithField("host", host).Debugf("an instance is not verified: %v", err)
+		}}
+	return v
+}
+
+// Run verifies evacuated instances until ctx ends.
+func (v *Verifier) Run(ctx context.Context) {
+	var failures loop.FailureLog
+	for range loop.Every(ctx, roundInterval, loop.AfterInterval) {
+		err := v.round(ctx)
+		if ctx.Err() != nil { // after a long round, the next one is due too
+			return
+		}
+		failures.Observe(err, v.Log, "verify the evacuated instances")
+	}
+}
+
+func (v *Verifier) round(ctx context.Context) error {
+	if err := v.load(ctx); err != nil {
+		return err
+	}
+	if v.Timeout == 0 { // nobody would recheck or delete what an earlier configuration has left
+		return v.deleteOne(ctx, slices.Sorted(maps.Keys(v.stored)))
+	}
+	v.noteRecords()
+	v.OnResults(v.tracker.All())
+	if len(v.hosts) == 0 {
+		return nil
+	}
+	maxAge := idleViewMaxAge
+	if slices.ContainsFunc(v.tracker.All(), func(one verify.Verification) bool { return one.Count(verify.Starting) > 0 }) {
+		maxAge = busyViewMaxAge
+	}
+	view, err := v.State.View(ctx, maxAge)
+	if err != nil || !view.Quorum {
+		return err
+	}
+	v.turns.Rank = v.State.Rank(view)
+	pollErr := v.poll(ctx)
+	if err := v.load(ctx); err != nil { // a poll takes seconds
+		return err
+	}
+	v.OnResults(v.tracker.All())
+	return errors.Join(pollErr, v.save(ctx), v.deleteOne(ctx, v.finish()))
+}
+
+func (v *Verifier) host(name string) *verifiedHost {
+	if v.hosts[name] == nil {
+		v.hosts[name] = &verifiedHost{seen: v.Now(), stage: evacuationStage{known: true}}
+	}
+	return v.hosts[name]
+}
+
+// noteRecords updates the hosts from their records. No instance has left a host that was never claimed.
+func (v *Verifier) noteRecords() {
+	for _, h := range v.hosts {
+		h.stage, h.active = evacuationStage{known: true}, false
+	}
+	for _, r := range v.State.CachedRecords() {
+		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
+			h := v.host(r.Host)
+			h.record, h.seen = r.Record, v.Now()
+			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && (r.Owner != "" || r.Total > 0)
+		}
+	}
+}
+
+// pollInterval returns how often the host is polled, or 0 if its results cannot change.
+func (h *verifiedHost) pollInterval(results verify.Verification) time.Duration {
+	switch {
+	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0:
+		return verify.PollInterval
+	// Even a record without an owner or counts may have rebuilds in progress: those that an earlier owner has requested.
+	case h.stage.recorded && h.record.Unfinished(), results.Open():
+		return verify.RecheckInterval
+	}
+	return 0
+}
+
+// poll polls the hosts that are due.
+func (v *Verifier) poll(ctx context.Context) error {
+	delay := v.turns.Delay()
+	var due []string
+	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
+		h := v.hosts[name]
+		interval := h.pollInterval(v.tracker.Get(name))
+		if interval > 0 && v.Now().Sub(h.polled) >= interval+delay-roundInterval/2 { // rounds are not exactly roundInterval apart
+			due, h.polled = append(due, name), v.Now()
+		}
+	}
+	due, err := v.identify(ctx, due)
+	failed := v.tracker.Poll(ctx, due, delay)
+	for _, name := range due {
+		if h := v.hosts[name]; failed[name] == nil {
+			h.listed = h.stage
+		}
+		err = cmp.Or(err, failed[name])
+	}
+	return err
+}
+
+// identify begins to track those of the hosts that are new, and returns all that are tracked. Nothing is evacuated
+// under a record that matches no single host in Nova.
+func (v *Verifier) identify(ctx context.Context, hosts []string) ([]string, error) {
+	untracked := func(name string) bool { return v.tracker.Get(name).Host == "" }
+	if !slices.ContainsFunc(hosts, untracked) {
+		return hosts, nil
+	}
+	services, err := v.Services(ctx)
+	cloud := v.State.Directory(services)
+	for _, name := range hosts {
+		if err != nil || !untracked(name) {
+			continue
+		}
+		h := v.hosts[name]
+		m := cloud.Of(h.record)
+		if m.State != hostname.Unique {
+			h.listed = h.stage
+			continue
+		}
+		since := v.State.FencingTime(h.record, m.Service).ArrivalsSince()
+		v.tracker.Track(verify.Verification{Host: name, Source: m.Service.Host, Since: since.UTC().Truncate(time.Second)})
+	}
+	return slices.DeleteFunc(hosts, untracked), err
+}
