@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/xrash/smetrics"
-
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/suggest"
 )
 
 // UnknownParameters returns a warning for each parameter that none of our agents accepts, since it would otherwise be
@@ -23,10 +22,7 @@ func UnknownParameters(given map[string]string) (warnings []string) {
 		if given[name] == "" || isPacemakerParameter(canonical) || slices.Contains(known, canonical) {
 			continue
 		}
-		hint := ""
-		if suggestion := closestName(canonical, known); suggestion != "" {
-			hint = ": did you mean " + suggestion + "?"
-		}
+		hint := suggest.Hint(suggest.Closest(canonical, known))
 		warnings = append(warnings, fmt.Sprintf("unknown parameter %s is ignored%s", name, hint))
 	}
 	return warnings
@@ -37,16 +33,4 @@ func isPacemakerParameter(name string) bool {
 	return strings.HasPrefix(name, "pcmk_") || strings.HasPrefix(name, "CRM_meta_") ||
 		slices.Contains([]string{
 			"crm_feature_set", "nodename", "force", "provides", "priority", "stonith_timeout"}, name)
-}
-
-// closestName returns the known name that is most similar to name, or "" if none is within an edit distance of two.
-func closestName(name string, known []string) string {
-	best, bestDistance := "", 3
-	for _, k := range known {
-		d := smetrics.WagnerFischer(strings.ReplaceAll(name, "_", ""), strings.ReplaceAll(k, "_", ""), 1, 1, 1)
-		if d < bestDistance {
-			best, bestDistance = k, d
-		}
-	}
-	return best
 }

@@ -38,12 +38,7 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 	if n < 0 {
 		return args
 	}
-	takesValue := map[string]bool{}
-	for _, flag := range commands[n].Flags {
-		for _, name := range flag.Names() {
-			takesValue[name] = flag.(cli.DocGenerationFlag).TakesValue()
-		}
-	}
+	takesValue := optionsOf(commands[n].Flags)
 	for _, name := range obsoleteOptions[args[1]] {
 		takesValue[name] = name != "leave-error"
 	}
@@ -75,4 +70,15 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 		options, rest = append(options, "--"), rest[1:]
 	}
 	return slices.Concat(args[:2], options, names, rest)
+}
+
+// optionsOf maps each name of the flags to whether the option takes a value.
+func optionsOf(flags []cli.Flag) map[string]bool {
+	takesValue := map[string]bool{}
+	for _, flag := range flags {
+		for _, name := range flag.Names() {
+			takesValue[name] = flag.(cli.DocGenerationFlag).TakesValue()
+		}
+	}
+	return takesValue
 }

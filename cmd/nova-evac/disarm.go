@@ -184,17 +184,19 @@ func resolveDisarmName(c *cli.Context, members supervisor.Membership, name strin
 		return "", err
 	}
 	m := hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
-	return m.Service.Host, m.Err()
+	return m.Service.Host, m.ArgumentErr()
 }
 
 // findDisarmed returns the maintenance window that name refers to.
 func findDisarmed(all []record.Disarmed, name string) (record.Disarmed, error) {
 	var names []hostname.Names
+	var hosts []string
 	for _, d := range all {
 		if d.Host == name {
 			return d, nil
 		}
 		names = append(names, hostname.Names{Host: d.Host})
+		hosts = append(hosts, d.Host)
 	}
 	wholeCloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
 	switch matches := hostname.Pick(names, name); {
@@ -207,5 +209,5 @@ func findDisarmed(all []record.Disarmed, name string) (record.Disarmed, error) {
 		return record.Disarmed{}, fmt.Errorf("arm: %s is disarmed because the whole cloud is: "+
 			"run 'nova-evac arm' to end that window", name)
 	}
-	return record.Disarmed{}, fmt.Errorf("arm: %s is not disarmed", displayName(name))
+	return record.Disarmed{}, fmt.Errorf("arm: %s is not disarmed%s", displayName(name), hostname.Hint(name, hosts))
 }

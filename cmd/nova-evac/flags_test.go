@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -58,7 +59,7 @@ func TestNoOptionIsRefusedThatWasEverOffered(t *testing.T) {
 		seen[words[0]] = true
 		for _, option := range words[1:] {
 			for _, args := range [][]string{{"--" + option, "1", "NAME"}, {"NAME", "--" + option + "=1"}} {
-				if err := parse(slices.Concat([]string{words[0]}, args)); err != nil && strings.Contains(err.Error(), "not defined") {
+				if err := parse(slices.Concat([]string{words[0]}, args)); errors.Is(err, errUnknownOption) {
 					t.Errorf("%s %q: %v", words[0], args, err)
 				}
 			}
@@ -67,7 +68,7 @@ func TestNoOptionIsRefusedThatWasEverOffered(t *testing.T) {
 	if !seen["gate"] || !seen["resume"] {
 		t.Errorf("only these were tried: %v", seen)
 	}
-	if err := parse([]string{"gate", "--frobnicate"}); err == nil {
+	if err := parse([]string{"gate", "--frobnicate"}); !errors.Is(err, errUnknownOption) {
 		t.Error("an option that was never offered is taken")
 	}
 }
@@ -77,9 +78,10 @@ func parse(args []string) error {
 	app := cli.App{Commands: commands(), Writer: io.Discard, ErrWriter: io.Discard}
 	for _, c := range app.Commands {
 		c.Action = func(*cli.Context) error { return nil }
-		c.OnUsageError = usageError
 	}
-	return app.Run(optionsFirst(app.Commands, slices.Concat([]string{"nova-evac"}, args)))
+	args = optionsFirst(app.Commands, slices.Concat([]string{"nova-evac"}, args))
+	reportUsageErrors(&app, args)
+	return app.Run(args)
 }
 
 func TestFormerOptionsLeaveTheOthersAsTheyAre(t *testing.T) {

@@ -114,25 +114,23 @@ func runCLI(ctx context.Context, args []string) int {
 		Writer:               sanitizer{os.Stdout},
 		ErrWriter:            sanitizer{os.Stderr},
 		Commands:             commands(),
-		CommandNotFound:      func(_ *cli.Context, name string) { unknown = unknownCommand(name) },
-		OnUsageError:         usageError,
+		CommandNotFound:      func(c *cli.Context, name string) { unknown = unknownCommand(c.App, name) },
 		ExitErrHandler:       func(*cli.Context, error) {},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
-				return unknownCommand(c.Args().First())
+				return unknownCommand(c.App, c.Args().First())
 			}
 			return cli.ShowAppHelp(c)
 		},
 	}
-	for _, command := range app.Commands {
-		command.OnUsageError = usageError
-	}
+	args = optionsFirst(app.Commands, args)
+	reportUsageErrors(app, args)
 	if len(args) < 2 || args[1] != "supervise" {
 		var stop context.CancelFunc
 		ctx, stop = cancelOnHangup(ctx)
 		defer stop()
 	}
-	err := cmp.Or(app.RunContext(ctx, optionsFirst(app.Commands, args)), unknown)
+	err := cmp.Or(app.RunContext(ctx, args), unknown)
 	var exitErr *exitError
 	if err != nil && ctx.Err() != nil && !errors.As(err, &exitErr) {
 		err = &exitError{exitNotYet, err} // it failed because it was interrupted
@@ -193,12 +191,6 @@ func misuse(format string, args ...any) error {
 func refused(format string, args ...any) error {
 	return &exitError{exitFailed, fmt.Errorf(format, args...)}
 }
-
-func unknownCommand(name string) error {
-	return misuse("unknown command %q; 'nova-evac help' lists the commands", name)
-}
-
-func usageError(_ *cli.Context, err error, _ bool) error { return &exitError{exitMisuse, err} }
 
 // exitCode maps the result of a command to its exit code.
 func exitCode(err error) int {

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/fence"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -97,7 +98,7 @@ func showStatus(c *cli.Context) error {
 	names := c.Args().Slice()
 	for _, name := range names {
 		if len(status.Named(hosts, name)) == 0 {
-			return refused("status: there is no record of host %s: it was not fenced, or returned to service", name)
+			return noRecordError(name, hosts)
 		}
 	}
 	if c.Bool("watch") {
@@ -121,6 +122,16 @@ func showStatus(c *cli.Context) error {
 			NoSupervisor: onCluster && !supervisor.OK, Census: supervisor.Census, Unsupervised: unsupervised,
 		})
 	}}.print(c, format)
+}
+
+// noRecordError returns the error for a name that matches none of the hosts.
+func noRecordError(name string, hosts []status.Host) error {
+	var known []string
+	for _, h := range hosts {
+		known = append(known, h.Host)
+	}
+	return refused("status: there is no record of host %s: it was not fenced, or returned to service%s",
+		name, hostname.Hint(name, known))
 }
 
 // watchStatus shows the hosts that poll returns, until it is interrupted.

@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/suggest"
 )
 
 // cloudEntry is one cloud in clouds.yaml, secure.yaml or clouds-public.yaml. Dashes in its keys are normalized to
@@ -196,7 +197,8 @@ func loadCloud(name, region string, sources Sources) (found map[string]string, w
 	}
 	e, ok := entries[name]
 	if !ok {
-		return fail(fmt.Errorf("there is no such entry in %s", path))
+		hint := suggest.Hint(suggest.Closest(name, slices.Collect(maps.Keys(entries))))
+		return fail(fmt.Errorf("there is no such entry in %s%s", path, hint))
 	}
 	siblingDir := filepath.Dir(path)
 	securePath, entries, err := sources.readClouds("secure", "OS_CLIENT_SECURE_FILE", siblingDir)

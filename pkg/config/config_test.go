@@ -279,6 +279,8 @@ func TestWhatCannotBeUnderstoodIsNamed(t *testing.T) {
 		{"several at once", Sources{Given: map[string]string{"max_in_flight": "-1", "api_timeout": "-1s"}}, []string{"max_in_flight", "api_timeout"}},
 		{"a cloud that has no entry", Sources{Given: map[string]string{"cloud": "none"}, CloudsDirs: []string{dir}},
 			[]string{"cloud none: there is no such entry in " + dir}},
+		{"a misspelt cloud", Sources{Given: map[string]string{"cloud": "prdo"}, CloudsDirs: []string{dir}},
+			[]string{"did you mean prod?"}},
 		{"a cloud without a file", Sources{Given: map[string]string{"cloud": "prod"}, CloudsDirs: []string{"/nonexistent"}},
 			[]string{"cloud prod: no clouds.yaml in /nonexistent"}},
 		{"a file that OS_CLIENT_CONFIG_FILE names and that is not there",

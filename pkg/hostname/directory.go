@@ -218,15 +218,37 @@ func (m Match) Err() error {
 	case len(m.all) == 0:
 		e.Message = "Nova has no nova-compute service at all"
 	default:
-		var known []string
-		for _, s := range m.all {
-			known = append(known, s.Host)
-		}
-		slices.Sort(known)
-		e.Message = fmt.Sprintf("Nova has no such nova-compute, only %s: check the hook's pcmk_host_map",
-			Abridged(known, 8))
+		e.Message = m.noSuchHost() + ": check the hook's pcmk_host_map"
 	}
 	return e
+}
+
+// ArgumentErr is Err for a name that an operator has typed, which the host map has no part in.
+func (m Match) ArgumentErr() error {
+	e := &nova.Error{Op: "host " + m.Name, Kind: nova.ErrNotFound}
+	switch {
+	case m.State == Ambiguous:
+		e.Message = fmt.Sprintf("the name matches %s: use the full name", strings.Join(m.Names(), ", "))
+	case m.State == Unknown && len(m.all) > 0:
+		e.Message = m.noSuchHost() + Hint(m.Name, m.allHosts())
+	default:
+		return m.Err()
+	}
+	return e
+}
+
+func (m Match) noSuchHost() string {
+	return "Nova has no such nova-compute, only " + Abridged(m.allHosts(), 8)
+}
+
+// allHosts returns the names of all of Nova's hosts, sorted.
+func (m Match) allHosts() []string {
+	var hosts []string
+	for _, s := range m.all {
+		hosts = append(hosts, s.Host)
+	}
+	slices.Sort(hosts)
+	return hosts
 }
 
 // Names returns the host names of all candidates, best first.

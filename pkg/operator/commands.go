@@ -125,7 +125,7 @@ func (o Commands) change(ctx context.Context, host string, update func(record.Re
 	matches := hostname.Recorded(all, host)
 	switch {
 	case len(matches) == 0:
-		return fmt.Errorf("host %s: %w", host, ErrNoRecord)
+		return fmt.Errorf("host %s: %w%s", host, ErrNoRecord, hostname.RecordedHint(host, all))
 	case len(matches) > 1:
 		return ambiguousNameError(host, matches)
 	}

@@ -27,7 +27,11 @@ func (o Commands) Dismiss(ctx context.Context, store cib.Verifications, host str
 		return 0, err
 	}
 	var names []hostname.Names
+	var withFindings []string
 	for _, v := range all {
+		if v.Count(verify.NeedsLook) > 0 {
+			withFindings = append(withFindings, v.Host)
+		}
 		names = append(names, hostname.Names{Host: v.Host, Node: v.Source})
 	}
 	var dismissed []verify.Verification
@@ -38,9 +42,11 @@ func (o Commands) Dismiss(ctx context.Context, store cib.Verifications, host str
 	}
 	switch {
 	case findings == 0:
-		return 0, fmt.Errorf("host %s: no instance that was evacuated from it needs a look", host)
+		return 0, fmt.Errorf("host %s: no instance that was evacuated from it needs a look%s", host,
+			hostname.Hint(host, withFindings))
 	case len(dismissed) > 1:
-		return 0, fmt.Errorf("host %s: the name matches %s and %s: give the full name", host, dismissed[0].Host, dismissed[1].Host)
+		return 0, fmt.Errorf("host %s: the name matches %s and %s: give the full name", host,
+			dismissed[0].Host, dismissed[1].Host)
 	}
 	return findings, store.PutVerifications(ctx, dismissed)
 }

@@ -138,7 +138,7 @@ func (f lookupResult) service(name string) (nova.Service, error) {
 	case f.record == nil && f.unresolved != nil:
 		return nova.Service{}, unresolvedRecordError(name, f.unresolved.Host)
 	case f.record == nil:
-		return f.match.Service, f.match.Err()
+		return f.match.Service, f.match.ArgumentErr()
 	case f.match.State == hostname.Unique && f.cloud.Of(f.record.Record).State == hostname.Unique:
 		return f.match.Service, nil
 	}

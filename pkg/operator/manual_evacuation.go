@@ -52,7 +52,7 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, 
 	if err != nil {
 		return cib.Stored{}, err
 	}
-	if err := lookup.match.Err(); err != nil {
+	if err := lookup.match.ArgumentErr(); err != nil {
 		return cib.Stored{}, err
 	}
 	service := lookup.match.Service
