@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -42,6 +43,9 @@ func documentationCommand() *cli.Command {
 	}
 }
 
+// longAlias matches an alias of several letters in the fish completion, which urfave/cli declares as a short option.
+var longAlias = regexp.MustCompile(`( -l \S+) -s (\S{2,})`)
+
 // documentation returns the contents of the files, by name.
 func documentation(app *cli.App) (map[string]string, error) {
 	fish, err := app.ToFishCompletion()
@@ -49,6 +53,7 @@ func documentation(app *cli.App) (map[string]string, error) {
 		return nil, fmt.Errorf("fish completion: %w", err)
 	}
 	fish = strings.ReplaceAll(fish, "`", "") // in a usage text, they mark the name of the flag's value
+	fish = longAlias.ReplaceAllString(fish, "$1 -l $2")
 	files := map[string]string{"nova-evac.8": commandPage(app), "nova-evac.fish": fish}
 	for name, metadata := range map[string]string{
 		"fence_nova_evac.8":              agents.Hook.Metadata(),

@@ -23,8 +23,11 @@ func parameterFlags(groupsOrNames ...string) (flags []cli.Flag) {
 	return flags
 }
 
+// flagAliases are the other names of the parameters' flags. The openstack command has --os-cloud.
+var flagAliases = map[string][]string{"cloud": {"os-cloud"}}
+
 func newFlag(p config.Parameter) *parameterFlag {
-	return &parameterFlag{&cli.GenericFlag{Name: flagName(p), Usage: p.Short,
+	return &parameterFlag{&cli.GenericFlag{Name: flagName(p), Aliases: flagAliases[p.Name], Usage: p.Short,
 		Value: &flagValue{p.Default, p.Kind == config.YesNo}}, p}
 }
 
@@ -47,7 +50,7 @@ func (f *parameterFlag) TakesValue() bool { return f.parameter.Kind != config.Ye
 // String returns the flag's line in a help text. It omits the default of a switch that is off by default.
 func (f *parameterFlag) String() string {
 	p := f.parameter
-	line := "--" + f.Name
+	line := "--" + strings.Join(f.Names(), ", --")
 	if f.TakesValue() {
 		line += " " + strings.ToUpper(p.Placeholder)
 	}

@@ -16,7 +16,8 @@ type formats []string
 
 // flag returns the --output option. suffix is appended to its usage text.
 func (f formats) flag(suffix string) cli.Flag {
-	return &cli.StringFlag{Name: "output", Usage: "`FORMAT`: " + f.alternatives() + suffix, Value: f[0]}
+	return &cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: f[0],
+		Usage: "`FORMAT`: " + f.alternatives() + suffix}
 }
 
 // selected returns the format that the operator requested.
