@@ -24,7 +24,8 @@ func planCommand() *cli.Command {
 		Description: "" +
 			"Shows the evacuation order, which instances would not be recovered and why, where they fit, " +
 			"and the duration. It\n" +
-			"changes nothing. It uses the settings of the supervisors; options given here override them.",
+			"changes nothing. It uses the settings of the supervisors. To try other rules or limits, " +
+			"give them as options.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
 			planFormats.flag("")),
 		Action: func(c *cli.Context) error {
@@ -65,6 +66,7 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	}
 	durations, durationsErr := check.EvacuationDurations(c.Context, conn.nova)
 	plan = check.NewForecast(facts, host, predictions, durations)
+	plan.Notes = append(plan.Notes, trialNotes(conn.cfg)...)
 	if h.Recorded {
 		plan.Notes = append(plan.Notes, recordNote(h.Record))
 		if node := h.Record.NodeName(); node != host {

@@ -28,7 +28,8 @@ func rehearseCommand() *cli.Command {
 		ArgsUsage: "NAME…",
 		Description: "Copies the current state of the cloud into a simulation. " +
 			"There the hosts lose power, and the real code evacuates\n" +
-			"them within seconds. Your cloud is not changed. The report has the format of 'nova-evac report'.",
+			"them within seconds. Your cloud is not changed. The report has the format of 'nova-evac report'.\n" +
+			"It uses the settings of the supervisors. To try other rules or limits, give them as options.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
 			&cli.BoolFlag{
 				Name: "owner-dies",
@@ -88,7 +89,7 @@ func rehearseCommand() *cli.Command {
 type assumptions struct {
 	// basis is a phrase with the assumed duration of one evacuation, and its source.
 	basis string
-	// caveats name what the simulation cannot judge, and assumes to go well.
+	// caveats name the options that are not live, and what the simulation cannot judge and assumes to go well.
 	caveats []string
 }
 
@@ -130,6 +131,7 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 	if notes.caveats, err = cloudFacts(c.Context, conn.nova, configured, &f); err != nil {
 		return f, notes, err
 	}
+	notes.caveats = append(trialNotes(conn.cfg), notes.caveats...)
 	f.Now = time.Now()
 	f.Rebuild, notes.basis, err = rebuildTime(c, conn.nova)
 	return f, notes, err

@@ -78,6 +78,19 @@ func warnOfUnknownPolicy(c *cli.Context, cfg config.Config) {
 		cfg.UnknownPolicy, strings.Join(names, ", "))
 }
 
+// trialNotes returns a note for each option of a prediction that the supervisors may not share.
+func trialNotes(cfg config.Config) []string {
+	var notes []string
+	for _, t := range cfg.Trials {
+		live := "A real evacuation uses the supervisors' value, which is unknown here."
+		if t.LiveKnown {
+			live = fmt.Sprintf("A real evacuation uses the cluster's %s=%q.", t.Name, t.Live)
+		}
+		notes = append(notes, fmt.Sprintf("This is a trial of %s=%q. %s", t.Name, t.Value, live))
+	}
+	return notes
+}
+
 // evacuationFlags returns the flags of a command that evacuates if no supervisor runs. Its help text has a group for
 // those that count only then.
 func evacuationFlags() []cli.Flag {

@@ -14,7 +14,7 @@ type NamedValue struct{ Name, Value string }
 // ForAgents returns the parameters that the agents need to reach the cloud that sources describe, for storing in the
 // cluster's configuration. It never returns a secret; the error then explains how to keep the secret in a file.
 func ForAgents(sources Sources) ([]NamedValue, error) {
-	layers, _, err := sources.layers()
+	layers, _, err := sources.layers(sources.resource())
 	if err != nil {
 		return nil, err
 	}

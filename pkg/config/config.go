@@ -77,6 +77,8 @@ type Config struct {
 	// UnknownPolicy is non-nil if part of the resource's policy is missing from the configuration. A command that would
 	// evacuate by itself must then refuse.
 	UnknownPolicy *UnknownPolicyError
+	// Trials are the parameters in which a prediction with this configuration may differ from a real evacuation.
+	Trials []Trial
 }
 
 // powerOnNever is the value of power_on that leaves powering on to the operator.
@@ -102,6 +104,13 @@ func (s Sources) env(name string) string {
 		return ""
 	}
 	return s.Env(name)
+}
+
+func (s Sources) resource() Resource {
+	if s.Resource == nil {
+		return Resource{}
+	}
+	return s.Resource()
 }
 
 // expandPath makes path absolute, and expands a leading ~ to the user's home directory.
@@ -147,7 +156,9 @@ func selectAuthType(source map[string]string) map[string]string {
 // the log. The error joins one line for each invalid value. cfg still holds all other values, so that the caller can
 // add the errors of Validate.
 func Load(sources Sources) (cfg Config, warnings []string, err error) {
-	layers, resource, err := sources.layers()
+	live := sources.resource()
+	cfg.Trials = live.trials(sources.Given)
+	layers, resource, err := sources.layers(live)
 	var entry map[string]string // from clouds.yaml
 	explicit := merge(layers)
 	if cloud := explicit["cloud"]; cloud != "" {
@@ -221,12 +232,8 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 
 // layers returns the sources in order of precedence, without clouds.yaml and the defaults. settings is the part of the
 // cluster's resource that is always among them.
-func (s Sources) layers() (layers []map[string]string, settings Resource, err error) {
+func (s Sources) layers(resource Resource) (layers []map[string]string, settings Resource, err error) {
 	given, env := selectAuthType(Canonicalize(s.Given)), selectAuthType(environment(s.env))
-	var resource Resource
-	if s.Resource != nil {
-		resource = s.Resource()
-	}
 	var login map[string]string
 	switch {
 	case given["cloud"] != "":

@@ -194,7 +194,7 @@ func TestTheFirstSourceThatHasAValueWins(t *testing.T) {
 				t.Fatal(err, warnings)
 			}
 			if diff := cmp.Diff(tt.want, got, cmp.Transformer("reveal", func(s Secret) string { return string(s) }),
-				cmpopts.IgnoreFields(nova.Options{}, "Renew")); diff != "" {
+				cmpopts.IgnoreFields(nova.Options{}, "Renew"), cmpopts.IgnoreFields(Config{}, "Trials")); diff != "" {
 				t.Error(diff)
 			}
 		})

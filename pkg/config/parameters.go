@@ -313,7 +313,7 @@ func table(c *Config) []Parameter {
 				"with the failed host in any case.",
 		},
 		{
-			Name: "instance_rules", Group: Evacuation, Kind: Rules, WhenUnset: "all", Placeholder: "rules",
+			Name: "instance_rules", Group: Planning, Kind: Rules, WhenUnset: "all", Placeholder: "rules",
 			dest:  &c.Supervisor.Policy.Rules.Instances,
 			Short: "rules that select the instances to evacuate",
 			Long: "Comma-separated rules that select which instances are evacuated, and which of those are stopped " +
@@ -338,7 +338,7 @@ func table(c *Config) []Parameter {
 				"next tier. It gives the applications in the instances time to start.",
 		},
 		{
-			Name: "local_disks", Group: Evacuation, Kind: OneOf, Default: rules.Evacuate, Placeholder: "what",
+			Name: "local_disks", Group: Planning, Kind: OneOf, Default: rules.Evacuate, Placeholder: "what",
 			dest:   &c.Supervisor.Policy.Rules.LocalDisks,
 			Values: []string{rules.Evacuate, rules.Leave},
 			Short:  "what to do with instances that have local disks",
