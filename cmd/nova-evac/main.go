@@ -153,7 +153,8 @@ func commands() []*cli.Command {
 			all = append(all, command)
 		}
 	}
-	add("Configuration and readiness", setupCommand(), checkCommand(), planCommand(), rehearseCommand())
+	add("Configuration and readiness", setupCommand(), checkCommand(), planCommand(), rehearseCommand(),
+		testWebhookCommand())
 	add("Maintenance", disarmCommand(), armCommand())
 	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
 		forgetCommand(), retryCommand(), reportCommand())

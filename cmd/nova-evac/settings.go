@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,15 +24,18 @@ func load(c *cli.Context) (config.Config, error) { return loadFrom(sources(c), c
 func sources(c *cli.Context) config.Sources {
 	src := config.Sources{Given: givenParameters(c), Env: os.Getenv}
 	if !c.IsSet("records") {
-		src.Resource = sync.OnceValue(func() config.Resource {
-			cib, err := cluster.ReadConfig(c.Context)
-			if err != nil {
-				return config.UnreadableResource(err)
-			}
-			return config.FromResource(cib, config.SecretsDir)
-		})
+		src.Resource = sync.OnceValue(func() config.Resource { return clusterResource(c.Context) })
 	}
 	return src
+}
+
+// clusterResource reads the parameters of the cluster's nova-evacuate resource.
+func clusterResource(ctx context.Context) config.Resource {
+	cib, err := cluster.ReadConfig(ctx)
+	if err != nil {
+		return config.UnreadableResource(err)
+	}
+	return config.FromResource(cib, config.SecretsDir)
 }
 
 // loadFrom loads and validates a configuration, and writes its warnings to warn.
