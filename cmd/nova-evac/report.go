@@ -23,9 +23,11 @@ var reportFormats = formats{"text", "json", "html"}
 func reportCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "report",
-		Usage:     "show an evacuation's timeline, and each instance's downtime and verification",
-		ArgsUsage: "NAME",
-		Description: "Instances and their states come from Nova and the record, " +
+		Usage:     "list past evacuations, or show one's timeline, downtimes and verification",
+		ArgsUsage: "[NAME]",
+		Description: "Without NAME, this lists the evacuations that Nova has records of. " +
+			"With NAME, it shows that host's latest one.\n" +
+			"Instances and their states come from Nova and the record, " +
 			"and are the same on every controller. The journal of\n" +
 			"this machine's supervisor adds owners, takeovers, holds and boot times. " +
 			"Instances that no supervisor has\n" +
@@ -35,6 +37,9 @@ func reportCommand() *cli.Command {
 				DefaultText: "the latest"},
 			reportFormats.flag(", a self-contained page with a chart")),
 		Action: func(c *cli.Context) error {
+			if !c.Args().Present() {
+				return listEvacuations(c)
+			}
 			name, format, err := oneHost(c, reportFormats)
 			if err != nil {
 				return err
@@ -49,6 +54,28 @@ func reportCommand() *cli.Command {
 			return printout{value: r, text: r.Text, custom: r.HTML}.print(c, format)
 		},
 	}
+}
+
+// listEvacuations implements `report` without a host.
+func listEvacuations(c *cli.Context) error {
+	format, err := reportFormats.selected(c)
+	switch {
+	case err != nil:
+		return err
+	case format == "html":
+		return misuse("report: --output html needs a host: nova-evac report --output html NAME")
+	case c.IsSet("gen"):
+		return misuse("report: --gen needs a host: nova-evac report --gen %d NAME", c.Int("gen"))
+	}
+	conn, err := openConnections(c)
+	if err != nil {
+		return err
+	}
+	list, err := report.NewList(c.Context, conn.nova)
+	if err != nil {
+		return err
+	}
+	return printout{value: list, text: list.Text}.print(c, format)
 }
 
 func makeReport(c *cli.Context, name string) (report.Report, error) {
