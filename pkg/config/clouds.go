@@ -154,7 +154,7 @@ func (e cloudEntry) parameters() (map[string]string, error) {
 	}
 	found := map[string]string{}
 	for _, p := range parameters {
-		if text := get(p.Clouds...); text != "" {
+		if text := p.trim(get(p.Clouds...)); text != "" {
 			found[p.Name] = text
 		}
 	}
@@ -259,7 +259,7 @@ func (s Sources) readClouds(name, variable, siblingDir string) (path string, ent
 		Public map[string]cloudEntry `yaml:"public-clouds"`
 	}
 	if err := yaml.Unmarshal(text, &file); err != nil {
-		return path, nil, fmt.Errorf("%s: %w", path, redactValues(err))
+		return path, nil, fmt.Errorf("%s: %w%s", path, redactValues(err), tabHint(text))
 	}
 	if file.Public != nil {
 		return path, file.Public, nil
@@ -270,7 +270,7 @@ func (s Sources) readClouds(name, variable, siblingDir string) (path string, ent
 // findClouds returns the path in variable, or else searches siblingDir and then openstacksdk's directories
 // (CONFIG_FILES in openstack/config/loader.py).
 func (s Sources) findClouds(name, variable, siblingDir string) (string, error) {
-	if path := s.env(variable); path != "" {
+	if path := strings.TrimSpace(s.env(variable)); path != "" {
 		return s.expandPath(path), nil
 	}
 	dirs := s.CloudsDirs
@@ -298,6 +298,16 @@ func (s Sources) findClouds(name, variable, siblingDir string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("no %s.yaml in %s", name, strings.Join(dirs, ", "))
+}
+
+// tabHint returns the end of a message that names the first line of a YAML file that is indented with a tab, or "".
+func tabHint(text []byte) string {
+	for n, line := range strings.Split(string(text), "\n") {
+		if strings.HasPrefix(strings.TrimLeft(line, " "), "\t") {
+			return fmt.Sprintf("; line %d is indented with a tab, and YAML allows only spaces", n+1)
+		}
+	}
+	return ""
 }
 
 var quotedValue = regexp.MustCompile("`[^`]*`")

@@ -52,6 +52,8 @@ type Config struct {
 	Nova nova.Options
 	// Cloud names the clouds.yaml entry that was used, if any.
 	Cloud string
+	// CloudUnreadable is true if Load has failed to read that entry.
+	CloudUnreadable bool
 	// AuthType is the value of auth_type, if set.
 	AuthType string
 	// PasswordFile is the file whose first line became Nova.Password, if any.
@@ -165,6 +167,7 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 		var cloudErr error
 		entry, warnings, cloudErr = loadCloud(cloud, explicit["region_name"], sources)
 		err = errors.Join(err, cloudErr)
+		cfg.CloudUnreadable = cloudErr != nil
 		layers = append(layers, selectAuthType(entry))
 	}
 	values := merge(append(layers, collectValues(func(p Parameter) string { return p.Default })))
@@ -290,6 +293,9 @@ func merge(layers []map[string]string) map[string]string {
 // Validate checks that the configuration is sufficient to query Nova. It reads certificate files, but does not use the
 // network. The error joins one line for each problem, with the parameter, the mistake and the remedy.
 func (c Config) Validate() error {
+	if c.CloudUnreadable { // Load has reported that, and the entry may well have everything
+		return nil
+	}
 	var problems []error
 	missing := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	n := c.Nova
@@ -344,7 +350,7 @@ func ReadSecret(parameter, path string) (secret Secret, warning string, err erro
 		return "", "", safefile.Errorf("%s: %w", parameter, err)
 	}
 	line, _, _ := strings.Cut(string(content), "\n")
-	line = strings.TrimSuffix(line, "\r")
+	line, _, _ = strings.Cut(line, "\r")
 	if line == "" {
 		return "", "", safefile.Errorf("%s %s: the first line is empty: it must contain the secret", parameter, path)
 	}

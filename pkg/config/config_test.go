@@ -330,6 +330,7 @@ func TestPasswordFileGivesItsFirstLine(t *testing.T) {
 	}{
 		{"with its spaces and without the line's end", " p w \nmore", 0o600, nil, " p w ", ""},
 		{"of a file from Windows", "pw\r\n", 0o640, nil, "pw", ""},
+		{"of a file with CR line ends", "pw\rmore\r", 0o640, nil, "pw", ""},
 		{"with a warning where everybody can read it", "pw", 0o644, nil, "pw", "is world-readable: restrict it with chmod 600"},
 		{"but not where a password was given too", "pw", 0o600, map[string]string{"password": "given"}, "given", "is ignored: a password is also set"},
 	}

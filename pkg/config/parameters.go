@@ -581,15 +581,21 @@ func Canonicalize(given map[string]string) map[string]string {
 			if !ok || wantAlias != (spelling != name) || known[name] != "" {
 				continue
 			}
-			if lookup(name).Kind != Password {
-				value = strings.TrimSpace(value)
-			}
-			if value != "" {
+			if value = lookup(name).trim(value); value != "" {
 				known[name] = value
 			}
 		}
 	}
 	return known
+}
+
+// trim removes the white space around a value, such as the carriage returns of an openrc from Windows. It leaves a
+// password as it is.
+func (p Parameter) trim(value string) string {
+	if p.Kind == Password {
+		return value
+	}
+	return strings.TrimSpace(value)
 }
 
 // DisablesHook reports whether this value of record_only turns the fence hook into a no-op, as it does fence_compute.
@@ -612,7 +618,7 @@ func collectValues(valueOf func(Parameter) string) map[string]string {
 func environment(env func(string) string) map[string]string {
 	return collectValues(func(p Parameter) string {
 		for _, variable := range p.Env {
-			if value := env(variable); value != "" {
+			if value := p.trim(env(variable)); value != "" {
 				return value
 			}
 		}

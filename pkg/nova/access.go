@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 
@@ -173,4 +175,22 @@ func domainOf(id, name string) (onlyID, onlyName string) {
 		return id, ""
 	}
 	return "", cmp.Or(name, DefaultDomain)
+}
+
+// whiteSpaceHint returns a sentence to append to a refused login if the secret begins or ends with white space, which
+// an editor does not show. The secret is not trimmed, because Keystone allows white space in it.
+func (a *access) whiteSpaceHint() string {
+	name, secret := "password", a.auth.Password
+	if a.auth.ApplicationCredentialSecret != "" {
+		name, secret = "application credential's secret", a.auth.ApplicationCredentialSecret
+	}
+	switch {
+	case strings.HasSuffix(secret, "\r"):
+		return " The " + name + " ends with a carriage return: convert the file that sets it to Unix line ends."
+	case strings.TrimRightFunc(secret, unicode.IsSpace) != secret:
+		return " The " + name + " ends with a space or other white space: remove that, unless it is intended."
+	case strings.TrimLeftFunc(secret, unicode.IsSpace) != secret:
+		return " The " + name + " begins with a space or other white space: remove that, unless it is intended."
+	}
+	return ""
 }

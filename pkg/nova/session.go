@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -67,6 +68,9 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	case errors.As(token.Err, &refused):
 		message, _ := classify(refused.Actual, refused.ResponseHeader, refused.Body)
 		message = c.recordRetryAfter(c.identity, refused.Actual, refused.ResponseHeader, c.clean(message))
+		if refused.Actual == http.StatusUnauthorized {
+			message += a.whiteSpaceHint()
+		}
 		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
 	case isTooLong(token.Err):
 		message := fmt.Sprintf("Keystone's response is larger than %d MB", maxLoginResponse>>20)
