@@ -275,6 +275,33 @@ func TestARecordsFileIsReadAsItWasSavedWithinItsBound(t *testing.T) {
 	}
 }
 
+func TestAnEditedRecordsFileLosesNoRecord(t *testing.T) {
+	const value = " phase=fenced gen=1 since=2026-03-01T03:00:00Z updated=2026-03-01T03:00:00Z waiting_for=an owner"
+	const text = "# edited\na" + value + "\n\nb" + value + "\n"
+	for name, change := range map[string][2]string{
+		"CR LF": {"\n", "\r\n"}, "CR": {"\n", "\r"}, "CR CR LF": {"\n", "\r\r\n"}, "tabs": {" ", "\t"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := File{Path: filepath.Join(t.TempDir(), "records")}
+			if err := os.WriteFile(f.Path, []byte(strings.ReplaceAll(text, change[0], change[1])), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := f.Create(t.Context(), record.NewlyFenced("c", "", record.Stamp{At: time.Now()})); err != nil {
+				t.Fatal(err)
+			}
+			records, err := f.Query(t.Context())
+			if err != nil || len(records) != 3 {
+				t.Fatalf("%+v, %v", records, err)
+			}
+			for n, host := range []string{"a", "b"} {
+				if r := records[n]; r.Host != host || r.Err != nil || r.Status.String() != "an owner" {
+					t.Errorf("%s: %+v", host, r)
+				}
+			}
+		})
+	}
+}
+
 func TestALinkAndItsFileAreOneStore(t *testing.T) {
 	dir := t.TempDir()
 	file, link := File{Path: filepath.Join(dir, "records")}, File{Path: filepath.Join(dir, "link")}

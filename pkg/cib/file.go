@@ -66,8 +66,9 @@ func read(path string) ([]Stored, error) {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	var records []Stored
-	for line := range strings.Lines(string(data)) {
-		host, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+	for line := range strings.FieldsFuncSeq(string(data), func(c rune) bool { return c == '\n' || c == '\r' }) {
+		// Values escape their control characters, so a tab is an editor's.
+		host, value, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(line, "\t", " ")), " ")
 		if host != "" && !strings.HasPrefix(host, "#") {
 			records = append(records, stored(host, value))
 		}
