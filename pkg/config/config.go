@@ -182,7 +182,7 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 		}
 		invalid := p.set(text)
 		if invalid == nil {
-			if warning := p.LimitWarning(text); warning != "" {
+			if warning := p.warning(text); warning != "" {
 				warnings = append(warnings, warning)
 			}
 			continue

@@ -166,6 +166,17 @@ func (p Parameter) Limit() string {
 	return ""
 }
 
+// warning returns a warning if a valid text probably does not have the intended effect, and "" otherwise.
+func (p Parameter) warning(text string) string {
+	if p.Kind != Rules && p.Kind != Tiers {
+		return p.LimitWarning(text)
+	}
+	if rule := rules.RunOn(text); rule != "" {
+		return fmt.Sprintf("%s: %q is read as a part of the rule before it: separate rules with commas", p.Name, rule)
+	}
+	return ""
+}
+
 // LimitWarning returns a warning if the value in text is lowered to the parameter's limit, and "" otherwise.
 func (p Parameter) LimitWarning(text string) string {
 	text = strings.TrimSpace(text)
