@@ -45,15 +45,15 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 		if h.Host == record.AllHosts {
 			name = "all hosts"
 		}
+		if h.NeedsOperator(now) {
+			s.toAct = append(s.toAct, name)
+		}
+		s.needLook, s.starting = s.needLook+h.Arrivals.NeedsLook, s.starting+h.Arrivals.Starting
 		if h.Phase == Unprotected {
 			s.atRisk = append(s.atRisk, name)
 			s.unknown = s.unknown || h.Cause == NovaUnavailable || h.Cause == Unknown
 			continue
 		}
-		if h.NeedsOperator(now) {
-			s.toAct = append(s.toAct, name)
-		}
-		s.needLook, s.starting = s.needLook+h.Arrivals.NeedsLook, s.starting+h.Arrivals.Starting
 		if h.Phase == Verifying {
 			continue
 		}
