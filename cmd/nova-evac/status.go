@@ -64,12 +64,11 @@ func showStatus(c *cli.Context) error {
 			return nil, err
 		}
 		supervisor = accounts.query(ctx, c.Bool("instances"))
-		hosts := status.Newest(stored, supervisor.Hosts)
+		others := status.Unrecorded{Known: supervisor.Hosts, Disarmed: disarmed, Verifications: verifications}
 		if onCluster {
-			hosts = status.WithUnfenced(hosts, fence.QueryGracePeriods(ctx))
+			others.Asked = fence.QueryGracePeriods(ctx)
 		}
-		hosts = status.WithUnprotected(status.WithDisarmed(hosts, disarmed), supervisor.Hosts)
-		return status.WithNewestVerifications(hosts, verifications, supervisor.Hosts), nil
+		return others.AddTo(status.Newest(stored, supervisor.Hosts)), nil
 	}
 	hosts, err := poll(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {

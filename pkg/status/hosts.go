@@ -6,6 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Newest returns the latest status of the recorded hosts, followed by the unfenced ones. known is the local
@@ -68,6 +69,22 @@ func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 		}
 	}
 	return hosts
+}
+
+// Unrecorded has the sources of the entries of status that are neither recorded nor unfenced.
+type Unrecorded struct {
+	// Known is the local supervisor's view.
+	Known []Host
+	// Asked are the hosts in their grace period before fencing.
+	Asked         []Host
+	Disarmed      []record.Disarmed
+	Verifications []verify.Verification
+}
+
+// AddTo adds the entries to the recorded and unfenced hosts. Of several entries for a host, the most urgent one wins.
+func (u Unrecorded) AddTo(hosts []Host) []Host {
+	hosts = WithUnprotected(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Known)
+	return WithNewestVerifications(hosts, u.Verifications, u.Known)
 }
 
 // Named returns the hosts that match one of the names, or all hosts if no names are given. A name may be Nova's or the
