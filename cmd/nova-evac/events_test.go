@@ -46,7 +46,7 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 	store := cib.File{Path: filepath.Join(dir, "r")}
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret",
 		"OS_PROJECT_NAME=admin"}
-	// A record from before the supervisors' start is no news.
+	// A record from before the supervisors' start is reported as late.
 	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-9", "",
 		record.Stamp{At: time.Now()}).Held(record.HeldByOperator, record.Status{}, time.Now())); err != nil {
 		t.Fatal(err)
@@ -67,18 +67,26 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 		record.Stamp{At: time.Now()})); err != nil {
 		t.Fatal(err)
 	}
-	// The host's owner tells that the evacuation has begun. The first supervisor by name tells everything else.
-	left := []event.Name{event.Fenced, event.Begun, event.Evacuated}
+	// The host's owner sends begun. The first supervisor by name sends everything else.
+	left := []string{"fenced compute-1", "begun compute-1", "evacuated compute-1",
+		"fenced compute-9 late", "held compute-9 late"}
 	for end := time.After(2 * time.Minute); len(left) > 0; {
 		select {
 		case e := <-told:
-			n := slices.Index(left, e.Name)
-			if n < 0 || e.Host != "compute-1" || e.Generation != 1 || e.ID == "" {
-				t.Fatalf("%+v, expected one of %s", e, left)
+			got := string(e.Name) + " " + e.Host
+			if e.Late {
+				got += " late"
+			}
+			if e.Name == event.NeedsOperator && e.Host == "compute-9" || e.Name == event.Waiting { // on a slow machine
+				continue
+			}
+			n := slices.Index(left, got)
+			if n < 0 || e.Generation != 1 || e.ID == "" {
+				t.Fatalf("%+v, expected one of %q", e, left)
 			}
 			left = slices.Delete(left, n, n+1)
 		case <-end:
-			t.Fatalf("nobody has told %s", left)
+			t.Fatalf("nobody has sent %q", left)
 		}
 	}
 }

@@ -107,6 +107,15 @@ groups:
         annotations:
           summary: "Keystone rejects the credentials of the supervisor of {{ $labels.instance }}: it cannot evacuate"
           description: "Run `nova-evac status` on that controller for the cause. A changed password file is reloaded automatically."
+      # A controller that has lost quorum alone is no reason to page: the others evacuate.
+      - alert: NovaEvacNoQuorum
+        expr: max(nova_evac_quorum) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "no supervisor has quorum: a host that fails is not evacuated"
+          description: "Start the controllers that are down. To list them, run on a controller: `crm_mon -1`"
       - alert: NovaEvacSupervisorGone
         expr: up{job="nova-evac"} == 0
         for: 5m

@@ -78,6 +78,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
 	}
 	s = supervisor.New(options)
+	events.snapshots.supervisorState = s
 
 	group, ctx := errgroup.WithContext(ctx)
 	defer onSIGHUP(func() { reloadCredentials(ctx, d.Nova, log) })()
@@ -98,9 +99,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }) })
 	}
 	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
-	if events.webhook != nil {
-		go events.webhook.Run(ctx)
-	}
+	group.Go(func() error { events.run(ctx); return nil })
 	group.Go(func() error { return s.Run(ctx) })
 	if d.Mirror != nil && inCluster {
 		manual := *d.Mirror
@@ -112,10 +111,13 @@ func (d Daemon) Run(ctx context.Context) error {
 	if inCluster {
 		go remotes.Run(ctx)
 	}
-	go d.forwardNotices(ctx, s, remotes.Alerted)
+	go d.forwardNotices(ctx, s, func() {
+		remotes.Alerted()
+		events.snapshots.stale.Store(true)
+	})
 	if d.Config.Metrics != "" {
 		go func() {
-			if err := d.Metrics.Serve(ctx, d.Config.Metrics, node, s); err != nil { // the supervisor works without
+			if err := d.Metrics.Serve(ctx, d.Config.Metrics, node, events.snapshots); err != nil { // the supervisor works without
 				log.Warnf("metrics: %v", err)
 			}
 		}()

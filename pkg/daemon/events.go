@@ -2,21 +2,30 @@ package daemon
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
 // eventSinks delivers a supervisor's events to the journal that `report` reads, the log, systemd's journal and the
 // webhook. None of them blocks the supervisor.
 type eventSinks struct {
 	*event.Observer
+	announcer        *event.Announcer
 	journal, systemd *outputQueue
 	webhook          *event.Webhook // nil if none is configured
+	// snapshots has the state that the announcer observes. Its supervisor is set once there is one.
+	snapshots *snapshots
 }
+
+// announceInterval is how often the announcer compares the state. That takes no query.
+const announceInterval = 2 * time.Second
 
 // newEventSinks connects the sinks. first reports whether this supervisor is the first, by name, of those that run.
 func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventSinks {
@@ -26,29 +35,65 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 		journal: newOutputQueue(func(lost int64) {
 			write(event.Event{Time: time.Now().UTC(), Machine: d.Supervisor.Machine, Name: event.Lost, Lost: lost})
 		}),
-		systemd: newOutputQueue(func(int64) {}), // the log has the lost events, too
+		systemd:   newOutputQueue(func(int64) {}), // the log has the lost events, too
+		snapshots: &snapshots{disarmed: d.Supervisor.Disarmings.Disarmed, quorum: d.Supervisor.Members.Quorum},
 	}
+	if d.Supervisor.Power != nil {
+		e.snapshots.asked = fence.QueryGracePeriods
+	}
+	e.announcer = &event.Announcer{Machine: d.Supervisor.Machine, Notify: e.notify}
 	if cfg.Webhook != "" {
 		to := WebhookReceiver(cfg)
 		to.First, to.Log = first, log
-		e.webhook = event.NewWebhook(to)
+		e.webhook = event.NewWebhook(to, func() []event.Notification {
+			return append(e.Standing(), e.announcer.Standing()...)
+		})
 	}
 	var notifications event.Notifications
 	e.Observer = &event.Observer{Machine: d.Supervisor.Machine, Now: time.Now, Sinks: []func(event.Event){
 		func(seen event.Event) { e.journal.add(func() { write(seen) }) },
 		func(seen event.Event) { logInstance(seen, log) },
 		func(seen event.Event) {
-			told, wanted := notifications.Of(seen)
-			if !wanted {
-				return
-			}
-			e.systemd.add(func() { _ = event.ToSystemd(told) })
-			if e.webhook != nil {
-				e.webhook.Enqueue(told)
+			if n, wanted := notifications.Of(seen); wanted {
+				e.notify(n)
 			}
 		},
 	}}
+	e.snapshots.census = e.Census
 	return e
+}
+
+func (e *eventSinks) notify(n event.Notification) {
+	e.systemd.add(func() { _ = event.ToSystemd(n) })
+	if e.webhook != nil {
+		e.webhook.Enqueue(n)
+	}
+}
+
+// OnRecords also has the cluster queried again: a supervisor reads the records after each change of the CIB.
+func (e *eventSinks) OnRecords(records []cib.Stored) {
+	e.snapshots.stale.Store(true)
+	e.Observer.OnRecords(records)
+}
+
+// run announces the state and serves the webhook until ctx ends.
+func (e *eventSinks) run(ctx context.Context) {
+	go e.snapshots.run(ctx)
+	var webhook sync.WaitGroup
+	defer webhook.Wait()
+	if e.webhook != nil {
+		webhook.Go(func() { e.webhook.Run(ctx) })
+	}
+	tick := time.NewTicker(announceInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			e.announcer.Observe(e.snapshots.Snapshot(), e.snapshots.Degraded(), time.Now())
+		}
+	}
 }
 
 // WebhookReceiver returns the receiver that the parameters webhook and webhook_secret_file describe.

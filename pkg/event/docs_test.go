@@ -12,6 +12,8 @@ func TestTheReferenceHasTheEvents(t *testing.T) {
 		id := messageIDs[Name(event.Value)]
 		if id != "" {
 			id = "`" + id + "`"
+		} else if Name(event.Value) != Test {
+			t.Errorf("%s has no MESSAGE_ID", event.Value)
 		}
 		rows = append(rows, []string{"`" + event.Value + "`", id, event.About})
 	}

@@ -1,7 +1,8 @@
 // Package event reports changes of hosts and instances to operators. An Observer compares each state that a supervisor
 // reads with the previous one, and emits an Event for each change. The sinks are the journal that `nova-evac report`
-// reads, the log, the metrics and, in the form of a Notification, systemd's journal and a webhook. No decision depends
-// on an event, and no supervisor blocks on a sink.
+// reads, the log, the metrics and, in the form of a Notification, systemd's journal and a webhook. An Announcer adds the
+// notifications for what `nova-evac status` shows beyond the records. Both can list the notifications that still hold,
+// so the Webhook needs no stored queue. No decision depends on an event, and no supervisor blocks on a sink.
 package event
 
 import (
@@ -10,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -33,14 +35,31 @@ const (
 	Failed Name = "failed"
 	// Evacuated: every instance is on another host, or remains for a stated reason.
 	Evacuated Name = "evacuated"
-	// Unfenced: the host's instances may be down, and it has no record; the reason gives the cause and what to do. The
-	// host * stands for several hosts with one cause.
+	// Returning: the host is powered on again or admitted, and is not in service yet. With the cause `rebooted`, it has
+	// rebooted without a fencing, and its guests are being started.
+	Returning Name = "returning"
+	// Waiting: the host, or its evacuated instances, have been waiting for one reason for a minute, and no operator is
+	// needed.
+	Waiting Name = "waiting"
+	// NeedsOperator: `status` says YOU HAVE TO ACT for the host; the reason gives what to do. It is sent again if the
+	// reason code changes. With the cause `no_quorum` or `login_refused` and no phase, the host is a controller.
+	NeedsOperator Name = "needs_operator"
+	// Resolved: the host no longer needs an operator.
+	Resolved Name = "resolved"
+	// Unfenced: the host's instances may be down, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
-	// Unprotected: the host is not proven to be protected; the reason gives the cause and what to do. The host * stands
-	// for several hosts with one cause, or for all.
+	// Unprotected: the host is not proven to be protected; the reason gives the cause and what to do.
 	Unprotected Name = "unprotected"
-	// ReturnedToService: the host's record is gone: the host is back in service, an operator has run `nova-evac
-	// forget`, or the record was lost from the CIB.
+	// Asked: the host is unreachable together with others, and fence_nova_patience probes it before it is fenced.
+	Asked Name = "asked"
+	// Maintenance: the host is disarmed, or it is not monitored during a maintenance (cause `not_monitored`).
+	Maintenance Name = "maintenance"
+	// Cleared: what `unfenced`, `unprotected`, `asked` or `maintenance` has reported is over, and the host is not being
+	// evacuated.
+	Cleared Name = "cleared"
+	// ReturnedToService: the host's record is gone: the host is back in service (cause `returned`), an operator has run
+	// `nova-evac forget` (`forgotten`), or the record vanished before the evacuation had ended (`record_lost`). The
+	// cause is `unknown` if the supervisor has not seen which.
 	ReturnedToService Name = "let_in"
 	// NeedsLook: an evacuated instance is broken (`instance_broken`), or appears unhealthy (`instance_suspect`).
 	NeedsLook Name = "needs_look"
@@ -60,8 +79,6 @@ const (
 	Claimed Name = "claimed"
 	// Released: the owner has released its claim.
 	Released Name = "released"
-	// Returning: the evacuated host is powered on again.
-	Returning Name = "returning"
 	// RecordDeleted: the host's record was deleted. The notification is ReturnedToService.
 	RecordDeleted Name = "gone"
 	// Sent: an instance's evacuation was requested. The notification for a host's first request is Begun.
@@ -78,6 +95,16 @@ const (
 	Exempt Name = "exempt"
 	// Lost: events were dropped here, because the journal's disk was too slow.
 	Lost Name = "lost"
+)
+
+// The causes that only notifications have. Their values are stable.
+const (
+	// Returned, Forgotten and RecordLost say why a record is gone.
+	Returned   status.Cause = "returned"
+	Forgotten  status.Cause = "forgotten"
+	RecordLost status.Cause = "record_lost"
+	// LoginRefused is why a supervisor is degraded.
+	LoginRefused status.Cause = "login_refused"
 )
 
 // Event is one change that a supervisor has observed. Its JSON is a line of the journal. Keys may be added, but never
@@ -127,6 +154,10 @@ type Event struct {
 	Cause evacuate.Reason `json:"cause,omitempty"`
 	// Why explains the event to an operator. It is for display only.
 	Why string `json:"why,omitempty"`
+	// Condition is that of the host after a change of its record. For an instance, only its urgency is set.
+	Condition status.Condition `json:"-"`
+	// HostCause says why the record is gone, for RecordDeleted. For Returning, it is that of the host's status.
+	HostCause status.Cause `json:"-"`
 
 	// Evacuation is the ID of Nova's migration record, for the events of a verification. Finding, Subject, SilentAt and
 	// AliveAt are from its verify.Result, and Since from the verify.Verification. Instance may be empty.

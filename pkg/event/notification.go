@@ -6,11 +6,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 // Notification is an event in the form that operators receive. Its JSON is the body of a webhook request.
@@ -24,6 +23,12 @@ type Notification struct {
 	Host       string `json:"host"`
 	Node       string `json:"node,omitempty"`
 	Generation int    `json:"generation"`
+	// Hosts are the hosts that Host stands for, if several share one notification. Host is record.AllHosts then.
+	Hosts []string `json:"hosts,omitempty"`
+	// Phase is that of the host's entry in `nova-evac status`, for the notifications of an Announcer. Cause says why
+	// the host has no record, or why its record is gone.
+	Phase record.Phase `json:"phase,omitempty"`
+	Cause status.Cause `json:"cause,omitempty"`
 	// Instance is the id of the instance that the event is about.
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"instance_name,omitempty"`
@@ -32,14 +37,24 @@ type Notification struct {
 	// Reason is for people, and ReasonCode for programs.
 	Reason     string        `json:"reason,omitempty"`
 	ReasonCode record.Reason `json:"reason_code,omitempty"`
+	// Urgency says whether an operator has to act.
+	Urgency record.Urgency `json:"urgency"`
 	// Done and Total count the instances of the host.
 	Done  int `json:"done"`
 	Total int `json:"total"`
 	// By is the machine that sends the notification.
 	By string `json:"by,omitempty"`
-	// Text is a one-line summary, for chat services.
+	// Late is true if the notification describes a state that began earlier. The receiver may have it already.
+	Late bool `json:"late,omitempty"`
+	// Text is a one-line summary, for chat services. Whatever a tenant may have written is in a code span.
 	Text string `json:"text"`
 
+	// parts are the IDs of the notifications of Hosts.
+	parts []string
+	// ended is the name of the notification that a Cleared ends.
+	ended Name
+	// announced is true if an Announcer has made the notification.
+	announced bool
 	// localOnly is true if no other supervisor observes the event.
 	localOnly bool
 }
@@ -51,7 +66,7 @@ type Notifications struct {
 }
 
 // Of returns the notification for an event. It returns false if the event has none, is preexisting, or was notified
-// before.
+// before. Hosts without a record are left to the Announcer.
 func (n *Notifications) Of(e Event) (Notification, bool) {
 	notification, wanted := notificationOf(e)
 	if n.seen == nil {
@@ -78,15 +93,22 @@ const maxClockSkew = 10 * time.Minute
 func notificationOf(e Event) (n Notification, wanted bool) {
 	n = Notification{
 		Name: e.Name, Time: e.Time, Host: e.Host, Node: e.Node, Generation: e.Gen, By: e.Machine,
-		Done: e.Done, Total: e.Total, Reason: e.Why, ReasonCode: e.Reason,
+		Done: e.Done, Total: e.Total, Reason: e.Why, Cause: e.HostCause,
+		ReasonCode: cmp.Or(e.Reason, e.Condition.Reason), Urgency: e.Condition.Urgency,
 	}
 	discriminator := "" // separates events of one name within a fencing; equal on all controllers
 	switch e.Name {
-	case Fenced, Evacuated:
+	case Fenced, Evacuated, Returning:
 	case RecordDeleted:
-		n.Name = ReturnedToService
+		n.Name, n.Urgency = ReturnedToService, record.NoAction
+		if n.Cause == RecordLost || n.Cause == status.Unknown { // the record may be restored, and the host return later
+			discriminator = string(n.Cause)
+		}
 	case Held:
 		discriminator = e.Claim + " " + string(e.Hold)
+		if e.Hold == record.HeldByGuard && e.Reason == record.ReasonMaintenance { // it may follow a storm
+			discriminator += " " + string(e.Reason)
+		}
 	case Resumed:
 		discriminator = e.Claim
 	case Claimed:
@@ -98,75 +120,37 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 			n.Reason = "its supervisor has restarted"
 		}
 	case Sent, Moved: // a fast evacuation can end before its request is observed
-		n.Name, n.localOnly = Begun, true
+		n.Name, n.ReasonCode, n.Urgency, n.localOnly = Begun, record.ReasonInProgress, record.NoAction, true
 	case Failed:
 		n.Instance, n.InstanceName, n.localOnly, discriminator = e.Instance, e.InstanceName, true, e.Instance+" "+e.Why
-	case Unfenced, Unprotected: // the host has no record, and each controller has stamped the failure by its own clock
-		discriminator = e.Since.Round(maxClockSkew).UTC().Format(time.RFC3339) + " " + e.Why
 	case NeedsLook, Working:
 		if e.Repeated || e.Name == Working && !e.Resolved {
 			return n, false
 		}
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, fmt.Sprint(e.Evacuation, " ", e.Finding)
+		n.Urgency = record.NoAction
+		if e.Name == NeedsLook && e.Finding.Certain() {
+			n.Urgency = record.ActionRequired
+		}
 	case NotVerified:
 		if e.Repeated {
 			return n, false
 		}
-		discriminator = fmt.Sprint(e.Since.Round(maxClockSkew).Unix(), " ", e.Finding)
+		n.Urgency, discriminator = record.NoAction, fmt.Sprint(e.Since.Round(maxClockSkew).Unix(), " ", e.Finding)
 	default:
 		return n, false
 	}
 	n.ID = e.notificationID(n.Name, discriminator)
-	// Sanitize text from Nova: chats display it, and journalctl hides any message that has an escape character.
-	for _, text := range []*string{&n.Host, &n.Node, &n.InstanceName, &n.Owner, &n.Reason} {
-		*text = screen.OneLine(*text)
-	}
-	n.Text = screen.OneLine("nova-evac: " + n.text())
-	return n, true
+	return n.withText(), true
 }
 
 // notificationID returns the id of a notification about the event's fencing.
 func (e Event) notificationID(name Name, discriminator string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d %s %s", e.Host, e.ID, e.Gen, name, discriminator))
+	return digest(fmt.Sprintf("%s %s %d %s %s", e.Host, e.ID, e.Gen, name, discriminator))
+}
+
+// digest makes an ID of a text.
+func digest(text string) string {
+	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
-}
-
-// text returns what happened, why, and what to do, in whole sentences. A final command has no period after it, so that
-// it can be pasted.
-func (n Notification) text() string {
-	what := n.Host + " was fenced."
-	switch n.Name {
-	case Begun:
-		what = "The evacuation of " + n.Host + " has begun."
-	case Held:
-		what = "The evacuation of " + n.Host + " is held."
-	case Resumed:
-		what = "The evacuation of " + n.Host + " has resumed."
-	case TakenOver:
-		return n.Owner + " has taken over the evacuation of " + n.Host + ", because " + n.Reason + "."
-	case Failed:
-		what = fmt.Sprintf("Instance %s of %s could not be evacuated. nova-evac retries.",
-			record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
-	case Evacuated:
-		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", n.Host, n.Done, n.Total)
-	case NeedsLook:
-		what = n.evacuatedInstance() + " needs a look."
-	case Working:
-		what = n.evacuatedInstance() + " works now."
-	case NotVerified:
-		return "The instances evacuated from " + n.Host + " cannot be verified: " + n.Reason + "."
-	case Unfenced, Unprotected:
-		return n.Reason
-	case ReturnedToService:
-		what = n.Host + " is back in service, or an operator has deleted its record."
-	}
-	return strings.TrimSpace(what + " " + n.Reason)
-}
-
-// evacuatedInstance names the instance of a verification's event, which a supervisor may not know.
-func (n Notification) evacuatedInstance() string {
-	if n.Instance == "" {
-		return "An instance that was evacuated from " + n.Host
-	}
-	return fmt.Sprintf("Instance %s, evacuated from %s,", record.QuoteName(cmp.Or(n.InstanceName, n.Instance)), n.Host)
 }

@@ -58,6 +58,7 @@ func TestTheJournalAndTheWebhookStayAsTheyWere(t *testing.T) {
 		if err := json.NewEncoder(&written).Encode(e); err != nil {
 			t.Fatal(err)
 		}
+		e.Condition.Urgency = record.NoAction // the journal does not have it
 		if n, wanted := notifications.Of(e); wanted {
 			if err := json.NewEncoder(&sent).Encode(n); err != nil {
 				t.Fatal(err)
@@ -143,38 +144,45 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 	}
 }
 
-func TestAHostThatCouldNotBeFencedIsToldOnceForEachReasonAndLoss(t *testing.T) {
-	first, drain := notifications()
-	second, drainSecond := notifications()
-	lost := status.Host{Host: "compute-1", Phase: status.Unfenced, Since: t0,
-		WaitingFor: "See that its power is off", Counts: record.Counts{Total: 12}}
-	later := lost
-	later.Since = t0.Add(time.Hour)
-	answers := lost
-	answers.WaitingFor = "It answers"
-	for _, step := range []struct {
-		name string
-		host status.Host
-		want string
-	}{{"its fencing fails", lost, "unfenced"}, {"a supervisor says so again", lost, ""},
-		{"it stands otherwise", answers, "unfenced"}, {"it is lost again", later, "unfenced"}} {
-		first.Unfenced(step.host, false)
-		step.host.Since = step.host.Since.Add(time.Second) // the clock of another controller
-		second.Unfenced(step.host, false)
-		events, too := drain(), drainSecond()
-		if got := namesOf(events); got != step.want || len(too) != len(events) {
-			t.Fatalf("%s: %q, expected %q", step.name, got, step.want)
+func TestLetInHasItsCause(t *testing.T) {
+	evacuating := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Claimed("ctl1", false, t0)
+	evacuated := evacuating.Finished(t0)
+	booting, _ := evacuated.WithPowerSeen(record.PowerOn, t0)
+	ids := map[status.Cause]string{}
+	for _, c := range []struct {
+		last record.Record
+		want status.Cause
+	}{
+		{evacuated.Returned("ctl1", t0), Returned},
+		{evacuated.WithRequest(record.RequestForget, t0), Forgotten},
+		{evacuating.WithRequest(record.RequestForget, t0), Forgotten},
+		{evacuating, RecordLost},
+		{evacuated, status.Unknown},
+		{booting, status.Unknown},
+	} {
+		o, drain := notifications()
+		o.OnRecords([]cib.Stored{{Record: c.last}})
+		o.OnRecords(nil)
+		n := drain()[0]
+		if n.Name != ReturnedToService || n.Cause != c.want || strings.Contains(n.Text, "back in service") != (c.want == Returned) {
+			t.Errorf("want %s: %+v", c.want, n)
 		}
-		if len(events) > 0 && (events[0].ID != too[0].ID || events[0].Total != 12 ||
-			events[0].Text != "nova-evac: "+step.host.WaitingFor) {
-			t.Errorf("%s: %+v, and another one tells %+v", step.name, events[0], too[0])
-		}
+		ids[n.Cause] = n.ID
 	}
-	if first, drain = notifications(); true {
-		first.Unfenced(lost, true)
+	if ids[RecordLost] == ids[Returned] || ids[status.Unknown] == ids[Returned] {
+		t.Error("after a record was lost and restored, a receiver would drop the host's return")
 	}
-	if events := drain(); len(events) > 0 {
-		t.Errorf("what was so before is told as new: %+v", events)
+}
+
+func TestStandingHoldKeepsItsID(t *testing.T) {
+	held := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Held(record.HeldBySource, record.Status{}, t0)
+	o, drain := notifications()
+	o.OnRecords(nil)
+	o.OnRecords([]cib.Stored{{Record: held}})
+	sent := drain()
+	o.OnRecords([]cib.Stored{{Record: held.Claimed("ctl2", false, t0)}})
+	if standing := o.Standing(); namesOf(standing) != "fenced, held" || standing[1].ID != sent[1].ID {
+		t.Errorf("sent %+v, and now %+v", sent, standing)
 	}
 }
 

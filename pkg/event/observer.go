@@ -2,6 +2,8 @@ package event
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +28,7 @@ type Observer struct {
 	hosts       map[string]hostState
 	// verifications are the last observed ones, by host. The map is nil until OnVerifications is called.
 	verifications map[string]verify.Verification
+	census        *status.Census
 }
 
 // hostState is the last observed state of a host that has a record.
@@ -34,6 +37,8 @@ type hostState struct {
 	// fenced is when the record appeared, or zero if it existed before the first call of OnRecords.
 	fenced    time.Time
 	instances map[string]instanceState
+	// holdClaim is the Claim of the last event Held. A held host may get another owner, and it is still the same hold.
+	holdClaim string
 }
 
 // instanceState is the last observed state of an instance. The event of a queued instance has no name.
@@ -55,11 +60,25 @@ func (o *Observer) OnRecords(records []cib.Stored) {
 	}
 	for name, h := range o.hosts {
 		if !present[name] {
-			o.emit(h.record, Event{Name: RecordDeleted})
+			o.emit(h.record, Event{Name: RecordDeleted, HostCause: causeOfDeletion(h.record)})
 			delete(o.hosts, name)
 		}
 	}
 	o.initialized = true
+}
+
+// causeOfDeletion tells from the last observed state of a record why it is gone. A supervisor may miss a state that
+// lasts only a moment.
+func causeOfDeletion(last record.Record) status.Cause {
+	switch {
+	case last.Request == record.RequestForget:
+		return Forgotten
+	case last.Unfinished():
+		return RecordLost
+	case last.Phase == record.Returning && last.Owner != "" && last.Status.IsZero(): // see record.Record.Returned
+		return Returned
+	}
+	return status.Unknown
 }
 
 // observeRecord emits the changes of one record.
@@ -75,6 +94,10 @@ func (o *Observer) observeRecord(r record.Record) {
 	now.record = r
 	for _, e := range changes {
 		e.Preexisting = !o.initialized
+		e.Condition = status.OfRecord(r, nil).ConditionAt(o.Now())
+		if e.Name == Held {
+			now.holdClaim = e.Claim
+		}
 		if e.Name == Evacuated && !now.fenced.IsZero() {
 			e.Duration, now.fenced = o.Now().Sub(now.fenced), time.Time{}
 		}
@@ -114,7 +137,7 @@ func recordChanges(before, now record.Record) []Event {
 	case now.Phase == record.Evacuated:
 		events = append(events, Event{Name: Evacuated, Reason: now.Status.Reason, Why: now.Status.String()})
 	case now.Phase == record.Returning:
-		events = append(events, Event{Name: Returning})
+		events = append(events, Event{Name: Returning, HostCause: status.OfRecord(now, nil).Cause})
 	}
 	return events
 }
@@ -170,7 +193,12 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 			if current.Name == Sent {
 				current.sent = o.Now()
 			}
-			o.emit(r, current.Event)
+			e := current.Event
+			e.Condition.Urgency = record.NoAction
+			if why := p.Why[i.ID]; !why.IsZero() {
+				e.Condition.Urgency = why.Urgency
+			}
+			o.emit(r, e)
 		}
 		now[i.ID] = current
 	}
@@ -209,6 +237,20 @@ func (o *Observer) Unprotected(h status.Host) {
 	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
 }
 
+// OnCensus notes the census of the compute hosts.
+func (o *Observer) OnCensus(c status.Census) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.census = &c
+}
+
+// Census returns the last census, or nil if there was none. The caller must not modify it.
+func (o *Observer) Census() *status.Census {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.census
+}
+
 // OnFailure emits the event Detected for the fencing of an event Fenced.
 func (o *Observer) OnFailure(fenced Event, f cluster.Failure) {
 	o.mu.Lock()
@@ -217,10 +259,52 @@ func (o *Observer) OnFailure(fenced Event, f cluster.Failure) {
 	o.emit(r, Event{Name: Detected, Preexisting: fenced.Preexisting, Failure: f})
 }
 
-// emit adds the time and the host's fields to an event, and passes it to the sinks.
-func (o *Observer) emit(r record.Record, e Event) {
+// Standing returns the notifications that describe the records and the verifications as they are now. They have the IDs
+// that they had, or would have had, when their state began.
+func (o *Observer) Standing() []Notification {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var all []Notification
+	add := func(r record.Record, e Event) {
+		if n, wanted := notificationOf(o.stamp(r, e)); wanted {
+			all = append(all, n)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.hosts)) {
+		h := o.hosts[name]
+		for _, e := range recordChanges(record.Record{}, h.record) {
+			e.Condition = status.OfRecord(h.record, nil).ConditionAt(o.Now())
+			if e.Name == Held {
+				e.Claim = h.holdClaim
+			}
+			if e.Name != Fenced || h.record.Unfinished() { // otherwise Evacuated or Returning has superseded it
+				add(h.record, e)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.verifications)) {
+		v := o.verifications[name]
+		for _, r := range v.Results {
+			if r.State == verify.NeedsLook || r.State == verify.Unverified {
+				e := resultEvent(r)
+				e.Since = v.Since
+				add(record.Record{Host: name}, e)
+			}
+		}
+	}
+	return all
+}
+
+// stamp adds the time and the host's fields to an event.
+func (o *Observer) stamp(r record.Record, e Event) Event {
 	e.Time, e.Machine = o.Now().UTC(), o.Machine
 	e.Host, e.Node, e.Gen, e.ID, e.Done, e.Total = r.Host, r.Node, r.Gen, r.ID, r.Done, r.Total
+	return e
+}
+
+// emit passes an event about a host to the sinks.
+func (o *Observer) emit(r record.Record, e Event) {
+	e = o.stamp(r, e)
 	for _, sink := range o.Sinks {
 		sink(e)
 	}

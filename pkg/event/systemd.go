@@ -3,6 +3,7 @@ package event
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/coreos/go-systemd/v22/journal"
 )
@@ -22,6 +23,13 @@ var messageIDs = map[Name]string{
 	NeedsLook:         "94080e5d8dd3713d5c39be40851d3726",
 	Working:           "1409a447f73042d03d91b85dd7869e44",
 	NotVerified:       "27bfc254221b9f60c8b3593d4fb0b89a",
+	Returning:         "22e69052686911eb868715964172ddee",
+	Waiting:           "60f74cafcbc55a1a74b161408be23924",
+	NeedsOperator:     "60e031e95d6bfa814eeac7ce901772bf",
+	Resolved:          "3f69a071bb2c0db31178483cadf0da98",
+	Asked:             "b291c1351e91e2b701489511d8485c5b",
+	Maintenance:       "df8abb2d460199659550f9bd1e3e71fc",
+	Cleared:           "68b54abfb0bd1243dd7d1968726c6c87",
 }
 
 // ToSystemd writes a notification to systemd's journal, and may block on journald. Without journald it does nothing.
@@ -30,21 +38,24 @@ func ToSystemd(n Notification) error {
 		return nil
 	}
 	priority := journal.PriNotice
-	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) {
+	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) ||
+		n.Name == NeedsOperator {
 		priority = journal.PriWarning
 	}
 	fields := map[string]string{
 		"MESSAGE_ID": messageIDs[n.Name], "SYSLOG_IDENTIFIER": "nova-evac",
 		"NOVA_EVAC_ID": n.ID, "NOVA_EVAC_EVENT": string(n.Name),
 		"NOVA_EVAC_HOST": n.Host, "NOVA_EVAC_GENERATION": strconv.Itoa(n.Generation),
+		"NOVA_EVAC_URGENCY": n.Urgency.String(),
 	}
 	for name, value := range map[string]string{
-		"NOVA_EVAC_NODE": n.Node, "NOVA_EVAC_INSTANCE": n.Instance,
+		"NOVA_EVAC_NODE": n.Node, "NOVA_EVAC_INSTANCE": n.Instance, "NOVA_EVAC_HOSTS": strings.Join(n.Hosts, " "),
+		"NOVA_EVAC_CAUSE": string(n.Cause),
 		"NOVA_EVAC_OWNER": n.Owner, "NOVA_EVAC_REASON": n.Reason, "NOVA_EVAC_REASON_CODE": string(n.ReasonCode),
 	} {
 		if value != "" {
 			fields[name] = value
 		}
 	}
-	return journal.Send(n.Text, priority, fields)
+	return journal.Send(n.plainText(), priority, fields)
 }

@@ -23,9 +23,9 @@ func TestSystemdsJournalGetsTheEventsByTheirMessageIDs(t *testing.T) {
 	}
 	defer socket.Close()
 	seen := map[string]bool{}
-	for _, name := range []Name{Fenced, Begun, Held, Resumed, TakenOver, Failed, Evacuated, Unfenced, Unprotected, ReturnedToService} {
+	for name := range messageIDs {
 		if err := ToSystemd(Notification{Name: name, Host: "compute-1", Generation: 2,
-			Text: "it has happened"}); err != nil {
+			Reason: "it has <happened>", ended: Unfenced}); err != nil {
 			t.Fatal(err)
 		}
 		buffer := make([]byte, 4096)
@@ -35,7 +35,8 @@ func TestSystemdsJournalGetsTheEventsByTheirMessageIDs(t *testing.T) {
 		}
 		text := string(buffer[:n])
 		id := regexp.MustCompile(`(?m)^MESSAGE_ID=([0-9a-f]{32})$`).FindStringSubmatch(text)
-		if id == nil || seen[id[1]] || !strings.Contains(text, "MESSAGE=it has happened\n") ||
+		if id == nil || seen[id[1]] || !strings.Contains(text, "it has <happened>") || strings.Contains(text, "`") ||
+			!strings.Contains(text, "NOVA_EVAC_URGENCY=action_required\n") ||
 			!strings.Contains(text, "NOVA_EVAC_HOST=compute-1\n") {
 			t.Fatalf("%s: %s", name, text)
 		}

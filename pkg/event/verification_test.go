@@ -60,7 +60,7 @@ func TestVerificationEventsAndNotifications(t *testing.T) {
 
 func TestVerificationTexts(t *testing.T) {
 	for want, e := range map[string]Event{
-		"Instance web-1, evacuated from compute-1, needs a look. No network: port p is down on compute-2.": resultEvent(verify.Result{
+		"Instance `web-1`, evacuated from compute-1, needs a look. `No network: port p is down on compute-2.": resultEvent(verify.Result{
 			State: verify.NeedsLook, Cause: verify.PortDown, Instance: "id-1", Name: "web-1", Host: "compute-2", Subject: "p"}),
 		"An instance that was evacuated from compute-1 works now.": {Name: Working, Resolved: true},
 		"The instances evacuated from compute-1 cannot be verified: Neutron": resultEvent(verify.Result{

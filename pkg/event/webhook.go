@@ -2,6 +2,7 @@ package event
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -13,10 +14,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"sync/atomic"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // SignatureHeader carries the HMAC-SHA256 of the body, as sha256=HEX. The key is the secret.
@@ -35,45 +39,60 @@ type Receiver struct {
 	Log   *logrus.Entry
 }
 
-// Webhook delivers notifications to a receiver, and retries failures. Every supervisor observes most events, but only
-// the first by name sends them. The others retain them for standbyRetention, and send them if the first one dies. A
-// receiver may therefore get the same ID twice.
+// Webhook delivers notifications to a receiver, at least once. Every supervisor observes most events, but only the
+// first by name sends them. The others retain them for standbyRetention, and send them if the first one dies.
+//
+// The queue is in memory, and may lose notifications. So the first supervisor also sends each standing notification
+// that it has not delivered itself. A receiver may therefore get the same ID several times.
 type Webhook struct {
 	Receiver
-	notifications chan Notification
-	dropped       atomic.Int64
-	client        http.Client
-	lastError     string // of the last request; empty if it has succeeded
+	// standing returns the notifications that describe the current state.
+	standing func() []Notification
+	client   http.Client
+	wake     chan struct{}
+
+	mu      sync.Mutex
+	inbox   queue
+	dropped int
+
+	// Only Run uses the following fields.
+
+	queue queue
+	// settled has the IDs of the standing notifications that the receiver has accepted or rejected.
+	settled   map[string]bool
+	lastError string // of the last request; empty if it has succeeded
 	// isFirst caches the result of First, as of firstCheckedAt.
 	isFirst        bool
 	firstCheckedAt time.Time
 }
 
 const (
-	// queueSize is how many notifications can be queued. Further ones are dropped.
-	queueSize = 1000
 	// requestTimeout limits one request. The delay before a retry doubles from minBackoff to maxBackoff.
 	requestTimeout         = 10 * time.Second
 	minBackoff, maxBackoff = time.Second, time.Minute
-	// maxAge is the age at which a notification is discarded as no longer useful.
+	// maxAge is how long a notification stays in the queue. A standing one then goes to its end.
 	maxAge = time.Hour
 	// standbyRetention is how long a notification is retained that another supervisor has to send. Pacemaker detects
 	// the death of that supervisor within this time.
 	standbyRetention = time.Minute
-	// standbyInterval is how often retained notifications are checked.
-	standbyInterval = 5 * time.Second
+	// reviewInterval is how often the retained and the standing notifications are checked.
+	reviewInterval = 5 * time.Second
 	// firstCacheTTL is how long a result of First is cached, so that a mass failure does not cause one cluster query
-	// for each notification.
-	firstCacheTTL = 2 * time.Second
+	// for each notification. standbyCacheTTL applies if there are only standing notifications, which may last for days.
+	firstCacheTTL, standbyCacheTTL = 2 * time.Second, time.Minute
 )
 
-// NewWebhook returns a Webhook, which sends nothing until Run is called.
-func NewWebhook(to Receiver) *Webhook {
-	return &Webhook{Receiver: to, notifications: make(chan Notification, queueSize), client: http.Client{
-		Timeout: requestTimeout,
-		// Following a redirect would send a GET without the notification.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+// NewWebhook returns a Webhook, which sends nothing until Run is called. standing returns the notifications that
+// describe the current state. A change of that state must be enqueued before standing reflects it.
+func NewWebhook(to Receiver, standing func() []Notification) *Webhook {
+	return &Webhook{
+		Receiver: to, standing: standing, wake: make(chan struct{}, 1), settled: map[string]bool{},
+		client: http.Client{
+			Timeout: requestTimeout,
+			// Following a redirect would send a GET without the notification.
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+	}
 }
 
 // SendTest delivers one event Test from a machine, without a retry, and waits at most requestTimeout for the response.
@@ -82,60 +101,125 @@ func NewWebhook(to Receiver) *Webhook {
 func (r Receiver) SendTest(ctx context.Context, machine string) error {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // it never fails
-	return NewWebhook(r).post(ctx, Notification{
-		ID: hex.EncodeToString(id), Name: Test, Time: time.Now().UTC(), By: machine,
+	return NewWebhook(r, nil).post(ctx, Notification{
+		ID: hex.EncodeToString(id), Name: Test, Time: time.Now().UTC(), By: machine, Urgency: record.NoAction,
 		Text: "nova-evac: This is a test from " + machine + ". Nothing to do.",
 	})
 }
 
-// Enqueue queues a notification without blocking. If the queue is full, the notification is dropped.
+// Enqueue queues a notification without blocking. If the queue is full, the least urgent notification is dropped.
 func (w *Webhook) Enqueue(n Notification) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.dropped += w.inbox.push(queued{n, time.Now()})
 	select {
-	case w.notifications <- n:
+	case w.wake <- struct{}{}:
 	default:
-		w.dropped.Add(1)
 	}
 }
 
-// Run sends notifications until ctx ends.
+// Run sends notifications until ctx ends. It then logs how many it has failed to deliver.
 func (w *Webhook) Run(ctx context.Context) {
-	type retained struct {
-		Notification
-		since time.Time
-	}
-	var standby []retained
-	tick := time.NewTicker(standbyInterval)
-	defer tick.Stop()
-	for {
+	review := time.NewTicker(reviewInterval)
+	defer review.Stop()
+	backoff := minBackoff
+	var retry <-chan time.Time // not nil while the receiver is left alone
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
-		case n := <-w.notifications:
-			if n.localOnly || w.first(ctx) {
-				w.send(ctx, n)
-			} else {
-				standby = append(standby, retained{n, time.Now()})
-			}
-		case <-tick.C:
-			if len(standby) > 0 && w.first(ctx) {
-				for _, n := range standby {
-					w.send(ctx, n.Notification)
-				}
-				standby = nil
-			}
-			for len(standby) > 0 && time.Since(standby[0].since) > standbyRetention {
-				standby = standby[1:]
-			}
+			continue
+		case <-review.C:
+			w.review(ctx)
+		case <-retry:
+			retry = nil
+		case <-w.wake:
+		}
+		w.collect()
+		if retry != nil {
+			continue
+		}
+		switch sent, err := w.sendNext(ctx); {
+		case err != nil:
+			retry, backoff = time.After(backoff), min(2*backoff, maxBackoff)
+		case sent:
+			retry, backoff = time.After(0), minBackoff
 		}
 	}
+	w.collect()
+	if n := len(slices.DeleteFunc(w.queue, func(q queued) bool { return !w.isFirst && !q.localOnly })); n > 0 {
+		w.Log.Warnf("webhook: events that were not delivered: %d; the next supervisor sends those that still hold", n)
+	}
+}
+
+// collect moves the new notifications to the queue.
+func (w *Webhook) collect() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, q := range w.inbox {
+		w.dropped += w.queue.push(q)
+	}
+	w.inbox = nil
+}
+
+// review discards old notifications, and queues the standing ones that the receiver may not have.
+func (w *Webhook) review(ctx context.Context) {
+	maxCacheAge := standbyCacheTTL
+	if len(w.queue) > 0 {
+		maxCacheAge = firstCacheTTL
+	}
+	// If the state changes from here on, the notification of that change follows the ones that are added below.
+	w.collect()
+	standing := w.standing()
+	settled, pending := map[string]bool{}, map[string]bool{}
+	w.mu.Lock()
+	for _, q := range slices.Concat(w.queue, w.inbox) {
+		for _, id := range q.ids() {
+			pending[id] = true
+		}
+	}
+	dropped := w.dropped
+	w.dropped = 0
+	w.mu.Unlock()
+	if dropped > 0 {
+		w.Log.Warnf("webhook: %d events were dropped: the receiver is too slow", dropped)
+	}
+	var missing []Notification
+	for _, n := range standing {
+		switch {
+		case w.settled[n.ID]:
+			settled[n.ID] = true
+		case !pending[n.ID] && (n.localOnly || w.first(ctx, maxCacheAge)):
+			n.Late, pending[n.ID] = true, true
+			missing = append(missing, n.withText())
+		}
+	}
+	w.settled = settled
+	for _, n := range grouped(missing) {
+		w.queue.push(queued{n, time.Now()}) // what does not fit is found again
+	}
+	w.queue = slices.DeleteFunc(w.queue, func(q queued) bool { return w.expires(ctx, q) })
+}
+
+// expires reports whether a notification has been queued for too long, and logs it if that is a loss.
+func (w *Webhook) expires(ctx context.Context, q queued) bool {
+	age := time.Since(q.since)
+	if !q.localOnly && !w.first(ctx, firstCacheTTL) {
+		return age > standbyRetention
+	}
+	if age > maxAge {
+		w.Log.Warnf("webhook: event %s of %s was not delivered: %s", q.Name, q.Host, cmp.Or(w.lastError, "too slow"))
+	}
+	return age > maxAge
 }
 
 // first reports whether this supervisor sends the notifications that every supervisor observes. It returns false if the
 // cluster does not answer, so that the notification is retained.
-func (w *Webhook) first(ctx context.Context) bool {
-	if time.Since(w.firstCheckedAt) > firstCacheTTL {
+func (w *Webhook) first(ctx context.Context, maxCacheAge time.Duration) bool {
+	if time.Since(w.firstCheckedAt) > maxCacheAge {
 		first, err := w.First(ctx)
-		w.isFirst, w.firstCheckedAt = first && err == nil, time.Now()
+		if ctx.Err() == nil {
+			w.isFirst, w.firstCheckedAt = first && err == nil, time.Now()
+		}
 	}
 	return w.isFirst
 }
@@ -144,43 +228,35 @@ func (w *Webhook) first(ctx context.Context) bool {
 // secret, and is retried.
 var errRefused = errors.New("the receiver rejects the event with")
 
-// send retries a notification until the receiver accepts or rejects it, or until it exceeds maxAge.
-func (w *Webhook) send(ctx context.Context, n Notification) {
-	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
-		err := w.post(ctx, n)
-		if ctx.Err() != nil {
-			return
-		}
-		giveUp := errors.Is(err, errRefused) || time.Since(n.Time) > maxAge
-		w.log(err, n, giveUp)
-		if err == nil || giveUp {
-			return
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(backoff):
-		}
+// sendNext posts the most urgent notification that this supervisor has to send. sent is false if there is none. After
+// an error the notification remains in the queue. It logs each change of the error.
+func (w *Webhook) sendNext(ctx context.Context) (sent bool, err error) {
+	first := slices.ContainsFunc(w.queue, func(q queued) bool { return !q.localOnly }) && w.first(ctx, firstCacheTTL)
+	at, found := w.queue.next(func(n Notification) bool { return first || n.localOnly })
+	if !found {
+		return false, nil
 	}
-}
-
-// log logs each change of the delivery error, and each notification that is dropped.
-func (w *Webhook) log(err error, n Notification, giveUp bool) {
-	if dropped := w.dropped.Swap(0); dropped > 0 {
-		w.Log.Warnf("webhook: %d events were dropped: the receiver is too slow", dropped)
-	}
-	lastError := ""
-	if err != nil {
-		lastError = err.Error()
-	}
+	n := w.queue[at].Notification
+	err = w.post(ctx, n)
 	switch {
-	case giveUp && err != nil:
-		w.Log.Warnf("webhook: event %s of %s was not delivered: %s", n.Name, n.Host, lastError)
-	case lastError != w.lastError && lastError != "":
-		w.Log.Warnf("webhook: %s; retrying", lastError)
-	case lastError != w.lastError:
+	case err != nil && ctx.Err() != nil:
+		return false, err
+	case errors.Is(err, errRefused):
+		w.Log.Warnf("webhook: event %s of %s was not delivered: %v", n.Name, n.Host, err)
+	case err != nil:
+		if err.Error() != w.lastError {
+			w.Log.Warnf("webhook: %v; retrying", err)
+		}
+		w.lastError = err.Error()
+		return false, err
+	case w.lastError != "":
 		w.Log.Info("webhook: the receiver accepts events again")
 	}
-	w.lastError = lastError
+	w.queue, w.lastError = slices.Delete(w.queue, at, at+1), ""
+	for _, id := range n.ids() {
+		w.settled[id] = true
+	}
+	return true, nil
 }
 
 // post sends a notification once. Its errors omit the URL, which may contain a token.

@@ -75,7 +75,7 @@ func TestANoticeReachesItsReceiver(t *testing.T) {
 				logger, logged := logtest.NewNullLogger()
 				w := NewWebhook(Receiver{URL: "https://hooks.example.org/token",
 					Secret: func() (string, error) { return "secret", nil },
-					First:  func(context.Context) (bool, error) { return true, nil }, Log: logrus.NewEntry(logger)})
+					First:  func(context.Context) (bool, error) { return true, nil }, Log: logrus.NewEntry(logger)}, nothingStands)
 				w.client.Transport = r
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
@@ -107,14 +107,14 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 		w := NewWebhook(Receiver{URL: "https://hooks.example.org",
 			Secret: func() (string, error) { return "secret", nil },
 			First:  func(context.Context) (bool, error) { mu.Lock(); defer mu.Unlock(); return first, nil },
-			Log:    logrus.NewEntry(logrus.New())})
+			Log:    logrus.NewEntry(logrus.New())}, nothingStands)
 		w.client.Transport = r
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go w.Run(ctx)
 		w.Enqueue(Notification{ID: "old", Time: time.Now()})
 		w.Enqueue(Notification{ID: "mine", Time: time.Now(), localOnly: true})
-		time.Sleep(standbyRetention + standbyInterval + time.Second)
+		time.Sleep(standbyRetention + reviewInterval + time.Second)
 		w.Enqueue(Notification{ID: "new", Time: time.Now()})
 		time.Sleep(standbyRetention / 2)
 		if got := r.has(); got != "mine" {
@@ -123,7 +123,7 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 		mu.Lock()
 		first = true
 		mu.Unlock()
-		time.Sleep(standbyInterval)
+		time.Sleep(reviewInterval)
 		synctest.Wait()
 		if got := r.has(); got != "mine new" {
 			t.Errorf("when that one is dead: %q", got)
@@ -131,14 +131,105 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 	})
 }
 
-func TestAReceiverThatHangsIsInNobodysWay(t *testing.T) {
-	w := NewWebhook(Receiver{}) // nobody takes anything
-	for range queueSize + 7 {
-		w.Enqueue(Notification{})
+func nothingStands() []Notification { return nil }
+
+func TestWebhookOrder(t *testing.T) {
+	of := func(id string, name Name, host string) Notification {
+		return Notification{ID: id, Name: name, Host: host}
 	}
-	if lost := w.dropped.Load(); lost != 7 {
-		t.Errorf("%d are lost", lost)
+	finding := of("finding", NeedsLook, "c1")
+	for _, c := range []struct {
+		name   string
+		queued []Notification
+		want   string
+	}{
+		{"a fencing overtakes findings and other hosts", []Notification{finding, of("held", Held, "c1"), of("fenced", Fenced, "c2")},
+			"fenced held finding"},
+		{"but not its own host", []Notification{of("held", Held, "c1"), of("gone", ReturnedToService, "c2"), of("fenced", Fenced, "c2")},
+			"gone fenced held"},
+		{"findings cannot crowd it out", append(slices.Repeat([]Notification{finding}, 2*queueSize), of("fenced", Fenced, "c1")),
+			"fenced" + strings.Repeat(" finding", queueSize-1)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := &receiver{}
+				w, _ := testWebhook(r, func() bool { return true }, nothingStands)
+				for _, n := range c.queued {
+					w.Enqueue(n)
+				}
+				go w.Run(t.Context())
+				time.Sleep(time.Second)
+				if got := r.has(); got != c.want {
+					t.Errorf("got %.100q", got)
+				}
+			})
+		})
 	}
+}
+
+func testWebhook(r *receiver, first func() bool, standing func() []Notification) (*Webhook, *logtest.Hook) {
+	logger, logged := logtest.NewNullLogger()
+	w := NewWebhook(Receiver{URL: "https://hooks.example.org", Secret: func() (string, error) { return "secret", nil },
+		First: func(context.Context) (bool, error) { return first(), nil }, Log: logrus.NewEntry(logger)}, standing)
+	w.client.Transport = r
+	return w, logged
+}
+
+func TestWebhookDeliversWhatStillHolds(t *testing.T) {
+	held := Notification{ID: "held", Name: Held, Host: "c1"}
+	var many []Notification
+	for _, host := range []string{"c1", "c2", "c3"} {
+		many = append(many, Notification{ID: host, Name: Unprotected, Host: host, announced: true})
+	}
+	for _, c := range []struct {
+		name             string
+		queued, standing []Notification
+		answers          []int
+		firstAfter       time.Duration
+		want             string
+	}{
+		{name: "once, if all goes well", queued: []Notification{held}, standing: []Notification{held}, want: "held"},
+		{name: "after a restart", standing: []Notification{held}, want: "held"},
+		{name: "after a late failover", queued: []Notification{{ID: "over"}, held}, standing: []Notification{held},
+			firstAfter: time.Hour, want: "held"},
+		{name: "not while another supervisor sends", standing: []Notification{held}, firstAfter: 24 * time.Hour},
+		{name: "without quorum, if no other knows", standing: []Notification{{ID: "mine", localOnly: true}},
+			firstAfter: 24 * time.Hour, want: "mine"},
+		{name: "after two hours without a receiver", queued: []Notification{{ID: "over"}, held},
+			standing: []Notification{held}, answers: slices.Repeat([]int{503}, 130), want: "held"},
+		{name: "not if the receiver has rejected it", standing: []Notification{held}, answers: []int{400}},
+		{name: "hosts in one message", standing: many, want: digest("c1 c2 c3")},
+		{name: "which covers each of them", queued: grouped(many), standing: many[1:], want: digest("c1 c2 c3")},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r, began := &receiver{answers: c.answers}, time.Now()
+				w, _ := testWebhook(r, func() bool { return time.Since(began) >= c.firstAfter },
+					func() []Notification { return c.standing })
+				for _, n := range c.queued {
+					w.Enqueue(n)
+				}
+				go w.Run(t.Context())
+				time.Sleep(3 * time.Hour)
+				if got := r.has(); got != c.want {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestWebhookLogsWhatItLeavesBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, logged := testWebhook(&receiver{answers: []int{503}}, func() bool { return true }, nothingStands)
+		w.Enqueue(Notification{ID: "a"})
+		ctx, stop := context.WithTimeout(t.Context(), minBackoff/2)
+		defer stop()
+		w.Run(ctx)
+		if last := logged.LastEntry().Message; !strings.Contains(last, "not delivered: 1") {
+			t.Error(last)
+		}
+	})
 }
 
 func TestSendTest(t *testing.T) {

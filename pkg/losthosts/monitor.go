@@ -65,6 +65,8 @@ type Observer interface {
 	Unfenced(h status.Host, old bool)
 	// Unprotected receives a host that is not proven to be protected, once for each cause.
 	Unprotected(h status.Host)
+	// OnCensus receives the census after each poll.
+	OnCensus(c status.Census)
 }
 
 // Options are the dependencies of a Monitor.
@@ -404,6 +406,9 @@ func (m *Monitor) publish(a Account, polledAt time.Time) {
 		m.notify(news[text])
 	}
 	m.reported = reported
+	if m.Observer != nil {
+		m.Observer.OnCensus(a.Census)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	close(m.polled)

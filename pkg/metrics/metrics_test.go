@@ -25,16 +25,18 @@ var at = time.Date(2026, 11, 25, 3, 0, 0, 0, time.UTC)
 
 type fakeSupervisor struct {
 	hosts []status.Host
-	sick  error
+	// cluster has the rest of the snapshot.
+	cluster status.Snapshot
+	sick    error
 	// refused is why the supervisor is degraded.
 	refused string
 }
 
-func (s fakeSupervisor) Status() []status.Host { return s.hosts }
-func (s fakeSupervisor) Healthy() error        { return s.sick }
-func (s fakeSupervisor) Degraded() string      { return s.refused }
+func (s fakeSupervisor) Snapshot() status.Snapshot { s.cluster.Hosts = s.hosts; return s.cluster }
+func (s fakeSupervisor) Healthy() error            { return s.sick }
+func (s fakeSupervisor) Degraded() string          { return s.refused }
 
-var threeHosts = fakeSupervisor{hosts: []status.Host{
+var threeHosts = fakeSupervisor{cluster: status.Snapshot{Census: &status.Census{Hosts: 3}}, hosts: []status.Host{
 	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2},
 		Arrivals: status.Arrivals{Working: 2, Starting: 1, NeedsLook: 1}},
 	{Host: "compute-2", Phase: "held", Gen: 3, Since: at, WaitingFor: "<b>an operator</b>"},

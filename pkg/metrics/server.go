@@ -43,7 +43,7 @@ func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Hand
 			Hosts    []status.Host
 			Health   error
 			Degraded string
-		}{node, now(), s.Status(), s.Healthy(), s.Degraded()}
+		}{node, now(), s.Snapshot().Hosts, s.Healthy(), s.Degraded()}
 		if err := statusPage.Execute(&text, at); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

@@ -11,10 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// Source provides the state that each scrape reads. *supervisor.Supervisor implements it.
+// Source provides the state that each scrape reads.
 type Source interface {
-	// Status returns the state of all hosts.
-	Status() []status.Host
+	// Snapshot returns what `nova-evac status` shows.
+	Snapshot() status.Snapshot
 	// Healthy returns an error if the supervisor's main loop is stuck.
 	Healthy() error
 	// Degraded returns why the running supervisor cannot evacuate, or "" if it can.
@@ -24,12 +24,24 @@ type Source interface {
 // phases are all phases of a host. Each has a metric, also if no host is in it.
 var phases = []record.Phase{
 	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
-	status.Unprotected,
+	status.Unprotected, status.Asked, status.Disarmed, status.Verifying,
 }
 
 var (
 	hostsDesc = prometheus.NewDesc("nova_evac_hosts",
-		"Hosts that are recorded, unfenced or unprotected, by phase.", []string{"phase"}, nil)
+		"Hosts that nova-evac status lists, by phase.", []string{"phase"}, nil)
+	statusDesc = prometheus.NewDesc("nova_evac_host_status",
+		"1 for each entry of nova-evac status, with its phase, cause, most urgent reason and urgency.",
+		[]string{"host", "phase", "cause", "reason", "urgency"}, nil)
+	downDesc = prometheus.NewDesc("nova_evac_host_instances_down",
+		"Instances of a listed host that are down, or may be. Absent until they are counted.", []string{"host"}, nil)
+	censusDesc = prometheus.NewDesc("nova_evac_compute_hosts",
+		"Compute hosts: all, protected, pending (being checked), maintenance and unused. Absent without a cluster.",
+		[]string{"state"}, nil)
+	checkedDesc = prometheus.NewDesc("nova_evac_compute_hosts_checked",
+		"0 until the compute hosts have been checked, and while Nova does not list them, otherwise 1.", nil, nil)
+	quorumDesc = prometheus.NewDesc("nova_evac_quorum",
+		"0 while the controller's partition of the cluster has no quorum, otherwise 1.", nil, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
 		"Instances of a recorded host: total, done, failed (being retried, or not running after the host has returned) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
@@ -45,7 +57,7 @@ var (
 		"1 for the reason why a host is waiting, with its urgency: action_required, deferred or none.",
 		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
-		"1 while a recorded host, or an instance evacuated from a host, requires operator action, otherwise 0. nova-evac status shows what to do.", []string{"host"}, nil)
+		"1 while a host, or an instance evacuated from it, requires operator action, otherwise 0. Absent for unfenced hosts. nova-evac status shows what to do.", []string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
 		"Instances that may be down on a host that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
@@ -71,47 +83,69 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 		}
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	is := map[bool]float64{true: 1}
+	s, now := w.Snapshot(), time.Now()
 	gauge(healthyDesc, is[w.Healthy() == nil])
 	gauge(degradedDesc, is[w.Degraded() != ""])
+	gauge(quorumDesc, is[!s.NoQuorum])
+	if c := s.Census; c != nil {
+		gauge(checkedDesc, is[!c.Starting && !c.NovaUnavailable])
+		for state, n := range map[string]int{"all": c.Hosts, "protected": c.Protected, "pending": len(c.Pending),
+			"maintenance": len(c.Maintenance), "unused": len(c.Unused)} {
+			gauge(censusDesc, float64(n), state)
+		}
+	}
 	count := map[record.Phase]int{}
-	for _, h := range w.Status() {
+	for _, h := range s.Hosts {
 		count[h.Phase]++
+		collectHost(gauge, h, now)
 		collectArrivals(gauge, h)
-		if h.Phase == status.Verifying { // it has no record
-			gauge(needsDesc, is[h.Arrivals.NeedsOperator()], h.Host)
-			continue
-		}
-		if h.Phase == status.Unprotected {
-			gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
-			continue
-		}
-		if h.Phase == status.Unfenced {
-			gauge(unfencedDesc, float64(h.Total), h.Host, cmp.Or(h.Node, h.Host), string(h.Cause))
-			continue // it was not fenced, and nobody evacuates it
-		}
-		for outcome, n := range map[string]int{"total": h.Total, "done": h.Done, "failed": h.Failed, "skipped": h.Skipped} {
-			gauge(instancesDesc, float64(n), h.Host, outcome)
-		}
-		if !h.Since.IsZero() {
-			gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
-		}
-		gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
-		gauge(needsDesc, is[h.NeedsOperator(time.Now())], h.Host)
-		if h.Arrivals = (status.Arrivals{}); h.Reason != "" { // the arrivals have a reason of their own
-			gauge(reasonDesc, 1, h.Host, string(h.Reason), h.UrgencyAt(time.Now()).String())
-		}
-		if h.Owner != "" {
-			gauge(ownedDesc, 1, h.Host, h.Owner)
-		}
 	}
 	for _, phase := range phases {
 		gauge(hostsDesc, float64(count[phase]), string(phase))
 	}
 }
 
+// gaugeFunc emits one sample.
+type gaugeFunc func(d *prometheus.Desc, value float64, labels ...string)
+
+// is gives the value of a gauge that is 1 while something holds.
+var is = map[bool]float64{true: 1}
+
+// collectHost emits the gauges of one entry of status.
+func collectHost(gauge gaugeFunc, h status.Host, now time.Time) {
+	c := h.ConditionAt(now)
+	gauge(statusDesc, 1, h.Host, string(h.Phase), string(h.Cause), string(c.Reason), c.Urgency.String())
+	if down, counted := h.InstancesDown(); counted {
+		gauge(downDesc, float64(down), h.Host)
+	}
+	switch h.Phase {
+	case status.Unfenced: // it has alerts of its own, and must not page twice
+		gauge(unfencedDesc, float64(h.Total), h.Host, cmp.Or(h.Node, h.Host), string(h.Cause))
+		return
+	case status.Unprotected:
+		gauge(unprotectedDesc, 1, h.Host, string(h.Cause))
+	}
+	gauge(needsDesc, is[h.NeedsOperator(now)], h.Host)
+	if !h.HasRecord() {
+		return
+	}
+	for outcome, n := range map[string]int{"total": h.Total, "done": h.Done, "failed": h.Failed, "skipped": h.Skipped} {
+		gauge(instancesDesc, float64(n), h.Host, outcome)
+	}
+	if !h.Since.IsZero() {
+		gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
+	}
+	gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
+	if h.Arrivals = (status.Arrivals{}); h.Reason != "" { // the arrivals have a reason of their own
+		gauge(reasonDesc, 1, h.Host, string(h.Reason), h.UrgencyAt(now).String())
+	}
+	if h.Owner != "" {
+		gauge(ownedDesc, 1, h.Host, h.Owner)
+	}
+}
+
 // collectArrivals emits the gauges of the instances that were evacuated from a host.
-func collectArrivals(gauge func(*prometheus.Desc, float64, ...string), h status.Host) {
+func collectArrivals(gauge gaugeFunc, h status.Host) {
 	a := h.Arrivals
 	if a.IsZero() {
 		return

@@ -1,0 +1,93 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// fakeCluster is a supervisor and its cluster.
+type fakeCluster struct {
+	supervisorState
+	mu       sync.Mutex
+	known    []status.Host
+	pending  []string
+	asked    []status.Host
+	disarmed []record.Disarmed
+	noQuorum bool
+	err      error
+	queries  int
+}
+
+func (c *fakeCluster) do(change func()) { c.mu.Lock(); defer c.mu.Unlock(); change() }
+
+func (c *fakeCluster) Status() (known []status.Host) { c.do(func() { known = c.known }); return known }
+
+func (c *fakeCluster) Census() (census *status.Census) {
+	c.do(func() { census = &status.Census{Pending: c.pending} })
+	return census
+}
+
+func TestSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &fakeCluster{known: []status.Host{{Host: "c1", Phase: status.Unprotected}}}
+		s := &snapshots{
+			supervisorState: c, census: c.Census,
+			disarmed: func(context.Context) (all []record.Disarmed, err error) {
+				c.do(func() { all, err, c.queries = c.disarmed, c.err, c.queries+1 })
+				return all, err
+			},
+			quorum: func(context.Context) (quorum bool, err error) {
+				c.do(func() { quorum, err = !c.noQuorum, c.err })
+				return quorum, err
+			},
+			asked: func(context.Context) (all []status.Host) { c.do(func() { all = c.asked }); return all },
+		}
+		go s.run(t.Context())
+		synctest.Wait()
+		for _, step := range []struct {
+			name    string
+			change  func()
+			noticed bool
+			want    string
+			queries int // within a minute
+		}{
+			{"idle", func() {}, false, "c1 unprotected", 0},
+			{"disarmed", func() { c.disarmed = []record.Disarmed{{Host: "c1"}} }, true, "c1 disarmed", 1},
+			{"failing queries end nothing", func() { c.disarmed, c.noQuorum, c.err = nil, true, errors.New("down") },
+				true, "c1 disarmed", 12},
+			{"no quorum", func() { c.known, c.err = nil, nil }, false, "no quorum", 12},
+			{"quorum returns unnoticed", func() { c.noQuorum = false }, false, "", 1},
+			{"a grace period begins unnoticed", func() {
+				c.pending, c.asked = []string{"c2"}, []status.Host{{Host: "c2", Phase: status.Asked}}
+			}, false, "c2 asked", 12},
+			{"and ends", func() { c.pending, c.asked = nil, nil }, false, "", 1},
+		} {
+			c.do(func() { step.change(); c.queries = 0 })
+			if step.noticed {
+				s.stale.Store(true)
+			}
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			got, now := "", s.Snapshot()
+			for _, h := range now.Hosts {
+				got += fmt.Sprint(h.Host, " ", h.Phase)
+			}
+			if now.NoQuorum {
+				got += "no quorum"
+			}
+			c.do(func() {
+				if got != step.want || c.queries != step.queries {
+					t.Errorf("%s: %q after %d queries", step.name, got, c.queries)
+				}
+			})
+		}
+	})
+}
