@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -91,7 +92,7 @@ func (d *display) erase() string {
 	}
 	changed := d.shown != "" && (width != d.width || height < d.height)
 	d.width, d.height = width, height
-	lines := strings.Count(d.shown, "\n")
+	lines := screen.Height(d.shown, width)
 	switch {
 	case changed:
 		return "\x1b[H\x1b[2J"
@@ -103,10 +104,16 @@ func (d *display) erase() string {
 
 // truncate cuts a frame to the terminal's height, since a taller one would scroll away, and remembers it as shown.
 func (d *display) truncate(frame string) string {
-	lines := strings.SplitAfter(frame, "\n")
-	if limit := d.height - 1; d.height > 0 && len(lines)-1 > limit {
-		more := fmt.Sprintf("… and %d more lines", len(lines)-max(limit, 1))
-		frame = strings.Join(lines[:max(limit-1, 0)], "") + more + "\n"
+	if limit := d.height - 1; d.height > 0 && screen.Height(frame, d.width) > limit {
+		lines := slices.Collect(strings.Lines(frame))
+		shown := 0
+		for rows := 1; shown < len(lines); shown++ { // one row is for the count
+			rows += screen.Height(lines[shown], d.width)
+			if rows > limit {
+				break
+			}
+		}
+		frame = strings.Join(lines[:shown], "") + fmt.Sprintf("… and %d more lines\n", len(lines)-shown)
 	}
 	d.shown = frame
 	return frame

@@ -254,6 +254,9 @@ func TestAPictureTakesThePlaceOfTheOneBefore(t *testing.T) {
 	step("another one", "\r\x1b[2A\x1b[Jc\n", func() { d.draw("c\n") })
 	step("a line of the log goes above", "\r\x1b[1A\x1b[Jlost \ufffd[2J\nc\n", func() { fmt.Fprint(d, "lost \x1b[2J\n") })
 	step("one that is too high is cut", "\r\x1b[1A\x1b[J1\n2\n3\n… and 3 more lines\n", func() { d.draw("1\n2\n3\n4\n5\n6\n") })
+	long := strings.Repeat("x", 81) + "\n"
+	step("a folded line takes two rows", "\r\x1b[4A\x1b[J"+long+"… and 2 more lines\n", func() { d.draw(long + long + "c\n") })
+	step("and both are erased", "\r\x1b[3A\x1b[Jc\n", func() { d.draw("c\n") })
 	width = 40
 	step("a terminal that was made narrower is cleared", "\x1b[H\x1b[2Jc\n", func() { d.draw("c\n") })
 	width = 120

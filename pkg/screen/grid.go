@@ -91,12 +91,17 @@ func (t Terminal) Row(cells []Cell, widths []int) string {
 	var b strings.Builder
 	for line := range height {
 		spaces := 0 // up to the next text; a line does not end with spaces
+		begun := false
 		for n, c := range cells {
 			text := ""
 			if line < len(parts[n]) {
 				text = parts[n][line]
 			}
+			if over := spaces + Width(text) - t.Width; t.Width > 0 && over > 0 && !begun {
+				spaces = max(spaces-over, min(spaces, len(Indent))) // a command that is wider than its column
+			}
 			if text != "" {
+				begun = true
 				b.WriteString(strings.Repeat(" ", spaces) + t.Paint(c.Style, text))
 				spaces = 0
 			}

@@ -4,6 +4,7 @@
 package screen
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -33,7 +34,8 @@ func OneLine(text string) string { return Clean(strings.Join(strings.Fields(text
 func Width(text string) int { return uniseg.StringWidth(text) }
 
 // Wrap breaks a text into lines of at most width columns, between words if possible. With width 0 there is
-// no limit.
+// no limit. A command is never broken, so that it can be pasted: one that is too wide gets a line of its own, which the
+// terminal folds.
 func Wrap(text string, width int) []string {
 	text = OneLine(text)
 	if width <= 0 || Width(text) <= width {
@@ -41,8 +43,8 @@ func Wrap(text string, width int) []string {
 	}
 	var lines []string
 	line, used := "", 0
-	for _, word := range strings.Fields(text) {
-		n := Width(word)
+	for _, w := range wordsOf(text) {
+		word, n := w.text, Width(w.text)
 		if used > 0 && used+1+n <= width {
 			line, used = line+" "+word, used+1+n
 			continue
@@ -50,7 +52,7 @@ func Wrap(text string, width int) []string {
 		if used > 0 {
 			lines = append(lines, line)
 		}
-		for n > width {
+		for n > width && !w.command {
 			head := start(word, width)
 			lines = append(lines, head)
 			word = word[len(head):]
@@ -114,6 +116,21 @@ func (t Terminal) Paint(s Style, text string) string {
 		return text
 	}
 	return "\x1b[" + string(s) + "m" + text + "\x1b[0m"
+}
+
+// styleSequence matches what Paint adds to a text.
+var styleSequence = regexp.MustCompile("\x1b\\[[0-9]*m")
+
+// Height returns how many rows the lines of a text take on a terminal, which folds those that are wider than width.
+func Height(text string, width int) int {
+	rows := strings.Count(text, "\n")
+	if width <= 0 {
+		return rows
+	}
+	for line := range strings.Lines(styleSequence.ReplaceAllString(text, "")) {
+		rows += max(Width(line)-1, 0) / width
+	}
+	return rows
 }
 
 // room is the width that is left beside something of the given width; 0 if there is no limit.

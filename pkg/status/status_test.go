@@ -100,7 +100,9 @@ func TestNoLineIsWiderThanTheTerminal(t *testing.T) {
 	for width := 24; width <= 220; width++ {
 		for line := range strings.Lines(pictures(width, false)) {
 			line = strings.TrimRight(line, "\n")
-			if !strings.HasPrefix(line, "-- ") && screen.Width(line) > width {
+			spans := screen.Spans(strings.TrimSpace(line))
+			isCommand := len(spans) == 1 && spans[0].Command // the terminal folds it
+			if !strings.HasPrefix(line, "-- ") && !isCommand && screen.Width(line) > width {
 				t.Fatalf("%d columns in %d: %q", screen.Width(line), width, line)
 			}
 		}
