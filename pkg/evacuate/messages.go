@@ -228,38 +228,6 @@ func plural(n int, one, more string) string {
 // displayName returns an instance's name, or its id if it has none.
 func displayName(i Verdict) string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
-// stateSummary reports how many instances are in a state, with the explanation for the most urgent one.
-func stateSummary(plan Plan, s Situation, state State) record.Message {
-	n := plan.Count(state)
-	if n == 0 {
-		return record.Message{}
-	}
-	var m record.Message
-	for at, i := range plan.Instances {
-		if i.State != state || m.NeedsOperator() {
-			continue
-		}
-		if one := instanceMessage(i, s.History.Instances[at], s); m.IsZero() || one.NeedsOperator() {
-			m = one
-		}
-	}
-	all := map[State]string{
-		Failed:      "could not be evacuated yet",
-		Unconfirmed: "may already be starting elsewhere",
-		Skipped:     "stay on " + s.History.Host,
-	}[state]
-	return oneOf(m, n, all, s.History.Host)
-}
-
-// oneOf turns the message about one instance into that about n instances of a host, of which all is true.
-func oneOf(m record.Message, n int, all, host string) record.Message {
-	if n == 1 {
-		return m
-	}
-	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
-	return m.WithCommand("see all", fmt.Sprintf("nova-evac status %s --instances", host))
-}
-
 // instanceMessages returns, by instance id, the message of each failed, unconfirmed or skipped instance.
 func instanceMessages(plan Plan, s Situation) map[string]record.Message {
 	all := map[string]record.Message{}

@@ -128,8 +128,28 @@ func (a Arrivals) String() string {
 	return "Evacuated instances: " + strings.Join(parts, ", ") + "."
 }
 
-// maxFindings is how many of a host's findings are shown unless its instances were requested.
+// maxFindings is how many of a host's findings are shown unless its instances were requested, or there are more causes.
 const maxFindings = 3
+
+// examples returns the first finding of each cause, and further ones up to maxFindings, in their order.
+func (a Arrivals) examples() []Finding {
+	first := map[verify.Cause]int{}
+	for n, f := range slices.Backward(a.Findings) {
+		first[f.Cause] = n
+	}
+	var examples []Finding
+	spare := maxFindings - len(first)
+	for n, f := range a.Findings {
+		switch {
+		case first[f.Cause] == n:
+			examples = append(examples, f)
+		case spare > 0:
+			examples = append(examples, f)
+			spare--
+		}
+	}
+	return examples
+}
 
 const noneHasWritten = "None of these guests has written to a disk, so they probably share a cause. " +
 	"With Ceph, remove the dead host's locks, then hard-reboot the instances."
@@ -138,7 +158,7 @@ const noneHasWritten = "None of these guests has written to a disk, so they prob
 func arrivals(h Host, view Viewer) string {
 	findings := h.Arrivals.Findings
 	if !view.Instances {
-		findings = findings[:min(len(findings), maxFindings)]
+		findings = h.Arrivals.examples()
 	}
 	var b strings.Builder
 	b.WriteString(screen.Indented(h.Arrivals.String(), screen.Plain, view.Terminal))

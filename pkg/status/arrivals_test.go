@@ -99,3 +99,14 @@ func TestArrivalsOfTheLocalSupervisorTakePrecedence(t *testing.T) {
 		t.Errorf("without local results: %+v", got)
 	}
 }
+
+func TestArrivalsShowEachCause(t *testing.T) {
+	crashed := verify.Result{State: verify.NeedsLook, Cause: verify.NotRunning, Instance: "id-4", Host: "compute-2"}
+	hosts := WithVerifications(evacuatedHost(), verified(broken, broken, broken, broken, suspect, crashed))
+	text := Table(hosts, Viewer{Now: now})
+	for _, r := range []verify.Result{broken, suspect, crashed} {
+		if strings.Count(text, r.Instance+" on ") != 1 {
+			t.Errorf("%s is not shown once:\n%s", r.Cause, text)
+		}
+	}
+}

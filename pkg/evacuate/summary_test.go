@@ -1,0 +1,53 @@
+package evacuate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+func TestSummaryNamesEachCause(t *testing.T) {
+	const volume = "Volume 5b1c0a52-8f5a-4d0e-9a53-6f0f3f7f4b1%d cannot be attached"
+	var many []string
+	for n := range 12 {
+		many = append(many, fmt.Sprintf("Fault number %d", n))
+	}
+	for name, c := range map[string]struct {
+		faults        []string
+		want, omitted string
+	}{
+		"two causes":                    {[]string{"Bad image", "Bad image", "Bad volume"}, "(Bad volume)", "vm-1"},
+		"one cause with different IDs":  {[]string{fmt.Sprintf(volume, 1), fmt.Sprintf(volume, 2)}, "vm-0", "vm-1"},
+		"more causes than a record has": {many, "further causes are not shown", "vm-9"},
+	} {
+		for _, failingFor := range []time.Duration{time.Minute, time.Hour} {
+			s := at(func(s *scene) {
+				s.Now = t0.Add(failingFor)
+				for n, fault := range c.faults {
+					i := inError(fmt.Sprint(n))
+					i.Fault = fault
+					s.Snapshot.Servers = append(s.Snapshot.Servers, i)
+					s.Snapshot.Evacuations = append(s.Snapshot.Evacuations,
+						evacuation(n+1, i.ID, "failed", fmt.Sprint("d", n%2+1)))
+				}
+			}).situation()
+			var plan Plan
+			for _, i := range s.History.Instances {
+				plan.Instances = append(plan.Instances,
+					Verdict{ID: i.Server.ID, Name: i.Server.Name, State: Failed, Reason: RebuildFailed})
+			}
+			m := stateSummary(plan, s, Failed)
+			if m.NeedsOperator() != (failingFor == time.Hour) {
+				t.Errorf("%s, after %v: the urgency is %v", name, failingFor, m.Urgency)
+			}
+			text := record.Join(m).String()
+			if !strings.Contains(text, c.want) || strings.Contains(text, c.omitted) ||
+				!strings.HasSuffix(text, "nova-evac status src --instances") {
+				t.Errorf("%s, after %v: %s", name, failingFor, text)
+			}
+		}
+	}
+}
