@@ -21,9 +21,10 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 	} else if b.Fencing.By != "" {
 		fenced.What += ", recorded by " + b.Fencing.By
 	}
-	all := append([]TimelineEntry{fenced}, b.hostEntries()...)
+	ofHost := b.hostEntries()
+	all := append([]TimelineEntry{fenced}, ofHost...)
 	all = append(all, b.journalEntries(r)...)
-	all = append(all, attemptEntries(r.Instances)...)
+	all = append(all, inCausalOrder(attemptEntries(r.Instances), ofHost)...)
 	for n := range all {
 		// The fencing's time is exact only to the second. No event of that second may sort before it.
 		if early := b.fenced.Sub(all[n].Time); early > 0 && early < time.Second {
@@ -33,6 +34,23 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 	all = append(r.failureEntries(), all...)
 	slices.SortStableFunc(all, func(x, y TimelineEntry) int { return x.Time.Compare(y.Time) })
 	return all
+}
+
+// inCausalOrder moves Nova's events within their second, so that they follow the claim and precede the end of the
+// evacuation. Nova's timestamps are whole seconds, and the journal's are exact.
+func inCausalOrder(ofNova, ofHost []TimelineEntry) []TimelineEntry {
+	for n, e := range ofNova {
+		for _, h := range ofHost {
+			switch {
+			case e.Time.Sub(h.Time).Abs() > halfSecond:
+			case h.Name == event.Claimed:
+				ofNova[n].Time = later(ofNova[n].Time, h.Time)
+			case h.Name == event.Evacuated:
+				ofNova[n].Time = earlier(ofNova[n].Time, h.Time.Add(-time.Millisecond))
+			}
+		}
+	}
+	return ofNova
 }
 
 // failureEntries returns the host's failure and its detection, if they are known.

@@ -2,8 +2,10 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/event"
@@ -89,5 +91,26 @@ func TestFailureHasTheCauseOfNovasFault(t *testing.T) {
 	f.Fencing.Events = []event.Event{{Time: after(16), Name: event.Failed, Instance: "a", Why: "(libvirtError: no such bridge)"}}
 	if text := Build(f).Text(screen.Terminal{}); !strings.Contains(text, "no such bridge") {
 		t.Error(text)
+	}
+}
+
+func TestTimelineKeepsCausalOrderWithinASecond(t *testing.T) {
+	for offset := time.Duration(0); offset < time.Second; offset += 100 * time.Millisecond {
+		b := builder{fenced: t0}
+		b.Fencing.Events = []event.Event{
+			{Name: event.Claimed, Time: after(2).Add(offset)}, {Name: event.Evacuated, Time: after(5).Add(offset)},
+		}
+		r := Report{Instances: []Instance{{
+			State: Back, Since: after(5).Add(halfSecond),
+			Attempts: []Attempt{{Result: AttemptFailed, Ended: after(2).Add(halfSecond)}},
+		}}}
+		var got []event.Name
+		for _, e := range b.timeline(r) {
+			got = append(got, e.Name)
+		}
+		want := []event.Name{event.Fenced, event.Claimed, event.Failed, InstanceBack, event.Evacuated}
+		if !slices.Equal(got, want) {
+			t.Errorf("%v into the second: %v", offset, got)
+		}
 	}
 }
