@@ -54,11 +54,20 @@ func (c *Census) quietHeadline() string {
 	case c.NovaUnavailable, c.Starting:
 		return "No host has a record." + c.gaps()
 	}
-	text := "Nothing to do."
-	if c.isComplete() && len(c.Unused) == 0 {
-		text = nobody
+	text := fmt.Sprintf("%d of %d hosts are protected.", c.Protected, c.Hosts)
+	switch {
+	case c.Hosts == 0:
+		text = "No host is protected: the cluster has no compute hosts."
+	case c.Protected == 0 && len(c.Maintenance)+len(c.Unused) == c.Hosts:
+		text = "No host is protected."
+	case c.Protected == 0:
+		text = "No host is known to be protected yet."
+	case c.isComplete() && len(c.Unused) == 0:
+		text = nobody + " " + text
+	default:
+		text = "Nothing to do. " + text
 	}
-	text += fmt.Sprintf(" %d of %d hosts are protected.", c.Protected, c.Hosts) + c.gaps()
+	text += c.gaps()
 	if len(c.Unused) > 0 {
 		text += " Out of use: " + some(c.Unused) + "."
 	}
