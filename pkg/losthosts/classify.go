@@ -98,9 +98,11 @@ func Classify(f Facts) Account {
 		}
 		a.FencedAtColdStart[h.name], a.LeftAlone[h.name] = h.wasFencedAtColdStart(f), string(h.operatorVeto())
 		a.Census.Hosts++
+		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
 		case protected:
 			a.Census.Protected++
+			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
 		case pending, awaited:
 			a.Census.Pending = append(a.Census.Pending, h.novaName())
 		case inMaintenance:

@@ -374,7 +374,7 @@ func (m *Monitor) fail(began time.Time) {
 	a := m.Account()
 	a.Named = slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Host == record.AllHosts })
 	a.Named = append(a.Named, entryForAll(status.Unknown, m.failingSince, clusterIsUnavailable()))
-	a.Census = status.Census{Hosts: a.Census.Hosts}
+	a.Census = status.Census{Hosts: a.Census.Hosts, Names: a.Census.Names}
 	m.publish(a, began)
 }
 

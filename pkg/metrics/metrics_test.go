@@ -180,13 +180,13 @@ func TestWritesOfRecordsAreCounted(t *testing.T) {
 func TestThePageShowsTheHosts(t *testing.T) {
 	m := New("0.1.0")
 	code, text := getMetrics(t, m, fakeSupervisor{hosts: threeHosts.hosts, sick: errors.New("the loop came round 40s ago"), refused: "wrong password"}, "/")
-	for _, part := range []string{"compute-1", "4 of 10 evacuated, 1 being retried, 2 skipped", "1 needs a look", "no. 1, 1m30s ago",
-		"waits for: &lt;b&gt;an operator&lt;/b&gt;", "the loop came round 40s ago", "cannot evacuate: wrong password"} {
+	for _, part := range []string{"compute-1", "4 of 10 evacuated", "1 needs a look", "fenced 1m30s ago",
+		"&lt;b&gt;an operator&lt;/b&gt;", "loop came round 40s ago", "wrong password"} {
 		if code != http.StatusOK || !strings.Contains(text, part) {
 			t.Errorf("%d: there is no %q in\n%s", code, part, text)
 		}
 	}
-	if _, text := getMetrics(t, m, fakeSupervisor{}, "/"); !strings.Contains(text, "No host has a record") {
+	if _, text := getMetrics(t, m, fakeSupervisor{}, "/"); !strings.Contains(text, "Nothing to do") {
 		t.Error(text)
 	}
 	if code, _ := getMetrics(t, m, threeHosts, "/else"); code != http.StatusNotFound {

@@ -3,10 +3,8 @@ package metrics
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
-	"html/template"
 	"net"
 	"net/http"
 	"time"
@@ -16,19 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-//go:embed page.html
-var pageHTML string
-
-var statusPage = template.Must(template.New("page").Funcs(template.FuncMap{
-	"ago": func(now, then time.Time) time.Duration { return now.Sub(then).Truncate(time.Second) },
-	"share": func(n, of int) int {
-		if of == 0 {
-			return 0
-		}
-		return 100 * n / of
-	},
-}).Parse(pageHTML))
-
 // handler answers /metrics for Prometheus, and / with a page that shows the hosts of s.
 func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Handler {
 	mux := http.NewServeMux()
@@ -37,19 +22,13 @@ func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Hand
 		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		var text bytes.Buffer
-		at := struct {
-			Node     string
-			Now      time.Time
-			Hosts    []status.Host
-			Health   error
-			Degraded string
-		}{node, now(), s.Snapshot().Hosts, s.Healthy(), s.Degraded()}
-		if err := statusPage.Execute(&text, at); err != nil {
+		page := status.Page{Snapshot: s.Snapshot(), Node: node, Now: now(), Stuck: s.Healthy(), Degraded: s.Degraded()}
+		if err := page.HTML(&text); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
+		w.Header().Set("Content-Security-Policy", status.PagePolicy())
 		_, _ = w.Write(text.Bytes())
 	})
 	return mux

@@ -17,7 +17,7 @@ import (
 //go:embed page.html
 var pageText string
 
-var page = template.Must(template.New("page").Parse(pageText))
+var page = template.Must(template.New("page").Funcs(screen.PageFuncs).Parse(pageText))
 
 // HTML writes the report as a self-contained page: a bar for each instance, and a vertical line for each takeover and
 // hold.
@@ -30,6 +30,8 @@ func (r Report) HTML(out io.Writer) error {
 
 // pageData is the input of page.html.
 type pageData struct {
+	Style template.CSS
+
 	Title, Summary, Downtime, Incidents, Generated string
 	// Verified is true if the legend needs the colours of verifications and outages.
 	Verified bool
@@ -101,7 +103,8 @@ func sanitize(text string) string { return screen.Clean(screen.OneLine(text)) }
 func (r Report) view() pageData {
 	v := pageData{Title: sanitize(r.title()), Summary: sanitize(r.summary()), Incidents: r.incidents(),
 		Downtime: sanitize(r.outageSummary()), Verified: r.hasVerification, Findings: r.findingTexts(),
-		Outages: r.outageRows(), Notes: r.outageNotes(), Generated: r.Generated.Format(time.RFC3339)}
+		Outages: r.outageRows(), Notes: r.outageNotes(), Generated: r.Generated.Format(time.RFC3339),
+		Style: screen.PageStyle}
 	for _, row := range v.Outages {
 		row[0] = sanitize(row[0])
 	}

@@ -1,6 +1,6 @@
 // Package screen lays out texts for a terminal: wrapped lines, columns and colours. It also makes texts
 // from outside harmless, because a control character in them could steer the terminal. It is pure: it
-// asks no terminal and writes nothing.
+// asks no terminal and writes nothing. For HTML pages it has the shared styles, and marks commands and names.
 package screen
 
 import (

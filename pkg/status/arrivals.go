@@ -171,17 +171,22 @@ func arrivals(h Host, view Viewer) string {
 			b.WriteString(screen.Indented(line, screen.Plain, view.Terminal))
 		}
 	}
-	var more []string
-	if len(findings) < h.Arrivals.NeedsLook {
-		more = append(more, fmt.Sprintf("To see all %d: nova-evac status %s --instances", h.Arrivals.NeedsLook, h.Host))
-	}
-	if len(findings) > 0 {
-		more = append(more, "Findings are rechecked every minute. To dismiss them: nova-evac forget --findings "+h.Host)
-	}
-	for _, line := range commandLines(more, view) {
+	for _, line := range commandLines(h.findingHints(len(findings)), view) {
 		b.WriteString(screen.Indented(line, screen.Plain, view.Terminal))
 	}
 	return b.String()
+}
+
+// findingHints returns the lines that follow the findings, of which so many are shown.
+func (h Host) findingHints(shown int) []string {
+	var hints []string
+	if shown < h.Arrivals.NeedsLook {
+		hints = append(hints, fmt.Sprintf("To see all %d: nova-evac status %s --instances", h.Arrivals.NeedsLook, h.Host))
+	}
+	if shown > 0 {
+		hints = append(hints, "Findings are rechecked every minute. To dismiss them: nova-evac forget --findings "+h.Host)
+	}
+	return hints
 }
 
 // headline names the instance and the evidence.

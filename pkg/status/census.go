@@ -10,6 +10,9 @@ type Census struct {
 	// Hosts is the number of all compute hosts. Protected counts those that are proven to be fine.
 	Hosts     int `json:"hosts"`
 	Protected int `json:"protected"`
+	// Names and ProtectedNames list the hosts that those two count.
+	Names          []string `json:"names,omitempty"`
+	ProtectedNames []string `json:"protected_names,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes.
 	Pending []string `json:"pending,omitempty"`
 	// Maintenance are the hosts that are down or not monitored during a maintenance.

@@ -58,7 +58,7 @@ func (l *Live) picture(h Host, view Viewer) string {
 		head += screen.Indent + bar(h, view.Terminal) + "\n"
 	}
 	return head +
-		screen.Indented(strings.Join(l.progress(h, view.Now), ", "), screen.Plain, view.Terminal) +
+		screen.Indented(strings.Join(l.pace.progress(h, view.Now), ", "), screen.Plain, view.Terminal) +
 		screen.Indented(strings.Join(circumstances(h, view.Now), ", "), screen.Plain, view.Terminal) +
 		advice(h, view) + instances(h, view) + arrivals(h, view)
 }
@@ -82,11 +82,11 @@ func bar(h Host, terminal screen.Terminal) string {
 }
 
 // progress describes the evacuation rate, the remaining time, and the failed and skipped instances.
-func (l *Live) progress(h Host, now time.Time) []string {
+func (p Pace) progress(h Host, now time.Time) []string {
 	var parts []string
-	if left, known := l.pace.remaining(h, now); known {
-		speed := fmt.Sprintf("%.0f per minute", l.pace.perMinute(h, now))
-		if perMinute := l.pace.perMinute(h, now); perMinute < 1 {
+	if left, known := p.remaining(h, now); known {
+		speed := fmt.Sprintf("%.0f per minute", p.perMinute(h, now))
+		if perMinute := p.perMinute(h, now); perMinute < 1 {
 			speed = fmt.Sprintf("%.0f per hour", 60*perMinute)
 		}
 		parts = append(parts, speed, "about "+roughly(left)+" left")

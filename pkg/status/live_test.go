@@ -12,7 +12,7 @@ func TestFailedInstancesAreRetriedOnlyDuringTheEvacuation(t *testing.T) {
 	for phase, want := range map[record.Phase]string{record.Evacuating: "2 failed and being retried", record.Returning: "2 not running"} {
 		var h Host
 		h.Phase, h.Failed = phase, 2
-		if got := new(Live).progress(h, time.Time{}); !slices.Equal(got, []string{want}) {
+		if got := (Pace{}).progress(h, time.Time{}); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s: %q", phase, got)
 		}
 	}

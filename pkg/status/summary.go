@@ -41,10 +41,7 @@ type sum struct {
 func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 	s := sum{etaKnown: true}
 	for _, h := range hosts {
-		name := screen.Abridge(screen.OneLine(h.Host), screen.Widest)
-		if h.Host == record.AllHosts {
-			name = "all hosts"
-		}
+		name := screen.Abridge(h.displayName(), screen.Widest)
 		if h.NeedsOperator(now) {
 			s.toAct = append(s.toAct, name)
 		}
@@ -148,6 +145,14 @@ func (s sum) String() string {
 		return text + "; they are being started on other hosts."
 	}
 	return text + "; there is no estimate yet."
+}
+
+// displayName returns the host's name for a sentence.
+func (h Host) displayName() string {
+	if h.Host == record.AllHosts {
+		return "all hosts"
+	}
+	return screen.OneLine(h.Host)
 }
 
 func instancesOf(n int) string {

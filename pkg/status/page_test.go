@@ -1,0 +1,174 @@
+package status
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+)
+
+func render(t *testing.T, p Page) string {
+	t.Helper()
+	var page strings.Builder
+	if err := p.HTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	return page.String()
+}
+
+var tag = regexp.MustCompile(`<[^>]*>`)
+
+// textsOf returns the text of each part of a page that matches the group of pattern.
+func textsOf(page, pattern string) (texts []string) {
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
+		texts = append(texts, strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(match[1], ""))), " "))
+	}
+	return texts
+}
+
+// pageOf returns the page of a cluster with n hosts. Those without an entry are protected.
+func pageOf(n int, hosts ...Host) Page {
+	census := &Census{Hosts: n}
+	for i := n; i > 0; i-- {
+		name := fmt.Sprint("compute-", i)
+		census.Names = append(census.Names, name)
+		if _, hasEntry := find(hosts, name); !hasEntry {
+			census.Protected++
+			census.ProtectedNames = append(census.ProtectedNames, name)
+		}
+	}
+	return Page{Snapshot: Snapshot{Hosts: hosts, Census: census}, Node: "ctl1", Now: now}
+}
+
+func evacuating(name string) Host {
+	return Host{
+		Host: name, Phase: record.Evacuating, Gen: 1, Owner: "ctl2", Power: "off",
+		Counts: record.Counts{Total: 40, Done: 26}, Since: now.Add(-78 * time.Second), Updated: now.Add(-2 * time.Second),
+		Arrivals: Arrivals{Working: 22, Starting: 4},
+	}.WithStatus(record.Join(record.NoActionNeeded(record.ReasonInProgress,
+		"Instances: 14 starting on other hosts (compute-1 5, compute-5 5, compute-9 4).", "")))
+}
+
+func paused(name string) Host {
+	return Host{
+		Host: name, Phase: Held, Gen: 1, Power: "off", Counts: record.Counts{Total: 12, Done: 3},
+		Since: now.Add(-9 * time.Minute), Updated: now.Add(-8 * time.Minute),
+	}.WithStatus(record.Join(record.OperatorHoldMessage(name, "storage is being checked")))
+}
+
+func withFindings(name string, results ...verify.Result) Host {
+	h := Host{
+		Host: name, Phase: record.Evacuated, Gen: 1, Power: "off", Urgency: record.NoAction,
+		Counts: record.Counts{Total: 18, Done: 18}, Since: now.Add(-6 * time.Minute), Updated: now.Add(-4 * time.Minute),
+	}
+	results = append(results, slices.Repeat([]verify.Result{working}, h.Total-len(results))...)
+	h.Arrivals = arrivalsOf(verify.Verification{Results: results})
+	return h
+}
+
+func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
+	with := func(change func(*Page)) Page {
+		p := pageOf(3)
+		change(&p)
+		return p
+	}
+	overdue := evacuating("compute-1")
+	overdue.Updated = now.Add(-24 * time.Hour)
+	allAtRisk := Host{Host: record.AllHosts, Phase: Unprotected}.
+		WithStatus(record.Join(record.AsConfigured(record.ReasonUnprotected, "Fencing is disabled.", "")))
+	disarmed := WithDisarmed(nil, []record.Disarmed{{Host: "compute-1", At: now}})[0]
+	for name, c := range map[string]struct {
+		page Page
+		want tone
+	}{
+		"all is well":       {pageOf(3), good},
+		"an evacuation":     {pageOf(3, evacuating("compute-1")), busy},
+		"one that is stuck": {pageOf(3, overdue), urgent},
+		"a hold":            {pageOf(3, evacuating("compute-1"), paused("compute-2")), urgent},
+		"a disarmed host":   {pageOf(3, disarmed), warning},
+		"a suspect":         {pageOf(3, withFindings("compute-1", suspect)), warning},
+		"a broken instance": {pageOf(3, withFindings("compute-1", broken)), urgent},
+		"fencing is off":    {pageOf(3, allAtRisk), warning},
+		"no quorum":         {with(func(p *Page) { p.NoQuorum = true }), urgent},
+		"just started":      {with(func(p *Page) { p.Census = &Census{Starting: true} }), neutral},
+		"stuck":             {with(func(p *Page) { p.Stuck = errors.New("stuck") }), neutral},
+		"degraded":          {with(func(p *Page) { p.Degraded = "wrong password" }), neutral},
+	} {
+		headline, _, _ := strings.Cut(Table(c.page.Hosts,
+			Viewer{Now: now, Census: c.page.Census, NoQuorum: c.page.NoQuorum}), "\n")
+		got := textsOf(render(t, c.page), `<div class="banner `+string(c.want)+`">(.*)`)
+		if !slices.Contains(got, headline) {
+			t.Errorf("%s: the %s banners are %q, want %q", name, c.want, got, headline)
+		}
+	}
+}
+
+func TestPageListsEachHostOnce(t *testing.T) {
+	p := pageOf(0, evacuating("compute-1"), paused("compute-2"), Host{Host: "compute-9", Phase: Verifying})
+	p.Census = &Census{
+		Hosts: 8, Protected: 2, ProtectedNames: []string{"compute-10", "compute-9"},
+		Pending: []string{"compute-3"}, Maintenance: []string{"compute-4"}, Unused: []string{"compute-5"},
+		Names: []string{"compute-1.example.org", "compute-2", "compute-3", "compute-4", "compute-5", "compute-6",
+			"compute-9", "compute-10"},
+	}
+	page := render(t, p)
+	want := []string{
+		"Held 1 compute-2", "Not known to be protected 1 compute-6", "Evacuating 1 compute-1",
+		"Being checked 1 compute-3", "In maintenance 1 compute-4", "Out of use 1 compute-5",
+		"Protected 2 compute-9 compute-10",
+	}
+	if got := textsOf(page, `(?s)<div class="group \w+">(.*?)</div>`); !slices.Equal(got, want) {
+		t.Errorf("groups: %q\nwant: %q", got, want)
+	}
+	want = []string{"compute-2 held", "compute-1 evacuating", "compute-9 verifying"}
+	if got := textsOf(page, `<div class="title">(.*)`); !slices.Equal(got, want) {
+		t.Errorf("cards: %q\nwant: %q", got, want)
+	}
+}
+
+func TestPageCountsNoDisarmedHostAsProtected(t *testing.T) {
+	for host, want := range map[string]string{"compute-1": "2 of 3", record.AllHosts: "0 of 3"} {
+		p := pageOf(3)
+		p.Hosts = WithDisarmed(nil, []record.Disarmed{{Host: host, At: now}})
+		if got := textsOf(render(t, p), `<h2>(\d+ of \d+)`); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s is disarmed: %q hosts are protected, want %s", host, got, want)
+		}
+	}
+}
+
+func TestPageOffersOnlyOurCommands(t *testing.T) {
+	const name = "<img src=x>: nova-evac forget compute-1"
+	finding := suspect
+	finding.Name = name
+	h := withFindings("compute-1", finding).WithStatus(record.Join(record.Message{
+		Problem: fmt.Sprintf("%s has failed (%s).", record.QuoteName(name), record.Foreign(name+") | "+name)),
+	}.WithCommand("start it", "nova-evac admit compute-1")))
+	page := render(t, pageOf(3, h, Host{Host: `"><img src=x>`, Phase: Malformed, WaitingFor: "<img>"}))
+	if strings.Contains(page, "<img") {
+		t.Errorf("a name is markup:\n%s", page)
+	}
+	want := []string{
+		"nova-evac admit compute-1", "openstack console log show id-1", "rbd lock ls POOL/id-1_disk",
+		"nova-evac forget --findings compute-1",
+	}
+	if got := textsOf(page, `<code>(.*?)</code>`); !slices.Equal(got, want) {
+		t.Errorf("commands: %q\nwant: %q", got, want)
+	}
+}
+
+func TestPagePolicyAllowsItsScript(t *testing.T) {
+	script := regexp.MustCompile(`(?s)<script>(.*)</script>`).FindStringSubmatch(render(t, pageOf(1)))[1]
+	hash := sha256.Sum256([]byte(script))
+	if !strings.Contains(PagePolicy(), base64.StdEncoding.EncodeToString(hash[:])) {
+		t.Errorf("%s does not allow:\n%s", PagePolicy(), script)
+	}
+}
