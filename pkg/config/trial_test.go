@@ -10,7 +10,8 @@ import (
 func TestTrials(t *testing.T) {
 	live := resource("local_disks", "leave", "instance_rules", "leave tag:a, leave tag:b", "tier_delay", "60")
 	unreadable := func() Resource {
-		return Resource{Parameters: map[string]string{}, Unreadable: map[string]error{"local_disks": errors.New("a secret")}}
+		return Resource{Parameters: map[string]string{},
+			Unreadable: map[string]error{"local_disks": errors.New("a secret")}}
 	}
 	for _, tt := range []struct {
 		name             string

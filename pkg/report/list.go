@@ -99,8 +99,8 @@ func (l List) Text(terminal screen.Terminal) string {
 	}
 	text := screen.Grid(rows, terminal) + "\n"
 	if l.Truncated {
-		text += screen.Note(fmt.Sprintf("Only Nova's latest %d records were read, so the oldest rows may be incomplete.",
-			maxListedRecords), terminal)
+		text += screen.Note(fmt.Sprintf(
+			"Only Nova's latest %d records were read, so the oldest rows may be incomplete.", maxListedRecords), terminal)
 	}
 	return text + screen.Note("The columns count only instances whose evacuation Nova has accepted.", terminal) +
 		screen.Note("For all instances of a host's latest evacuation: nova-evac report HOST", terminal)

@@ -43,11 +43,14 @@ func TestList(t *testing.T) {
 		}, List{Evacuations: []Summary{{Host: "b", Started: after(1), Moved: 1}, {Host: "a", Started: t0, Moved: 2}}}},
 		{"a restart of the host separates two", evacuationLog{
 			attempt("a", "1", nova.StatusCompleted, 0, 300), attempt("a", "1", nova.StatusDone, 600, 610),
-		}, List{Evacuations: []Summary{{Host: "a", Started: after(600), Moved: 1}, {Host: "a", Started: t0, Moved: 1}}}},
+		}, List{Evacuations: []Summary{
+			{Host: "a", Started: after(600), Moved: 1}, {Host: "a", Started: t0, Moved: 1},
+		}}},
 		{"a long hold does not", evacuationLog{
 			attempt("a", "1", nova.StatusCompleted, 0, 2*day), attempt("a", "2", nova.StatusCompleted, day, 2*day),
 		}, List{Evacuations: []Summary{{Host: "a", Started: t0, Moved: 2}}}},
-		{"more than a page", slices.Repeat(evacuationLog{attempt("a", "1", nova.StatusError, 0, 1)}, maxListedRecords+1),
+		{"more than a page",
+			slices.Repeat(evacuationLog{attempt("a", "1", nova.StatusError, 0, 1)}, maxListedRecords+1),
 			List{Evacuations: []Summary{{Host: "a", Started: t0, Failed: 1}}, Truncated: true}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

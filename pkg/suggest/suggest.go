@@ -13,7 +13,8 @@ import (
 const maxSuggestions = 3
 
 // Closest returns the known names that are most similar to name, sorted, or nil if none is similar. A name is similar
-// if it differs by a typing mistake or, failing that, if name is a part of it. Case, dashes and underscores are ignored.
+// if it differs by a typing mistake or, failing that, if name is a part of it. Case, dashes and underscores are
+// ignored.
 func Closest(name string, known []string) []string {
 	name = normalize(name)
 	best := min(len(name)/2, 2) // two edits swap two letters
