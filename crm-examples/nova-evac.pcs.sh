@@ -33,7 +33,8 @@ pcs -f "$cib" stonith create fence-nova fence_nova_evac auth_url=https://keyston
 n=101
 for host in compute-1 compute-2 compute-3; do
     pcs -f "$cib" resource create "$host" ocf:pacemaker:remote server="192.0.2.$n" \
-        op monitor interval=3s timeout=10s op start timeout=20s meta failure-timeout=120s --force
+        op monitor interval=3s timeout=10s op start timeout=20s \
+        meta failure-timeout=120s resource-stickiness=1 --force
     n=$((n + 1))
 done
 

@@ -86,7 +86,7 @@ const (
 	// their power is cut; resources that it exposes to split brain.
 	Patience Topic = "patience"
 	// Reconnect: a Pacemaker before 3.0 with fewer than two supervisors of this version, where a controller's failure
-	// can get healthy compute hosts fenced.
+	// can get healthy compute hosts fenced; connections without `resource-stickiness`, with which a reboot can.
 	Reconnect Topic = "reconnect"
 	// Patching: Pacemaker 2.1.5, where restarting pacemaker_remote powers a compute host off. The check sees only the
 	// controllers' version, so this is a hint.

@@ -24,6 +24,13 @@ import (
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
+// sticky is the stickiness of compute-1 in the recorded CIB. stickyDefault ends a configuration with a default one.
+const (
+	sticky        = `value="1" id="compute-1-meta_attributes-resource-stickiness"`
+	stickyDefault = `<rsc_defaults><meta_attributes id="d"><nvpair id="ds" name="resource-stickiness" ` +
+		`value="INFINITY"/></meta_attributes></rsc_defaults></configuration>`
+)
+
 // edits are pairs: a text in the CIB, and the text that replaces it.
 type edits []string
 
@@ -465,7 +472,8 @@ func TestFindings(t *testing.T) {
 		// The power.
 		{"a device is restarted when its monitor fails", edits{`on-fail="ignore" id="bmc-monitor`, `id="bmc-monitor`}, nil,
 			[]string{"hint power bmc"}},
-		{"or when Pacemaker balances the controllers", edits{`name="resource-stickiness"`, `name="x"`}, nil,
+		{"or when Pacemaker balances the controllers",
+			edits{`name="resource-stickiness" value="1" id="bmc`, `name="x" value="1" id="bmc`}, nil,
 			[]string{"hint power "}},
 		{"an operator may want restarts", edits{`on-fail="ignore"`, `on-fail="restart"`}, nil, nil},
 		{"a failure that Pacemaker ignores is reported", nil, ignored("bmc", 1), []string{"warning power bmc"}},
@@ -539,6 +547,14 @@ func TestFindings(t *testing.T) {
 		{"the start timeout of pcs outlasts the failure-timeout",
 			edits{`id="compute-1-monitor-3s"/>`, `id="m"/><op id="s" name="start" interval="0s" timeout="60s"/>`}, nil,
 			[]string{"warning timeout compute-1"}},
+		{"a connection without stickiness", edits{sticky, `value="" id="s"`}, nil,
+			[]string{"warning reconnect compute-1"}},
+		{"a connection with the default stickiness",
+			edits{sticky, `value="" id="s"`, "</configuration>", stickyDefault},
+			nil, nil},
+		{"a stickiness of 0 overrides the default",
+			edits{sticky, `value="0" id="s"`, "</configuration>", stickyDefault},
+			nil, []string{"warning reconnect compute-1"}},
 		{"a long start timeout delays the fencing",
 			edits{`id="compute-1-monitor-3s"/>`, `id="m"/><op id="s" name="start" interval="0s" timeout="30s"/>`}, nil,
 			[]string{"hint timeout compute-1"}},

@@ -29,6 +29,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 		ck.checkConnection(c.Config, n.name)
 	}
 	ck.checkReconnectRounds(c.Config, h)
+	ck.checkStickiness(c.Config, h)
 	ck.checkPatience(c, h)
 	ck.checkReconnect(c, h, f.Version)
 	ck.checkPatching(c, h)

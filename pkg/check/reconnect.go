@@ -32,3 +32,19 @@ func (ck *checker) checkReconnect(c Cluster, h computeHosts, version string) {
 			"run this version's supervisor on every controller, as a clone")
 	}
 }
+
+// checkStickiness reports the connections of compute hosts that Pacemaker may move when another host shuts down.
+func (ck *checker) checkStickiness(c cibconfig.Config, h computeHosts) {
+	var movable []string
+	for _, n := range h.nodes {
+		if connection, _ := c.Primitive(n.name); connection.IsConnection() && !c.IsSticky(connection) {
+			movable = append(movable, n.name)
+		}
+	}
+	if len(movable) > 0 {
+		ck.add(Warning, Reconnect, soleName(movable),
+			"Without a positive "+cibconfig.Stickiness+", Pacemaker may move connections when a host shuts down, "+
+				"and Pacemaker 3 then fences that host. It is missing for "+abridged(movable),
+			"run nova-evac setup --apply")
+	}
+}

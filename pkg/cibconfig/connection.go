@@ -41,3 +41,10 @@ func (r ReconnectRound) Length() time.Duration {
 
 // FailureTimeout returns the recommended failure-timeout.
 func (r ReconnectRound) FailureTimeout() time.Duration { return max(2*time.Minute, r.Length()) }
+
+// IsSticky reports whether a connection has a positive stickiness, of its own or by default. Without one, Pacemaker
+// moves connections to balance the controllers whenever a host leaves. In that transition Pacemaker 3 also tries to
+// reconnect the host that has left, and fences it.
+func (c Config) IsSticky(connection Primitive) bool {
+	return parseScore(cmp.Or(connection.Meta[Stickiness], c.RscDefaults[Stickiness])) > 0
+}

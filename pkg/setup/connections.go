@@ -46,6 +46,21 @@ func (b *builder) planConnections() {
 			Why:     why,
 		})
 	}
+	for _, p := range connections {
+		b.planStickiness(p)
+	}
+}
+
+// planStickiness keeps Pacemaker from moving a connection only to balance the controllers.
+func (b *builder) planStickiness(p cibconfig.Primitive) {
+	if b.cfg.IsSticky(p) {
+		return
+	}
+	b.addStep(Step{
+		Change:  SetAttribute{Resource: p.ID, Meta: true, Name: cibconfig.Stickiness, Value: "1"},
+		Current: p.Meta[cibconfig.Stickiness],
+		Why:     "otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host",
+	})
 }
 
 // shortenRound limits the start timeout of a connection, and returns the round that results.

@@ -38,9 +38,11 @@ func TestTimeoutsFitTheMembers(t *testing.T) {
 				connection += fmt.Sprintf(start, c.start)
 			}
 			connection += "</operations>"
+			connection += `<meta_attributes id="meta">` + nvpair("resource-stickiness", "1")
 			if c.expiry != "" {
-				connection += `<meta_attributes id="meta">` + nvpair("failure-timeout", c.expiry) + "</meta_attributes>"
+				connection += nvpair("failure-timeout", c.expiry)
 			}
+			connection += "</meta_attributes>"
 			text := cibWith("", connection+"</primitive>"+c.more+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
 			for n := len(parse(t, []byte(text)).Members()); n < c.members; n++ {
 				text = strings.Replace(text, "</nodes>", fmt.Sprintf(`<node id="1%d" uname="more%[1]d"/></nodes>`, n), 1)
@@ -50,6 +52,46 @@ func TestTimeoutsFitTheMembers(t *testing.T) {
 			plan := New(in)
 			if got, want := missingWith(plan, "n1 with "), strings.TrimSpace(c.want); got != want {
 				t.Errorf("got %q, want %q", got, want)
+			}
+			patch, err := NewPatch([]byte(text), plan.Missing())
+			if err != nil {
+				t.Fatal(err)
+			}
+			in.Cluster = parse(t, written(patch))
+			if left := New(in).Missing(); len(left) > 0 {
+				t.Errorf("there is more to do: %v", left)
+			}
+		})
+	}
+}
+
+func TestConnectionsBecomeSticky(t *testing.T) {
+	const set = "n1 with resource-stickiness=1"
+	for _, c := range []struct{ name, own, byDefault, want string }{
+		{name: "none", want: set},
+		{name: "an operator's", own: "100"},
+		{name: "a default", byDefault: "INFINITY"},
+		{name: "a default of 0", byDefault: "0", want: set},
+		{name: "0 overrides a default", own: "0", byDefault: "100", want: set},
+		{name: "negative", own: "-1", want: set},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			meta := func(id, stickiness string) string {
+				if stickiness == "" {
+					return ""
+				}
+				return fmt.Sprintf(`<meta_attributes id=%q><nvpair id="%[1]s-s" name="resource-stickiness" value=%q/>`+
+					`</meta_attributes>`, id, stickiness)
+			}
+			connection := `<primitive id="n1" class="ocf" provider="pacemaker" type="remote">` + meta("own", c.own) +
+				"</primitive>"
+			text := cibWith("", connection+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
+			text = strings.Replace(text, "</configuration>",
+				"<rsc_defaults>"+meta("default", c.byDefault)+"</rsc_defaults></configuration>", 1)
+			in := Input{Cluster: parse(t, []byte(text)), Services: hosts("n1"), Parameters: credentials}
+			plan := New(in)
+			if got := missingWith(plan, "n1 with resource-stickiness"); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 			patch, err := NewPatch([]byte(text), plan.Missing())
 			if err != nil {

@@ -115,7 +115,9 @@ func TestPreventRestarts(t *testing.T) {
 			text := []byte(strings.Replace(cibWith("", remote("n1")+c.resources, "", ""), "</configuration>", c.defaults+"</configuration>", 1))
 			in := Input{Cluster: parse(t, text), Services: hosts("n1"), Parameters: credentials}
 			plan := New(in)
-			if got := strings.TrimSpace(missingWith(plan, "on-fail") + "\n" + missingWith(plan, "stickiness")); got != c.want {
+			stickiness := missingWith(plan, "bmc with resource-stickiness")
+			got := strings.TrimSpace(missingWith(plan, "on-fail") + "\n" + stickiness)
+			if got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if notes := strings.Join(plan.Notes, "\n"); strings.Contains(notes, "share their operations") != c.shared {

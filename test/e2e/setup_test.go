@@ -41,7 +41,7 @@ func withoutUs(t *testing.T, remotes int) string {
 		{` \\\n    stonith-action=off \\\n    stonith-timeout=60s \\\n    concurrent-fencing=true \\\n    load-threshold=0%`, ``},
 		{` pcmk_off_action=reboot`, ``},
 		{`op start .* on-fail=ignore \\\n    (op monitor .*) on-fail=ignore \\\n    meta resource-stickiness=1`, `$1`},
-		{`timeout=20s \\\n    op monitor interval=3s timeout=10s \\\n    meta failure-timeout=120s`,
+		{`timeout=20s \\\n    op monitor interval=3s timeout=10s \\\n    meta failure-timeout=120s resource-stickiness=1`,
 			`timeout=60s op monitor interval=20s`},
 		{`(params server=\S+)`, `$1 reconnect_interval=60`},
 	} {

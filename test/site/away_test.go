@@ -44,8 +44,6 @@ func buildSite(s *site) {
 	buildCluster(s)
 	install(s)
 	s.follow(s.manual.quickStart)
-	// Otherwise Pacemaker may rebalance the connections when a host leaves, and fence it: see docs/outages.md.
-	s.run("ctl1", "crm configure rsc_defaults resource-stickiness=1")
 	s.run("compute-1", noHang+"apt install "+gatePackages)
 	s.run("ctl1", "crm_resource --resource nova-evacuate --set-parameter metrics --parameter-value 127.0.0.1:"+metricsPort)
 	s.awaitService(allHosts...)

@@ -72,6 +72,7 @@
         </operations>
         <meta_attributes id="compute-1-meta_attributes">
           <nvpair name="failure-timeout" value="120s" id="compute-1-meta_attributes-failure-timeout"/>
+          <nvpair name="resource-stickiness" value="1" id="compute-1-meta_attributes-resource-stickiness"/>
         </meta_attributes>
       </primitive>
       <primitive id="compute-2" class="ocf" provider="pacemaker" type="remote">
@@ -83,6 +84,7 @@
         </operations>
         <meta_attributes id="compute-2-meta_attributes">
           <nvpair name="failure-timeout" value="120s" id="compute-2-meta_attributes-failure-timeout"/>
+          <nvpair name="resource-stickiness" value="1" id="compute-2-meta_attributes-resource-stickiness"/>
         </meta_attributes>
       </primitive>
       <primitive id="compute-3" class="ocf" provider="pacemaker" type="remote">
@@ -94,6 +96,7 @@
         </operations>
         <meta_attributes id="compute-3-meta_attributes">
           <nvpair name="failure-timeout" value="120s" id="compute-3-meta_attributes-failure-timeout"/>
+          <nvpair name="resource-stickiness" value="1" id="compute-3-meta_attributes-resource-stickiness"/>
         </meta_attributes>
       </primitive>
       <clone id="nova-evacuate-clone">

@@ -179,6 +179,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']" position="2">
     <meta_attributes id="compute-1-meta_attributes">
       <nvpair id="compute-1-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
+      <nvpair id="compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
@@ -195,6 +196,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
+      <nvpair id="compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
@@ -211,6 +213,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-3']" position="2">
     <meta_attributes id="compute-3-meta_attributes">
       <nvpair id="compute-3-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
+      <nvpair id="compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- Pacemaker calls this hook once a compute host is powered off; it records the host and marks it down in Nova -->

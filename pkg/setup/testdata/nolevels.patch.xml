@@ -68,6 +68,18 @@
       <nvpair id="asked-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']/meta_attributes[@id='compute-1-meta_attributes']" position="1">
+    <nvpair id="compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']/meta_attributes[@id='compute-2-meta_attributes']" position="1">
+    <nvpair id="compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-3']/meta_attributes[@id='compute-3-meta_attributes']" position="1">
+    <nvpair id="compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
   <!-- Pacemaker calls this hook once a compute host is powered off; it records the host and marks it down in Nova -->
   <change operation="create" path="/cib/configuration/resources" position="6">
     <primitive id="fence-nova" class="stonith" type="fence_nova_evac">

@@ -140,6 +140,10 @@
       <nvpair name="failure-timeout" value="300s" id="compute-1-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']/meta_attributes[@id='compute-1-meta_attributes']" position="1">
+    <nvpair id="compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
   <!-- detecting a failed host takes up to the monitor's interval plus its timeout -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="1">
     <operations>
@@ -150,6 +154,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="300s"/>
+      <nvpair id="compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
@@ -161,6 +166,10 @@
       <nvpair name="failure-timeout" value="300s" id="compute-3-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-3']/meta_attributes[@id='compute-3-meta_attributes']" position="1">
+    <nvpair id="compute-3-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
   <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-1']/meta_attributes[@id='rack-1-meta_attributes']/nvpair[@id='rack-1-meta_attributes-failure-timeout']">
     <change-list>
@@ -170,6 +179,10 @@
       <nvpair name="failure-timeout" value="300s" id="rack-1-meta_attributes-failure-timeout"/>
     </change-result>
   </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='rack-1']/meta_attributes[@id='rack-1-meta_attributes']" position="1">
+    <nvpair id="rack-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+  </change>
   <!-- Pacemaker fences a host that is off only if it still remembers a failed connection from each controller; until it expires, Pacemaker also remembers which hosts became unreachable together -->
   <change operation="modify" path="/cib/configuration/resources/primitive[@id='rack-2']/meta_attributes[@id='rack-2-meta_attributes']/nvpair[@id='rack-2-meta_attributes-failure-timeout']">
     <change-list>
@@ -178,6 +191,10 @@
     <change-result>
       <nvpair name="failure-timeout" value="300s" id="rack-2-meta_attributes-failure-timeout"/>
     </change-result>
+  </change>
+  <!-- otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='rack-2']/meta_attributes[@id='rack-2-meta_attributes']" position="1">
+    <nvpair id="rack-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
   </change>
   <!-- the grace period device probes all unreachable hosts concurrently, and must not be retried -->
   <change operation="create" path="/cib/configuration/resources" position="11">

@@ -151,6 +151,13 @@ pcs -f "$dir/after.xml" resource meta rack-1 failure-timeout=300s
 # rack-2 with failure-timeout=300s; currently: 60s
 pcs -f "$dir/after.xml" resource meta rack-2 failure-timeout=300s
 
+# otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host
+pcs -f "$dir/after.xml" resource meta compute-1 resource-stickiness=1
+pcs -f "$dir/after.xml" resource meta compute-2 resource-stickiness=1
+pcs -f "$dir/after.xml" resource meta compute-3 resource-stickiness=1
+pcs -f "$dir/after.xml" resource meta rack-1 resource-stickiness=1
+pcs -f "$dir/after.xml" resource meta rack-2 resource-stickiness=1
+
 # run a supervisor on each controller; one evacuates a host, and another takes over if it fails
 pcs -f "$dir/after.xml" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
     op start interval=0 timeout=20s \

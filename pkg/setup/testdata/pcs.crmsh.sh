@@ -92,6 +92,10 @@ CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-2-start-
 CIB_file="$dir/after.xml" crm resource meta compute-1 set failure-timeout 120s
 CIB_file="$dir/after.xml" crm resource meta compute-2 set failure-timeout 120s
 
+# otherwise a host's shutdown moves other connections, and Pacemaker 3 then fences that host
+CIB_file="$dir/after.xml" crm resource meta compute-1 set resource-stickiness 1
+CIB_file="$dir/after.xml" crm resource meta compute-2 set resource-stickiness 1
+
 CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # run a supervisor on each controller; one evacuates a host, and another takes over if it fails
 primitive nova-evacuate ocf:openstack:nova-evacuate \

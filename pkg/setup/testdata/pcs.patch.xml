@@ -174,6 +174,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-1']" position="2">
     <meta_attributes id="compute-1-meta_attributes">
       <nvpair id="compute-1-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
+      <nvpair id="compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- reconnect_interval delays the fencing of a failed host by minutes, because Pacemaker first tries to reconnect -->
@@ -203,6 +204,7 @@
   <change operation="create" path="/cib/configuration/resources/primitive[@id='compute-2']" position="2">
     <meta_attributes id="compute-2-meta_attributes">
       <nvpair id="compute-2-meta_attributes-failure-timeout" name="failure-timeout" value="120s"/>
+      <nvpair id="compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
   <!-- Pacemaker calls this hook once a compute host is powered off; it records the host and marks it down in Nova -->
