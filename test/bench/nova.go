@@ -58,7 +58,7 @@ func realNova(ctx context.Context) error {
 	}
 	defer func() { _ = l.Down() }()
 	for _, host := range append([]string{novaHost}, novaDestinations...) {
-		if err := l.Knob(host, "spawn_delay", novaSpawn); err != nil {
+		if err := l.SetKnob(host, "spawn_delay", novaSpawn); err != nil {
 			return err
 		}
 	}
@@ -77,7 +77,7 @@ func realNova(ctx context.Context) error {
 	if exec.Command("/usr/bin/python3", "-c", "import novaclient").Run() != nil {
 		fmt.Println("left out: fence_evacuate, which needs python3-novaclient")
 	} else {
-		if err := l.Before(ctx, true); err != nil {
+		if err := l.UseOlderAgents(ctx, true); err != nil {
 			return err
 		}
 		ways = append(ways, &way{name: "Debian's fence_evacuate",
@@ -177,7 +177,7 @@ func (t *taken) watch(l *lab.Lab, ids []string, began time.Time) error {
 	return await(func() (bool, error) {
 		var after []time.Duration
 		for _, host := range novaDestinations {
-			started, err := l.Started(host)
+			started, err := l.GuestStartTimes(host)
 			if err != nil {
 				return false, err
 			}

@@ -21,7 +21,7 @@ func rehearsal(ctx context.Context) error {
 	defer func() { _ = l.Down() }()
 	hosts := []string{"compute-1", "compute-2", "compute-3"}
 	for _, host := range append(hosts, "compute-4") {
-		if err := l.Knob(host, "spawn_delay", "15"); err != nil {
+		if err := l.SetKnob(host, "spawn_delay", "15"); err != nil {
 			return err
 		}
 	}

@@ -14,10 +14,10 @@ import (
 // advice is something that a record's status asks for, and what an operator then does. The operator knows only what
 // status, Nova's API, rabbitmqctl and the BMCs show.
 type advice struct {
-	name string
-	asks *regexp.Regexp
-	// patience is how long the operator lets status ask before acting.
-	patience time.Duration
+	name    string
+	pattern *regexp.Regexp
+	// delay is how long the operator lets status ask before acting.
+	delay time.Duration
 	// follow gets Nova's name of the record's host, and the submatches of asks.
 	follow func(w *world, r cib.Stored, host string, match []string)
 }
@@ -27,11 +27,11 @@ var (
 	purgeWanted   = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 )
 
-var advices = []advice{
+var adviceTable = []advice{
 	{"admit a flapping host", regexp.MustCompile(`\(flapping\)`), 0, (*world).admitFlapping},
 	{"forget a duplicate record", regexp.MustCompile(`removed permanently: nova-evac forget`), 0,
 		func(w *world, r cib.Stored, host string, _ []string) {
-			if w.returned(host) {
+			if w.isBackInService(host) {
 				w.log("an operator forgets %s: %v", r.Host, w.shell(w.nth("unlisted "+r.Host)).Forget(context.Background(), r.Host))
 			}
 		}},
@@ -40,7 +40,7 @@ var advices = []advice{
 			w.evacuateManually(match[1])
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			w.stale = nova.Service{}
+			w.staleService = nova.Service{}
 		}},
 	{"retry a rebuild", regexp.MustCompile(`nova-evac retry`), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) { w.retryOverdue(host) }},
@@ -56,7 +56,7 @@ var advices = []advice{
 	{"check a host that does not boot",
 		regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`),
 		15 * time.Minute, func(w *world, r cib.Stored, host string, _ []string) {
-			if !w.powered(host) {
+			if !w.isPoweredOn(host) {
 				w.switchOn(w.nth("silent "+r.Host), host, byOperator, false)
 			}
 		}},
@@ -73,13 +73,13 @@ var advices = []advice{
 		}},
 	{"force a host down", regexp.MustCompile(`If the host is off: openstack compute service set --down`), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) {
-			if down := true; !w.powered(host) {
+			if down := true; !w.isPoweredOn(host) {
 				_ = w.cloud.SetService(host, nova.ServiceChange{ForcedDown: &down})
 			}
 		}},
 	{"admit a host that is on", regexp.MustCompile(`running elsewhere: nova-evac admit`), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) {
-			if w.powered(host) {
+			if w.isPoweredOn(host) {
 				w.log("an operator admits %s: %v", host, w.shell(w.nth("on "+host)).Admit(context.Background(), host))
 			}
 		}},
@@ -102,7 +102,7 @@ var advices = []advice{
 // followAdvice does what the records ask an operator to do.
 func (w *world) followAdvice() {
 	w.first().cloud.AwaitWrites() // operators' changes hang as all others do
-	w.mendBroken()
+	w.repairBrokenInstances()
 	w.deleteLost()
 	w.recoverForgotten()
 	w.helpWrapper()
@@ -114,7 +114,7 @@ func (w *world) followAdvice() {
 			w.actedAt[about] = time.Now()
 			w.repairInstances(r)
 		}
-		w.endHold(r, w.host(r.Host))
+		w.endHold(r, w.novaName(r.Host))
 		w.admitPeer(r)
 		w.followRecord(r.Host)
 	}
@@ -125,9 +125,9 @@ func (w *world) followRecord(name string) {
 	all, _ := w.records.Query(context.Background()) // earlier commands may have taken minutes
 	r, _ := cib.Find(all, name)
 	text := r.Status.String()
-	for _, a := range advices {
+	for _, a := range adviceTable {
 		seen, last, done := "seen "+a.name+name, "last "+a.name+name, "done "+a.name+name
-		match := a.asks.FindStringSubmatch(text)
+		match := a.pattern.FindStringSubmatch(text)
 		if match == nil {
 			continue
 		}
@@ -135,12 +135,12 @@ func (w *world) followRecord(name string) {
 			w.actedAt[seen] = time.Now()
 		}
 		w.actedAt[last] = time.Now()
-		if time.Since(w.actedAt[seen]) >= a.patience && time.Since(w.actedAt[done]) > time.Minute {
+		if time.Since(w.actedAt[seen]) >= a.delay && time.Since(w.actedAt[done]) > time.Minute {
 			delete(w.actedAt, seen)
 			w.actedAt[done] = time.Now()
 			w.needsOperator(a.name)
 			w.log("the record of %s asks an operator to %s", name, a.name)
-			a.follow(w, r, w.host(name), match)
+			a.follow(w, r, w.novaName(name), match)
 			return
 		}
 	}

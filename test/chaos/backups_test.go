@@ -9,9 +9,9 @@ import (
 
 // ---- what is restored from a backup
 
-// olderCIB has an operator restore a CIB that is minutes old. By its records, hosts are
+// restoreOlderCIB has an operator restore a CIB that is minutes old. By its records, hosts are
 // fenced that have returned since.
-func (w *world) olderCIB(some some) {
+func (w *world) restoreOlderCIB(some injector) {
 	some("older CIB", 0.8, 1, 2, func(about string) {
 		w.pause("older "+about, time.Minute, 3*time.Minute)
 		w.count("an older CIB is restored")
@@ -23,26 +23,26 @@ func (w *world) olderCIB(some some) {
 // controllers fail. If more goes wrong, Nova itself runs instances twice: a host that boots starts all that the old
 // database has on it (docs/reference/known-problems.md).
 func (w *world) restoresNova() bool {
-	return w.guards.against() == "nova" || ordinaries == "nova" || w.has("nova") && w.chance("older Nova") < 0.03
+	return w.guards.requiredFaults() == "nova" || ordinaryFlag == "nova" || w.hasOrdinaryFault("nova") && w.chance("older Nova") < 0.03
 }
 
-// olderNova has Nova's database fail during an evacuation, and come back without its last changes: from a backup, or as
-// a replica that lagged. It has instances on the dead host that have left it. That host must not have been powered
-// on, not even by a device that hangs: supervisors no longer decide when it boots.
-func (w *world) olderNova() {
+// restoreOlderNovaDatabase has Nova's database fail during an evacuation, and come back without its last changes: from
+// a backup, or as a replica that lagged. It has instances on the dead host that have left it. That host must not have
+// been powered on, not even by a device that hangs: supervisors no longer decide when it boots.
+func (w *world) restoreOlderNovaDatabase() {
 	w.pause("backup", 2*time.Second, 30*time.Second)
 	restore := w.cloud.Backup()
 	w.pause("lag", time.Second, 30*time.Second)
-	w.databaseAway("older Nova", time.Minute, 2*time.Minute)
-	if r, found := w.recordOf(w.hosts[0]); found && (r.Unfinished() || r.Owner == "") && r.Power == record.PowerOff && !w.powered(w.hosts[0]) {
+	w.databaseOutage("older Nova", time.Minute, 2*time.Minute)
+	if r, found := w.recordOf(w.hosts[0]); found && (r.Unfinished() || r.Owner == "") && r.Power == record.PowerOff && !w.isPoweredOn(w.hosts[0]) {
 		w.count("an older database of Nova's is restored")
 		w.log("Nova's database is restored")
 		restore()
 	}
 }
 
-// well is how long a host has to be on to be healthy: its instances run, and nobody has to fence it again.
-const well = 2 * time.Minute
+// minHealthyUptime is how long a host has to be on to be healthy: its instances run, and nobody has to fence it again.
+const minHealthyUptime = 2 * time.Minute
 
 // checkFencing notes harm if a supervisor powers a host off on which nova-compute and guests run.
 func (w *world) checkFencing(by, host string) {
@@ -55,7 +55,7 @@ func (w *world) checkFencing(by, host string) {
 	}
 	h := harm{kind: guestsFenced, cause: unexplained,
 		what: fmt.Sprintf("%s fences %s, where %d instances have run for %v", by, host, len(state.Guests), on.Round(time.Second))}
-	if on <= well {
+	if on <= minHealthyUptime {
 		h.cause, h.start = earlyBoot, w.env.ledger.startOf(host, w.cloud.Now())
 	}
 	w.noteHarm(h)

@@ -13,7 +13,7 @@ import (
 func (p *process) DeleteQueues(ctx context.Context, host, known string) (string, error) {
 	w := p.w
 	id := w.nthMoment(p.id + " broker " + host)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return "", err
 	}
 	w.pause(id, 5*time.Millisecond, 100*time.Millisecond)
@@ -22,7 +22,7 @@ func (p *process) DeleteQueues(ctx context.Context, host, known string) (string,
 	}
 	broker, err := w.cloud.DeleteQueues(ctx, host, known)
 	w.pause("back "+id, time.Millisecond, 30*time.Millisecond)
-	if dead := p.ready(); dead != nil {
+	if dead := p.awaitRunnable(); dead != nil {
 		return "", dead
 	}
 	w.log("%s deletes the queues of %s: %v", p.id, host, err)
@@ -31,7 +31,7 @@ func (p *process) DeleteQueues(ctx context.Context, host, known string) (string,
 
 // brokerFails makes the broker unreachable for the supervisors, or has it hang: for minutes, or until long after the
 // other faults have ended.
-func (w *world) brokerFails(some some) {
+func (w *world) brokerFails(some injector) {
 	if !w.config.broker {
 		return
 	}

@@ -26,9 +26,9 @@ var (
 	first = flag.Uint64("first", 1, "the seed to begin with: many schedules can run in pieces")
 	seed  = flag.Uint64("seed", 0, "run this one only, and show all that happens")
 	// Faults that hardly ever meet in a thousand schedules do so if more goes wrong.
-	times   = flag.Int("troubles", 1, "how many times as much goes wrong")
-	replays = flag.Int("replays", 1, "how often TestASeedReplaysExactly repeats each schedule")
-	search  = flag.Uint64("search", 1000, "how many seeds to try if a guard's known seed shows no harm")
+	faultFactor = flag.Int("troubles", 1, "how many times as much goes wrong")
+	replays     = flag.Int("replays", 1, "how often TestASeedReplaysExactly repeats each schedule")
+	search      = flag.Uint64("search", 1000, "how many seeds to try if a guard's known seed shows no harm")
 	// A change that only moves or renames code leaves each hash as it was.
 	digests = flag.String("digests", "", "the file to write a hash of what each schedule did to")
 )
@@ -40,7 +40,7 @@ type outcome struct {
 	violations []string
 	harms      []harm   // all, covered or not
 	operator   []string // what operators had to do
-	twoGuests  bool     // an instance still runs twice at the end
+	twoGuests  bool     // an instance still has two guests at the end
 	crashes    int
 	recovery   time.Duration // from the end of the chaos until all was well
 	trace      []event
@@ -60,31 +60,31 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			counter: map[string]int{}, fenced: map[string]time.Time{}, actedAt: map[string]time.Time{},
 			attended: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
 			names: map[string]names{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},
-			waiting: map[string]bool{}, splitRecord: map[string]bool{}, away: &atomic.Bool{}, verbose: verbose}
-		if w.has("devices") {
+			waiting: map[string]bool{}, splitRecord: map[string]bool{}, databaseDown: &atomic.Bool{}, verbose: verbose}
+		if w.hasOrdinaryFault("devices") {
 			w.devices.dead = map[string]bool{}
 		}
 		w.novaBegan = w.clock(novaClock)()
 		w.configure()
-		w.name(3 + int(w.chance("hosts")*3))
+		w.assignNames(3 + int(w.chance("hosts")*3))
 		cfg := novasim.Config{Hosts: w.hosts, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
 			RebuildTime: time.Second + time.Duration(w.chance("rebuild")*float64(20*time.Second)), RebuildLimit: int(w.chance("limit") * 4),
 			ScheduleTime: time.Duration(w.chance("schedule") * float64(2*time.Second)), ClaimDelay: time.Duration(w.chance("claim") * float64(time.Second)),
 			SettleTime:         20*time.Millisecond + time.Duration(max(0, w.chance("settle")-0.8)*float64(time.Minute)),
 			DeadConnectionTime: time.Minute + time.Duration(w.chance("dead connection")*float64(2*time.Minute)),
 			Instances: []novasim.Batch{{Count: 4 + int(w.chance("instances")*12), Host: w.hosts[0]}, {Count: 2, Host: w.hosts[1]},
-				{Count: 1 + int(w.chance("stopped")*2), Host: w.hosts[0], Name: shut, VMState: "stopped"}}}
+				{Count: 1 + int(w.chance("stopped")*2), Host: w.hosts[0], Name: userStoppedName, VMState: "stopped"}}}
 		if w.chance("paused") < 0.3 {
 			cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 1, Host: w.hosts[0], VMState: "paused"})
 		}
 		w.slowRebuilds(&cfg)
-		w.surround(&cfg)
-		w.keepDisks(&cfg)
+		w.addSurroundings(&cfg)
+		w.addInstancesThatStay(&cfg)
 		w.shareDisks(&cfg)
-		w.addOdd(&cfg)
-		w.breakSome(&cfg)
-		w.stopSome(&cfg)
-		w.movesSome(&cfg)
+		w.addUnusualInstances(&cfg)
+		w.addBrokenInstances(&cfg)
+		w.addInstancesToStop(&cfg)
+		w.addInstancesToMigrate(&cfg)
 		w.putInTiers(&cfg)
 		w.wrapComputes(&cfg)
 		w.bootGuests(&cfg)
@@ -111,11 +111,11 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		}
 		schedule("first", time.Second, func() { w.hostDies("first", w.hosts[0]) })
 		for n := range 3 {
-			if about := fmt.Sprint("by hand ", n); w.many {
+			if about := fmt.Sprint("by hand ", n); w.hasAliases {
 				schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime/3)), func() { w.evacuateManually(w.hosts[int(w.chance(about)*2)]) })
 			}
 		}
-		for n := range *times * (1 + int(w.chance("troubles")*12)) {
+		for n := range *faultFactor * (1 + int(w.chance("troubles")*12)) {
 			about := fmt.Sprint("trouble ", n)
 			schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.injectFault(about) })
 		}
@@ -129,21 +129,21 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
-		patient := g.areOn() || g.oneClock || g.noIDs || g.noMasakari || g.noOthers || g.noArrived || g.noStopped || g.noReset ||
-			g.noByID || g.noTaskReset || g.noSync || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStored || g.noARP
+		patient := g.areOn() || g.oneClock || g.noIDs || g.noMasakari || g.noNeighbourCheck || g.noArrived || g.noStopped || g.noReset ||
+			g.noByID || g.noTaskReset || g.noPowerSyncCheck || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStoredVerifications || g.noARP
 		calm, missing := time.Now(), ""
-		for missing = w.env.settled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.env.settled() {
+		for missing = w.env.whatIsUnsettled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.env.whatIsUnsettled() {
 			w.env.followAdvice()
 			time.Sleep(3 * time.Second)
 		}
 		o.recovery = time.Since(calm)
 		if missing == "" && patient {
-			missing = w.env.allReturn()
+			missing = w.env.returnAllHosts()
 		}
 		if missing == "" && patient {
 			missing = w.endVerifications()
 		}
-		w.stall.deserted.Wait()
+		w.stall.abandoned.Wait()
 		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(missing == "" && patient)
 		o.violations, o.crashes = w.env.violations()
 		for _, h := range o.harms {
@@ -151,7 +151,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 				o.violations = append(o.violations, h.String())
 			}
 		}
-		w.env.ledger.update(func(l *ledger) { o.operator = slices.Collect(maps.Keys(l.needed)) })
+		w.env.ledger.update(func(l *ledger) { o.operator = slices.Collect(maps.Keys(l.operatorActions)) })
 		o.twoGuests = slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool {
 			return len(i.GuestsOn) > 1 && !i.Deleted
 		})
@@ -159,15 +159,15 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			o.violations = append(o.violations, fmt.Sprintf("not finished %v after the chaos: %s", endTime, missing))
 		}
 		if len(o.violations) > 0 {
-			w.dump()
+			w.logCloudState()
 		}
 		w.mu.Lock()
-		o.trace = inOrder(w.trace)
+		o.trace = sortTrace(w.trace)
 		w.mu.Unlock()
 		for _, n := range w.nodes {
 			w.kill(n)
 		}
-		w.over.Store(true)
+		w.ended.Store(true)
 		w.boots.Wait()
 		w.env.end()
 		time.Sleep(2 * apiTime) // requests of dead processes are still on their way
@@ -175,8 +175,8 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 	return o
 }
 
-// digest is a hash of all that happened in a run. One more question makes another run, since
-// a question's number decides how long the answer takes.
+// digest is a hash of all that happened in a run. One more request makes another run, since
+// a request's number decides how long the answer takes.
 func digest(trace []event) string {
 	hash := sha256.New()
 	for _, e := range trace {
@@ -222,14 +222,14 @@ func TestChaos(t *testing.T) {
 
 // scheduleFlags returns the flags of this run that a replay needs.
 func scheduleFlags() (text string) {
-	if *times != 1 {
-		text += fmt.Sprint(" -troubles ", *times)
+	if *faultFactor != 1 {
+		text += fmt.Sprint(" -troubles ", *faultFactor)
 	}
-	if ordinaries != "all" {
-		text += " -ordinary " + ordinaries
+	if ordinaryFlag != "all" {
+		text += " -ordinary " + ordinaryFlag
 	}
-	if forced != "" {
-		text += " -config " + forced
+	if forcedConfig != "" {
+		text += " -config " + forcedConfig
 	}
 	return text
 }
@@ -237,8 +237,8 @@ func scheduleFlags() (text string) {
 // ceilingsApply reports whether the run has the faults for which the ceilings are set, and no less protection.
 func ceilingsApply() bool {
 	var c config
-	_ = c.set(forced) // the flag has checked it
-	return *times == 1 && ordinaries == "all" && (forced == "" || c.recommended())
+	_ = c.set(forcedConfig) // the flag has checked it
+	return *faultFactor == 1 && ordinaryFlag == "all" && (forcedConfig == "" || c.recommended())
 }
 
 // What the simulation finds is worth little unless it can be looked at again.
@@ -249,7 +249,7 @@ func TestASeedReplaysExactly(t *testing.T) {
 		a := run(t, seed, guards{}, false).trace
 		for range *replays {
 			b := run(t, seed, guards{}, false).trace
-			if at := differ(a, b); at >= 0 {
+			if at := firstDifference(a, b); at >= 0 {
 				t.Errorf("seed %d: two runs differ at line %d:\n%v\n%v", seed, at, a[at:min(at+2, len(a))], b[at:min(at+2, len(b))])
 				return
 			}
@@ -273,8 +273,8 @@ func eachSeed(t *testing.T, do func(t *testing.T, seed uint64)) {
 	})
 }
 
-// differ returns the first line in which two traces differ; -1: they do not.
-func differ(a, b []event) int {
+// firstDifference returns the first line in which two traces differ; -1: they do not.
+func firstDifference(a, b []event) int {
 	for at := range max(len(a), len(b)) {
 		if at >= len(a) || at >= len(b) || a[at] != b[at] {
 			return at

@@ -20,8 +20,8 @@ type records struct{ p *process }
 func (r records) store() *cib.Memory {
 	r.p.w.mu.Lock()
 	defer r.p.w.mu.Unlock()
-	if r.p.node.private != nil {
-		return r.p.node.private
+	if r.p.node.isolatedCIB != nil {
+		return r.p.node.isolatedCIB
 	}
 	return r.p.w.records
 }
@@ -29,17 +29,17 @@ func (r records) store() *cib.Memory {
 func (r records) access(kind, host string, do func(*cib.Memory) error) error {
 	p := r.p
 	id := p.w.nth(p.id + " cib " + kind + " " + host)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
 	}
 	if kind != "query" {
 		p.w.awaitMembership()
 	}
 	p.w.pause(id, time.Millisecond, 30*time.Millisecond)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
 	}
-	mode := p.w.trouble("cib", id)
+	mode := p.w.currentFault("cib", id)
 	if mode == "fail" {
 		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
 	}
@@ -57,7 +57,7 @@ func (w *world) awaitMembership() {
 		w.mu.Lock()
 		left := time.Duration(0)
 		for _, n := range w.nodes {
-			for _, since := range []time.Time{n.isolated, n.gone} {
+			for _, since := range []time.Time{n.isolatedSince, n.poweredOffAt} {
 				if !since.IsZero() {
 					left = max(left, tokenTime-time.Since(since))
 				}
@@ -71,8 +71,8 @@ func (w *world) awaitMembership() {
 	}
 }
 
-// note puts a write into the trace, unless the process died before it could write.
-func (r records) note(err error, format string, args ...any) {
+// logWrite puts a write into the trace, unless the process died before it could write.
+func (r records) logWrite(err error, format string, args ...any) {
 	if !errors.Is(err, errDead) {
 		r.p.w.log(r.p.id+" "+format, args...)
 	}
@@ -95,7 +95,7 @@ func (r records) Query(ctx context.Context) (all []cib.Stored, err error) {
 		others := slices.Clone(all)
 		all = slices.DeleteFunc(all, func(s cib.Stored) bool {
 			return s.Owner != "" && s.Owner != r.p.node.name && slices.ContainsFunc(others, func(o cib.Stored) bool {
-				return o.Host != s.Host && r.p.w.host(o.Host) == r.p.w.host(s.Host)
+				return o.Host != s.Host && r.p.w.novaName(o.Host) == r.p.w.novaName(s.Host)
 			})
 		})
 	}
@@ -107,7 +107,7 @@ func (r records) Create(ctx context.Context, rec record.Record) (s cib.Stored, e
 		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Create(ctx, rec) })
 		return err
 	})
-	r.note(err, "creates %s %s: %v", rec.Host, rec.Encode(), err)
+	r.logWrite(err, "creates %s %s: %v", rec.Host, rec.Encode(), err)
 	return s, err
 }
 
@@ -121,23 +121,23 @@ func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record)
 			r.p.loseFirstLists(rec.Host)
 		}
 		r.p.w.mu.Lock()
-		r.p.claims(rec)
+		r.p.noteClaim(rec)
 		r.p.claimed = rec.Claim
 		r.p.w.mu.Unlock()
 	}
-	r.note(err, "writes %s %s: %v", rec.Host, rec.Encode(), err)
+	r.logWrite(err, "writes %s %s: %v", rec.Host, rec.Encode(), err)
 	return s, err
 }
 
 func (r records) Delete(ctx context.Context, old cib.Stored) error {
 	err := r.access("delete", old.Host, func(m *cib.Memory) error { return m.Delete(ctx, old) })
-	r.note(err, "deletes %s %s: %v", old.Host, old.Encode(), err)
+	r.logWrite(err, "deletes %s %s: %v", old.Host, old.Encode(), err)
 	return err
 }
 
-// Subscribe tells a supervisor that the CIB has changed: soon, late, twice or not at all. A look at the CIB's
-// file, every ten seconds, finds the changes that were not told. On some controllers the disk is full:
-// Pacemaker does not write the file any more, and the look finds nothing.
+// Subscribe notifies a supervisor that the CIB has changed: soon, late, twice or not at all. A poll of the CIB's
+// file, every ten seconds, finds the changes that were not notified. On some controllers the disk is full:
+// Pacemaker does not write the file any more, and the poll finds nothing.
 func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
 	p, w := r.p, r.p.w
 	if w.chance("disk full "+p.id) < 0.05 {
@@ -147,7 +147,7 @@ func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
 	}
 	seen := -1
 	look := func() {
-		if p.ready() != nil {
+		if p.awaitRunnable() != nil {
 			return
 		}
 		w.mu.Lock()
@@ -157,11 +157,11 @@ func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
 		told(changed)
 	}
 	w.boots.Go(func() {
-		last := time.Time{} // several writes at one moment are told once or more often, and count as one
+		last := time.Time{} // several writes at one moment are notified once or more often, and count as one
 		w.records.Subscribe(ctx, func(changed bool) {
 			if now := time.Now(); changed && !now.Equal(last) {
 				last = now
-				w.boots.Go(func() { w.push(p.id+" change", look) })
+				w.boots.Go(func() { w.notifyUnreliably(p.id+" change", look) })
 			}
 		})
 	})
@@ -170,7 +170,7 @@ func (r records) Subscribe(ctx context.Context, told func(changed bool)) {
 
 // poll has a process call look every ten seconds.
 func (w *world) poll(ctx context.Context, p *process, look func()) {
-	for p.ready() == nil {
+	for p.awaitRunnable() == nil {
 		select {
 		case <-ctx.Done():
 			return
@@ -209,7 +209,7 @@ func (w *world) rollBack(about string, back int, restored bool) {
 	for host := range was {
 		// The host has returned, and Nova has no trace of its fencing. So nobody could
 		// tell the record that comes back from a true one.
-		if _, there := cib.Find(all, host); !restored && !there && known[w.host(host)].Gen == 0 {
+		if _, there := cib.Find(all, host); !restored && !there && known[w.novaName(host)].Gen == 0 {
 			return
 		}
 	}
@@ -219,18 +219,18 @@ func (w *world) rollBack(about string, back int, restored bool) {
 				continue
 			}
 		}
-		if of := known[w.host(r.Host)]; of.Gen == 0 || r.NovaMarker().LaterThan(of) || r.Node != of.Node {
+		if of := known[w.novaName(r.Host)]; of.Gen == 0 || r.NovaMarker().LaterThan(of) || r.Node != of.Node {
 			return
 		}
 	}
 	for _, r := range all {
 		if old, err := record.Parse(r.Host, was[r.Host]); err == nil && r.NovaMarker().OtherRecord(old.NovaMarker()) {
-			w.splitRecord[w.host(r.Host)] = true // the record of an earlier outage lacks this one's fencing
+			w.splitRecord[w.novaName(r.Host)] = true // the record of an earlier outage lacks this one's fencing
 		}
 	}
 	w.records.Restore(was)
 	w.records.RestoreVerifications(verified)
-	w.rewound, w.rewoundTo = time.Now(), was
+	w.rolledBackAt, w.rolledBackTo = time.Now(), was
 	e := event{time.Since(w.began), fmt.Sprintf("the CIB goes back %d s, or loses all: %v", back, was)}
 	if w.trace = append(w.trace, e); w.verbose {
 		fmt.Println(e)

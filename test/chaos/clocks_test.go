@@ -10,16 +10,16 @@ import (
 // novaClock is the name of Nova's clock; a controller's is that of its node.
 const novaClock = "nova"
 
-// apart is how far from the true time a clock may be.
-const apart = 10 * time.Minute
+// maxClockOffset is how far from the true time a clock may be.
+const maxClockOffset = 10 * time.Minute
 
 // clock is the clock of a controller, or Nova's. In some clouds all are right; in the others
 // each is off by minutes, and drifts.
 func (w *world) clock(name string) func() time.Time {
 	w = w.first()
 	off, drift := time.Duration(0), 0.0
-	if w.clocksApart() {
-		off = time.Duration((w.chance("clock "+name)*2 - 1) * float64(apart))
+	if w.hasClockSkew() {
+		off = time.Duration((w.chance("clock "+name)*2 - 1) * float64(maxClockOffset))
 		drift = (w.chance("drift "+name)*2 - 1) * 1e-3
 	}
 	return func() time.Time {
@@ -28,17 +28,18 @@ func (w *world) clock(name string) func() time.Time {
 	}
 }
 
-// clocksApart reports whether the clocks of this cloud are apart: in half of the clouds, and always with noIDs.
-func (w *world) clocksApart() bool { return w.guards.noIDs || w.chance("clocks apart") < 0.5 }
+// hasClockSkew reports whether the clocks of this cloud are apart: in half of the clouds, and always with noIDs.
+func (w *world) hasClockSkew() bool { return w.guards.noIDs || w.chance("clocks apart") < 0.5 }
 
-// diesLater has a host die, with new instances, that returned a while ago. By some clocks it dies before it was fenced.
-func (w *world) diesLater(about string) {
+// killReturnedHost has a host die, with new instances, that returned a while ago. By some clocks it dies before it was
+// fenced.
+func (w *world) killReturnedHost(about string) {
 	host := w.hosts[0]
 	for began := time.Now(); time.Since(began) < 20*time.Minute; time.Sleep(time.Second + 31*time.Nanosecond) {
 		w.mu.Lock()
 		fenced := !w.fenced[host].IsZero()
 		w.mu.Unlock()
-		if _, recorded := w.recordOf(host); fenced && !recorded && w.up(host) {
+		if _, recorded := w.recordOf(host); fenced && !recorded && w.hasBooted(host) {
 			_, _ = w.cloud.AddInstances(novasim.Batch{Count: 2, Host: host})
 			w.hostDies(about, host)
 			return
@@ -46,11 +47,11 @@ func (w *world) diesLater(about string) {
 	}
 }
 
-// apisApart reports whether Nova's APIs have clocks that are apart, as in some clouds.
-func (w *world) apisApart() bool { return w.chance("APIs apart") < 0.3 }
+// hasAPIClockSkew reports whether Nova's APIs have clocks that are apart, as in some clouds.
+func (w *world) hasAPIClockSkew() bool { return w.chance("APIs apart") < 0.3 }
 
-// apis is how far the clocks of two of Nova's APIs may be from the clock that stamps Nova's rows.
-const apis = 20 * time.Second
+// maxAPIClockOffset is how far the clocks of two of Nova's APIs may be from the clock that stamps Nova's rows.
+const maxAPIClockOffset = 20 * time.Second
 
 // skew returns how far Nova's clock is ahead of another one, by Date headers. These have whole seconds, and in some
 // clouds two APIs have clocks of their own. A client has seen both after a while.
@@ -58,9 +59,9 @@ func (w *world) skew(name string, long time.Duration) nova.Skew {
 	w = w.first()
 	one := w.clock(novaClock)().Truncate(time.Second).Add(time.Second / 2).Sub(w.clock(name)())
 	two := one
-	if w.apisApart() {
-		one += time.Duration(w.chance("API 1") * float64(apis))
-		two -= time.Duration(w.chance("API 2") * float64(apis))
+	if w.hasAPIClockSkew() {
+		one += time.Duration(w.chance("API 1") * float64(maxAPIClockOffset))
+		two -= time.Duration(w.chance("API 2") * float64(maxAPIClockOffset))
 	}
 	if long < 3*time.Second {
 		two = one
@@ -68,16 +69,16 @@ func (w *world) skew(name string, long time.Duration) nova.Skew {
 	return nova.Skew{Min: min(one, two), Max: max(one, two)}
 }
 
-// machine is the name under which a controller stamps what it records.
-func (w *world) machine(controller string) string {
+// stampName is the name under which a controller stamps what it records.
+func (w *world) stampName(controller string) string {
 	if w.guards.oneClock {
 		return "all"
 	}
 	return controller
 }
 
-// controller is one of the controllers, by chance.
-func (w *world) controller(about string) string {
+// randomController is one of the controllers, by chance.
+func (w *world) randomController(about string) string {
 	names := w.nodeNames()
 	return names[int(w.chance("controller "+about)*float64(len(names)))]
 }

@@ -19,15 +19,15 @@ type commandRuns struct {
 	claims        map[string]string
 }
 
-// commanding reports whether operators have commands in this world.
-func (w *world) commanding() bool {
+// hasCommands reports whether operators have commands in this world.
+func (w *world) hasCommands() bool {
 	return w.env != nil && w == w.first() && (w.guards.noCommand || w.guards.noPurgeProof || w.config.purge || w.chance("commands") < 0.15)
 }
 
 // commands gives a process the operator's commands. They take their time, and fail now and then.
 func (p *process) commands() (c supervisor.Commands) {
 	w := p.w
-	if !w.commanding() {
+	if !w.hasCommands() {
 		return c
 	}
 	p.commandRuns = commandRuns{map[string]bool{}, map[string]bool{}, map[string]string{}}
@@ -45,7 +45,7 @@ func (p *process) commands() (c supervisor.Commands) {
 				return nil, errors.New("it fails")
 			}
 			purges := name == "after" && w.config.purge // other commands end locks, or the like
-			if purges && !w.purgeQueue(w.host(about.Host)) {
+			if purges && !w.purgeQueue(w.novaName(about.Host)) {
 				return nil, errors.New("unacknowledged messages remain")
 			}
 			w.log("%s: the command %s succeeds for %s", p.id, name, about.Host)
@@ -65,11 +65,11 @@ func (p *process) commands() (c supervisor.Commands) {
 	return c
 }
 
-// claims notes that a process has claimed a host anew, so that the commands have to run again. They need not if the
+// noteClaim notes that a process has claimed a host anew, so that the commands have to run again. They need not if the
 // host has a second record that the process claims, too, or if the process writes a claim again that the CIB has lost.
-func (p *process) claims(r record.Record) {
-	host := p.w.host(r.Host)
-	if !p.w.commanding() || p.commandRuns.claims[r.Claim] != "" {
+func (p *process) noteClaim(r record.Record) {
+	host := p.w.novaName(r.Host)
+	if !p.w.hasCommands() || p.commandRuns.claims[r.Claim] != "" {
 		return
 	}
 	p.commandRuns.claims[r.Claim] = r.Host
@@ -82,7 +82,7 @@ func (p *process) claims(r record.Record) {
 // hasClaimed reports whether a process has claimed a host under a name for which is returns true.
 func (p *process) hasClaimed(host string, is func(name string) bool) bool {
 	for _, name := range p.commandRuns.claims {
-		if p.w.host(name) == host && is(name) {
+		if p.w.novaName(name) == host && is(name) {
 			return true
 		}
 	}
@@ -98,7 +98,7 @@ func (p *process) owns(name string) bool {
 
 // checkBeforeCommand notes a violation if an instance is sent before the operator's command has succeeded.
 func (p *process) checkBeforeCommand(id string) {
-	if !p.w.commanding() {
+	if !p.w.hasCommands() {
 		return
 	}
 	for _, i := range p.w.cloud.State().Instances {
@@ -114,13 +114,13 @@ func (p *process) checkBeforeCommand(id string) {
 
 // checkAfterCommand notes a violation if a record says that a host is evacuated before the operator's command has succeeded.
 func (p *process) checkAfterCommand(old cib.Stored, next record.Record) {
-	if !p.w.commanding() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
+	if !p.w.hasCommands() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
 		return
 	}
-	if p.w.isRewound(old) { // the owner writes a finished record again that the CIB has lost
+	if p.w.isRolledBack(old) { // the owner writes a finished record again that the CIB has lost
 		return
 	}
-	host := p.w.host(next.Host)
+	host := p.w.novaName(next.Host)
 	p.w.mu.Lock()
 	early := !p.commandRuns.after[host]
 	p.w.mu.Unlock()

@@ -66,10 +66,10 @@ func (s computeStart) String() string {
 func (w *world) bootUp(about, host string, boot int, by starter, poweredOn time.Time) {
 	m := w.machines[host]
 	w.pause("boot "+about, bootMin, bootMax)
-	if w.guards.against() == slowBoot && time.Since(w.began) < chaosTime {
+	if w.guards.requiredFaults() == slowBoot && time.Since(w.began) < chaosTime {
 		time.Sleep(w.overdueLimit() + 2*time.Minute)
 	}
-	if w.inBoot(host, boot, func() { m.up = true; m.connection(time.Now()) }) {
+	if w.inBoot(host, boot, func() { m.up = true; m.updateConnection(time.Now()) }) {
 		w.startCompute(host, boot, by, poweredOn)
 	}
 }
@@ -78,7 +78,7 @@ func (w *world) bootUp(about, host string, boot int, by starter, poweredOn time.
 func (w *world) inBoot(host string, boot int, do func()) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.machines[host].boot != boot {
+	if w.machines[host].bootCount != boot {
 		return false
 	}
 	do()
@@ -93,7 +93,7 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 	m := w.machines[host]
 	r, recorded := w.recordOf(host)
 	s := computeStart{host: host, config: w.config, by: by, poweredOn: poweredOn, at: w.cloud.Now(), staysOff: w.staysOff(),
-		unrecorded: !recorded || w.isRewound(r)}
+		unrecorded: !recorded || w.isRolledBack(r)}
 	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
 	if !w.inBoot(host, boot, func() {
 		m.starting, s.admitted, s.forgotten = false, m.admitted || r.Request == record.RequestAdmit, m.forgotten
@@ -115,11 +115,11 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 		Records: gateRecords{w.records, w}, Members: w,
 		PollInterval: 2*time.Second + 23*time.Nanosecond, Notify: func(string) {},
 		Attest: func(_ context.Context, holds bool) error {
-			w.inBoot(host, boot, func() { w.machines[host].holds = holds && !openedBefore })
+			w.inBoot(host, boot, func() { w.machines[host].gateHolds = holds && !openedBefore })
 			return nil
 		},
 		Node: func(context.Context) string { // the gate calls it in each poll
-			if w.over.Load() || !w.inBoot(host, boot, func() {}) {
+			if w.ended.Load() || !w.inBoot(host, boot, func() {}) {
 				cancel()
 			}
 			return ""
@@ -145,7 +145,7 @@ func (g gateRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 func (w *world) startStoppedCompute(host string) {
 	m := w.machines[host]
 	w.mu.Lock()
-	boot, idle := m.boot, m.up && !m.starting
+	boot, idle := m.bootCount, m.up && !m.starting
 	m.starting = m.starting || idle
 	w.mu.Unlock()
 	if !idle {

@@ -20,13 +20,13 @@ type config struct {
 	manualReturn bool // manual_return=1
 }
 
-var forced string
+var forcedConfig string
 
 func init() {
 	const usage = "force settings, such as broker,gate: off or reboot, [no]gate, [no]refence, [no]purge, [no]broker, " +
 		"poweron or never, autoreturn or manualreturn (by default each schedule draws them)"
 	flag.Func("config", usage, func(text string) error {
-		forced = text
+		forcedConfig = text
 		return new(config).set(text)
 	})
 }
@@ -54,7 +54,7 @@ func (c *config) set(words string) error {
 func (w *world) configure() {
 	c := &w.config
 	force := func() {
-		if err := c.set(forced + "," + w.guards.config); err != nil {
+		if err := c.set(forcedConfig + "," + w.guards.config); err != nil {
 			w.t.Fatal(err)
 		}
 	}

@@ -20,15 +20,15 @@ import (
 
 // node is a controller.
 type node struct {
-	name     string
-	process  *process // nil: none
-	power    bool
-	isolated time.Time   // since when the node runs without a connection to the others; zero: it has one
-	private  *cib.Memory // its CIB while it is isolated
-	gone     time.Time   // when the node lost its power; zero: it has power
-	unclean  bool        // the cluster wants to fence the node
-	believed bool        // Pacemaker believes that its supervisor runs
-	pending  bool
+	name            string
+	process         *process // nil: none
+	power           bool
+	isolatedSince   time.Time   // since when the node runs without a connection to the others; zero: it has one
+	isolatedCIB     *cib.Memory // its CIB while it is isolated
+	poweredOffAt    time.Time   // when the node lost its power; zero: it has power
+	unclean         bool        // the cluster wants to fence the node
+	believedRunning bool        // Pacemaker believes that its supervisor runs
+	pending         bool
 }
 
 // process is a supervisor's.
@@ -41,18 +41,18 @@ type process struct {
 	ended chan struct{}
 	dead  bool
 	// claimed is the last claim that the process has written.
-	claimed     string
-	commandRuns commandRuns
-	next        bool             // the supervisor is of the next version
-	total       int              // its slots for all hosts together; 0: no limit
-	told        func(alert bool) // tells the supervisor that something has happened
+	claimed       string
+	commandRuns   commandRuns
+	isNextVersion bool             // the supervisor is of the next version
+	totalSlots    int              // its slots for all hosts together; 0: no limit
+	notify        func(alert bool) // notifies the supervisor of an event
 	// supervisor is nil until it runs.
 	supervisor *supervisor.Supervisor
-	// lost is when the process first saw each host that is unclean now.
-	lost map[string]time.Time
+	// uncleanSince is when the process first saw each host that is unclean now.
+	uncleanSince map[string]time.Time
 	// tiered: the supervisor has to evacuate in tiers.
-	tiered bool
-	sent   time.Time // when the process last sent an evacuation
+	tiered     bool
+	lastSentAt time.Time // when the process last sent an evacuation
 	// session is nil until the first login.
 	session *session
 	frozen  chan struct{} // closed when it goes on; nil: it is not frozen
@@ -60,8 +60,8 @@ type process struct {
 
 var errDead = errors.New("this process is dead")
 
-// ready waits while a process is frozen, and fails once it is dead.
-func (p *process) ready() error {
+// awaitRunnable waits while a process is frozen, and fails once it is dead.
+func (p *process) awaitRunnable() error {
 	for {
 		p.w.mu.Lock()
 		dead, frozen := p.dead, p.frozen
@@ -85,11 +85,11 @@ func (w *world) start(n *node) {
 	}
 	w.counter["process"]++
 	p := &process{w: w, node: n, id: fmt.Sprintf("%s/%d", n.name, w.counter["process"]), began: time.Now(), ended: make(chan struct{}),
-		lost: map[string]time.Time{}}
-	n.process, n.believed, n.pending = p, true, false
-	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), watching{}, true))
+		uncleanSince: map[string]time.Time{}}
+	n.process, n.believedRunning, n.pending = p, true, false
+	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), outsideEvacuationKey{}, true))
 	p.stop = cancel
-	p.next = w.versioned(p.id)
+	p.isNextVersion = w.isNextVersion(p.id)
 	w.mu.Unlock()
 	// Settings change from start to start.
 	policy := evacuate.Policy{MaxInFlight: 2 + int(w.chance("slots "+p.id)*5), APITimeout: apiTime, RetryMin: 5 * time.Second,
@@ -97,26 +97,26 @@ func (w *world) start(n *node) {
 	if w.chance("few slots") < 0.3 { // for all hosts together
 		policy.Total, policy.PerDestination = 1+int(w.chance("total "+p.id)*8), int(w.chance("each "+p.id)*4)
 	}
-	if p.total = policy.Total; w.guards.noSlots {
+	if p.totalSlots = policy.Total; w.guards.noSlots {
 		policy.Total, policy.PerDestination = 0, 0
 	}
 	policy.Rules.Tiers, policy.TierDelay = w.tiersOf(p.id), time.Duration(max(0, w.chance("tier_delay")-0.7)*float64(2*time.Minute))
-	if p.tiered = policy.Rules.Tiers != nil; w.guards.noTurns {
+	if p.tiered = policy.Rules.Tiers != nil; w.guards.noTierOrder {
 		policy.Rules.Tiers = nil
 	}
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
-	logger.AddHook(hook{p})
+	logger.AddHook(traceHook{p})
 	delay := time.Duration(max(0, w.chance("evacuate_delay")-0.8) * float64(2*time.Minute))
 	o := supervisor.Options{
 		Settings: settings.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
 			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
 		Owner: n.name, Records: records{p}, Members: p, Nova: p, Power: p,
-		Now: w.clock(n.name), Machine: w.machine(n.name), Log: logrus.NewEntry(logger)}
+		Now: w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
 	if w.config.broker {
 		o.Broker = p
 	}
-	if w.disarming() {
+	if w.hasDisarming() {
 		o.Disarmings = disarmings{p}
 	}
 	w.delayReturns(&o)
@@ -128,7 +128,7 @@ func (w *world) start(n *node) {
 	}
 	s := supervisor.New(o)
 	w.mu.Lock()
-	p.told, p.supervisor = s.OnClusterEvent, s
+	p.notify, p.supervisor = s.OnClusterEvent, s
 	w.mu.Unlock()
 	w.log("%s starts", p.id)
 	go func() { defer close(p.ended); _ = s.Run(ctx) }()
@@ -137,12 +137,12 @@ func (w *world) start(n *node) {
 	w.alert() // the start of its resource is an event
 }
 
-// hook puts a supervisor's log into the trace. It drops the log of a dead
+// traceHook puts a supervisor's log into the trace. It drops the log of a dead
 // supervisor, whose order differs from run to run.
-type hook struct{ p *process }
+type traceHook struct{ p *process }
 
-func (hook) Levels() []logrus.Level { return logrus.AllLevels }
-func (h hook) Fire(e *logrus.Entry) error {
+func (traceHook) Levels() []logrus.Level { return logrus.AllLevels }
+func (h traceHook) Fire(e *logrus.Entry) error {
 	h.p.w.mu.Lock()
 	dead := h.p.dead
 	h.p.w.mu.Unlock()
@@ -181,7 +181,7 @@ func (w *world) crash(about string, n *node) {
 	w.kill(n)
 	w.pause("monitor "+about, 100*time.Millisecond, monitorTime)
 	w.mu.Lock()
-	n.believed = false
+	n.believedRunning = false
 	w.mu.Unlock()
 	w.pause("restart "+about, 100*time.Millisecond, 3*time.Second)
 	w.start(n)
@@ -190,10 +190,10 @@ func (w *world) crash(about string, n *node) {
 // powerOff cuts the power of a controller.
 func (w *world) powerOff(n *node) {
 	w.mu.Lock()
-	if n.gone.IsZero() {
-		n.gone = time.Now()
+	if n.poweredOffAt.IsZero() {
+		n.poweredOffAt = time.Now()
 	}
-	n.power, n.unclean = false, n.unclean || n.isolated.IsZero()
+	n.power, n.unclean = false, n.unclean || n.isolatedSince.IsZero()
 	w.mu.Unlock()
 	w.log("%s loses its power", n.name)
 	w.kill(n)
@@ -204,22 +204,22 @@ func (w *world) isolate(n *node) {
 	w.log("%s is isolated", n.name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	n.isolated, n.private, n.unclean = time.Now(), &cib.Memory{}, true
-	n.private.Restore(w.records.Copy())
-	n.private.RestoreVerifications(w.records.CopyVerifications())
+	n.isolatedSince, n.isolatedCIB, n.unclean = time.Now(), &cib.Memory{}, true
+	n.isolatedCIB.Restore(w.records.Copy())
+	n.isolatedCIB.RestoreVerifications(w.records.CopyVerifications())
 	windows, _ := w.records.Disarmed(context.Background())
 	for _, d := range windows {
-		_ = n.private.Disarm(context.Background(), d)
+		_ = n.isolatedCIB.Disarm(context.Background(), d)
 	}
 }
 
-// quorate reports whether enough controllers are together to fence another one.
-func (w *world) quorate() bool {
+// hasQuorum reports whether enough controllers are together to fence another one.
+func (w *world) hasQuorum() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	with := 0
 	for _, n := range w.nodes {
-		if n.power && n.isolated.IsZero() {
+		if n.power && n.isolatedSince.IsZero() {
 			with++
 		}
 	}
@@ -230,7 +230,7 @@ func (w *world) quorate() bool {
 func (w *world) fence(about string, n *node) {
 	w.pause("fence "+about, 4*time.Second, 25*time.Second)
 	w.alert() // the cluster lost the node a while ago
-	for !w.quorate() {
+	for !w.hasQuorum() {
 		if time.Since(w.began) > chaosTime {
 			break // an operator has come, and switches everything on
 		}
@@ -238,13 +238,13 @@ func (w *world) fence(about string, n *node) {
 	}
 	w.powerOff(n)
 	w.mu.Lock()
-	n.unclean, n.believed, n.private, n.isolated = false, false, nil, time.Time{}
+	n.unclean, n.believedRunning, n.isolatedCIB, n.isolatedSince = false, false, nil, time.Time{}
 	w.mu.Unlock()
 	w.log("%s is fenced", n.name)
 	w.alert()
 	w.pause("boot "+about, 5*time.Second, 90*time.Second)
 	w.mu.Lock()
-	n.power, n.gone, n.pending = true, time.Time{}, true
+	n.power, n.poweredOffAt, n.pending = true, time.Time{}, true
 	w.mu.Unlock()
 	w.log("%s joins", n.name)
 	w.alert()
@@ -252,8 +252,8 @@ func (w *world) fence(about string, n *node) {
 	w.start(n)
 }
 
-// push tells a process of something: soon, late, twice, or not at all.
-func (w *world) push(about string, tell func()) {
+// notifyUnreliably notifies a process: soon, late, twice, or not at all.
+func (w *world) notifyUnreliably(about string, tell func()) {
 	id := w.nth(about)
 	switch how := w.chance(id); {
 	case how < 0.1:
@@ -274,7 +274,7 @@ func (w *world) push(about string, tell func()) {
 	}
 }
 
-// alert has Pacemaker's alerts tell all supervisors that run, in worlds that have alerts.
+// alert has Pacemaker's alerts notify all supervisors that run, in worlds that have alerts.
 func (w *world) alert() {
 	if w.chance("alerts") < 0.3 {
 		return
@@ -282,8 +282,8 @@ func (w *world) alert() {
 	for _, name := range w.nodeNames() {
 		w.mu.Lock()
 		p := w.nodes[name].process
-		if p != nil && p.told != nil {
-			w.boots.Go(func() { w.push(p.id+" alert", func() { p.told(true) }) })
+		if p != nil && p.notify != nil {
+			w.boots.Go(func() { w.notifyUnreliably(p.id+" alert", func() { p.notify(true) }) })
 		}
 		w.mu.Unlock()
 	}
@@ -291,21 +291,21 @@ func (w *world) alert() {
 
 // Quorum returns whether the process's part of the cluster has quorum.
 func (p *process) Quorum(context.Context) (bool, error) {
-	v, err := p.see("quorum")
+	v, err := p.queryView("quorum")
 	return v.Quorum, err
 }
 
 // View returns the cluster as the process's node sees it.
-func (p *process) View(context.Context) (cluster.View, error) { return p.see("view") }
+func (p *process) View(context.Context) (cluster.View, error) { return p.queryView("view") }
 
-func (p *process) see(what string) (cluster.View, error) {
+func (p *process) queryView(what string) (cluster.View, error) {
 	w := p.w
 	id := w.nth(p.id + " " + what)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return cluster.View{}, err
 	}
 	w.pause(id, time.Millisecond, 30*time.Millisecond)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return cluster.View{}, err
 	}
 	w.mu.Lock()
@@ -313,35 +313,35 @@ func (p *process) see(what string) (cluster.View, error) {
 	v := cluster.View{Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}
 	now, with := time.Now(), 0
 	noticed := func(since time.Time) bool { return !since.IsZero() && now.Sub(since) > tokenTime }
-	alone := noticed(p.node.isolated)
+	alone := noticed(p.node.isolatedSince)
 	for _, n := range w.nodes {
 		switch {
 		case n == p.node:
 			v.Nodes[n.name] = cluster.Node{Online: true}
 			with++
-		case alone, noticed(n.isolated), noticed(n.gone):
+		case alone, noticed(n.isolatedSince), noticed(n.poweredOffAt):
 			v.Nodes[n.name] = cluster.Node{Unclean: n.unclean || alone}
 		default:
 			v.Nodes[n.name] = cluster.Node{Online: true, Pending: n.pending}
 			with++
 		}
-		if n.believed {
+		if n.believedRunning {
 			v.Supervisors[n.name] = true
 		}
 	}
 	for host, m := range w.machines {
 		// A remote node that is off is online for half a minute at a time, while the cluster
 		// tries to connect to it.
-		trying := !m.apart && int(now.Sub(w.began)/(30*time.Second))%2 == 1
+		trying := !m.banned && int(now.Sub(w.began)/(30*time.Second))%2 == 1
 		if m.unclean {
 			v.Nodes[w.names[host].node] = cluster.Node{Remote: true, Unclean: true}
 			continue
 		}
 		v.Nodes[w.names[host].node] = cluster.Node{Remote: true, Online: m.died || m.connected(now) && !w.guards.noDisconnect || trying, Unclean: w.devices.dead[host]}
 	}
-	w.takeForOwn(v)
-	if what == "view" && p.lost != nil { // an operator's shell has none
-		p.sawLost(v)
+	w.addForeignHosts(v)
+	if what == "view" && p.uncleanSince != nil { // an operator's shell has none
+		p.noteUncleanHosts(v)
 	}
 	v.Quorum = with > controllers/2 || w.guards.noQuorum
 	return v, nil

@@ -9,20 +9,20 @@ import (
 
 // ---- Nova's database
 
-// databaseFails has the cell's database go away just when instances arrive, as if its server ran on the host that died.
+// databaseFails has the cell's database fail just when instances arrive, as if its server ran on the host that died.
 // The guests run then, and Nova shows them rebuilding for ever: no nova-compute repeats a write that failed.
-func (w *world) databaseFails(some some) {
+func (w *world) databaseFails(some injector) {
 	some("database", 0.25, 1, 2, func(about string) {
 		if w.awaitSpawn() {
 			w.count("the database is away while instances arrive")
-			w.databaseAway(about, 40*time.Second, 80*time.Second)
+			w.databaseOutage(about, 40*time.Second, 80*time.Second)
 		}
 	})
 }
 
 // resultsAreCutOff has the database come back so soon that nova-computes can write that they
 // have failed to write their results. The guests run then, and Nova has their evacuations as failed.
-func (w *world) resultsAreCutOff(some some) {
+func (w *world) resultsAreCutOff(some injector) {
 	cut := func(on bool) {
 		for _, h := range w.cloud.State().Hosts {
 			_ = w.cloud.ChangeHost(h.Name, novasim.HostChange{CutOff: &on})
@@ -58,12 +58,12 @@ func (w *world) awaitSpawn() bool {
 	return true
 }
 
-// databaseAway has Nova's API fail for a time. Meanwhile no nova-compute can write what it has done.
-func (w *world) databaseAway(about string, least, most time.Duration) {
+// databaseOutage has Nova's API fail for a time. Meanwhile no nova-compute can write what it has done.
+func (w *world) databaseOutage(about string, least, most time.Duration) {
 	w.log("the database is away")
-	w.away.Store(true)
+	w.databaseDown.Store(true)
 	_ = w.cloud.ChangeControllers(novasim.ControllerChange{Database: "freeze"})
 	w.pause("away "+about, least, most)
 	_ = w.cloud.ChangeControllers(novasim.ControllerChange{Database: "thaw"})
-	w.away.Store(false)
+	w.databaseDown.Store(false)
 }

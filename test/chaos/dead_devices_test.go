@@ -27,25 +27,25 @@ type devices struct {
 
 // devicesDie has hosts die together with their BMC. The cluster cannot cut a host's power, and an operator confirms
 // that the host is off. An operator who does not look confirms that of a host that runs.
-func (w *world) devicesDie(some some) {
+func (w *world) devicesDie(some injector) {
 	some("device dies", 0.8, 1, 2, w.deviceDies)
 }
 
 func (w *world) deviceDies(about string) {
 	there := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool { // one host has to live
 		_, recorded := w.recordOf(host)
-		return recorded || !w.up(host) || !w.computeRuns(host) || time.Since(w.fencedLast(host)) < 2*time.Minute
+		return recorded || !w.hasBooted(host) || !w.computeRuns(host) || time.Since(w.lastFencedAt(host)) < 2*time.Minute
 	})
 	if len(there) == 0 {
 		return
 	}
 	host := there[int(w.chance("whose "+about)*float64(len(there)))]
 	m, runs := w.machines[host], w.chance("runs "+about) < 0.3
-	m.busy <- struct{}{} // nobody else gives or cuts its power meanwhile
+	m.powerLock <- struct{}{} // nobody else gives or cuts its power meanwhile
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
 	w.devices.dead[host] = true
-	m.linked, m.unlinked = time.Time{}, time.Time{}
+	m.connectedAt, m.disconnectedAt = time.Time{}, time.Time{}
 	w.mu.Unlock()
 	if runs {
 		w.count("a host runs, and the cluster can neither reach it nor cut its power")
@@ -53,7 +53,7 @@ func (w *world) deviceDies(about string) {
 	} else {
 		w.count("a fence device dies with its host")
 		w.log("%s dies, and its BMC with it", host)
-		w.diesDisarmed(host)
+		w.noteDeathWhileDisarmed(host)
 		w.losePower(host)
 	}
 	for range 1 + int(w.chance("tries "+about)*4) {
@@ -67,7 +67,7 @@ func (w *world) deviceDies(about string) {
 		w.log("an operator confirms that %s is off", host)
 		w.mu.Lock()
 		delete(w.devices.dead, host)
-		m.connection(time.Now())
+		m.updateConnection(time.Now())
 		w.mu.Unlock()
 		w.fencingEnds(cluster.Fencing{Target: w.names[host].node, Confirmed: true})
 		if !runs {
@@ -78,7 +78,7 @@ func (w *world) deviceDies(about string) {
 	delete(w.devices.dead, host)
 	w.fenced[host] = time.Now()
 	w.mu.Unlock()
-	<-m.busy
+	<-m.powerLock
 	if !confirmed {
 		w.log("the BMC of %s answers again", host)
 		w.fenceHost("at last "+about, host)
@@ -90,7 +90,7 @@ func (w *world) deviceDies(about string) {
 func (w *world) awaitRecord(host string) {
 	for began, silent := time.Now(), time.Duration(0); ; {
 		time.Sleep(10*time.Second + 31*time.Nanosecond)
-		if _, recorded := w.recordOf(host); recorded || w.over.Load() || w.returned(host) || w.disowned(host) {
+		if _, recorded := w.recordOf(host); recorded || w.ended.Load() || w.isBackInService(host) || w.isForgottenAndForcedDown(host) {
 			return
 		}
 		says := w.statusOf(host)
@@ -111,22 +111,22 @@ func (w *world) awaitRecord(host string) {
 	}
 }
 
-// disowned reports whether an operator has had a host forgotten, and it is still forced down.
-func (w *world) disowned(host string) bool {
+// isForgottenAndForcedDown reports whether an operator has had a host forgotten, and it is still forced down.
+func (w *world) isForgottenAndForcedDown(host string) bool {
 	down := slices.ContainsFunc(w.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == host && h.ForcedDown })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return down && w.forgotten[host]
 }
 
-// returned reports whether a host is back in service.
-func (w *world) returned(host string) bool { return w.powered(host) && w.up(host) }
+// isBackInService reports whether a host is back in service.
+func (w *world) isBackInService(host string) bool { return w.isPoweredOn(host) && w.hasBooted(host) }
 
 // statusOf returns what `status` says about a host without a record, on the first controller that answers.
 func (w *world) statusOf(host string) string {
 	for _, s := range w.supervisors() {
 		for _, h := range s.Status() {
-			if w.host(h.Host) == host {
+			if w.novaName(h.Host) == host {
 				return h.WaitingFor
 			}
 		}
@@ -147,7 +147,7 @@ func (w *world) supervisors() (all []*supervisor.Supervisor) {
 	return all
 }
 
-func (w *world) fencedLast(host string) time.Time {
+func (w *world) lastFencedAt(host string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.fenced[host]
@@ -162,7 +162,7 @@ func (w *world) fencingEnds(f cluster.Fencing) {
 	w.devices.history = slices.Insert(w.devices.history, 0, f)
 	for _, n := range w.nodes {
 		if p := n.process; p != nil && p.supervisor != nil {
-			w.boots.Go(func() { w.push(p.id+" fencing ended", p.supervisor.OnFencingEnded) })
+			w.boots.Go(func() { w.notifyUnreliably(p.id+" fencing ended", p.supervisor.OnFencingEnded) })
 		}
 	}
 }
@@ -172,7 +172,7 @@ func (p *process) Fencings(context.Context) ([]cluster.Fencing, error) {
 	w := p.w
 	id := fmt.Sprint(p.id, " fencings ", time.Since(w.began)) // no number: two may ask at one moment, in any order
 	w.pause(id, time.Millisecond, 30*time.Millisecond)
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return nil, err
 	}
 	if w.chance(id) < 0.02 {
@@ -192,14 +192,14 @@ func (p *process) Fencings(context.Context) ([]cluster.Fencing, error) {
 // happens once for each host. When Pacemaker reboots a host, it ignores that the power device does not answer "on".
 // Pacemaker goes on to the hook, and reports success, also to others who ask for "on" meanwhile (seen on 2.1.5).
 func (w *world) deviceHangs(about, host string) bool {
-	if w.devices.dead == nil || w.powered(host) || w.burnt(host) || w.chance("hangs "+about) >= 0.1 {
+	if w.devices.dead == nil || w.isPoweredOn(host) || w.cannotBoot(host) || w.chance("hangs "+about) >= 0.1 {
 		return false
 	}
 	w.mu.Lock()
 	m := w.machines[host]
-	before := m.hung
+	before := m.hungAt
 	if before.IsZero() {
-		m.hung = time.Now()
+		m.hungAt = time.Now()
 	}
 	w.mu.Unlock()
 	if before.IsZero() {
@@ -209,20 +209,20 @@ func (w *world) deviceHangs(about, host string) bool {
 	return before.IsZero()
 }
 
-// hangsNoMore notes that nova-evac has tried to power a host on again, and was told that this has failed. After that,
-// status asks the operator to check the power of the host.
-func (w *world) hangsNoMore(host string) {
+// noteFailedPowerOn notes that nova-evac has tried to power a host on again, and was told that this has failed. After
+// that, status asks the operator to check the power of the host.
+func (w *world) noteFailedPowerOn(host string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m := w.machines[host]; !m.hung.IsZero() {
-		m.hung = w.began
+	if m := w.machines[host]; !m.hungAt.IsZero() {
+		m.hungAt = w.began
 	}
 }
 
 // hungSince reports whether a host was powered on in vain since began, and nova-evac still has time to try again.
 func (w *world) hungSince(began time.Time, host string) bool {
 	w.mu.Lock()
-	hung := w.machines[host].hung
+	hung := w.machines[host].hungAt
 	w.mu.Unlock()
 	if hung.Before(began) {
 		return false

@@ -12,14 +12,14 @@ import (
 
 // ---- hosts that an operator has disarmed
 
-// disarming reports whether operators disarm hosts in this world.
-func (w *world) disarming() bool {
-	return w.env != nil && w == w.first() && (w.guards.noWord || w.chance("disarming") < 0.2)
+// hasDisarming reports whether operators disarm hosts in this world.
+func (w *world) hasDisarming() bool {
+	return w.env != nil && w == w.first() && (w.guards.noDisarmCheck || w.chance("disarming") < 0.2)
 }
 
 // beginDisarming has operators disarm hosts, once before the first one dies.
 func (w *world) beginDisarming(schedule func(about string, after time.Duration, do func())) {
-	if !w.disarming() {
+	if !w.hasDisarming() {
 		return
 	}
 	for n := range 1 + int(w.chance("disarmings")*3) {
@@ -35,10 +35,10 @@ func (w *world) beginDisarming(schedule func(about string, after time.Duration, 
 
 // disarm has an operator disarm a host, or all hosts, until an operator arms them or the time is over.
 func (w *world) disarm(about, host string) {
-	at := w.controller(about)
+	at := w.randomController(about)
 	lasts := time.Second + time.Duration(w.chance("lasts "+about)*float64(chaosTime/2))
 	ends := w.chance("ends "+about) < 0.5
-	d := record.Disarmed{Host: host, At: w.clock(at)(), By: w.machine(at), Reason: about}
+	d := record.Disarmed{Host: host, At: w.clock(at)(), By: w.stampName(at), Reason: about}
 	d.Until = d.At.Add(lasts)
 	if ends {
 		d.Until = d.At.Add(24 * time.Hour)
@@ -68,37 +68,37 @@ func (w *world) arm(d record.Disarmed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for host := range w.waiting {
-		if !w.disarmed(host) {
+		if !w.isDisarmed(host) {
 			delete(w.waiting, host)
 		}
 	}
 }
 
-// disarmed reports whether a host is disarmed.
-func (w *world) disarmed(host string) bool {
+// isDisarmed reports whether a host is disarmed.
+func (w *world) isDisarmed(host string) bool {
 	all, _ := w.records.Disarmed(context.Background())
 	for _, d := range all {
-		if d.Host == record.AllHosts || w.host(d.Host) == host {
+		if d.Host == record.AllHosts || w.novaName(d.Host) == host {
 			return true
 		}
 	}
 	return false
 }
 
-// diesDisarmed notes that a host has to wait, if it dies while it is disarmed and has no record.
-func (w *world) diesDisarmed(host string) {
-	if !w.disarming() || !w.powered(host) {
+// noteDeathWhileDisarmed notes that a host has to wait, if it dies while it is disarmed and has no record.
+func (w *world) noteDeathWhileDisarmed(host string) {
+	if !w.hasDisarming() || !w.isPoweredOn(host) {
 		return
 	}
 	all, _ := w.records.Query(context.Background())
 	for _, r := range all {
-		if w.host(r.Host) == host {
+		if w.novaName(r.Host) == host {
 			return
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.disarmed(host) {
+	if w.isDisarmed(host) {
 		w.waiting[host] = true
 	}
 }
@@ -118,7 +118,7 @@ type disarmings struct{ p *process }
 
 func (s disarmings) Disarmed(ctx context.Context) (all []record.Disarmed, err error) {
 	err = records(s).access("query", "disarmed", func(m *cib.Memory) (err error) { all, err = m.Disarmed(ctx); return err })
-	if s.p.w.guards.noWord {
+	if s.p.w.guards.noDisarmCheck {
 		return nil, err
 	}
 	return all, err

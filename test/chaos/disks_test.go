@@ -26,36 +26,37 @@ type disks struct {
 	extended atomic.Bool
 }
 
-// stays is the tag of instances that leaveTagged leaves on their hosts.
-const stays = "stay"
+// stayTag is the tag of instances that leaveTagged leaves on their hosts.
+const stayTag = "stay"
 
-var leaveTagged = rules.List{{Action: rules.Leave, What: "tag", Name: stays}}
+var leaveTagged = rules.List{{Action: rules.Leave, What: "tag", Name: stayTag}}
 
-// onDisk is the name of instances that were booted from an image.
-const onDisk = "disk"
+// localDiskName is the name of instances that were booted from an image.
+const localDiskName = "disk"
 
-// keepDisks adds, in some worlds, instances that have to stay on their hosts: by a tag, or since their disks are there.
-func (w *world) keepDisks(cfg *novasim.Config) {
+// addInstancesThatStay adds, in some worlds, instances that have to stay on their hosts: by a tag, or since their disks
+// are there.
+func (w *world) addInstancesThatStay(cfg *novasim.Config) {
 	if w.chance("tags") < 0.2 {
 		w.disks.rules.Instances = leaveTagged
 		w.count("tagged instances are left")
-		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2, Host: w.hosts[0], Tags: []string{stays}})
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2, Host: w.hosts[0], Tags: []string{stayTag}})
 	}
-	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral && w.guards.against() != slowBoot {
+	if w.chance("disks") >= 0.3 && !w.guards.noEphemeral && w.guards.requiredFaults() != slowBoot {
 		return
 	}
 	w.disks.rules.LocalDisks, w.disks.changing = rules.Leave, w.chance("changing disks") < 0.5
 	w.count("disks are left on their hosts")
 	for n, host := range w.hosts[:2] {
-		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("on disk")*6)/(n+1), Host: host, Name: onDisk, FromImage: true})
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("on disk")*6)/(n+1), Host: host, Name: localDiskName, FromImage: true})
 	}
-	cfg.Instances = append(cfg.Instances, novasim.Batch{Host: w.hosts[0], Name: onDisk, Ephemeral: true},
-		novasim.Batch{Host: w.hosts[0], Name: onDisk, FromImage: true, DataVolume: true},
+	cfg.Instances = append(cfg.Instances, novasim.Batch{Host: w.hosts[0], Name: localDiskName, Ephemeral: true},
+		novasim.Batch{Host: w.hosts[0], Name: localDiskName, FromImage: true, DataVolume: true},
 		novasim.Batch{Host: w.hosts[0], BootVolume: true})
 }
 
-// shared is the name of instances whose disks only some hosts reach.
-const shared = "shared"
+// sharedDiskName is the name of instances whose disks only some hosts reach.
+const sharedDiskName = "shared"
 
 // shareDisks has, in some worlds, the host that dies share its disks with all hosts but the last one, which is the
 // scheduler's favourite.
@@ -65,8 +66,8 @@ func (w *world) shareDisks(cfg *novasim.Config) {
 	}
 	w.count("some hosts share their disks")
 	w.disks.peers = w.hosts[:len(w.hosts)-1]
-	cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("how many shared")*4), Host: w.hosts[0], Name: shared, FromImage: true},
-		novasim.Batch{Host: w.hosts[0], Name: shared, Ephemeral: true}, novasim.Batch{Host: w.hosts[0], BootVolume: true})
+	cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 2 + int(w.chance("how many shared")*4), Host: w.hosts[0], Name: sharedDiskName, FromImage: true},
+		novasim.Batch{Host: w.hosts[0], Name: sharedDiskName, Ephemeral: true}, novasim.Batch{Host: w.hosts[0], BootVolume: true})
 }
 
 // peers returns the hosts that share their disks now.
@@ -96,7 +97,7 @@ func (w *world) shareWithAll() {
 // migration may have left a guest there, whose host comes first.
 func (w *world) checkSharedDisk(by, id, dest string) {
 	i := w.cloud.Instance(id)
-	if !strings.HasPrefix(i.Name, shared) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
+	if !strings.HasPrefix(i.Name, sharedDiskName) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
 		return
 	}
 	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })
@@ -125,28 +126,28 @@ func (w *world) retag(about string) {
 	for _, i := range w.cloud.State().Instances {
 		switch kind := w.chance(about + i.ID); {
 		case kind < 0.3:
-			_ = w.cloud.SetTags(i.ID, stays)
+			_ = w.cloud.SetTags(i.ID, stayTag)
 		case kind < 0.6:
 			_ = w.cloud.SetTags(i.ID)
 		}
 	}
 }
 
-// waits reports whether an instance may have to wait for its host: with its disk, or by a rule. Users change tags, so
-// any instance may have had the tag when its host was evacuated.
-func (w *world) waits(i novasim.InstanceState) bool {
-	return w.disks.rules.Instances != nil && !w.disks.stops || w.keeps(i) || strings.HasPrefix(i.Name, shared) || w.cold(i) && w.disks.oldAPIs
+// mayWaitForHost reports whether an instance may have to wait for its host: with its disk, or by a rule. Users change
+// tags, so any instance may have had the tag when its host was evacuated.
+func (w *world) mayWaitForHost(i novasim.InstanceState) bool {
+	return w.disks.rules.Instances != nil && !w.disks.stops || w.mustKeepDisk(i) || strings.HasPrefix(i.Name, sharedDiskName) || w.mustArriveStopped(i) && w.disks.oldAPIs
 }
 
-// keeps reports whether the disk of an instance has to stay.
-func (w *world) keeps(i novasim.InstanceState) bool {
-	return strings.HasPrefix(i.Name, onDisk) && w.disks.rules.LocalDisks == rules.Leave
+// mustKeepDisk reports whether the disk of an instance has to stay.
+func (w *world) mustKeepDisk(i novasim.InstanceState) bool {
+	return strings.HasPrefix(i.Name, localDiskName) && w.disks.rules.LocalDisks == rules.Leave
 }
 
 // checkDiskStays notes a violation if an instance is sent whose disk has to stay. Supervisors finish what a neighbour
 // has begun, and a live migration has taken the disk along. An operator may have said that the hosts share it.
 func (w *world) checkDiskStays(by, id string) {
-	if i := w.cloud.Instance(id); w.keeps(i) && !w.disks.changing && i.Accepted == 0 && len(i.GuestsOn) == 0 {
+	if i := w.cloud.Instance(id); w.mustKeepDisk(i) && !w.disks.changing && i.Accepted == 0 && len(i.GuestsOn) == 0 {
 		w.violate("%s destroys the disk of %s", by, id[:8])
 	}
 }

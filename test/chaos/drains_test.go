@@ -13,7 +13,7 @@ import (
 const drainReason = "a fan is failing"
 
 // operatorsDrain has an operator disable a host, as for a drain. The host fails before it is empty.
-func (w *world) operatorsDrain(some some) {
+func (w *world) operatorsDrain(some injector) {
 	if w.chance("drain first") < 0.08 {
 		w.drain(w.hosts[0])
 	}

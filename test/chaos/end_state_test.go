@@ -15,10 +15,10 @@ import (
 
 // ---- the state in which a schedule has to end
 
-// settled returns what is missing until all is well, or nothing. Each instance has to run where Nova
-// has it. If it does not, records and logs have to name the command that mends it, which operate runs.
+// whatIsUnsettled returns what is missing until all is well, or nothing. Each instance has to run where Nova
+// has it. If it does not, records and logs have to name the command that repairs it, which an operator runs.
 // The cloud itself reports second guests (novasim.SplitBrain).
-func (w *world) settled() string {
+func (w *world) whatIsUnsettled() string {
 	all, err := w.records.Query(context.Background())
 	if err != nil {
 		return err.Error()
@@ -37,8 +37,8 @@ func (w *world) settled() string {
 	return strings.Join(missing, "\n")
 }
 
-// dump puts what Nova has of the evacuations and the hosts into the trace.
-func (w *world) dump() {
+// logCloudState puts what Nova has of the evacuations and the hosts into the trace.
+func (w *world) logCloudState() {
 	for _, h := range w.hosts {
 		records, _ := novasim.Direct{Cloud: w.cloud}.Evacuations(context.Background(), h, time.Time{})
 		for _, m := range records {
@@ -64,9 +64,9 @@ func (w *world) dump() {
 	}
 }
 
-// allReturn has every host powered on, and does what the records ask an operator to do. It
+// returnAllHosts has every host powered on, and does what the records ask an operator to do. It
 // returns which hosts are not back in service after an hour.
-func (w *world) allReturn() string {
+func (w *world) returnAllHosts() string {
 	w.log("all hosts are to return")
 	began := time.Now()
 	for {
@@ -81,8 +81,8 @@ func (w *world) allReturn() string {
 			missing = append(missing, "not let in: "+r.Host+" "+r.Encode())
 			// The cluster cannot power a host on that only an operator has recorded, under a name that no node has. It
 			// does not power a host on whose record says that it is on. An earlier record may have said so.
-			if host := w.host(r.Host); (r.Phase == record.Returning && !w.guards.noIDs || r.Phase == record.Evacuated &&
-				r.NodeName() != w.names[host].node) && !w.powered(host) && !w.hungSince(began, host) {
+			if host := w.novaName(r.Host); (r.Phase == record.Returning && !w.guards.noIDs || r.Phase == record.Evacuated &&
+				r.NodeName() != w.names[host].node) && !w.isPoweredOn(host) && !w.hungSince(began, host) {
 				w.powerOnManually(w.nth("return "+host), host)
 			}
 		}
@@ -94,7 +94,7 @@ func (w *world) allReturn() string {
 				if h.Power == "off" { // no record had the cluster power it on
 					w.powerOnManually(w.nth("return "+h.Name), h.Name)
 				}
-				if !h.Up || h.Status != "enabled" && !w.standsBy(h.Name) || h.ForcedDown {
+				if !h.Up || h.Status != "enabled" && !w.isStandby(h.Name) || h.ForcedDown {
 					missing = append(missing, fmt.Sprintf("no record, and not let in: %+v", h))
 				}
 			}
@@ -111,11 +111,11 @@ func (w *world) allReturn() string {
 // awaitsHost reports whether an instance waits for its recorded host to return: by a rule, with its disk, or since
 // Nova cannot evacuate it.
 func (w *world) awaitsHost(i novasim.InstanceState, records []cib.Stored) bool {
-	recorded := slices.ContainsFunc(records, func(r cib.Stored) bool { return w.host(r.Host) == i.Host })
+	recorded := slices.ContainsFunc(records, func(r cib.Stored) bool { return w.novaName(r.Host) == i.Host })
 	if w.machines[i.Host] == nil && w.env.second != nil {
 		_, recorded = w.env.second.recordOf(i.Host)
 	}
-	stays := w.waits(i) || i.VMState == "paused" || i.VMState == "resized" || i.TaskState == "deleting"
+	stays := w.mayWaitForHost(i) || i.VMState == "paused" || i.VMState == "resized" || i.TaskState == "deleting"
 	return recorded && stays
 }
 
@@ -125,8 +125,8 @@ func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
 		return harm{}, false
 	}
 	runs := i.Condition == "running" && i.VMState != "error" && i.TaskState == ""
-	stopped := i.Condition == "off" && i.VMState == "stopped" && i.TaskState == "" && w.up(i.Host)
-	crashStopped := i.CrashStopped && w.up(i.Host) && !w.cold(i)
+	stopped := i.Condition == "off" && i.VMState == "stopped" && i.TaskState == "" && w.hasBooted(i.Host)
+	crashStopped := i.CrashStopped && w.hasBooted(i.Host) && !w.mustArriveStopped(i)
 	if (runs || stopped) && !crashStopped && !w.startedUnasked(i) {
 		return harm{}, false
 	}
@@ -183,7 +183,7 @@ func (w *world) stuckTask(i novasim.InstanceState, what string, causes novasim.C
 		return w.env.diagnose(leftInTask, i.ID, what, causes.Evacuated, w.rivalOf(causes.Evacuated))
 	case w.awaitsStoppedCompute(i):
 		h.cause = noFailover
-	case causes.Dropped != causes.Asked || causes.Dropped.Action == "" || !w.up(i.Host):
+	case causes.Dropped != causes.Asked || causes.Dropped.Action == "" || !w.hasBooted(i.Host):
 	case i.TaskState == "resize_reverting":
 		h.cause = droppedRevert
 	default:
@@ -212,7 +212,7 @@ func (w *world) crashStop(i novasim.InstanceState, what string, causes novasim.C
 
 // startedUnasked reports whether an instance runs that its user had stopped, and has not asked to run since.
 func (w *world) startedUnasked(i novasim.InstanceState) bool {
-	if !strings.HasPrefix(i.Name, shut) || i.VMState != "active" {
+	if !strings.HasPrefix(i.Name, userStoppedName) || i.VMState != "active" {
 		return false
 	}
 	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID)
@@ -236,7 +236,7 @@ func (w *world) unaskedStart(i novasim.InstanceState, what string, causes novasi
 // deleteLost has users delete the instances that were lost by a known limit. It counts them first.
 func (w *world) deleteLost() {
 	for _, i := range w.cloud.State().Instances {
-		if i.Condition != novasim.Lost || i.Deleted || !w.up(i.Host) {
+		if i.Condition != novasim.Lost || i.Deleted || !w.hasBooted(i.Host) {
 			continue
 		}
 		if h, harmed := w.first().damage(i); harmed && h.is(novasim.Lost) && exemptionOf(h) != nil {

@@ -23,8 +23,9 @@ type exemption struct {
 	covers  func(h harm) bool
 }
 
-// longQueued is how long supervisors wait for a rebuild that is queued for a failed host, before they send it again.
-const longQueued = 210 * time.Second
+// queuedRebuildTimeout is how long supervisors wait for a rebuild that is queued for a failed host, before they send it
+// again.
+const queuedRebuildTimeout = 210 * time.Second
 
 // exemptions are tried in order. Each looks only at the events that diagnose has tied to the harm.
 var exemptions = []exemption{
@@ -41,7 +42,7 @@ var exemptions = []exemption{
 		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && (unnoticed || h.start.admitted)
 	}},
 	{"queued-rebuild-old", 5, func(h harm) bool {
-		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && h.event.Started.Sub(h.event.Queued) > longQueued
+		return h.by(queuedRebuild) && h.is(novasim.DoubleSend, novasim.SplitBrain) && h.event.Started.Sub(h.event.Queued) > queuedRebuildTimeout
 	}},
 	{"queued-rebuild-shelved", 2, func(h harm) bool { return h.by(queuedRebuild) && h.is(leftInError) && h.loggedAsShelved }},
 	{"live-migration-early-boot", 10, func(h harm) bool {

@@ -9,8 +9,8 @@ import (
 
 // ---- fault injection
 
-// fault is trouble with the API for some time.
-type fault struct {
+// apiFault is a temporary fault of the API.
+type apiFault struct {
 	kind        string // services, servers, ... or evacuate
 	mode        string
 	from, until time.Time
@@ -76,12 +76,12 @@ func (w *world) injectFault(about string) {
 				close(frozen)
 			}
 			w.mu.Unlock()
-			w.env.arrivals.trouble()
+			w.env.arrivals.noteFault()
 			return
 		}
 		w.kill(n)
 		w.mu.Lock()
-		n.believed = false
+		n.believedRunning = false
 		w.mu.Unlock()
 		w.pause("restart "+about, 100*time.Millisecond, 3*time.Second)
 		w.start(n)
@@ -93,7 +93,7 @@ func (w *world) injectFault(about string) {
 		p.stop()
 		<-p.ended
 		w.mu.Lock()
-		n.believed = false
+		n.believedRunning = false
 		w.mu.Unlock()
 		w.pause("restart "+about, 100*time.Millisecond, 20*time.Second)
 		w.start(n)
@@ -101,14 +101,14 @@ func (w *world) injectFault(about string) {
 		kinds := []string{"*", "services", "service", "servers", "migrations", "evacuate", "evacuate", "evacuate", "login",
 			"placement", "course", "actions", "reset"}
 		modes := []string{"refuse", "503", "500 after", "lost before", "lost after", "late", "late", "slow"}
-		w.disturb(about, kinds[int(w.chance("fkind "+about)*float64(len(kinds)))], modes[int(w.chance("fmode "+about)*8)])
+		w.injectAPIFault(about, kinds[int(w.chance("fkind "+about)*float64(len(kinds)))], modes[int(w.chance("fmode "+about)*8)])
 	case 9: // the CIB
-		w.disturb(about, "cib", []string{"fail", "unacknowledged"}[int(w.chance("fmode "+about)*2)])
+		w.injectAPIFault(about, "cib", []string{"fail", "unacknowledged"}[int(w.chance("fmode "+about)*2)])
 	case 10: // the CIB goes back in time
 		w.rollBackSeconds(about)
 	case 11, 12: // a destination dies, is fenced, and evacuated
 		if dest != w.hosts[len(w.hosts)-1] { // one host has to live
-			on := w.powered(dest)
+			on := w.isPoweredOn(dest)
 			w.hostDies(about, dest)
 			// An operator switches it on: soon, or when supervisors have given up the messages in its queue.
 			if button := w.chance("button " + about); on && button < 0.35 {
@@ -159,15 +159,15 @@ func (w *world) injectFault(about string) {
 			w.startStoppedCompute(dest)
 		}
 	case 19:
-		w.databaseAway(about, time.Second, time.Minute)
+		w.databaseOutage(about, time.Second, time.Minute)
 	}
 }
 
-// disturb makes trouble with the API or the CIB for some time.
-func (w *world) disturb(about, kind, mode string) {
+// injectAPIFault injects a temporary fault of the API or the CIB.
+func (w *world) injectAPIFault(about, kind, mode string) {
 	w.log("trouble with %s: %s", kind, mode)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	lasts := time.Duration(float64(2*time.Second) + w.chance("lasts "+about)*float64(time.Minute))
-	w.faults = append(w.faults, fault{kind, mode, time.Now(), time.Now().Add(lasts), 0.2 + 0.8*w.chance("share "+about)})
+	w.faults = append(w.faults, apiFault{kind, mode, time.Now(), time.Now().Add(lasts), 0.2 + 0.8*w.chance("share "+about)})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// ---- hosts that are not let in at once
+// ---- hosts that are not returned to service immediately
 
 // delayReturns has hosts wait before they return, in some worlds: for an operator if they were fenced
 // again and again, or until they have been healthy for a while.

@@ -11,75 +11,75 @@ import (
 // guards says which guards of the code are off in a run. The simulation has to find the harm then.
 type guards struct {
 	// noEarlyForceUp: forced_down is cleared only for a nova-compute that runs.
-	noEarlyForceUp bool
-	noReadBack     bool // a supervisor believes that a host is forced down, whatever Nova says
-	noTakeover     bool // a supervisor does not see who owns a host, in the record or in Nova
-	noLook         bool // a supervisor takes a request without an answer for one that was not sent
-	noDisconnect   bool // a supervisor has a host fenced again while the cluster is connected to it
-	noSource       bool // a supervisor does not see that the source runs again
-	oneClock       bool // a supervisor believes that all machines have one clock
-	noIDs          bool // only its time tells a fencing from another one
-	noNames        bool // a supervisor does not see that a host is recorded under another name, too
-	noOwnWitness   bool // a supervisor takes the other cluster's hosts for its own
-	noUnlisted     bool // a supervisor does not wait for the evacuation record of an instance that is rebuilding
-	noRoles        bool // a supervisor does not see that a role hides something
-	noExtra        bool // a supervisor drops the keys that a newer version has written into a record
-	noRefusal      bool // a supervisor takes a list that was refused for an empty one
-	noRuns         bool // a supervisor does not ask whether an instance runs that stayed on its host
-	noStall        bool // while evacuations hang in the API, the API answers all other requests
-	noWrites       bool // a supervisor does not see that Nova's database takes no writes
-	noDoubt        bool // a supervisor forgets that a dead owner may have sent instances
-	noTurns        bool // no tier waits for the tier before it
-	noWord         bool // a supervisor does not ask which hosts operators have disarmed
-	noCommand      bool // no operator's command runs
-	noOthers       bool // a supervisor does not see that a neighbour evacuates from a host that it powers on
-	noSlots        bool // nothing bounds how many instances of all hosts are under way together
-	noQueue        bool // a message that waits for a dead destination counts as an hour old
-	noStopped      bool // a supervisor does not ask whether a user had stopped an instance
-	noElsewhere    bool // a supervisor does not ask for an instance's evacuations between other hosts
-	noUnread       bool // a supervisor powers a host on without asking whether users' messages wait for it
-	noMoving       bool // a supervisor does not ask whether an instance was being live-migrated
-	noMachine      bool // a supervisor sends instances without asking the fenced machine whether it is on
-	noProof        bool // a supervisor takes each list from Nova for complete
-	noReset        bool // a supervisor does not reset an instance to active that runs and is in error
-	noPlacement    bool // a supervisor does not ask placement where an instance was sent before
-	noCutOff       bool // a supervisor does not see that a rebuild has failed for want of Nova's database
-	noArrived      bool // a supervisor does not see which instances have left a host that an operator wants back
-	noByID         bool // a supervisor takes a list that lacks an instance for a failure of the database
-	noTaskReset    bool // a supervisor does not see that Nova refuses an instance for its task
-	noPostCopy     bool // a supervisor does not ask for live migrations in post-copy
-	noSync         bool // a supervisor takes the stop of Nova's power sync for a user's
-	noPeers        bool // a supervisor believes that all hosts share their disks if some do
-	noEphemeral    bool // a supervisor does not see that an instance has an ephemeral disk
-	noBindings     bool // a supervisor does not ask where ports and volumes are bound
-	noMasakari     bool // a supervisor takes the reason with which Masakari disables a host for an operator's
-	noPurgeProof   bool // a supervisor believes that any command after an evacuation has purged the queue
-	noPurgeShown   bool // admit confirms a purge that the record asked for only after the command began
-	noLostHosts    bool // a supervisor does not see that the cluster has lost a host that Nova has up
-	noStaysOff     bool // a supervisor believes that the cluster leaves every fenced host off
-	noOverdue      bool // status does not ask how old a record is
-	noHeartbeats   bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
-	noStored       bool // a supervisor does not read the stored verifications
-	noQuorum       bool // a supervisor believes that it has quorum
-	noBootTime     bool // a supervisor does not wait for a guest to boot
-	noDeletion     bool // a supervisor believes that it has deleted a host's queues
-	noRelease      bool // the gate opens when the evacuation has ended, without a supervisor's release
-	noARP          bool // a supervisor takes its host's own ARP frames for a guest's traffic
+	noEarlyForceUp        bool
+	noReadBack            bool // a supervisor believes that a host is forced down, whatever Nova says
+	noTakeover            bool // a supervisor does not see who owns a host, in the record or in Nova
+	noUnconfirmed         bool // a supervisor takes a request without an answer for one that was not sent
+	noDisconnect          bool // a supervisor has a host fenced again while the cluster is connected to it
+	noSource              bool // a supervisor does not see that the source runs again
+	oneClock              bool // a supervisor believes that all machines have one clock
+	noIDs                 bool // only its time tells a fencing from another one
+	noNames               bool // a supervisor does not see that a host is recorded under another name, too
+	noClusterScope        bool // a supervisor takes the other cluster's hosts for its own
+	noUnlisted            bool // a supervisor does not wait for the evacuation record of an instance that is rebuilding
+	noRoles               bool // a supervisor does not see that a role hides something
+	noUnknownKeys         bool // a supervisor drops the keys that a newer version has written into a record
+	noRefusal             bool // a supervisor takes a list that was refused for an empty one
+	noGuestCheck          bool // a supervisor does not ask whether an instance runs that stayed on its host
+	noStall               bool // while evacuations hang in the API, the API answers all other requests
+	noWriteStallCheck     bool // a supervisor does not see that Nova's database takes no writes
+	noInFlightWindow      bool // a supervisor forgets that a dead owner may have sent instances
+	noTierOrder           bool // no tier waits for the tier before it
+	noDisarmCheck         bool // a supervisor does not ask which hosts operators have disarmed
+	noCommand             bool // no operator's command runs
+	noNeighbourCheck      bool // a supervisor does not see that a neighbour evacuates from a host that it powers on
+	noSlots               bool // nothing bounds how many instances of all hosts are in progress together
+	noQueue               bool // a message that waits for a dead destination counts as an hour old
+	noStopped             bool // a supervisor does not ask whether a user had stopped an instance
+	noOtherEvacuations    bool // a supervisor does not ask for an instance's evacuations between other hosts
+	noQueuedRPCCheck      bool // a supervisor powers a host on without asking whether users' messages wait for it
+	noLiveMigrationCheck  bool // a supervisor does not ask whether an instance was being live-migrated
+	noMachineProbe        bool // a supervisor sends instances without asking the fenced machine whether it is on
+	noListProof           bool // a supervisor takes each list from Nova for complete
+	noReset               bool // a supervisor does not reset an instance to active that runs and is in error
+	noPlacement           bool // a supervisor does not ask placement where an instance was sent before
+	noCutOff              bool // a supervisor does not see that a rebuild has failed for want of Nova's database
+	noArrived             bool // a supervisor does not see which instances have left a host that an operator wants back
+	noByID                bool // a supervisor takes a list that lacks an instance for a failure of the database
+	noTaskReset           bool // a supervisor does not see that Nova refuses an instance for its task
+	noPostCopy            bool // a supervisor does not ask for live migrations in post-copy
+	noPowerSyncCheck      bool // a supervisor takes the stop of Nova's power sync for a user's
+	noPeers               bool // a supervisor believes that all hosts share their disks if some do
+	noEphemeral           bool // a supervisor does not see that an instance has an ephemeral disk
+	noBindings            bool // a supervisor does not ask where ports and volumes are bound
+	noMasakari            bool // a supervisor takes the reason with which Masakari disables a host for an operator's
+	noPurgeProof          bool // a supervisor believes that any command after an evacuation has purged the queue
+	noPurgeShown          bool // admit confirms a purge that the record asked for only after the command began
+	noLostHosts           bool // a supervisor does not see that the cluster has lost a host that Nova has up
+	noStaysOff            bool // a supervisor believes that the cluster leaves every fenced host off
+	noOverdue             bool // status does not ask how old a record is
+	noHeartbeats          bool // a supervisor does not see that Nova hears a host whose watchdog has not reset it
+	noStoredVerifications bool // a supervisor does not read the stored verifications
+	noQuorum              bool // a supervisor believes that it has quorum
+	noBootTime            bool // a supervisor does not wait for a guest to boot
+	noDeletion            bool // a supervisor believes that it has deleted a host's queues
+	noRelease             bool // the gate opens when the evacuation has ended, without a supervisor's release
+	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
-	config string // no guard: the settings that this run has, as -config takes them
-	with   string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
+	config      string // no guard: the settings that this run has, as -config takes them
+	extraFaults string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
 }
 
-// against returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
-func (g guards) against() string {
+// requiredFaults returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
+func (g guards) requiredFaults() string {
 	switch {
-	case g.noUnread, g.noPurgeProof, g.noDeletion, g.noRelease:
+	case g.noQueuedRPCCheck, g.noPurgeProof, g.noDeletion, g.noRelease:
 		return "users"
 	case g.noPurgeShown:
 		return slowAnswer
-	case g.noMoving, g.noPostCopy:
+	case g.noLiveMigrationCheck, g.noPostCopy:
 		return "moves"
-	case g.noMachine:
+	case g.noMachineProbe:
 		return "fences"
 	case g.noHeartbeats:
 		return "watchdogs"
@@ -97,12 +97,12 @@ func (g guards) against() string {
 		return slowReboot
 	case g.noEarlyForceUp:
 		return "wrapper"
-	case g.noStored, g.noQuorum, g.noBootTime, g.noARP:
+	case g.noStoredVerifications, g.noQuorum, g.noBootTime, g.noARP:
 		return "arrivals"
 	case g.noPlacement:
 		return "nova"
 	}
-	return g.with
+	return g.extraFaults
 }
 
 // Schedules without a violation prove something only if the simulation would have found one. If a change has shifted the
@@ -116,44 +116,44 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 	}{
 		{"the read-back of forced_down", guards{noReadBack: true}, "not forced down", 3},
 		{"the takeover rule", guards{noTakeover: true}, "double_send", 1},
-		{"the look before a second send", guards{noLook: true}, "double_send", 26},
+		{"the look before a second send", guards{noUnconfirmed: true}, "double_send", 26},
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 24},
 		{"the look at a host's other names", guards{noNames: true}, "lost", 25},
 		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 181},
 		{"what a fencing is known by", guards{noIDs: true}, "not finished", 816},
-		{"the look at whose a fenced host is", guards{noOwnWitness: true}, "does not belong to the cluster, is evacuated", 53},
+		{"the look at whose a fenced host is", guards{noClusterScope: true}, "does not belong to the cluster, is evacuated", 53},
 		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 106},
 		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 37},
 		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 42},
-		{"the keys of a newer version", guards{noExtra: true}, "drops lanes, which it does not know", 2},
+		{"the keys of a newer version", guards{noUnknownKeys: true}, "drops lanes, which it does not know", 2},
 		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 24},
-		{"the question whether a guest runs that was left", guards{noRuns: true}, "reboots", 17},
-		{"the doubt about what a dead owner has sent", guards{noDoubt: true}, "double_send", 4},
-		{"the turns of tiers", guards{noTurns: true}, "has not come back", 6},
-		{"an operator's word that hosts are disarmed", guards{noWord: true}, "died while it was disarmed", 1},
+		{"the question whether a guest runs that was left", guards{noGuestCheck: true}, "reboots", 17},
+		{"the doubt about what a dead owner has sent", guards{noInFlightWindow: true}, "double_send", 4},
+		{"the turns of tiers", guards{noTierOrder: true}, "has not come back", 6},
+		{"an operator's word that hosts are disarmed", guards{noDisarmCheck: true}, "died while it was disarmed", 1},
 		{"an operator's command before the first instance", guards{noCommand: true}, "before the operator's command for", 1},
 		{"an operator's command after the last instance", guards{noCommand: true}, "for evacuated before the operator's command", 1},
 		{"whose clock says when they are armed again", guards{oneClock: true}, "too early", 36},
 		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
-		{"whether somebody else evacuates from a host that is to be powered on", guards{noOthers: true}, "lost", 525},
+		{"whether somebody else evacuates from a host that is to be powered on", guards{noNeighbourCheck: true}, "lost", 525},
 		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 94},
 		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 520},
-		{"the look at evacuations between other hosts", guards{noElsewhere: true}, "split_brain", 198},
+		{"the look at evacuations between other hosts", guards{noOtherEvacuations: true}, "split_brain", 198},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
-		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noUnread: true}, "is stopped by a message", 98},
-		{"whether users' messages wait for a host that is to be powered on: a start", guards{noUnread: true}, "split_brain", 108},
-		{"the look at a machine whose fence device may have lied", guards{noMachine: true}, "source_alive", 7},
-		{"where an instance runs that was being live-migrated", guards{noMoving: true}, "split_brain", 203},
+		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noQueuedRPCCheck: true}, "is stopped by a message", 98},
+		{"whether users' messages wait for a host that is to be powered on: a start", guards{noQueuedRPCCheck: true}, "split_brain", 108},
+		{"the look at a machine whose fence device may have lied", guards{noMachineProbe: true}, "source_alive", 7},
+		{"where an instance runs that was being live-migrated", guards{noLiveMigrationCheck: true}, "split_brain", 203},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
-		{"the wait for Nova to write again", guards{noWrites: true}, "double_send", 3},
+		{"the wait for Nova to write again", guards{noWriteStallCheck: true}, "double_send", 3},
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, leftInError, 14},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 87},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
 		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
 		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 190},
-		{"who has stopped an instance", guards{noSync: true}, leftStopped, 17},
+		{"who has stopped an instance", guards{noPowerSyncCheck: true}, leftStopped, 17},
 		{"which hosts share a disk", guards{noPeers: true}, "which does not reach its disk", 1},
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 3},
@@ -165,13 +165,13 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 18},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
-		{"the stored verifications", guards{noStored: true}, "works, and is still stored as needs_look", 2},
+		{"the stored verifications", guards{noStoredVerifications: true}, "works, and is still stored as needs_look", 2},
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
 		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},
 		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 4},
 		{"the deletion of a host's queues", guards{noDeletion: true, config: "broker,gate"}, "by a user's queued request", 6},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
-		{"the proof of lists that may lack something", guards{noProof: true}, "is said to be evacuated", 1},
+		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -203,7 +203,7 @@ func findViolation(t *testing.T, off guards, want string, known uint64) uint64 {
 }
 
 // allOn returns the same kind of run with all guards on.
-func (g guards) allOn() guards { return guards{with: g.against(), config: g.config} }
+func (g guards) allOn() guards { return guards{extraFaults: g.requiredFaults(), config: g.config} }
 
 // areOn reports whether no guard is off.
-func (g guards) areOn() bool { return g == guards{with: g.with, config: g.config} }
+func (g guards) areOn() bool { return g == guards{extraFaults: g.extraFaults, config: g.config} }

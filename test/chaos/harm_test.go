@@ -86,21 +86,21 @@ type request struct {
 
 // ledger holds a run's harm, and the events that can explain it. Its times are by Nova's clock.
 type ledger struct {
-	mu       *sync.Mutex
-	harms    []harm
-	starts   []computeStart
-	requests map[string]request     // by id
-	retried  map[string][]time.Time // when operators ran retry, by instance
-	forgot   map[string]time.Time   // when an operator last ran forget, by host
-	asked    map[string][]string    // the requests of users, by instance
+	mu           *sync.Mutex
+	harms        []harm
+	starts       []computeStart
+	requests     map[string]request     // by id
+	retried      map[string][]time.Time // when operators ran retry, by instance
+	forgot       map[string]time.Time   // when an operator last ran forget, by host
+	userRequests map[string][]string    // the requests of users, by instance
 	// loggedAsShelved are the instances for which a supervisor has logged supervisor.ShelvedInError.
 	loggedAsShelved map[string]bool
-	needed          map[string]bool // what operators had to do
+	operatorActions map[string]bool // what operators had to do
 }
 
 func newLedger() ledger {
 	return ledger{mu: &sync.Mutex{}, requests: map[string]request{}, retried: map[string][]time.Time{}, forgot: map[string]time.Time{},
-		asked: map[string][]string{}, loggedAsShelved: map[string]bool{}, needed: map[string]bool{}}
+		userRequests: map[string][]string{}, loggedAsShelved: map[string]bool{}, operatorActions: map[string]bool{}}
 }
 
 func (l *ledger) update(change func(*ledger)) {
@@ -145,14 +145,14 @@ func (l *ledger) forgottenSince(hosts []string, since time.Time) bool {
 func (l *ledger) userStarted(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Contains(l.asked[id], "start") || slices.Contains(l.asked[id], "reboot")
+	return slices.Contains(l.userRequests[id], "start") || slices.Contains(l.userRequests[id], "reboot")
 }
 
 // userEnded reports whether a user's last request for an instance was to end its guest.
 func (l *ledger) userEnded(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	asked := l.asked[id]
+	asked := l.userRequests[id]
 	return len(asked) > 0 && slices.Contains([]string{"stop", "shelve", "delete"}, asked[len(asked)-1])
 }
 
@@ -174,7 +174,7 @@ func (w *world) noteHarm(h harm) {
 
 // needsOperator notes that an operator had to do something before all was well.
 func (w *world) needsOperator(what string) {
-	w.env.ledger.update(func(l *ledger) { l.needed[what] = true })
+	w.env.ledger.update(func(l *ledger) { l.operatorActions[what] = true })
 }
 
 // allHarm returns the harm of a run. If the run has finished, that includes the state in which instances are left.
@@ -197,7 +197,7 @@ func (w *world) allHarm(finished bool) (all []harm) {
 // reactionTime is how long before its request a supervisor may have read the facts on which it rests.
 const reactionTime = time.Minute
 
-func isForeign(c novasim.Cause) bool { return strings.HasPrefix(c.Request, foreign) }
+func isForeign(c novasim.Cause) bool { return strings.HasPrefix(c.Request, neighbourRequestPrefix) }
 
 // diagnose finds the cause of harm. events are the event that did it and, if there is one, the event that had started
 // the other guest or evacuation. Nothing else of the instance's past counts.

@@ -29,20 +29,20 @@ func (w *world) watchHeadline() {
 		since time.Time
 	}
 	seen, unnamed := map[string]stateSince{}, map[string]time.Time{}
-	for !w.over.Load() {
+	for !w.ended.Load() {
 		time.Sleep(30*time.Second + 53*time.Nanosecond)
 		w.checkVerdicts()
 		hosts, headline := w.status()
 		instances := w.cloud.State().Instances
 		for _, host := range w.hosts {
 			r, _ := w.recordOf(host)
-			down := slices.DeleteFunc(slices.Clone(instances), func(i novasim.InstanceState) bool { return i.Host != host || !w.missedByUser(i) })
+			down := slices.DeleteFunc(slices.Clone(instances), func(i novasim.InstanceState) bool { return i.Host != host || !w.isUnexpectedlyDown(i) })
 			unblocked, _ := w.unblocked.Load(r.Host)
-			state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, r.AbandonedUpTo, w.powered(host), unblocked)
+			state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, r.AbandonedUpTo, w.isPoweredOn(host), unblocked)
 			if state != seen[host].state {
 				seen[host] = stateSince{state, time.Now()}
 			}
-			named := slices.ContainsFunc(hosts, func(h status.Host) bool { return w.host(h.Host) == host })
+			named := slices.ContainsFunc(hosts, func(h status.Host) bool { return w.novaName(h.Host) == host })
 			if len(down) == 0 || named && !strings.Contains(headline, "No instances are down") || unnamed[host].IsZero() {
 				unnamed[host] = time.Now()
 			}
@@ -61,8 +61,8 @@ func (w *world) watchHeadline() {
 // time counts from the last retry, and by the clocks of two controllers.
 func (w *world) overdueLimit() time.Duration {
 	limit := history.MaxOverdue + chaosTime
-	if w.clocksApart() {
-		limit += 2 * apart
+	if w.hasClockSkew() {
+		limit += 2 * maxClockOffset
 	}
 	return limit
 }
@@ -86,16 +86,17 @@ func (w *world) status() (hosts []status.Host, headline string) {
 	return hosts, status.Summary(hosts, status.Pace{}, view)
 }
 
-// missedByUser reports whether an instance is down that its user expects to run, and that is nova-evac's business.
-func (w *world) missedByUser(i novasim.InstanceState) bool {
-	ran := i.VMState == "active" || i.VMState == "error" && !strings.HasPrefix(i.Name, shut) || i.CrashStopped
-	if !ran || i.Deleted || i.Condition == "running" || i.Condition == "astray" || w.cold(i) {
+// isUnexpectedlyDown reports whether an instance is down that its user expects to run, and that is nova-evac's
+// business.
+func (w *world) isUnexpectedlyDown(i novasim.InstanceState) bool {
+	ran := i.VMState == "active" || i.VMState == "error" && !strings.HasPrefix(i.Name, userStoppedName) || i.CrashStopped
+	if !ran || i.Deleted || i.Condition == "running" || i.Condition == "astray" || w.mustArriveStopped(i) {
 		return false
 	}
 	w.mu.Lock()
 	ours := !w.fenced[i.Host].IsZero() && !w.machines[i.Host].forgotten
 	w.mu.Unlock()
-	return ours && !w.env.ledger.userEnded(i.ID) && !w.stranded(i)
+	return ours && !w.env.ledger.userEnded(i.ID) && !w.hasFailedColdMigration(i)
 }
 
 // noteUnreported notes harm for each instance that is down while status claims otherwise. Its cause is that of the

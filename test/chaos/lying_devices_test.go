@@ -10,13 +10,13 @@ import (
 // fencesLie has the cluster fence living hosts to which it has lost its connection. The device cuts the power of
 // another host, or of none, and reports success. The host map has a wrong port, or a power supply has two feeds.
 // A second cluster under the same Nova cannot ask such a host's machine: a known limit (docs/limits.md).
-func (w *world) fencesLie(some some) {
+func (w *world) fencesLie(some injector) {
 	if w.env.second == nil {
-		some("fence lies", 0.8, 1, 2, w.lie)
+		some("fence lies", 0.8, 1, 2, w.fenceWithoutPowerCut)
 	}
 }
 
-func (w *world) lie(about string) {
+func (w *world) fenceWithoutPowerCut(about string) {
 	// If the device lies about a machine that cannot be reached either, nothing shows that the host runs.
 	host, found := w.livingHost(about, func(host string) bool { return w.computeRuns(host) && !w.isCutOff(host) })
 	if !found {
@@ -24,10 +24,10 @@ func (w *world) lie(about string) {
 	}
 	others := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(other string) bool { return other == host })
 	w.mu.Lock()
-	if w.lies == nil {
-		w.lies = map[string]bool{}
+	if w.lyingDevices == nil {
+		w.lyingDevices = map[string]bool{}
 	}
-	w.lies[host] = true
+	w.lyingDevices[host] = true
 	w.fenced[host] = time.Now()
 	w.mu.Unlock()
 	if w.chance("another "+about) < 0.5 {
@@ -46,7 +46,7 @@ func (w *world) lie(about string) {
 func (w *world) livingHost(about string, fits func(host string) bool) (host string, found bool) {
 	alive := slices.DeleteFunc(slices.Clone(w.hosts[:len(w.hosts)-1]), func(host string) bool {
 		_, recorded := w.recordOf(host)
-		return recorded || !w.up(host) || !fits(host)
+		return recorded || !w.hasBooted(host) || !fits(host)
 	})
 	if len(alive) == 0 {
 		return "", false
@@ -58,10 +58,10 @@ func (w *world) livingHost(about string, fits func(host string) bool) (host stri
 func (w *world) deviceCutsPower(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.lies[host]
+	return !w.lyingDevices[host]
 }
 
-// repairDevice has an operator mend the fence device of a host.
+// repairDevice has an operator repair the fence device of a host.
 func (w *world) repairDevice(host string) {
 	if w.deviceCutsPower(host) {
 		return
@@ -69,5 +69,5 @@ func (w *world) repairDevice(host string) {
 	w.log("the fence device of %s is mended", host)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.lies, host)
+	delete(w.lyingDevices, host)
 }

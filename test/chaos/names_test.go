@@ -20,9 +20,9 @@ type names struct {
 	plugs []string
 }
 
-// name gives the compute hosts their names, by chance: one for all purposes, short and full
+// assignNames gives the compute hosts their names, by chance: one for all purposes, short and full
 // ones, capitals, a host map, or a host map that changes.
-func (w *world) name(hosts int) {
+func (w *world) assignNames(hosts int) {
 	kind := w.chance("names")
 	for n := range hosts {
 		host := fmt.Sprintf("compute-%d", n+1)
@@ -40,12 +40,12 @@ func (w *world) name(hosts int) {
 		}
 		w.hosts = append(w.hosts, host)
 		w.names[host] = of
-		w.machines[host] = &machine{up: true, linked: w.began, busy: make(chan struct{}, 1)}
+		w.machines[host] = &machine{up: true, connectedAt: w.began, powerLock: make(chan struct{}, 1)}
 	}
-	w.many = kind >= 0.5
+	w.hasAliases = kind >= 0.5
 	// The service of an old host name, which nobody has deleted.
 	if kind >= 0.7 && w.chance("stale") < 0.3 {
-		w.stale = nova.Service{ID: "stale", Host: "compute-1", Enabled: true, Updated: w.clock(novaClock)().Add(-30 * 24 * time.Hour)}
+		w.staleService = nova.Service{ID: "stale", Host: "compute-1", Enabled: true, Updated: w.clock(novaClock)().Add(-30 * 24 * time.Hour)}
 	}
 }
 
@@ -59,8 +59,8 @@ func (w *world) plug(about, host string) (plug, node string) {
 	return plug, node
 }
 
-// host returns Nova's name of the host that has a name in the cluster or in a record; empty: no host has it.
-func (w *world) host(name string) string {
+// novaName returns Nova's name of the host that has a name in the cluster or in a record; empty: no host has it.
+func (w *world) novaName(name string) string {
 	for _, host := range w.hosts {
 		of := w.names[host]
 		if strings.EqualFold(name, host) || name == of.node || slices.Contains(of.plugs, name) {
@@ -73,7 +73,7 @@ func (w *world) host(name string) string {
 // nodeOf gives the cluster's node of a host, as the shell finds it by the host map.
 func (w *world) nodeOf(_ context.Context, names ...string) (string, error) {
 	for _, name := range names {
-		if host := w.host(name); host != "" {
+		if host := w.novaName(name); host != "" {
 			return w.names[host].node, nil
 		}
 	}

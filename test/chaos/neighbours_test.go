@@ -19,7 +19,7 @@ import (
 // addCluster makes a second cluster: two compute hosts, two controllers, a CIB of its own.
 func (w *world) addCluster(cfg *novasim.Config) {
 	s := w.env
-	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, env: s, away: w.away, stale: w.stale,
+	s.second = &world{t: w.t, seed: w.seed ^ 0x5ec0d, guards: w.guards, began: w.began, novaBegan: w.novaBegan, env: s, databaseDown: w.databaseDown, staleService: w.staleService,
 		records: &cib.Memory{}, nodes: map[string]*node{}, counter: map[string]int{}, fenced: map[string]time.Time{},
 		actedAt: map[string]time.Time{}, attended: map[string]bool{}, forgotten: map[string]bool{},
 		machines: map[string]*machine{}, names: map[string]names{}, sentBy: map[string]*process{},
@@ -39,7 +39,7 @@ func (w *world) addCluster(cfg *novasim.Config) {
 		}
 		o.hosts = append(o.hosts, host)
 		o.names[host] = of
-		o.machines[host] = &machine{up: true, linked: o.began, busy: make(chan struct{}, 1)}
+		o.machines[host] = &machine{up: true, connectedAt: o.began, powerLock: make(chan struct{}, 1)}
 	}
 	cfg.Hosts = append(slices.Clone(cfg.Hosts), o.hosts...)
 	cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 3 + int(o.chance("instances")*5), Host: o.hosts[0]},
@@ -51,7 +51,7 @@ func (w *world) addCluster(cfg *novasim.Config) {
 	w.count("second cluster")
 }
 
-// startSecondCluster starts the second cluster, has its hosts die, and has trouble befall it.
+// startSecondCluster starts the second cluster, has its hosts die, and injects its faults.
 func (w *world) startSecondCluster(schedule func(about string, after time.Duration, do func())) {
 	w.cloud = w.env.first.cloud
 	for _, name := range w.nodeNames()[:1+int(w.chance("supervisors")*2)] {
@@ -107,10 +107,10 @@ func (d novaDirect) Enable(ctx context.Context, s nova.Service) error {
 	return d.Direct.Enable(ctx, s)
 }
 
-// takeForOwn adds the hosts of the other cluster to a view, if the guard against that is off.
-func (w *world) takeForOwn(v cluster.View) {
+// addForeignHosts adds the hosts of the other cluster to a view, if the guard against that is off.
+func (w *world) addForeignHosts(v cluster.View) {
 	for _, o := range []*world{w.env.first, w.env.second} {
-		if o == nil || o == w || !w.guards.noOwnWitness {
+		if o == nil || o == w || !w.guards.noClusterScope {
 			continue
 		}
 		for _, of := range o.names {
@@ -121,8 +121,8 @@ func (w *world) takeForOwn(v cluster.View) {
 
 // ---- a neighbour that evacuates: an operator, or Masakari
 
-// foreign begins the ids of a neighbour's requests.
-const foreign = "req-neighbour-"
+// neighbourRequestPrefix begins the ids of a neighbour's requests.
+const neighbourRequestPrefix = "req-neighbour-"
 
 // neighbourEvacuates has a neighbour send single instances of a dead host: some at random moments, and some
 // between our list of records and our list of instances.
@@ -141,7 +141,7 @@ func (w *world) neighbourEvacuates(about string) {
 func (p *process) neighbourEvacuatesBetweenLists(ctx context.Context, host, when string) {
 	w, s := p.w, p.w.env
 	s.mu.Lock()
-	may := s.neighbourBudget > 0 && ctx.Value(watching{}) == nil
+	may := s.neighbourBudget > 0 && ctx.Value(outsideEvacuationKey{}) == nil
 	s.mu.Unlock()
 	if !may {
 		return
@@ -159,7 +159,7 @@ func (p *process) neighbourEvacuatesBetweenLists(ctx context.Context, host, when
 // knows that. The neighbour does not look at evacuation records.
 func (w *world) sendForeign(about, host string) bool {
 	state := w.cloud.State()
-	if w.powered(host) || !slices.ContainsFunc(state.Hosts, func(h novasim.HostState) bool { return h.Name == host && h.ForcedDown }) {
+	if w.isPoweredOn(host) || !slices.ContainsFunc(state.Hosts, func(h novasim.HostState) bool { return h.Name == host && h.ForcedDown }) {
 		return false
 	}
 	var idle []string
@@ -176,7 +176,7 @@ func (w *world) sendForeign(about, host string) bool {
 
 // sendOne has a neighbour send an instance of a host.
 func (w *world) sendOne(id, host string) bool {
-	err := w.cloud.Evacuate(id, "", false, foreign+id)
+	err := w.cloud.Evacuate(id, "", false, neighbourRequestPrefix+id)
 	w.log("a neighbour evacuates %s from %s: %v", id[:8], host, err)
 	if err != nil {
 		return false
@@ -192,8 +192,8 @@ func (w *world) sendOne(id, host string) bool {
 	return true
 }
 
-// takeLeft has a neighbour send an instance that stayed on an evacuated host, and the destination die.
-func (w *world) takeLeft(about string) {
+// neighbourTakesSkipped has a neighbour send an instance that stayed on an evacuated host, and the destination die.
+func (w *world) neighbourTakesSkipped(about string) {
 	left := func() bool {
 		r, found := w.recordOf(w.hosts[0])
 		return found && r.Err == nil && r.Phase == record.Evacuated && r.Skipped > 0
@@ -217,13 +217,13 @@ func (w *world) takeLeft(about string) {
 	}
 }
 
-// overtake has a neighbour send an instance that is arriving: its task has ended, and Nova
+// neighbourTakesArriving has a neighbour send an instance that is arriving: its task has ended, and Nova
 // still has it on its old host. Then the first destination dies.
-func (w *world) overtake(about string) {
+func (w *world) neighbourTakesArriving(about string) {
 	for time.Since(w.began) < chaosTime*2/3 {
 		for _, i := range w.cloud.State().Instances {
 			arrives := i.Host == w.hosts[0] && i.TaskState == "" && i.Accepted > 0 && len(i.GuestsOn) == 1 && i.GuestsOn[0] != i.Host
-			if !arrives || w.powered(i.Host) || w.machines[i.GuestsOn[0]] == nil || i.GuestsOn[0] == w.hosts[len(w.hosts)-1] || !w.sendOne(i.ID, i.Host) {
+			if !arrives || w.isPoweredOn(i.Host) || w.machines[i.GuestsOn[0]] == nil || i.GuestsOn[0] == w.hosts[len(w.hosts)-1] || !w.sendOne(i.ID, i.Host) {
 				continue
 			}
 			w.count("a neighbour's evacuation overtakes one, and the first destination dies")
@@ -235,13 +235,13 @@ func (w *world) overtake(about string) {
 	}
 }
 
-// watching is the context key of the questions that a supervisor asks outside of its evacuations.
-type watching struct{}
+// outsideEvacuationKey is the context key of the queries that a supervisor sends outside of its evacuations.
+type outsideEvacuationKey struct{}
 
 // servers returns a host's instances, as a process sees them.
 func (p *process) servers(ctx context.Context, host string) ([]nova.Server, error) {
 	p.neighbourEvacuatesBetweenLists(ctx, host, "late")
-	p.listed(ctx, host)
+	p.noteListing(ctx, host)
 	servers, err := p.direct().Servers(ctx, host)
 	for n := range servers {
 		if p.w.guards.noUnlisted && strings.HasPrefix(servers[n].TaskState, "rebuild") {
@@ -251,9 +251,9 @@ func (p *process) servers(ctx context.Context, host string) ([]nova.Server, erro
 	return servers, err
 }
 
-// listed notes when an evacuation asks what the instances of a host do.
-func (p *process) listed(ctx context.Context, host string) {
-	if ctx.Value(watching{}) != nil {
+// noteListing notes when an evacuation asks what the instances of a host do.
+func (p *process) noteListing(ctx context.Context, host string) {
+	if ctx.Value(outsideEvacuationKey{}) != nil {
 		return
 	}
 	s := p.w.env
@@ -271,7 +271,7 @@ func (p *process) send(ctx context.Context, id, dest, source string, stopped boo
 	w.cloud.AwaitWrites() // a neighbour may get ahead of a request that waits for the database
 	s.mu.Lock()
 	sends := s.sends[id]
-	r := request{cluster: w, blind: len(sends) > 0 && sends[len(sends)-1].After(s.seen(ctx, p.id+" "+source))}
+	r := request{cluster: w, blind: len(sends) > 0 && sends[len(sends)-1].After(s.listedAt(ctx, p.id+" "+source))}
 	s.mu.Unlock()
 	r.inFlight = time.Since(sent)
 	s.ledger.update(func(l *ledger) { l.requests["req-"+cloud.By+id] = r })
@@ -286,9 +286,9 @@ func (p *process) send(ctx context.Context, id, dest, source string, stopped boo
 	return err
 }
 
-// seen returns when the list was made on which a request rests. The process decided on the
+// listedAt returns when the list was made on which a request rests. The process decided on the
 // request when the request's time limit began to run.
-func (s *surroundings) seen(ctx context.Context, by string) time.Time {
+func (s *surroundings) listedAt(ctx context.Context, by string) time.Time {
 	limit, _ := ctx.Deadline()
 	decided, last := limit.Add(-apiTime), time.Time{}
 	for _, at := range s.lists[by] {
@@ -302,7 +302,7 @@ func (s *surroundings) seen(ctx context.Context, by string) time.Time {
 // checkSourceFailed notes a violation if an instance is sent that never was on a host of this cluster that died.
 func (w *world) checkSourceFailed(id string) {
 	i := w.cloud.Instance(id)
-	if !slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.fencedLast(host).IsZero() }) {
+	if !slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.lastFencedAt(host).IsZero() }) {
 		w.violate("%s was sent, which never was on a host of the cluster that died", id[:8])
 	}
 }

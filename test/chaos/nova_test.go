@@ -14,24 +14,24 @@ import (
 
 // ---- Nova, as a supervisor reaches it
 
-// ask sends one request to Nova. A request that is on its way can take effect after its process has died.
-func (p *process) ask(ctx context.Context, kind, about string, effect func() error) error {
+// request sends one request to Nova. A request that is on its way can take effect after its process has died.
+func (p *process) request(ctx context.Context, kind, about string, effect func() error) error {
 	w := p.w
 	id := w.nth(p.id + " " + kind + " " + about) // before any wait: several requests may go on at one moment
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return &nova.Error{Op: kind, Kind: nova.ErrNotSent, Message: err.Error()}
 	}
 	w.pause("way "+id, 5*time.Millisecond, 60*time.Millisecond)
-	mode := w.trouble(kind, id)
+	mode := w.currentFault(kind, id)
 	unknown := func(patience time.Duration) error {
 		w.pause("lost "+id, patience, patience+time.Second)
 		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrUnknownOutcome, Message: "the answer was lost"}
 	}
-	if w.hangs(kind, about, id, effect) {
-		defer w.env.arrivals.trouble() // the verification waits for the list of services, too
+	if w.hangsInStall(kind, about, id, effect) {
+		defer w.env.arrivals.noteFault() // the verification waits for the list of services, too
 		return unknown(apiTime)
 	}
-	if w.away.Load() {
+	if w.databaseDown.Load() {
 		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 	}
 	if err := p.checkPassword(kind, about, id); err != nil {
@@ -55,7 +55,7 @@ func (p *process) ask(ctx context.Context, kind, about string, effect func() err
 		return unknown(0)
 	case "late":
 		if kind != "evacuate" && kind != "service" {
-			return unknown(time.Second) // a late answer to a question reaches nobody
+			return unknown(time.Second) // a late response to a query reaches nobody
 		}
 		late := make(chan struct{})
 		go func() {
@@ -72,14 +72,14 @@ func (p *process) ask(ctx context.Context, kind, about string, effect func() err
 	}
 	err := effect()
 	w.pause("back "+id, time.Millisecond, 30*time.Millisecond)
-	if dead := p.ready(); dead != nil {
+	if dead := p.awaitRunnable(); dead != nil {
 		return &nova.Error{Op: kind, Kind: nova.ErrUnknownOutcome, Message: dead.Error()}
 	}
 	return err
 }
 
-// trouble returns the fault that a request meets now; empty: none.
-func (w *world) trouble(kind, id string) string {
+// currentFault returns the fault that a request meets now; empty: none.
+func (w *world) currentFault(kind, id string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -116,7 +116,7 @@ func (p *process) Ready(ctx context.Context) error {
 	w.mu.Unlock()
 	if first {
 		id := w.nth(p.id + " token")
-		err := p.ask(ctx, "login", id, func() error { return nil })
+		err := p.request(ctx, "login", id, func() error { return nil })
 		w.mu.Lock()
 		s.err, s.expires = err, time.Now()
 		if err == nil {
@@ -133,7 +133,7 @@ func (p *process) Ready(ctx context.Context) error {
 }
 
 func (p *process) Services(ctx context.Context) (services []nova.Service, err error) {
-	err = p.ask(ctx, "services", "", func() (err error) { services, err = p.direct().Services(ctx); return err })
+	err = p.request(ctx, "services", "", func() (err error) { services, err = p.direct().Services(ctx); return err })
 	if p.w.guards.noReadBack {
 		for n := range services {
 			if !services[n].Up || services[n].Host == p.w.hosts[0] {
@@ -152,7 +152,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if p.w.guards.noHeartbeats && p.w.isCutOff(s.Host) {
 			services[n].Up, services[n].Updated = false, p.w.novaBegan.Add(-time.Minute)
 		}
-		if p.w.guards.noWrites && !s.ForcedDown {
+		if p.w.guards.noWriteStallCheck && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
 		}
 		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && !strings.HasPrefix(found.Claim, p.node.name+"/") {
@@ -164,7 +164,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 }
 
 func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) error {
-	return p.ask(ctx, "service", s.Host, func() error {
+	return p.request(ctx, "service", s.Host, func() error {
 		p.w.log("%s forces %s down: %s", p.id, s.Host, reason)
 		if p.w.guards.noReadBack && reason != "" { // only the marker arrives
 			return p.w.cloud.SetService(s.Host, nova.Disabled(reason))
@@ -174,7 +174,7 @@ func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) 
 }
 
 func (p *process) ForceUp(ctx context.Context, s nova.Service) error {
-	return p.ask(ctx, "service", s.Host, func() error {
+	return p.request(ctx, "service", s.Host, func() error {
 		if p.w.guards.noEarlyForceUp && !p.w.computeRuns(s.Host) {
 			return nil
 		}
@@ -185,18 +185,18 @@ func (p *process) ForceUp(ctx context.Context, s nova.Service) error {
 }
 
 func (p *process) HoldInReserve(ctx context.Context, s nova.Service) error {
-	return p.ask(ctx, "service", s.Host, func() error { return p.direct().HoldInReserve(ctx, s) })
+	return p.request(ctx, "service", s.Host, func() error { return p.direct().HoldInReserve(ctx, s) })
 }
 
 func (p *process) Enable(ctx context.Context, s nova.Service) error {
 	if s.DisabledReason == nova.ReserveReason {
 		p.w.count("a host that stands by is enabled")
 	}
-	return p.ask(ctx, "service", s.Host, func() error { return p.direct().Enable(ctx, s) })
+	return p.request(ctx, "service", s.Host, func() error { return p.direct().Enable(ctx, s) })
 }
 
 func (p *process) Disown(ctx context.Context, s nova.Service) error {
-	return p.ask(ctx, "service", s.Host, func() error { return p.direct().Disown(ctx, s) })
+	return p.request(ctx, "service", s.Host, func() error { return p.direct().Disown(ctx, s) })
 }
 
 func (p *process) Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error) {
@@ -207,12 +207,12 @@ func (p *process) MissingServices(context.Context) ([]string, error) { return ni
 
 func (p *process) Servers(ctx context.Context, host string) (servers []nova.Server, err error) {
 	p.neighbourEvacuatesBetweenLists(ctx, host, "early")
-	err = p.ask(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
+	err = p.request(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
 	for n := range servers {
 		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
 		servers[n].Ephemeral = servers[n].Ephemeral && !p.w.guards.noEphemeral
 	}
-	if r, found := p.w.recordOf(host); p.w.guards.noOthers && found && !r.Unfinished() {
+	if r, found := p.w.recordOf(host); p.w.guards.noNeighbourCheck && found && !r.Unfinished() {
 		for n := range servers {
 			servers[n].TaskState = ""
 		}
@@ -221,12 +221,12 @@ func (p *process) Servers(ctx context.Context, host string) (servers []nova.Serv
 }
 
 func (p *process) Rebuilding(ctx context.Context, host string) (ids []string, err error) {
-	err = p.ask(ctx, "servers", host, func() (err error) { p.listed(ctx, host); ids, err = p.direct().Rebuilding(ctx, host); return err })
+	err = p.request(ctx, "servers", host, func() (err error) { p.noteListing(ctx, host); ids, err = p.direct().Rebuilding(ctx, host); return err })
 	return ids, err
 }
 
 func (p *process) Evacuations(ctx context.Context, host string, since time.Time) (records []nova.Migration, err error) {
-	err = p.ask(ctx, "migrations", host, func() (err error) { records, err = p.direct().Evacuations(ctx, host, since); return err })
+	err = p.request(ctx, "migrations", host, func() (err error) { records, err = p.direct().Evacuations(ctx, host, since); return err })
 	if r, found := p.w.recordOf(host); p.w.guards.noArrived && found && r.Request == record.RequestAdmit {
 		records = nil
 	}
@@ -234,16 +234,16 @@ func (p *process) Evacuations(ctx context.Context, host string, since time.Time)
 }
 
 func (p *process) EvacuationsOf(ctx context.Context, id string) (records []nova.Migration, err error) {
-	err = p.ask(ctx, "migrations", id, func() (err error) { records, err = p.direct().EvacuationsOf(ctx, id); return err })
-	if p.w.guards.noElsewhere {
+	err = p.request(ctx, "migrations", id, func() (err error) { records, err = p.direct().EvacuationsOf(ctx, id); return err })
+	if p.w.guards.noOtherEvacuations {
 		records = nil
 	}
 	return records, err
 }
 
 func (p *process) LiveMigrations(ctx context.Context, host string, since time.Time) (moving map[string]string, err error) {
-	err = p.ask(ctx, "migrations", host, func() (err error) { moving, err = p.direct().LiveMigrations(ctx, host, since); return err })
-	if p.w.guards.noMoving {
+	err = p.request(ctx, "migrations", host, func() (err error) { moving, err = p.direct().LiveMigrations(ctx, host, since); return err })
+	if p.w.guards.noLiveMigrationCheck {
 		moving = map[string]string{}
 	}
 	for _, m := range p.w.cloud.Migrations(host) {
@@ -255,7 +255,7 @@ func (p *process) LiveMigrations(ctx context.Context, host string, since time.Ti
 }
 
 func (p *process) AllocatedHosts(ctx context.Context, id string) (hosts []string, err error) {
-	err = p.ask(ctx, "placement", id, func() (err error) { hosts, err = p.direct().AllocatedHosts(ctx, id); return err })
+	err = p.request(ctx, "placement", id, func() (err error) { hosts, err = p.direct().AllocatedHosts(ctx, id); return err })
 	if p.w.guards.noPlacement {
 		hosts = nil
 	}
@@ -263,20 +263,20 @@ func (p *process) AllocatedHosts(ctx context.Context, id string) (hosts []string
 }
 
 func (p *process) CheckPlacement(ctx context.Context) error {
-	return p.ask(ctx, "candidates", "", func() error { return p.direct().CheckPlacement(ctx) })
+	return p.request(ctx, "candidates", "", func() error { return p.direct().CheckPlacement(ctx) })
 }
 
 func (p *process) CheckNeutron(ctx context.Context) error {
-	return p.ask(ctx, "neutron", "", func() error { return p.direct().CheckNeutron(ctx) })
+	return p.request(ctx, "neutron", "", func() error { return p.direct().CheckNeutron(ctx) })
 }
 
 func (p *process) VolumeStatuses(ctx context.Context, ids []string) (statuses map[string]nova.VolumeStatus, err error) {
-	err = p.ask(ctx, "volume statuses", "", func() (err error) { statuses, err = p.direct().VolumeStatuses(ctx, ids); return err })
+	err = p.request(ctx, "volume statuses", "", func() (err error) { statuses, err = p.direct().VolumeStatuses(ctx, ids); return err })
 	return statuses, err
 }
 
 func (p *process) RebuildEvents(ctx context.Context, id string, created time.Time) (course nova.RebuildEvents, err error) {
-	err = p.ask(ctx, "course", id, func() (err error) { course, err = p.direct().RebuildEvents(ctx, id, created); return err })
+	err = p.request(ctx, "course", id, func() (err error) { course, err = p.direct().RebuildEvents(ctx, id, created); return err })
 	if p.w.guards.noQueue && !course.Sent.IsZero() {
 		course.Sent = course.Sent.Add(-time.Hour)
 	}
@@ -285,18 +285,18 @@ func (p *process) RebuildEvents(ctx context.Context, id string, created time.Tim
 }
 
 func (p *process) Actions(ctx context.Context, id string) (actions []nova.Action, err error) {
-	err = p.ask(ctx, "actions", id, func() (err error) { actions, err = p.direct().Actions(ctx, id); return err })
+	err = p.request(ctx, "actions", id, func() (err error) { actions, err = p.direct().Actions(ctx, id); return err })
 	if p.w.guards.noStopped {
 		actions = nil
 	}
 	for n := range actions {
-		actions[n].ByNova = actions[n].ByNova && !p.w.guards.noSync
+		actions[n].ByNova = actions[n].ByNova && !p.w.guards.noPowerSyncCheck
 	}
 	return actions, err
 }
 
 func (p *process) RootOnVolume(ctx context.Context, s nova.Server) (onVolume bool, err error) {
-	err = p.ask(ctx, "server", s.ID, func() (err error) { onVolume, err = p.direct().RootOnVolume(ctx, s); return err })
+	err = p.request(ctx, "server", s.ID, func() (err error) { onVolume, err = p.direct().RootOnVolume(ctx, s); return err })
 	return onVolume, err
 }
 
@@ -304,29 +304,29 @@ func (p *process) StaleBindings(ctx context.Context, s nova.Server) (m nova.Stal
 	if p.w.guards.noBindings {
 		return m, nil
 	}
-	err = p.ask(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().StaleBindings(ctx, s); return err })
+	err = p.request(ctx, "ports", s.ID, func() (err error) { m, err = p.direct().StaleBindings(ctx, s); return err })
 	return m, err
 }
 
 func (p *process) Reset(ctx context.Context, id, vmState string) error {
-	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.up(i.Host) {
+	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.hasBooted(i.Host) {
 		return nil
 	}
-	err := p.ask(ctx, "reset", id, func() error {
+	err := p.request(ctx, "reset", id, func() error {
 		err := p.direct().Reset(ctx, id, vmState)
 		p.w.log("%s resets %s to %s: %v", p.id, id[:8], vmState, err)
 		return err
 	})
 	if err != nil { // the evacuation that needed it has failed
 		p.w.mu.Lock()
-		p.w.tiers.ask(id)
+		p.w.tiers.noteAttempt(id)
 		p.w.mu.Unlock()
 	}
 	return err
 }
 
 func (p *process) Aggregates(ctx context.Context) (all []nova.Aggregate, err error) {
-	err = p.ask(ctx, "aggregates", "", func() (err error) { all, err = p.direct().Aggregates(ctx); return err })
+	err = p.request(ctx, "aggregates", "", func() (err error) { all, err = p.direct().Aggregates(ctx); return err })
 	for n := range all {
 		if p.w.guards.noPeers {
 			all[n].Hosts = p.w.hosts
@@ -340,45 +340,45 @@ func (p *process) Image(ctx context.Context, id string) (nova.Image, error) {
 }
 
 func (p *process) IsGuestRunning(ctx context.Context, id string) (runs bool, err error) {
-	err = p.ask(ctx, "runs", id, func() (err error) { runs, err = p.direct().IsGuestRunning(ctx, id); return err })
-	return runs && !p.w.guards.noRuns, err
+	err = p.request(ctx, "runs", id, func() (err error) { runs, err = p.direct().IsGuestRunning(ctx, id); return err })
+	return runs && !p.w.guards.noGuestCheck, err
 }
 
 func (p *process) EvacuateActions(ctx context.Context, id string, since time.Time) (all []nova.EvacuateAction, err error) {
-	err = p.ask(ctx, "account", id, func() (err error) { all, err = p.direct().EvacuateActions(ctx, id, since); return err })
+	err = p.request(ctx, "account", id, func() (err error) { all, err = p.direct().EvacuateActions(ctx, id, since); return err })
 	return all, err
 }
 
 func (p *process) Server(ctx context.Context, id string) (server nova.Server, err error) {
-	err = p.ask(ctx, "server", id, func() (err error) { server, err = p.direct().Server(ctx, id); return err })
+	err = p.request(ctx, "server", id, func() (err error) { server, err = p.direct().Server(ctx, id); return err })
 	return server, err
 }
 
 func (p *process) AllocationsOn(ctx context.Context, host string) (ids []string, err error) {
-	err = p.ask(ctx, "placement", host, func() (err error) { ids, err = p.direct().AllocationsOn(ctx, host); return err })
+	err = p.request(ctx, "placement", host, func() (err error) { ids, err = p.direct().AllocationsOn(ctx, host); return err })
 	return ids, err
 }
 
 func (p *process) PendingActions(ctx context.Context, id, host string) (names []string, err error) {
-	if p.w.guards.noUnread {
+	if p.w.guards.noQueuedRPCCheck {
 		return nil, nil
 	}
-	err = p.ask(ctx, "account", id, func() (err error) { names, err = p.direct().PendingActions(ctx, id, host); return err })
+	err = p.request(ctx, "account", id, func() (err error) { names, err = p.direct().PendingActions(ctx, id, host); return err })
 	return names, err
 }
 
 func (p *process) AwaitsCompute(ctx context.Context, id, action string) (waits bool, err error) {
-	err = p.ask(ctx, "account", id, func() (err error) { waits, err = p.direct().AwaitsCompute(ctx, id, action); return err })
+	err = p.request(ctx, "account", id, func() (err error) { waits, err = p.direct().AwaitsCompute(ctx, id, action); return err })
 	return waits, err
 }
 
 func (p *process) DecidedResizes(ctx context.Context, host string) (all []nova.Migration, err error) {
-	err = p.ask(ctx, "migrations", host, func() (err error) { all, err = p.direct().DecidedResizes(ctx, host); return err })
+	err = p.request(ctx, "migrations", host, func() (err error) { all, err = p.direct().DecidedResizes(ctx, host); return err })
 	return all, err
 }
 
 func (p *process) Reboot(ctx context.Context, id string) error {
-	return p.ask(ctx, "reboot", id, func() error {
+	return p.request(ctx, "reboot", id, func() error {
 		p.w.checkReboot(p.id, id)
 		err := p.direct().Reboot(ctx, id)
 		p.w.log("%s reboots %s: %v", p.id, id[:8], err)
@@ -387,7 +387,7 @@ func (p *process) Reboot(ctx context.Context, id string) error {
 }
 
 func (p *process) Stop(ctx context.Context, id string) error {
-	return p.ask(ctx, "stop", id, func() error { return p.direct().Stop(ctx, id) })
+	return p.request(ctx, "stop", id, func() error { return p.direct().Stop(ctx, id) })
 }
 
 func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) error {
@@ -396,7 +396,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 	p.checkBeforeCommand(id)
 	p.checkDestinationNotLost(ctx, id, dest)
 	from := p.w.hostOf(id)
-	err := p.ask(ctx, "evacuate", id, func() error {
+	err := p.request(ctx, "evacuate", id, func() error {
 		source := p.w.hostOf(id)
 		forced := p.w.cloud.Host(source).ForcedDown
 		p.w.checkDiskStays(p.id, id)
@@ -418,7 +418,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 	if p.w.guards.noTaskReset && nova.IsConflict(err) {
 		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
 	}
-	if p.w.guards.noLook && errors.Is(err, nova.ErrUnknownOutcome) {
+	if p.w.guards.noUnconfirmed && errors.Is(err, nova.ErrUnknownOutcome) {
 		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
 	}
 	return err
@@ -427,7 +427,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 // hostOf returns the host on which Nova has an instance.
 func (w *world) hostOf(id string) string { return w.cloud.Instance(id).Host }
 
-// novaDirect reaches Nova without the faults of process.ask. The shell and the hook use it as it is.
+// novaDirect reaches Nova without the faults of process.request. The shell and the hook use it as it is.
 type novaDirect struct {
 	novasim.Direct
 	w  *world
@@ -447,8 +447,8 @@ func (d novaDirect) Services(ctx context.Context) ([]nova.Service, error) {
 	services, err := d.Direct.Services(ctx)
 	d.w.mu.Lock()
 	defer d.w.mu.Unlock()
-	if d.w.stale.Host != "" && err == nil {
-		services = append(services, d.w.stale)
+	if d.w.staleService.Host != "" && err == nil {
+		services = append(services, d.w.staleService)
 	}
 	return services, err
 }
@@ -465,13 +465,13 @@ func (d novaDirect) ForceDown(ctx context.Context, s nova.Service, reason string
 	return d.Direct.ForceDown(ctx, s, reason)
 }
 
-// checkSlots notes a violation if a process has more instances of a host under way than it has slots for all hosts. Each
-// host has one slot at least. An instance that is being stopped again is rebuilt, and has no slot. Overdue
+// checkSlots notes a violation if a process has more instances of a host in progress than it has slots for all hosts.
+// Each host has one slot at least. An instance that is being stopped again is rebuilt, and has no slot. Overdue
 // rebuilds double the limit. A request that hung in the API was sent when other slots were free.
 func (p *process) checkSlots(id, host string, sent time.Time) {
 	underWay, overdue := 0, false
 	for _, m := range p.w.cloud.Migrations(host) { // Nova's APIs may have other clocks than its database
-		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > 4*time.Minute-apis
+		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > 4*time.Minute-maxAPIClockOffset
 	}
 	for _, i := range p.w.cloud.State().Instances {
 		p.w.mu.Lock()
@@ -483,11 +483,11 @@ func (p *process) checkSlots(id, host string, sent time.Time) {
 	p.w.mu.Lock()
 	p.w.sentBy[id] = p
 	p.w.mu.Unlock()
-	limit := p.total
+	limit := p.totalSlots
 	if overdue {
 		limit *= 2
 	}
-	if hung := time.Since(sent) > apiTime; p.total > 0 && underWay >= limit && !hung {
-		p.w.violate("%s evacuates %s while %d of %s are under way, and it has %d slots for all hosts", p.id, id[:8], underWay, host, p.total)
+	if hung := time.Since(sent) > apiTime; p.totalSlots > 0 && underWay >= limit && !hung {
+		p.w.violate("%s evacuates %s while %d of %s are under way, and it has %d slots for all hosts", p.id, id[:8], underWay, host, p.totalSlots)
 	}
 }

@@ -20,15 +20,15 @@ const (
 	// repeatLimit is for how long an operator repeats a command that fails: longer than anything that goes wrong lasts.
 	// Rebuilds that hang are named only after 20 minutes, and those of several hosts may wait for each other.
 	repeatLimit = 90 * time.Minute
-	// again is the pause between two tries.
-	again = 15 * time.Second
+	// repeatInterval is the pause between two tries.
+	repeatInterval = 15 * time.Second
 	// slowAnswer names the runs in which an operator takes minutes to answer the question that admit asks.
 	slowAnswer = "slow answer"
 )
 
 // shell is what an operator's command reaches from a controller.
 func (w *world) shell(about string) operator.Commands {
-	at := w.controller(w.nth("shell " + about))
+	at := w.randomController(w.nth("shell " + about))
 	p := &process{w: w, node: w.nodes[at], id: "shell@" + at, began: time.Now()}
 	return operator.Commands{Records: w.records, Nova: novaShell{w.nova(at), w}, Now: w.clock(at), Members: p,
 		Node: w.nodeOf, APITimeout: apiTime}
@@ -42,7 +42,7 @@ func (w *world) intervene(about string) {
 	if hasty {
 		host = w.hosts[0]
 	}
-	if !w.attend(host) {
+	if !w.tryAttend(host) {
 		return // another operator is at work on it: they talk to each other
 	}
 	defer w.stopAttending(host)
@@ -61,7 +61,7 @@ func (w *world) intervene(about string) {
 	// A wise operator resumes an evacuation only if the host is off.
 	if kind := w.chance("ends " + about); hasty {
 		w.count("an operator admits a host at once whose owner has died")
-	} else if kind < 0.5 && !w.powered(host) {
+	} else if kind < 0.5 && !w.isPoweredOn(host) {
 		w.repeatCommand(about, host, "resumes", func(o operator.Commands) error {
 			if r, found := w.recordOf(host); !found || r.Hold != record.HeldByOperator {
 				return nil // the CIB has gone back, or another record was made
@@ -76,8 +76,8 @@ func (w *world) intervene(about string) {
 	w.repeatCommand(about, host, "admits", func(o operator.Commands) error { return w.admit(about, host, o) })
 }
 
-// attend reports whether no other operator is at work on a host, and keeps others off. leaves has to follow.
-func (w *world) attend(host string) bool {
+// tryAttend reports whether no other operator is at work on a host, and keeps others off. stopAttending has to follow.
+func (w *world) tryAttend(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.attended[host] {
@@ -111,8 +111,8 @@ func (w *world) forget(o operator.Commands, host string) error {
 	return err
 }
 
-// givesAnyCommand has an operator give one command about a host, whatever the host's state, and leave it at that.
-func (w *world) givesAnyCommand(about string) {
+// runRandomCommand has an operator give one command about a host, whatever the host's state, and leave it at that.
+func (w *world) runRandomCommand(about string) {
 	host, o := w.hosts[int(w.chance("whom "+about)*2)], w.shell(about)
 	var err error
 	word := []string{"admits", "forgets", "holds", "resumes", "evacuates"}[int(w.chance("what "+about)*5)]
@@ -123,7 +123,7 @@ func (w *world) givesAnyCommand(about string) {
 		err = w.forget(o, host)
 	case word == "holds":
 		err = o.Hold(context.Background(), host, "the operator")
-	case w.powered(host): // nobody has a host evacuated that is on
+	case w.isPoweredOn(host): // nobody has a host evacuated that is on
 		return
 	case word == "resumes":
 		if r, _ := w.recordOf(host); r.Hold == record.HeldByName { // that would confirm an old host name
@@ -153,11 +153,11 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		return w.evacuateAfterAll(about, host, o)
 	}
 	// The command shows the record before it asks for confirmation.
-	shown := w.stillSaysOf(host, record.PurgeCommand)
+	shown := w.anyRecordContains(host, record.PurgeCommand)
 	if shown && !w.purgeQueue(host) {
 		return errors.New("the queue is not empty yet")
 	}
-	if w.guards.against() == slowAnswer {
+	if w.guards.requiredFaults() == slowAnswer {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
 	}
 	o.PurgeConfirmed = map[string]bool{host: shown || w.guards.noPurgeShown}
@@ -180,13 +180,13 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		peer, enabled := peerDisabled.FindStringSubmatch(err.Error())[1], "enabled"
 		w.log("an operator enables %s first: %v", peer, w.cloud.SetService(peer, nova.ServiceChange{Status: &enabled}))
 	case strings.Contains(err.Error(), "to merge the records"):
-		if w.powered(host) { // 'nova-evac host' wants it to be off
+		if w.isPoweredOn(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)
 		}
 		w.evacuateManually(host)
 	case purgeWanted.MatchString(err.Error()):
 		w.purgeQueue(host)
-	case strings.Contains(err.Error(), "its nova-compute is not running") && !w.powered(host):
+	case strings.Contains(err.Error(), "its nova-compute is not running") && !w.isPoweredOn(host):
 		w.powerOnManually(w.nth("refused "+about), host)
 	case strings.Contains(err.Error(), "Restart nova-compute on the host") && w.computeRuns(host):
 		w.restartCompute(host)
@@ -194,11 +194,11 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	return err
 }
 
-// stillSaysOf reports whether any record of a host, by its name in Nova, contains text.
-func (w *world) stillSaysOf(host, text string) bool {
+// anyRecordContains reports whether any record of a host, by its name in Nova, contains text.
+func (w *world) anyRecordContains(host, text string) bool {
 	all, _ := w.records.Query(context.Background())
 	return slices.ContainsFunc(all, func(r cib.Stored) bool { // it may be recorded under two names
-		return w.host(r.Host) == host && strings.Contains(r.Status.String(), text)
+		return w.novaName(r.Host) == host && strings.Contains(r.Status.String(), text)
 	})
 }
 
@@ -210,7 +210,7 @@ func (w *world) evacuateAfterAll(about, host string, o operator.Commands) error 
 	all, _ := w.records.Query(context.Background())
 	for _, r := range all { // it may be recorded under two names
 		switch {
-		case w.host(r.Host) != host || !r.OnHold():
+		case w.novaName(r.Host) != host || !r.OnHold():
 		case r.Hold == record.HeldByName: // to resume it would confirm the service of an old host name
 			w.evacuateManually(host)
 			return nil
@@ -226,12 +226,12 @@ func (w *world) ownerDies(about, host string) {
 	r, _ := w.recordOf(host)
 	w.mu.Lock()
 	n := w.nodes[r.Owner]
-	healthy := n != nil && n.power && n.isolated.IsZero() && n.process != nil && n.process.frozen == nil
+	healthy := n != nil && n.power && n.isolatedSince.IsZero() && n.process != nil && n.process.frozen == nil
 	w.mu.Unlock()
 	if !healthy {
 		return
 	}
-	w.disturb(about, "evacuate", "late")
+	w.injectAPIFault(about, "evacuate", "late")
 	w.pause("sends "+about, time.Second, 10*time.Second)
 	w.crash(about, n)
 }
@@ -249,7 +249,7 @@ func (w *world) repeatCommand(about, host, word string, say func(operator.Comman
 			w.violate("an operator %s %s in vain: %v", word, host, err)
 			return
 		}
-		w.pause(w.nth(word+" again "+about), again, again+time.Second)
+		w.pause(w.nth(word+" again "+about), repeatInterval, repeatInterval+time.Second)
 	}
 }
 
@@ -261,7 +261,7 @@ func (w *world) endHold(r cib.Stored, host string) {
 	}
 	w.actedAt["hold "+host] = time.Now()
 	about, o := w.nth("hold "+host), w.shell(host)
-	if w.powered(host) {
+	if w.isPoweredOn(host) {
 		err := w.admit(about, host, o)
 		w.log("an operator admits %s once more: %v", host, err)
 		// If the record's name may mean another host, it stays when this host is admitted.
@@ -277,7 +277,7 @@ func (w *world) endHold(r cib.Stored, host string) {
 // resume has an operator resume a host, even if that died while it was disarmed.
 func (w *world) resume(o operator.Commands, name string) error {
 	w.mu.Lock()
-	delete(w.waiting, w.host(name))
+	delete(w.waiting, w.novaName(name))
 	w.mu.Unlock()
 	return o.Resume(context.Background(), name)
 }
@@ -286,7 +286,7 @@ func (w *world) resume(o operator.Commands, name string) error {
 func (w *world) recordOf(host string) (cib.Stored, bool) {
 	all, _ := w.records.Query(context.Background())
 	for _, r := range all {
-		if w.host(r.Host) == host {
+		if w.novaName(r.Host) == host {
 			return r, true
 		}
 	}
@@ -327,14 +327,14 @@ func (w *world) recoverForgotten() {
 
 // evacuateManually has an operator run 'nova-evac host' with Nova's name of a host, if that is off.
 func (w *world) evacuateManually(host string) {
-	if w.powered(host) {
+	if w.isPoweredOn(host) {
 		return
 	}
 	w.mu.Lock()
 	delete(w.waiting, host) // the operator's record may have another name than the disarmed one, and does not wait then
 	w.mu.Unlock()
-	at := w.controller(w.nth("by hand " + host))
-	byHand := operator.ManualEvacuation{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.machine(at),
+	at := w.randomController(w.nth("by hand " + host))
+	byHand := operator.ManualEvacuation{Nova: w.nova(at), Records: w.records, Now: w.clock(at), Machine: w.stampName(at),
 		PoweredOff: true, Node: w.nodeOf}
 	made, err := byHand.Record(context.Background(), host)
 	if err == nil {

@@ -9,14 +9,14 @@ import (
 
 // ---- ordinary days: what people and clouds do
 
-// ordinary are the kinds of faults of ordinary days. All are on, unless -ordinary chooses some.
-var ordinary = []struct {
+// ordinaryFaults are the kinds of faults of ordinary days. All are on, unless -ordinary chooses some.
+var ordinaryFaults = []struct {
 	name  string
-	begin func(w *world, some some)
+	begin func(w *world, some injector)
 }{
 	{"lists", (*world).loseLists},
 	{"unreadable", (*world).instancesVanish},
-	{"moves", (*world).instancesMove},
+	{"moves", (*world).migrateInstances},
 	{"users", (*world).usersAct},
 	{"database", (*world).databaseFails},
 	{"results", (*world).resultsAreCutOff},
@@ -27,25 +27,25 @@ var ordinary = []struct {
 	{"racks", (*world).racksDie},
 	{"queue", (*world).destinationReboots},
 	{"outages", (*world).servicesFail},
-	{"burnt", (*world).hostBurns},
-	{"cib", (*world).olderCIB},
+	{"burnt", (*world).breakFirstHost},
+	{"cib", (*world).restoreOlderCIB},
 	{"broker", (*world).brokerFails},
 	{"drains", (*world).operatorsDrain},
-	{"arrivals", func(*world, some) {}}, // see bootGuests and arrivalsFail
-	{"wrapper", func(*world, some) {}},  // it is part of the cloud: see wrapComputes
-	{"nova", func(*world, some) {}},     // it has worlds of its own: see restoresNova
+	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
+	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes
+	{"nova", func(*world, injector) {}},     // it has worlds of its own: see restoresNova
 }
 
-// some injects a fault between least and most times in a share of the worlds.
-type some func(about string, share float64, least, most int, do func(about string))
+// injector injects a fault between least and most times in a share of the worlds.
+type injector func(about string, share float64, least, most int, do func(about string))
 
-// ordinaries is the value of -ordinary.
-var ordinaries = "all"
+// ordinaryFlag is the value of -ordinary.
+var ordinaryFlag = "all"
 
 func init() {
 	flag.Func("ordinary", "the faults of ordinary days: a list of names with commas, all, or none (by default all)", func(text string) error {
 		known := []string{"all", "none"}
-		for _, f := range ordinary {
+		for _, f := range ordinaryFaults {
 			known = append(known, f.name)
 		}
 		for name := range strings.SplitSeq(text, ",") {
@@ -53,20 +53,21 @@ func init() {
 				return fmt.Errorf("there is no %s", name)
 			}
 		}
-		ordinaries = text
+		ordinaryFlag = text
 		return nil
 	})
 }
 
-// has reports whether a kind of ordinary faults is on: in all runs, in this one, or since the guard against it is off.
-func (w *world) has(name string) bool {
-	return w.guards.against() == name || ordinaries == "all" || slices.Contains(strings.Split(ordinaries, ","), name)
+// hasOrdinaryFault reports whether a kind of ordinary faults is on: in all runs, in this one, or since the guard
+// against it is off.
+func (w *world) hasOrdinaryFault(name string) bool {
+	return w.guards.requiredFaults() == name || ordinaryFlag == "all" || slices.Contains(strings.Split(ordinaryFlag, ","), name)
 }
 
 // beginOrdinary begins the ordinary faults that are on.
-func (w *world) beginOrdinary(some some) {
-	for _, f := range ordinary {
-		if w.has(f.name) {
+func (w *world) beginOrdinary(some injector) {
+	for _, f := range ordinaryFaults {
+		if w.hasOrdinaryFault(f.name) {
 			f.begin(w, some)
 		}
 	}

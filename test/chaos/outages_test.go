@@ -12,7 +12,7 @@ import (
 const repairTime = 50 * time.Minute
 
 // servicesFail has placement, Cinder or Neutron fail while the first host is evacuated, or one of its volumes be backed up.
-func (w *world) servicesFail(some) {
+func (w *world) servicesFail(injector) {
 	if w.chance("any outage") >= 0.2 {
 		return
 	}
@@ -58,20 +58,20 @@ func (w *world) outage(about string, o novasim.Outage, shortest, longest time.Du
 	})
 }
 
-// hostBurns keeps the first host from booting. In half of those worlds placement fails for so long that its instances wait
-// for it.
-func (w *world) hostBurns(some) {
-	if w.chance("burnt") >= 0.08 || w.guards.noElsewhere { // that run needs the host to boot
+// breakFirstHost keeps the first host from booting. In half of those worlds placement fails for so long that its
+// instances wait for it.
+func (w *world) breakFirstHost(injector) {
+	if w.chance("burnt") >= 0.08 || w.guards.noOtherEvacuations { // that run needs the host to boot
 		return
 	}
 	w.count("a host does not boot again")
-	w.firstIsBurnt.Store(true)
+	w.firstCannotBoot.Store(true)
 	if w.chance("burnt and no placement") < 0.5 {
 		w.outage("outage while burnt", novasim.Outage{Placement: true}, 11*time.Minute, 30*time.Minute)
 	}
 }
 
-// burnt reports whether a host stays off now if it is powered on.
-func (w *world) burnt(host string) bool {
-	return host == w.hosts[0] && w.firstIsBurnt.Load() && time.Since(w.began) < repairTime
+// cannotBoot reports whether a host stays off now if it is powered on.
+func (w *world) cannotBoot(host string) bool {
+	return host == w.hosts[0] && w.firstCannotBoot.Load() && time.Since(w.began) < repairTime
 }

@@ -17,8 +17,8 @@ type password struct {
 	share float64
 }
 
-// rotate changes the password of our user. Some nodes learn of it late.
-func (w *world) rotate(about string) {
+// rotatePassword changes the password of our user. Some nodes learn of it late.
+func (w *world) rotatePassword(about string) {
 	p := password{from: time.Now(), share: 0.3 + 0.7*w.chance("share "+about)}
 	if w.chance("all "+about) < 0.6 {
 		p.node = w.nodeNames()[int(w.chance("where "+about)*float64(len(w.nodes)))]

@@ -18,41 +18,41 @@ import (
 
 // machine is a compute host, as Pacemaker and the network see it.
 type machine struct {
-	busy  chan struct{} // locks the machine's power. A mutex would stop the simulated clock for all who wait
-	boot  int           // rises whenever its power changes
-	since time.Time     // when the machine was last switched on
-	up    bool          // it has booted: pacemaker_remote runs
-	apart bool          // the cluster is kept from connecting to it
+	powerLock chan struct{} // locks the machine's power. A mutex would stop the simulated clock for all who wait
+	bootCount int           // rises whenever its power changes
+	since     time.Time     // when the machine was last switched on
+	up        bool          // it has booted: pacemaker_remote runs
+	banned    bool          // the cluster is kept from connecting to it
 	// The cluster is connected to it, or tries to connect, from linked on, until unlinked. Zero:
 	// it is not.
-	linked, unlinked    time.Time
-	holds               bool      // its gate says that it holds nova-compute back
-	starting            bool      // systemd is going to start nova-compute
-	admitted, forgotten bool      // an operator has run that command since nova-compute last lost its power
-	died                bool      // the machine has died, and the cluster has not fenced it yet
-	unclean             bool      // the cluster has noticed its death
-	cutOff              bool      // the machine runs and reaches Nova, but no controller reaches it
-	hung                time.Time // when the machine stayed off, although the cluster said that it had powered it on
+	connectedAt, disconnectedAt time.Time
+	gateHolds                   bool      // its gate says that it holds nova-compute back
+	starting                    bool      // systemd is going to start nova-compute
+	admitted, forgotten         bool      // an operator has run that command since nova-compute last lost its power
+	died                        bool      // the machine has died, and the cluster has not fenced it yet
+	unclean                     bool      // the cluster has noticed its death
+	cutOff                      bool      // the machine runs and reaches Nova, but no controller reaches it
+	hungAt                      time.Time // when the machine stayed off, although the cluster said that it had powered it on
 }
 
-// disconnects is how long the cluster takes to end its connection to a remote node.
-const disconnects = 2 * time.Second
+// disconnectTime is how long the cluster takes to end its connection to a remote node.
+const disconnectTime = 2 * time.Second
 
-// connection has the cluster connect to a machine that has booted, and disconnect from
+// updateConnection has the cluster connect to a machine that has booted, and disconnect from
 // one that is kept apart. The caller has locked the world.
-func (m *machine) connection(now time.Time) {
+func (m *machine) updateConnection(now time.Time) {
 	switch {
-	case m.up && !m.apart && (m.linked.IsZero() || m.unlinked.After(m.linked)):
-		m.linked, m.unlinked = now, time.Time{}
-	case m.apart && !m.linked.IsZero() && m.unlinked.IsZero():
-		m.unlinked = now.Add(disconnects)
+	case m.up && !m.banned && (m.connectedAt.IsZero() || m.disconnectedAt.After(m.connectedAt)):
+		m.connectedAt, m.disconnectedAt = now, time.Time{}
+	case m.banned && !m.connectedAt.IsZero() && m.disconnectedAt.IsZero():
+		m.disconnectedAt = now.Add(disconnectTime)
 	}
 }
 
 // connected reports whether the cluster is connected to the machine, or
 // tries to connect. The caller has locked the world.
 func (m *machine) connected(now time.Time) bool {
-	return !m.linked.IsZero() && (m.unlinked.IsZero() || now.Before(m.unlinked))
+	return !m.connectedAt.IsZero() && (m.disconnectedAt.IsZero() || now.Before(m.disconnectedAt))
 }
 
 // On is stonith_admin --unfence. The cluster powers the host on even if the process dies meanwhile.
@@ -62,7 +62,7 @@ func (p *process) On(ctx context.Context, node string) error {
 		p.w.mu.Lock()
 		p.w.machines[host].admitted = r.Request == record.RequestAdmit
 		p.w.mu.Unlock()
-		p.w.levelOn(about, host, byNovaEvac)
+		p.w.powerOnByLevel(about, host, byNovaEvac)
 	})
 }
 
@@ -73,17 +73,17 @@ func (p *process) Off(ctx context.Context, node string) error {
 	return p.power(ctx, "off", node, func(about, host string) {
 		p.w.checkFencing(p.id, host)
 		if broken := p.w.switchOff(about, host); broken {
-			p.w.boots.Go(func() { p.w.failed(about, host) })
+			p.w.boots.Go(func() { p.w.connectionFails(about, host) })
 		}
 	})
 }
 
 func (p *process) power(_ context.Context, what, node string, do func(about, host string)) error {
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return err
 	}
 	w := p.w
-	host := w.ofNode(node)
+	host := w.hostOfNode(node)
 	if host == "" {
 		return fmt.Errorf("the cluster knows no node %s", node)
 	}
@@ -93,16 +93,16 @@ func (p *process) power(_ context.Context, what, node string, do func(about, hos
 	dead := w.devices.dead[host]
 	w.mu.Unlock()
 	if dead || w.chance("power fails "+id) < 0.1 {
-		w.hangsNoMore(host)
+		w.noteFailedPowerOn(host)
 		return errors.New("the BMC does not answer")
 	}
 	w.log("%s switches %s %s", p.id, node, what)
 	do(id, host)
-	return p.ready()
+	return p.awaitRunnable()
 }
 
-// ofNode returns Nova's name of a host, by its node's name; empty: no host has that node.
-func (w *world) ofNode(node string) string {
+// hostOfNode returns Nova's name of a host, by its node's name; empty: no host has that node.
+func (w *world) hostOfNode(node string) string {
 	for _, host := range w.hosts {
 		if w.names[host].node == node {
 			return host
@@ -113,18 +113,18 @@ func (w *world) ofNode(node string) string {
 
 // Probe asks the machine over the network. Now and then the answer is lost.
 func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return cluster.Unreachable, err
 	}
 	w := p.w
 	id := w.nthMoment(p.id + " answer " + node)
 	w.pause(id, time.Millisecond, 20*time.Millisecond)
-	host := w.ofNode(node)
-	on := w.powered(host)
+	host := w.hostOfNode(node)
+	on := w.isPoweredOn(host)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachine && w.lies[host] || w.chance("answer lost "+id) < 0.02:
+	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachineProbe && w.lyingDevices[host] || w.chance("answer lost "+id) < 0.02:
 		return cluster.Unreachable, nil
 	case w.machines[host].up:
 		return cluster.Connectable, nil
@@ -133,41 +133,41 @@ func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, er
 }
 
 func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error) {
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return cluster.NoGate, err
 	}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	if m := p.w.machines[p.w.ofNode(node)]; m != nil && m.holds && m.connected(time.Now()) {
+	if m := p.w.machines[p.w.hostOfNode(node)]; m != nil && m.gateHolds && m.connected(time.Now()) {
 		return cluster.GateHolds, nil
 	}
 	return cluster.NoGate, nil
 }
 
-func (p *process) BanRemote(_ context.Context, node string) error   { return p.apart(node, true) }
-func (p *process) UnbanRemote(_ context.Context, node string) error { return p.apart(node, false) }
+func (p *process) BanRemote(_ context.Context, node string) error   { return p.setBanned(node, true) }
+func (p *process) UnbanRemote(_ context.Context, node string) error { return p.setBanned(node, false) }
 
-func (p *process) apart(node string, apart bool) error {
-	if err := p.ready(); err != nil {
+func (p *process) setBanned(node string, apart bool) error {
+	if err := p.awaitRunnable(); err != nil {
 		return err
 	}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	if m := p.w.machines[p.w.ofNode(node)]; m != nil {
-		m.apart = apart
-		m.connection(time.Now())
+	if m := p.w.machines[p.w.hostOfNode(node)]; m != nil {
+		m.banned = apart
+		m.updateConnection(time.Now())
 	}
 	return nil
 }
 
 func (p *process) BannedRemotes(context.Context) (nodes []string, err error) {
-	if err := p.ready(); err != nil {
+	if err := p.awaitRunnable(); err != nil {
 		return nil, err
 	}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	for _, name := range p.w.hosts {
-		if p.w.machines[name].apart {
+		if p.w.machines[name].banned {
 			nodes = append(nodes, p.w.names[name].node)
 		}
 	}
@@ -178,37 +178,37 @@ func (p *process) BannedRemotes(context.Context) (nodes []string, err error) {
 // cluster hears nothing. The host boots, and its nova-compute starts, in some worlds behind a gate.
 func (w *world) switchOn(about, host string, by starter, level bool) {
 	m := w.machines[host]
-	m.busy <- struct{}{}
-	defer func() { <-m.busy }()
+	m.powerLock <- struct{}{}
+	defer func() { <-m.powerLock }()
 	switch {
-	case w.powered(host):
-	case w.burnt(host):
+	case w.isPoweredOn(host):
+	case w.cannotBoot(host):
 		w.log("%s does not boot", host)
-		w.hangsNoMore(host)
+		w.noteFailedPowerOn(host)
 	default:
 		w.log("%s is on, by %s", host, by)
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"})
 		w.mu.Lock()
-		m.boot++
-		boot := m.boot
+		m.bootCount++
+		boot := m.bootCount
 		m.since, m.starting = time.Now(), true
-		if w.guards.against() == "eager" && !m.apart { // the cluster tries to connect to a host as soon as it is on
-			m.linked, m.unlinked = m.since, time.Time{}
+		if w.guards.requiredFaults() == "eager" && !m.banned { // the cluster tries to connect to a host as soon as it is on
+			m.connectedAt, m.disconnectedAt = m.since, time.Time{}
 		}
 		w.mu.Unlock()
 		poweredOn := w.cloud.Now()
 		w.boots.Go(func() { w.bootUp(about, host, boot, by, poweredOn) })
 	}
 	if level {
-		w.notesOn(about, host)
+		w.recordPowerOn(about, host)
 	}
 }
 
-// notesOn has the hook record that a host is on.
-func (w *world) notesOn(about, host string) {
+// recordPowerOn has the hook record that a host is on.
+func (w *world) recordPowerOn(about, host string) {
 	w.pause("hook on "+about, 10*time.Millisecond, 100*time.Millisecond)
 	plug, node := w.plug("on "+about, host)
-	now := w.clock(w.controller("on " + about))()
+	now := w.clock(w.randomController("on " + about))()
 	if _, _, err := cib.NotePowerOn(context.Background(), w.records, plug, node, now); err != nil {
 		w.t.Error(err)
 	}
@@ -223,13 +223,13 @@ func (w *world) View(context.Context) (cluster.View, error) {
 	return v, nil
 }
 
-// failed has the cluster notice that its connection to a host broke. It fences
+// connectionFails has the cluster notice that its connection to a host broke. It fences
 // the host, even if that was fenced a moment ago.
-func (w *world) failed(about, host string) {
+func (w *world) connectionFails(about, host string) {
 	w.pause("monitor "+about, time.Second, 13*time.Second)
 	w.log("the connection to %s has failed", host)
 	w.mu.Lock()
-	if time.Since(w.rewound) > time.Minute { // otherwise the CIB may have forgotten the host's fencing
+	if time.Since(w.rolledBackAt) > time.Minute { // otherwise the CIB may have forgotten the host's fencing
 		w.violations = append(w.violations, host+" was fenced again while the cluster was connected to it, which fences it once more")
 	}
 	w.mu.Unlock()
@@ -241,24 +241,24 @@ func (w *world) fenceHost(about, host string) {
 	w.switchOff(about, host)
 	if w.config.reboot {
 		w.pause("remapped "+about, 50*time.Millisecond, 3*time.Second)
-		if w.guards.against() == slowReboot {
+		if w.guards.requiredFaults() == slowReboot {
 			time.Sleep(20 * time.Second)
 		}
-		w.levelOn("remapped "+about, host, byPacemaker)
+		w.powerOnByLevel("remapped "+about, host, byPacemaker)
 	}
 }
 
-// levelOn has the cluster power a compute host on by its fencing level: the power device, and then the hook.
-func (w *world) levelOn(about, host string, by starter) {
+// powerOnByLevel has the cluster power a compute host on by its fencing level: the power device, and then the hook.
+func (w *world) powerOnByLevel(about, host string, by starter) {
 	if w.deviceHangs(about, host) {
-		w.notesOn(about, host)
+		w.recordPowerOn(about, host)
 	} else {
 		w.switchOn(about, host, by, true)
 	}
 }
 
-// noteAsBefore records a fencing as a hook of an older version does, which looks for no other record of the host.
-func noteAsBefore(ctx context.Context, records cib.Records, plug, node string, now record.Stamp) (cib.Stored, bool,
+// recordAsOlderHook records a fencing as a hook of an older version does, which looks for no other record of the host.
+func recordAsOlderHook(ctx context.Context, records cib.Records, plug, node string, now record.Stamp) (cib.Stored, bool,
 	error) {
 	return cib.Modify(ctx, records, plug, func(r cib.Stored, found bool) (record.Record, bool) {
 		if !found || r.Err != nil {
@@ -272,8 +272,8 @@ func noteAsBefore(ctx context.Context, records cib.Records, plug, node string, n
 // returns whether this broke a connection of the cluster.
 func (w *world) switchOff(about, host string) (broken bool) {
 	m := w.machines[host]
-	m.busy <- struct{}{}
-	defer func() { <-m.busy }()
+	m.powerLock <- struct{}{}
+	defer func() { <-m.powerLock }()
 	if w.deviceCutsPower(host) {
 		w.mu.Lock()
 		broken, m.died = m.connected(time.Now()), false
@@ -286,17 +286,17 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	var s cib.Stored
 	plug, node := w.plug(about, host)
 	note := cib.NoteFenced
-	if w.many && w.chance("older hook "+about) < 0.3 {
+	if w.hasAliases && w.chance("older hook "+about) < 0.3 {
 		w.count("a hook of an older version records a fencing")
-		note = noteAsBefore
+		note = recordAsOlderHook
 	}
 	var at string
 	for n := range 1 + int(w.chance("hooks "+about)*2.5) { // a fencing may be repeated
 		if again := fmt.Sprint(about, n); n == 0 || w.chance("elsewhere "+again) < 0.3 {
-			at = w.controller(again)
+			at = w.randomController(again)
 		}
 		var err error
-		now := record.Stamp{At: w.clock(at)(), By: w.machine(at)}
+		now := record.Stamp{At: w.clock(at)(), By: w.stampName(at)}
 		if s, _, err = note(context.Background(), w.records, plug, node, now); err != nil {
 			w.t.Error(err)
 		}
@@ -308,14 +308,14 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	}
 	w.mu.Lock()
-	if p := w.nodes[at].process; p != nil && p.told != nil {
-		w.boots.Go(func() { w.push(p.id+" hook", func() { p.told(false) }) })
+	if p := w.nodes[at].process; p != nil && p.notify != nil {
+		w.boots.Go(func() { w.notifyUnreliably(p.id+" hook", func() { p.notify(false) }) })
 	}
 	w.mu.Unlock()
 	w.alert()
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
-	m.apart = m.apart || w.chance("apart "+about) < 0.9 && w.guards.against() != "eager"
+	m.banned = m.banned || w.chance("apart "+about) < 0.9 && w.guards.requiredFaults() != "eager"
 	w.mu.Unlock()
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)
@@ -323,10 +323,10 @@ func (w *world) switchOff(about, host string) (broken bool) {
 		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
-			witness := clock.RecordedFencing(s.Record, told, w.machine(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())
+			witness := clock.RecordedFencing(s.Record, told, w.stampName(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())
 			if disable, needed := m.Service.HookUpdate(witness); needed {
 				tell := func() error { return cloud.ForceDown(context.Background(), m.Service, disable) }
-				if !w.locked("service", "of the hook for "+host, w.nth("hook "+about), tell) {
+				if !w.hangsOnLock("service", "of the hook for "+host, w.nth("hook "+about), tell) {
 					_ = tell()
 				}
 			}
@@ -335,9 +335,9 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	return broken
 }
 
-func (w *world) up(host string) bool { return w.cloud.Up(host) }
+func (w *world) hasBooted(host string) bool { return w.cloud.Up(host) }
 
-func (w *world) powered(host string) bool { return w.cloud.Powered(host) }
+func (w *world) isPoweredOn(host string) bool { return w.cloud.Powered(host) }
 
 // hostDies has a compute host die, and the cluster fence it.
 func (w *world) hostDies(about, host string) {
@@ -354,7 +354,7 @@ func (w *world) hostDies(about, host string) {
 		time.Sleep(record.RepeatedFencingWindow - time.Since(last) + time.Duration(1+w.chance("again "+about)*1e9))
 	}
 	w.cutPower(host)
-	if w.many && w.chance("quick "+about) < 0.5 { // an operator is quicker than Pacemaker
+	if w.hasAliases && w.chance("quick "+about) < 0.5 { // an operator is quicker than Pacemaker
 		w.pause("quick "+about, time.Second, 15*time.Second)
 		w.evacuateManually(host)
 	}
@@ -365,7 +365,7 @@ func (w *world) hostDies(about, host string) {
 // cutPower has a compute host die. The cluster has not noticed it yet.
 func (w *world) cutPower(host string) {
 	w.log("%s dies", host)
-	w.diesDisarmed(host)
+	w.noteDeathWhileDisarmed(host)
 	m := w.machines[host]
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
@@ -378,8 +378,8 @@ func (w *world) cutPower(host string) {
 func (w *world) losePower(host string) {
 	m, ran := w.machines[host], w.computeRuns(host)
 	w.mu.Lock()
-	m.boot++
-	m.up, m.holds, m.starting, m.linked, m.unlinked = false, false, false, time.Time{}, time.Time{}
+	m.bootCount++
+	m.up, m.gateHolds, m.starting, m.connectedAt, m.disconnectedAt = false, false, false, time.Time{}, time.Time{}
 	if ran { // a new outage begins
 		m.admitted, m.forgotten = false, false
 	}

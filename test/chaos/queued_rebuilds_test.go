@@ -15,15 +15,15 @@ const slowReboot = "slow reboot"
 
 // slowRebuilds has rebuilds outlast such a reboot, so that a repeated request is still in progress when the host boots.
 func (w *world) slowRebuilds(cfg *novasim.Config) {
-	if w.guards.against() == slowReboot {
+	if w.guards.requiredFaults() == slowReboot {
 		w.config.reboot, cfg.RebuildTime = true, bootMax
 	}
 }
 
 // destinationReboots has a destination die when the first instances are sent, so that the scheduler still chooses it.
 // Somebody switches it on soon, and its nova-compute finds the requests.
-func (w *world) destinationReboots(some) {
-	if kind := w.guards.against(); kind != "queue" && kind != slowReboot && w.chance("destination reboots") >= 0.03 {
+func (w *world) destinationReboots(injector) {
+	if kind := w.guards.requiredFaults(); kind != "queue" && kind != slowReboot && w.chance("destination reboots") >= 0.03 {
 		return
 	}
 	w.boots.Go(func() {
@@ -35,7 +35,7 @@ func (w *world) destinationReboots(some) {
 			time.Sleep(time.Second/2 + 47*time.Nanosecond)
 		}
 		dest := w.hosts[1]
-		if !w.powered(dest) {
+		if !w.isPoweredOn(dest) {
 			return
 		}
 		w.count("a destination reboots while requests wait for it")

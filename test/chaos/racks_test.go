@@ -11,11 +11,11 @@ import (
 
 // ---- racks: hosts that die together
 
-// racksDie has several hosts lose their power at once, or one after the other while the first is being evacuated.
-// Pacemaker notices each at its next monitor, and fences them when their turn comes.
-func (w *world) racksDie(some some) {
+// racksDie has several hosts lose their power at the same time, or one after the other while the first is being
+// evacuated. Pacemaker notices each at its next monitor, and fences them when their turn comes.
+func (w *world) racksDie(some injector) {
 	share := 0.15
-	if w.guards.against() == "racks" {
+	if w.guards.requiredFaults() == "racks" {
 		share = 1
 	}
 	if w.chance("any rack") >= share {
@@ -26,7 +26,7 @@ func (w *world) racksDie(some some) {
 		w.pause("rack", time.Second, 40*time.Second)
 		var dying sync.WaitGroup
 		for n, host := range w.hosts[1 : len(w.hosts)-1] { // the first host dies anyway, and one has to live
-			if about := fmt.Sprint("rack ", n); w.fencedLast(host).IsZero() {
+			if about := fmt.Sprint("rack ", n); w.lastFencedAt(host).IsZero() {
 				time.Sleep(time.Microsecond)
 				dying.Go(func() { w.hostDiesInRack(about, host) })
 			}
@@ -45,15 +45,15 @@ func (w *world) hostDiesInRack(about, host string) {
 	w.fenceHost(about, host)
 }
 
-// sawLost notes the hosts that a view has shown a process as unclean. The caller has locked the world.
-func (p *process) sawLost(v cluster.View) {
+// noteUncleanHosts notes the hosts that a view has shown a process as unclean. The caller has locked the world.
+func (p *process) noteUncleanHosts(v cluster.View) {
 	for host, m := range p.w.machines {
 		node := p.w.names[host].node
 		switch {
 		case !m.unclean:
-			delete(p.lost, host)
-		case p.lost[host].IsZero():
-			p.lost[host] = time.Now()
+			delete(p.uncleanSince, host)
+		case p.uncleanSince[host].IsZero():
+			p.uncleanSince[host] = time.Now()
 		}
 		if n := v.Nodes[node]; m.unclean && p.w.guards.noLostHosts {
 			n.Online, n.Unclean = true, false
@@ -68,9 +68,9 @@ func (p *process) checkDestinationNotLost(ctx context.Context, id, dest string) 
 	decided := deadline.Add(-apiTime)
 	for _, h := range p.w.cloud.State().Hosts {
 		p.w.mu.Lock()
-		known := p.lost[h.Name]
+		known := p.uncleanSince[h.Name]
 		// A stale service of the host's short name hides which one the node is.
-		clear := p.w.stale.Host == "" && p.w.machines[h.Name] != nil && p.w.machines[h.Name].unclean
+		clear := p.w.staleService.Host == "" && p.w.machines[h.Name] != nil && p.w.machines[h.Name].unclean
 		p.w.mu.Unlock()
 		if clear && !known.IsZero() && known.Before(decided) && h.Up && h.Status == "enabled" && (dest == "" || dest == h.Name) {
 			p.w.violate("%s sends %s although it knows that %s is lost", p.id, id[:8], h.Name)

@@ -17,15 +17,15 @@ func (p *process) recoverWith(o *supervisor.Options) {
 }
 
 func (p *process) Uptime(ctx context.Context, host string) (uptime time.Duration, err error) {
-	err = p.ask(ctx, "uptime", host, func() (err error) { uptime, err = p.direct().Uptime(ctx, host); return err })
+	err = p.request(ctx, "uptime", host, func() (err error) { uptime, err = p.direct().Uptime(ctx, host); return err })
 	return uptime, err
 }
 
 // Reconnect has nothing to do: this cluster connects to every host that is not banned.
-func (p *process) Reconnect(context.Context) error { return p.ready() }
+func (p *process) Reconnect(context.Context) error { return p.awaitRunnable() }
 
 func (p *process) PublishShutdowns(_ context.Context, nodes []string) error {
-	err := p.ready()
+	err := p.awaitRunnable()
 	if err == nil {
 		p.w.shutdowns.Store(p.node.name, nodes)
 	}
@@ -37,5 +37,5 @@ func (p *process) Shutdowns(context.Context) (map[string][]string, error) {
 	for controller, nodes := range p.w.shutdowns.Range {
 		all[controller.(string)] = nodes.([]string)
 	}
-	return all, p.ready()
+	return all, p.awaitRunnable()
 }

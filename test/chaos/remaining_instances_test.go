@@ -16,35 +16,35 @@ import (
 
 // ---- instances that are down on a host that has returned
 
-// broken is the name of instances whose rebuilds fail on every host.
-const broken = "broken"
+// brokenName is the name of instances whose rebuilds fail on every host.
+const brokenName = "broken"
 
-// breakSome adds such instances in some worlds, and lets reboots take their time.
-func (w *world) breakSome(cfg *novasim.Config) {
+// addBrokenInstances adds such instances in some worlds, and lets reboots take their time.
+func (w *world) addBrokenInstances(cfg *novasim.Config) {
 	cfg.RebootTime = time.Duration(max(0, w.chance("reboot")-0.5) * float64(time.Minute))
 	if (w.guards.noBindings || w.chance("broken") < 0.15) && !w.restoresNova() {
 		w.count("rebuilds of an instance fail on every host")
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 1 + int(w.chance("how many broken")*2), Host: w.hosts[0],
-			Name: broken, RebuildFault: "Image could not be found."})
+			Name: brokenName, RebuildFault: "Image could not be found."})
 	}
 }
 
-// mendBroken has an operator remove the cause of those failures, long after the chaos. Where their host could return,
-// they run there by then.
-func (w *world) mendBroken() {
+// repairBrokenInstances has an operator remove the cause of those failures, long after the chaos. Where their host
+// could return, they run there by then.
+func (w *world) repairBrokenInstances() {
 	if time.Since(w.began) < 3*chaosTime {
 		return
 	}
 	for _, i := range w.cloud.State().Instances {
-		if strings.HasPrefix(i.Name, broken) && w.actedAt["mend "+i.ID].IsZero() {
+		if strings.HasPrefix(i.Name, brokenName) && w.actedAt["mend "+i.ID].IsZero() {
 			w.actedAt["mend "+i.ID] = time.Now()
 			_ = w.cloud.MendInstance(i.ID)
 		}
 	}
 }
 
-// advised finds the commands in the text of a record.
-var advised = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
+// advisedCommand finds the commands in the text of a record.
+var advisedCommand = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
 	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
 
 // repairInstances has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
@@ -57,7 +57,7 @@ func (w *world) repairInstances(r cib.Stored) {
 	if time.Since(w.actedAt[about]) >= time.Minute { // a lost confirmation pages nobody
 		w.repeatDecision(text)
 	}
-	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.up(w.host(r.Host)) {
+	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.hasBooted(w.novaName(r.Host)) {
 		return
 	}
 	delete(w.actedAt, about)
@@ -65,7 +65,7 @@ func (w *world) repairInstances(r cib.Stored) {
 		text = w.instancesOf(r.Host)
 	}
 	defer w.dismissWarnings(r, text)
-	for _, m := range advised.FindAllStringSubmatch(text, -1) {
+	for _, m := range advisedCommand.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
 		w.needsOperator("repair an instance")
 		var err error
@@ -131,11 +131,11 @@ func (w *world) admitPeer(r cib.Stored) {
 		for _, peer := range peers {
 			about := w.nth(about)
 			err := w.admit(about, peer[1], w.shell(about))
-			if w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, err); err == nil && w.up(w.host(peer[1])) {
+			if w.log("an operator admits %s, as the record of %s asks: %v", peer[1], r.Host, err); err == nil && w.hasBooted(w.novaName(peer[1])) {
 				return
 			}
 		}
-		if w.stillSaysOf(w.host(r.Host), "mount the storage on another host") {
+		if w.anyRecordContains(w.novaName(r.Host), "mount the storage on another host") {
 			w.shareWithAll()
 		}
 	}
@@ -145,7 +145,7 @@ func (w *world) admitPeer(r cib.Stored) {
 // the CIB had lost the first one a moment before.
 func (w *world) noteSplitRecord(host string, made record.Record) {
 	all, _ := w.records.Query(context.Background())
-	another := slices.ContainsFunc(all, func(r cib.Stored) bool { return w.host(r.Host) == host && r.ID != made.ID })
+	another := slices.ContainsFunc(all, func(r cib.Stored) bool { return w.novaName(r.Host) == host && r.ID != made.ID })
 	for _, h := range w.cloud.State().Hosts {
 		marker, _ := record.ParseMarker(h.DisabledReason)
 		another = another || h.Name == host && h.ForcedDown && made.Gen == 1 && marker.ID != made.ID

@@ -8,26 +8,27 @@ import (
 
 // ---- a host that stands by
 
-// standby is the aggregate of the hosts that stand by.
-const standby = "standby"
+// standbyAggregate is the aggregate of the hosts that stand by.
+const standbyAggregate = "standby"
 
-// holdBack has, in some worlds, the last host stand by until the other hosts are full. These have little room.
+// reserveLastHost has, in some worlds, the last host stand by until the other hosts are full. These have little
+// capacity.
 func (w *world) reserveLastHost() {
 	if w.chance("reserve") >= 0.15 {
 		return
 	}
 	w.count("a host stands by")
-	w.reserve = standby
+	w.reserve = standbyAggregate
 	last := len(w.hosts) - 1
-	w.cloud.SetAggregate(nova.Aggregate{Name: standby, Hosts: w.hosts[last:]})
+	w.cloud.SetAggregate(nova.Aggregate{Name: standbyAggregate, Hosts: w.hosts[last:]})
 	for _, host := range w.hosts[1:last] {
 		few := 4
 		_ = w.cloud.ChangeHost(host, novasim.HostChange{Capacity: &few})
 	}
 }
 
-// standsBy reports whether a host is disabled because it stands by.
-func (w *world) standsBy(host string) bool {
+// isStandby reports whether a host is disabled because it stands by.
+func (w *world) isStandby(host string) bool {
 	services, _ := novasim.Direct{Cloud: w.cloud}.Services(w.t.Context())
 	for _, s := range services {
 		if s.Host == host {

@@ -25,8 +25,8 @@ const (
 	noSource role = "sources of evacuations are hidden"
 )
 
-// hide has Nova hide something for some time.
-func (w *world) hide(about string) {
+// restrictRole has Nova hide something for some time.
+func (w *world) restrictRole(about string) {
 	role := []role{noFilter, noHost, noSource}[int(w.chance("role "+about)*3)]
 	s := w.env
 	s.mu.Lock()
@@ -45,7 +45,7 @@ func (w *world) hide(about string) {
 	s.role = ""
 }
 
-// lists are the questions whose answers a role narrows.
+// lists are the queries whose answers a role narrows.
 type lists interface {
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Rebuilding(ctx context.Context, host string) ([]string, error)
@@ -53,7 +53,7 @@ type lists interface {
 	EvacuationsOf(ctx context.Context, id string) ([]nova.Migration, error)
 }
 
-// lists returns what answers these questions. While a role hides something, that is
+// lists returns what answers these queries. While a role hides something, that is
 // nova.Client over HTTP, which notices it.
 func (d novaDirect) lists() lists {
 	s := d.w.env
@@ -63,27 +63,27 @@ func (d novaDirect) lists() lists {
 	case s.role == "":
 		return d.Direct
 	case d.w.guards.noRoles:
-		return unchecked{d.Direct, s.role}
-	case s.narrow == nil:
+		return uncheckedLists{d.Direct, s.role}
+	case s.restrictedClient == nil:
 		s.serve(d.w)
 	}
-	return s.narrow
+	return s.restrictedClient
 }
 
-// unchecked are the lists of a client that does not see what a role hides.
-type unchecked struct {
+// uncheckedLists are the lists of a client that does not see what a role hides.
+type uncheckedLists struct {
 	novasim.Direct
 	role role
 }
 
-func (u unchecked) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+func (u uncheckedLists) Servers(ctx context.Context, host string) ([]nova.Server, error) {
 	if u.role == noFilter {
 		host = ""
 	}
 	return u.Direct.Servers(ctx, host)
 }
 
-func (u unchecked) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+func (u uncheckedLists) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
 	records, err := u.Direct.Evacuations(ctx, host, since)
 	for n := range records {
 		if u.role == noSource {
@@ -96,19 +96,19 @@ func (u unchecked) Evacuations(ctx context.Context, host string, since time.Time
 // serve has the cloud answer over HTTP what the role shows. The caller has locked the surroundings.
 func (s *surroundings) serve(w *world) {
 	network := api.NewPipe()
-	s.served = &http.Server{Handler: s.narrowed(api.New(w.cloud, api.Config{}))}
+	s.served = &http.Server{Handler: s.restricted(api.New(w.cloud, api.Config{}))}
 	served := s.served
 	go func() { _ = served.Serve(network) }()
 	var err error
-	s.narrow, err = nova.Connect(nova.Options{AuthURL: "http://127.0.0.1:5000/v3", Username: "admin", Password: "secret", ProjectName: "admin",
+	s.restrictedClient, err = nova.Connect(nova.Options{AuthURL: "http://127.0.0.1:5000/v3", Username: "admin", Password: "secret", ProjectName: "admin",
 		Timeout: time.Minute, Dial: network.Dial})
 	if err != nil {
 		w.t.Error(err)
 	}
 }
 
-// narrowed answers as Nova does to a user whose role hides something.
-func (s *surroundings) narrowed(all http.Handler) http.Handler {
+// restricted answers as Nova does to a user whose role hides something.
+func (s *surroundings) restricted(all http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		role := s.role

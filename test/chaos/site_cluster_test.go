@@ -48,8 +48,8 @@ type siteHost struct {
 	giveUpAt                      time.Time // when the cluster ends its attempt to connect; zero: never
 	banned                        bool
 	// shutDownAt is when an operator shut the host down, and obvious is true once no supervisor can have missed that.
-	shutDownAt time.Time
-	obvious    bool
+	shutDownAt      time.Time
+	shutdownIsKnown bool
 }
 
 func (h *siteHost) setLink(l link) { h.link, h.linkSince = l, time.Now() }
@@ -66,24 +66,24 @@ type site struct {
 
 	stamps sync.Map // see stamp
 
-	lock      sync.Mutex
-	computes  []*siteHost
-	running   map[string]*siteProcess // by controller
-	dark      bool                    // the cluster does not run
-	startedAt time.Time
-	// changedAt is the time of the last transition, and troubledAt that of the last fault of a supervisor or of Nova.
-	changedAt, troubledAt time.Time
-	novaDownUntil         time.Time
-	brokerDownUntil       time.Time
-	fencings              []cluster.Fencing
-	shutdowns             map[string][]string
+	lock        sync.Mutex
+	computes    []*siteHost
+	running     map[string]*siteProcess // by controller
+	clusterDown bool                    // the cluster does not run
+	startedAt   time.Time
+	// changedAt is the time of the last transition, and lastFaultAt that of the last fault of a supervisor or of Nova.
+	changedAt, lastFaultAt time.Time
+	novaDownUntil          time.Time
+	brokerDownUntil        time.Time
+	fencings               []cluster.Fencing
+	shutdowns              map[string][]string
 	// stopped are the instances whose guests are meant to be off.
 	stopped map[string]bool
 	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
 	// the supervisors. They may stay stopped: see stays-stopped in docs/reference/known-problems.md.
-	abandoned sync.Map
-	found     []string // the violations
-	faults    map[string]int
+	abandoned      sync.Map
+	siteViolations []string
+	faults         map[string]int
 }
 
 var siteControllers = []string{"ctl1", "ctl2", "ctl3"}
@@ -112,16 +112,16 @@ func (s *site) transition() {
 
 // runCluster is Pacemaker, and the init system of the compute hosts.
 func (s *site) runCluster() {
-	for !s.over.Load() {
+	for !s.ended.Load() {
 		time.Sleep(time.Second + 41*time.Nanosecond)
 		records, _ := s.records.Query(context.Background())
 		var due []string
 		s.locked(func() {
-			if !s.dark && time.Since(s.changedAt) >= recheckInterval {
+			if !s.clusterDown && time.Since(s.changedAt) >= recheckInterval {
 				s.transition()
 			}
 			for _, h := range s.computes {
-				if !s.dark && s.monitor(h) {
+				if !s.clusterDown && s.monitor(h) {
 					due = append(due, h.name)
 				}
 				r, recorded := cib.Find(records, h.name)
@@ -130,8 +130,8 @@ func (s *site) runCluster() {
 					h.computeStarted = true
 					_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "start"})
 				}
-				undisturbed := s.troubledAt.Before(h.shutDownAt.Add(-3 * time.Minute))
-				h.obvious = h.obvious || undisturbed && h.link == offline && !recorded && time.Since(h.linkSince) > 3*time.Minute && !h.power
+				undisturbed := s.lastFaultAt.Before(h.shutDownAt.Add(-3 * time.Minute))
+				h.shutdownIsKnown = h.shutdownIsKnown || undisturbed && h.link == offline && !recorded && time.Since(h.linkSince) > 3*time.Minute && !h.power
 			}
 		})
 		for _, name := range due {
@@ -141,7 +141,7 @@ func (s *site) runCluster() {
 	}
 }
 
-func (s *site) brokerRuns() bool { return !s.dark && time.Now().After(s.brokerDownUntil) }
+func (s *site) brokerRuns() bool { return !s.clusterDown && time.Now().After(s.brokerDownUntil) }
 
 // monitor moves a host's connection on, and reports whether its fencing is complete now. The caller has locked the site.
 func (s *site) monitor(h *siteHost) (fenced bool) {
@@ -178,7 +178,7 @@ func (s *site) alertOf(h *siteHost) {
 func (s *site) sendAlert(to func(controller string) bool, fencing bool) {
 	for _, controller := range slices.Sorted(maps.Keys(s.running)) {
 		p := s.running[controller]
-		if id := p.about("alert"); to(controller) && s.chance(id) >= 0.05 {
+		if id := p.drawName("alert"); to(controller) && s.chance(id) >= 0.05 {
 			s.boots.Go(func() {
 				s.pause(id, time.Millisecond, 100*time.Millisecond)
 				p.supervisor.OnClusterEvent(true)
@@ -200,7 +200,7 @@ func (s *site) setPower(h *siteHost, on bool, firmware time.Duration) {
 	change := novasim.HostChange{Power: "off"}
 	if on {
 		change = novasim.HostChange{Power: "on", Compute: "held"}
-		h.shutDownAt, h.obvious = time.Time{}, false
+		h.shutDownAt, h.shutdownIsKnown = time.Time{}, false
 	}
 	_ = s.cloud.ChangeHost(h.name, change)
 }
@@ -249,4 +249,4 @@ func (s *site) fenceHost(name string) {
 	})
 }
 
-func (s *site) novaRuns() bool { return !s.dark && time.Now().After(s.novaDownUntil) }
+func (s *site) novaRuns() bool { return !s.clusterDown && time.Now().After(s.novaDownUntil) }

@@ -55,7 +55,7 @@ func (s *site) start(node string) {
 	p.supervisor, p.stop = supervisor.New(o), cancel
 	started := false
 	s.locked(func() {
-		if started = !s.dark && s.running[node] == nil; started {
+		if started = !s.clusterDown && s.running[node] == nil; started {
 			s.running[node] = p
 			s.transition()
 			s.sendAlert(func(string) bool { return true }, false)
@@ -73,10 +73,10 @@ func (s *site) start(node string) {
 func (s *site) kill(node string) {
 	var p *siteProcess
 	s.locked(func() {
-		p, s.troubledAt = s.running[node], time.Now()
+		p, s.lastFaultAt = s.running[node], time.Now()
 		delete(s.running, node)
 		for _, h := range s.computes {
-			h.obvious = false
+			h.shutdownIsKnown = false
 		}
 	})
 	if p != nil {
@@ -95,14 +95,14 @@ func (p *siteProcess) Fire(e *logrus.Entry) error {
 	return nil
 }
 
-// about names a draw. It has no number, because several calls may come at one moment, in any order.
-func (p *siteProcess) about(what string) string {
+// drawName names a draw. It has no number, because several calls may come at one moment, in any order.
+func (p *siteProcess) drawName(what string) string {
 	return fmt.Sprint(p.node, " ", what, " ", time.Since(p.s.began))
 }
 
 // call takes a moment, and fails if the process is dead by then.
 func (p *siteProcess) call(what string) error {
-	p.s.pause(p.about(what), time.Millisecond, 30*time.Millisecond)
+	p.s.pause(p.drawName(what), time.Millisecond, 30*time.Millisecond)
 	if p.dead.Load() {
 		return errDead
 	}
@@ -225,7 +225,7 @@ func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
 }
 
 func (p *siteProcess) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
-	result, lost := cluster.Unreachable, p.s.chance("lost "+p.about(node)) < 0.02
+	result, lost := cluster.Unreachable, p.s.chance("lost "+p.drawName(node)) < 0.02
 	err := p.inCluster("probe "+node, func(s *site) {
 		switch h := s.compute(node); {
 		case lost, s.noProbes:
@@ -250,8 +250,8 @@ func (p *siteProcess) Gate(_ context.Context, node string) (gate cluster.GateSta
 func (p *siteProcess) On(ctx context.Context, node string) error {
 	r, obvious := p.s.recordOfHost(node), false
 	if err := p.inCluster("on "+node, func(s *site) {
-		obvious = s.compute(node).obvious
-		s.setPower(s.compute(node), true, s.firmware(p.about(node)))
+		obvious = s.compute(node).shutdownIsKnown
+		s.setPower(s.compute(node), true, s.firmware(p.drawName(node)))
 	}); err != nil {
 		return err
 	}

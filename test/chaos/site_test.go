@@ -75,7 +75,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		s.startCluster("first")
 		s.pause("calm", 3*time.Minute, 5*time.Minute)
 		var faults sync.WaitGroup
-		for n := range *times * (2 + int(s.chance("faults")*4)) {
+		for n := range *faultFactor * (2 + int(s.chance("faults")*4)) {
 			about := fmt.Sprint("fault ", n)
 			fault, h := siteFaults[int(s.chance("kind "+about)*float64(len(siteFaults)))], s.computes[int(s.chance("host "+about)*float64(len(s.computes)))]
 			s.awaitRebuilds()
@@ -88,15 +88,15 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		time.Sleep(quietTime)
 		o.operator = s.reasonsForOperator()
 		s.checkNoOperatorIsMissed()
-		s.attend()
+		s.operateUntilRecovered()
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
 		o.staysStopped = slices.ContainsFunc(s.cloud.State().Instances, s.staysStopped)
-		s.over.Store(true)
-		s.locked(func() { o.violations, o.faults = s.found, s.faults })
+		s.ended.Store(true)
+		s.locked(func() { o.violations, o.faults = s.siteViolations, s.faults })
 		s.mu.Lock()
-		o.trace = inOrder(s.trace)
+		o.trace = sortTrace(s.trace)
 		s.mu.Unlock()
 		for _, controller := range siteControllers {
 			s.kill(controller)
@@ -118,7 +118,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 			link: connected, linkSince: w.began, connectedAt: s.startedAt}
 		s.computes, cfg.Hosts = append(s.computes, h), append(cfg.Hosts, h.name)
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Host: h.name, Count: 1 + int(w.chance("guests "+h.name)*3)},
-			novasim.Batch{Host: h.name, FromImage: true}, novasim.Batch{Host: h.name, Name: shut, VMState: "stopped"},
+			novasim.Batch{Host: h.name, FromImage: true}, novasim.Batch{Host: h.name, Name: userStoppedName, VMState: "stopped"},
 			novasim.Batch{Host: h.name, Name: "halts"})
 	}
 	w.cloud = novasim.New(cfg)
@@ -136,7 +136,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 func (s *site) violate(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.log("VIOLATION: %s", text)
-	s.locked(func() { s.found = append(s.found, text) })
+	s.locked(func() { s.siteViolations = append(s.siteViolations, text) })
 }
 
 func (s *site) isStopped(id string) bool { return s.stopped[id] }
@@ -147,8 +147,8 @@ func (s *site) recordOfHost(host string) record.Record {
 	return r.Record
 }
 
-// down returns the instances that are meant to run, and do not.
-func (s *site) down() []novasim.InstanceState {
+// downInstances returns the instances that are meant to run, and do not.
+func (s *site) downInstances() []novasim.InstanceState {
 	return slices.DeleteFunc(s.cloud.State().Instances, func(i novasim.InstanceState) bool {
 		return s.isStopped(i.ID) || len(i.GuestsOn) > 0 || s.staysStopped(i)
 	})
@@ -178,7 +178,7 @@ func (s *site) startCluster(about string) {
 func (s *site) leave(h *siteHost, then func()) (left bool) {
 	recorded := s.recordOfHost(h.name).Gen > 0
 	s.locked(func() {
-		if left = h.link == connected && h.power && h.computeStarted && !recorded && !s.dark; left {
+		if left = h.link == connected && h.power && h.computeStarted && !recorded && !s.clusterDown; left {
 			h.setLink(offline)
 			s.alertOf(h)
 			then()
@@ -222,10 +222,10 @@ func (s *site) blackout(about string, _ *siteHost) {
 	var were []*siteHost
 	dark := false
 	s.locked(func() {
-		if dark = s.dark; dark {
+		if dark = s.clusterDown; dark {
 			return
 		}
-		s.dark, s.fencings, s.shutdowns = true, nil, map[string][]string{}
+		s.clusterDown, s.fencings, s.shutdowns = true, nil, map[string][]string{}
 		for _, h := range s.computes {
 			if h.power {
 				were = append(were, h)
@@ -253,7 +253,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 	s.pause("controllers "+about, time.Minute, 2*time.Minute)
 	s.log("the cluster starts")
 	s.locked(func() {
-		s.dark, s.startedAt = false, time.Now()
+		s.clusterDown, s.startedAt = false, time.Now()
 		s.novaDownUntil = time.Now().Add(time.Duration(s.chance("nova "+about) * float64(3*time.Minute)))
 		s.brokerDownUntil = s.novaDownUntil
 		for _, h := range s.computes {
@@ -274,7 +274,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 func (s *site) stopBroker(about string, _ *siteHost) {
 	s.locked(func() {
 		s.brokerDownUntil = time.Now().Add(time.Duration(s.chance(about) * float64(20*time.Minute)))
-		s.troubledAt = s.brokerDownUntil
+		s.lastFaultAt = s.brokerDownUntil
 		for _, h := range s.computes {
 			h.computeStarted = false
 			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
@@ -288,7 +288,7 @@ func (s *site) stopCompute(about string, h *siteHost) {
 	runs := false
 	s.locked(func() {
 		if boot, runs = h.poweredAt, h.computeStarted; runs {
-			s.troubledAt = time.Now().Add(20 * time.Minute)
+			s.lastFaultAt = time.Now().Add(20 * time.Minute)
 			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
 		}
 	})
@@ -299,7 +299,7 @@ func (s *site) stopCompute(about string, h *siteHost) {
 func (s *site) stopNova(about string, _ *siteHost) {
 	s.locked(func() {
 		s.novaDownUntil = time.Now().Add(time.Duration(s.chance(about) * float64(15*time.Minute)))
-		s.troubledAt = s.novaDownUntil
+		s.lastFaultAt = s.novaDownUntil
 	})
 }
 
@@ -322,15 +322,15 @@ func (s *site) processes() (all []*siteProcess) {
 // watchStatus checks on every controller that status has each guest that has been down for unlistedLimit.
 func (s *site) watchStatus() {
 	downSince := map[string]time.Time{}
-	for !s.over.Load() {
+	for !s.ended.Load() {
 		time.Sleep(30*time.Second + 53*time.Nanosecond)
 		since := map[string]time.Time{}
-		for _, i := range s.down() {
+		for _, i := range s.downInstances() {
 			if since[i.ID] = downSince[i.ID]; since[i.ID].IsZero() {
 				since[i.ID] = time.Now()
 			}
 			for _, p := range s.processes() {
-				if time.Since(since[i.ID]) >= unlistedLimit && time.Since(p.began) >= namingTime && !s.over.Load() {
+				if time.Since(since[i.ID]) >= unlistedLimit && time.Since(p.began) >= namingTime && !s.ended.Load() {
 					s.checkListed(p, i)
 				}
 			}
@@ -348,7 +348,7 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 	response := p.supervisor.Handle(context.Background(), control.Request{Op: control.OpStatus})
 	stored, _ := s.records.Query(context.Background())
 	hosts := status.WithUnprotected(status.Newest(stored, response.Hosts), response.Hosts)
-	still := slices.ContainsFunc(s.down(), func(now novasim.InstanceState) bool { return now.ID == i.ID })
+	still := slices.ContainsFunc(s.downInstances(), func(now novasim.InstanceState) bool { return now.ID == i.ID })
 	if slices.ContainsFunc(hosts, listed) || response.Census != nil && response.Census.NovaUnavailable || !still || p.dead.Load() {
 		return
 	}
@@ -363,7 +363,7 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 
 // reasonsForOperator describes the hosts on which guests are down.
 func (s *site) reasonsForOperator() []string {
-	reasons, down := map[string]bool{}, s.down()
+	reasons, down := map[string]bool{}, s.downInstances()
 	for _, h := range s.processes()[0].supervisor.Status() {
 		if slices.ContainsFunc(down, func(i novasim.InstanceState) bool { return i.Host == h.Host }) {
 			reason := fmt.Sprint(h.Phase, ": ", cmp.Or(string(h.Cause), string(h.Reason)))
@@ -381,7 +381,7 @@ func (s *site) reasonsForOperator() []string {
 
 // checkNoOperatorIsMissed requires that the guests of a healthy host run without anybody's help, if Nova has its uptime.
 func (s *site) checkNoOperatorIsMissed() {
-	for _, i := range s.down() {
+	for _, i := range s.downInstances() {
 		var recent bool
 		s.locked(func() { h := s.compute(i.Host); recent = h.power && time.Since(h.poweredAt) < 50*time.Minute })
 		if recent && !s.noUptime && !s.blind && s.recordOfHost(i.Host).Gen == 0 {
@@ -390,21 +390,22 @@ func (s *site) checkNoOperatorIsMissed() {
 	}
 }
 
-// attend has an operator power all hosts on and follow status, until all guests run and all hosts are protected.
-func (s *site) attend() {
+// operateUntilRecovered has an operator power all hosts on and follow status, until all guests run and all hosts are
+// protected.
+func (s *site) operateUntilRecovered() {
 	var headline string
 	for range 30 {
 		p := s.processes()[0]
 		response := p.supervisor.Handle(context.Background(), control.Request{Op: control.OpStatus})
 		headline = status.Summary(response.Hosts, status.Pace{}, status.Viewer{Now: p.supervisor.Now(), Census: response.Census})
-		if len(response.Hosts) == 0 && len(s.down()) == 0 {
+		if len(response.Hosts) == 0 && len(s.downInstances()) == 0 {
 			return
 		}
 		s.log("an operator reads: %s", headline)
 		s.followStatus(p, response.Hosts)
 		time.Sleep(2 * time.Minute)
 	}
-	s.violate("%d guests are down at the end, and status says: %s", len(s.down()), headline)
+	s.violate("%d guests are down at the end, and status says: %s", len(s.downInstances()), headline)
 }
 
 var fenceAdvice = regexp.MustCompile(`nova-evac host --fence (\S+)`)
@@ -419,7 +420,7 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		case h.Phase == status.Unfenced && h.Cause == status.Rebooted:
 			commands.Rebooted[h.Host], admitted = operator.Reboot{Outage: h.Outage, Off: h.Total}, append(admitted, h.Host)
 		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off":
-			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.about(h.Host))) })
+			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.drawName(h.Host))) })
 		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
 			s.fenceHost(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 		case h.Reason == record.ReasonEvacuationsOpen:
@@ -470,7 +471,7 @@ func TestChaosOutages(t *testing.T) {
 	})
 	t.Logf("%d schedules; in %d, guests were down until an operator acted:%s", schedules, attended, faultsOf(reasons))
 	t.Logf("the limit %s applied to the seeds %v", staysStopped.id, limited)
-	if *times == 1 && len(limited) > staysStopped.allowance(schedules) {
+	if *faultFactor == 1 && len(limited) > staysStopped.allowance(schedules) {
 		t.Errorf("%s exceeds its ceiling", staysStopped.id)
 	}
 	t.Logf("the faults:%s", faultsOf(faults))
@@ -479,7 +480,7 @@ func TestChaosOutages(t *testing.T) {
 func TestOutagesReplayExactly(t *testing.T) {
 	for seed := range uint64(3) {
 		a, b := runSite(t, seed+1, nil, false).trace, runSite(t, seed+1, nil, false).trace
-		if at := differ(a, b); at >= 0 {
+		if at := firstDifference(a, b); at >= 0 {
 			t.Errorf("seed %d: two runs differ at line %d:\n%v\n%v", seed+1, at, a[at:min(at+2, len(a))], b[at:min(at+2, len(b))])
 		}
 	}

@@ -26,41 +26,42 @@ type surroundings struct {
 	mu     sync.Mutex
 	counts map[string]int // how often a fault has occurred
 	// role is what Nova hides from our user now, and narrow reaches Nova as that user.
-	role   role
-	narrow *nova.Client
-	served *http.Server
+	role             role
+	restrictedClient *nova.Client
+	served           *http.Server
 	// passwords are those that Keystone refuses.
 	passwords []password
-	// neighbourBudget is how many instances a neighbour may still send between two questions of ours.
+	// neighbourBudget is how many instances a neighbour may still send between two of our queries.
 	neighbourBudget int
 	// sends is when neighbours sent each instance. lists is when a process listed a host's
 	// instances, by process and host.
 	sends, lists map[string][]time.Time
-	// lost are queries to the cell's database that fail. losesFirst: now and then, the first queries of a new owner do.
-	lost       []lost
-	losesFirst bool
-	ledger     ledger
-	odd        odd
-	arrivals   arrivals
+	// lostQueries are queries to the cell's database that fail. losesFirst: now and then, the first queries of a new
+	// owner do.
+	lostQueries []lostQueries
+	losesFirst  bool
+	ledger      ledger
+	unusual     unusualInstances
+	arrivals    arrivals
 }
 
-// surround puts a world into its surroundings. Each of them is there by chance.
-func (w *world) surround(cfg *novasim.Config) {
+// addSurroundings puts a world into its surroundings. Each of them is there by chance.
+func (w *world) addSurroundings(cfg *novasim.Config) {
 	w.env = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
 		sends: map[string][]time.Time{}, lists: map[string][]time.Time{},
 		ledger: newLedger(),
-		arrivals: arrivals{defects: map[string]novasim.Defect{}, mended: map[string]time.Time{}, disturbed: map[string]bool{},
+		arrivals: arrivals{defects: map[string]novasim.Defect{}, repairedAt: map[string]time.Time{}, disturbed: map[string]bool{},
 			verifiedAs: map[string][]string{}}}
-	if w.clocksApart() {
+	if w.hasClockSkew() {
 		w.count("clocks apart")
 	}
-	if w.apisApart() {
+	if w.hasAPIClockSkew() {
 		w.count("clocks of Nova's APIs apart")
 	}
-	if w.many {
+	if w.hasAliases {
 		w.count("hosts with many names")
 	}
-	if w.stale.Host != "" {
+	if w.staleService.Host != "" {
 		w.count("a service of before a renaming")
 	}
 	if w.chance("second cluster") < 0.1 && !w.restoresNova() {
@@ -87,7 +88,7 @@ func (w *world) count(fault string) {
 func (s *surroundings) begin(schedule func(about string, after time.Duration, do func())) {
 	w := s.first
 	if w.restoresNova() {
-		schedule("older Nova", 0, w.olderNova)
+		schedule("older Nova", 0, w.restoreOlderNovaDatabase)
 		return
 	}
 	// some injects a fault between least and most times in a share of the worlds.
@@ -102,15 +103,15 @@ func (s *surroundings) begin(schedule func(about string, after time.Duration, do
 	}
 	some("neighbour", 0.25, 1, 4, w.neighbourEvacuates)
 	takes := 0.1
-	if w.guards.noOthers { // the run looks for nothing else
+	if w.guards.noNeighbourCheck { // the run looks for nothing else
 		takes = 1
 	}
-	some("neighbour takes what was left", takes, 1, 1, w.takeLeft)
+	some("neighbour takes what was left", takes, 1, 1, w.neighbourTakesSkipped)
 	overtakes := 0.05
-	if w.guards.noElsewhere { // the run looks for nothing else
+	if w.guards.noOtherEvacuations { // the run looks for nothing else
 		overtakes = 1
 	}
-	some("neighbour overtakes", overtakes, 1, 1, w.overtake)
+	some("neighbour overtakes", overtakes, 1, 1, w.neighbourTakesArriving)
 	masakari := 0.1
 	if w.guards.noMasakari { // the run looks for nothing else
 		masakari = 1
@@ -118,37 +119,37 @@ func (s *surroundings) begin(schedule func(about string, after time.Duration, do
 	some("Masakari", masakari, 1, 2, w.masakariDisables)
 	stalls := 0.5
 	switch {
-	case w.guards.noStall, w.guards.noWrites: // the run looks for nothing else
+	case w.guards.noStall, w.guards.noWriteStallCheck: // the run looks for nothing else
 		stalls = 1
 	case !w.config.gate:
 		stalls = 0.2
 	}
-	some("stall", stalls, 1, 1, w.stalls)
-	some("role", 0.15, 1, 2, w.hide)
-	some("password", 0.25, 1, 2, w.rotate)
+	some("stall", stalls, 1, 1, w.stallAPI)
+	some("role", 0.15, 1, 2, w.restrictRole)
+	some("password", 0.25, 1, 2, w.rotatePassword)
 	some("operator", 0.25, 1, 3, w.intervene)
-	some("says", 0.3, 1, 5, w.givesAnyCommand)
+	some("says", 0.3, 1, 5, w.runRandomCommand)
 	some("aggregate", 1, 1, 4, w.changeAggregates)
 	some("tags", 1, 1, 4, w.retag)
 	some("tiers", 1, 1, 4, w.reorder)
 	if about := "dies sending"; w.chance("any "+about) < 0.4 {
-		schedule(about, time.Duration(w.chance("when "+about)*float64(20*time.Second)), func() { w.dieSending(about) })
+		schedule(about, time.Duration(w.chance("when "+about)*float64(20*time.Second)), func() { w.killWhileSending(about) })
 	}
 	w.beginOrdinary(some)
 	w.arrivalsFail(some)
 	w.beginDisarming(schedule)
 	if w.guards.noIDs {
-		schedule("dies later", 0, func() { w.diesLater("dies later") })
+		schedule("dies later", 0, func() { w.killReturnedHost("dies later") })
 	}
 	if s.second != nil {
 		s.second.startSecondCluster(schedule)
 	}
 }
 
-// settled is world.settled of all clusters.
-func (s *surroundings) settled() string {
+// whatIsUnsettled is world.whatIsUnsettled of all clusters.
+func (s *surroundings) whatIsUnsettled() string {
 	missing := []string{}
-	if text := s.first.settled(); text != "" {
+	if text := s.first.whatIsUnsettled(); text != "" {
 		missing = append(missing, text)
 	}
 	if s.second != nil {
@@ -170,23 +171,23 @@ func (s *surroundings) followAdvice() {
 	}
 }
 
-// allReturn has all hosts of all clusters return.
-func (s *surroundings) allReturn() string {
+// returnAllHosts has all hosts of all clusters return.
+func (s *surroundings) returnAllHosts() string {
 	var others sync.WaitGroup
 	missing := make([]string, 2)
 	if s.second != nil {
 		others.Go(func() {
 			time.Sleep(29 * time.Nanosecond)
-			missing[1] = s.second.allReturn()
+			missing[1] = s.second.returnAllHosts()
 		})
 	}
-	missing[0] = s.first.allReturn()
+	missing[0] = s.first.returnAllHosts()
 	others.Wait()
 	if text := strings.TrimSpace(strings.Join(missing, "\n")); text != "" {
 		return text
 	}
 	for began := time.Now(); ; time.Sleep(time.Second) { // a host that is back may have begun a resize a moment ago
-		if text := s.settled(); text == "" || time.Since(began) > 5*time.Minute {
+		if text := s.whatIsUnsettled(); text == "" || time.Since(began) > 5*time.Minute {
 			return text
 		}
 	}
@@ -198,7 +199,7 @@ func (s *surroundings) end() {
 		for _, n := range w.nodes {
 			w.kill(n)
 		}
-		w.over.Store(true)
+		w.ended.Store(true)
 		w.boots.Wait()
 	}
 	s.mu.Lock()
@@ -238,19 +239,19 @@ func (w *world) checkEvacuated(old, next cib.Stored) {
 		return
 	}
 	w.mu.Lock()
-	diedAgain := next.Phase == record.Returning && w.machines[w.host(next.Host)].died
+	diedAgain := next.Phase == record.Returning && w.machines[w.novaName(next.Host)].died
 	w.mu.Unlock()
 	if diedAgain { // nobody can know that before the fencing, which begins a new generation
 		return
 	}
 	all, _ := w.records.Query(context.Background())
-	if next.Phase == record.Returning && slices.ContainsFunc(all, func(r cib.Stored) bool { return w.host(r.Host) == w.host(next.Host) && r.Unfinished() }) {
+	if next.Phase == record.Returning && slices.ContainsFunc(all, func(r cib.Stored) bool { return w.novaName(r.Host) == w.novaName(next.Host) && r.Unfinished() }) {
 		return // that fencing has a record of its own, under another name
 	}
 	left := 0
 	for _, i := range w.cloud.State().Instances {
 		evacuable := i.VMState == "active" || i.VMState == "stopped" || i.VMState == "error"
-		if i.Host == w.host(next.Host) && !i.Deleted && evacuable && i.Condition == "waiting" && !w.landed(i) {
+		if i.Host == w.novaName(next.Host) && !i.Deleted && evacuable && i.Condition == "waiting" && !w.hasJustMigrated(i) {
 			left++
 		}
 	}

@@ -20,17 +20,17 @@ type tiers struct {
 	// changing: users change what the rules look at.
 	changing bool
 	// mixed: the operator changes the parameter, and some supervisors have the old value.
-	mixed bool
-	of    map[string]int         // the tier of each instance, by id; empty if users can change it
-	asked map[string][]time.Time // when each instance was sent, by id
+	mixed  bool
+	of     map[string]int         // the tier of each instance, by id; empty if users can change it
+	sentAt map[string][]time.Time // when each instance was sent, by id
 }
 
-// before is the tag of instances that go first in worlds in which users can change the order.
-const before = "first"
+// firstTierTag is the tag of instances that go first in worlds in which users can change the order.
+const firstTierTag = "first"
 
-// longWait is how long a tier waits at most for an instance of an earlier tier, from the
+// maxTierWait is how long a tier waits at most for an instance of an earlier tier, from the
 // first request for it. Nova's times have whole seconds.
-const longWait = 20*time.Minute - 2*time.Second
+const maxTierWait = 20*time.Minute - 2*time.Second
 
 // putInTiers has, in some worlds, instances evacuated in tiers.
 func (w *world) putInTiers(cfg *novasim.Config) {
@@ -40,7 +40,7 @@ func (w *world) putInTiers(cfg *novasim.Config) {
 	}
 	w.tiers.mixed = w.chance("mixed tiers") < 0.4
 	if w.chance("changing tiers") < 0.3 {
-		w.tiers.changing, w.tiers.rules = true, rules.Tiers{{Tier: 1, Selector: rules.Rule{What: "tag", Name: before}}}
+		w.tiers.changing, w.tiers.rules = true, rules.Tiers{{Tier: 1, Selector: rules.Rule{What: "tag", Name: firstTierTag}}}
 		w.count("tiers that users can change")
 		return
 	}
@@ -92,7 +92,7 @@ func (w *world) reorder(about string) {
 	for _, i := range w.cloud.State().Instances {
 		switch kind := w.chance(about + i.ID); {
 		case kind < 0.4:
-			_ = w.cloud.SetTags(i.ID, before)
+			_ = w.cloud.SetTags(i.ID, firstTierTag)
 		case kind < 0.6:
 			_ = w.cloud.SetTags(i.ID)
 		}
@@ -111,10 +111,10 @@ func (p *process) checkTier(id string) {
 	defer w.mu.Unlock()
 	if tier := w.tiers.of[id]; tier > 1 && p.tiered {
 		for _, i := range state {
-			asked := w.tiers.asked[i.ID]
+			asked := w.tiers.sentAt[i.ID]
 			goes := i.VMState == "active" || i.VMState == "stopped" || i.VMState == "error"
 			waits := i.Condition == "waiting" || i.Condition == "in_progress"
-			if i.Host != host || i.Deleted || i.TaskState == "deleting" || w.tiers.of[i.ID] >= tier || !goes || !waits || w.waits(i) || w.landed(i) {
+			if i.Host != host || i.Deleted || i.TaskState == "deleting" || w.tiers.of[i.ID] >= tier || !goes || !waits || w.mayWaitForHost(i) || w.hasJustMigrated(i) {
 				continue
 			}
 			if len(asked) == 0 && i.Accepted > 0 {
@@ -132,23 +132,23 @@ func (p *process) checkTier(id string) {
 			if moving[i.ID] != "" {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}
-			if len(asked) < 2 && i.Accepted < 2 && (len(asked) == 0 || time.Since(asked[0]) < longWait) {
+			if len(asked) < 2 && i.Accepted < 2 && (len(asked) == 0 || time.Since(asked[0]) < maxTierWait) {
 				w.violations = append(w.violations,
 					fmt.Sprintf("%s sends %s of tier %d while %s of tier %d has not come back", p.id, id[:8], tier,
 						i.ID[:8], w.tiers.of[i.ID]))
 			}
 		}
 	}
-	w.tiers.ask(id)
-	p.sent = time.Now()
+	w.tiers.noteAttempt(id)
+	p.lastSentAt = time.Now()
 }
 
-// ask notes an attempt to evacuate an instance. The caller has locked the world.
-func (t *tiers) ask(id string) {
-	if t.asked == nil {
-		t.asked = map[string][]time.Time{}
+// noteAttempt notes an attempt to evacuate an instance. The caller has locked the world.
+func (t *tiers) noteAttempt(id string) {
+	if t.sentAt == nil {
+		t.sentAt = map[string][]time.Time{}
 	}
-	t.asked[id] = append(t.asked[id], time.Now())
+	t.sentAt[id] = append(t.sentAt[id], time.Now())
 }
 
 // hasOperatorRequest reports whether an operator wants a host back, or has wanted that within ten
@@ -161,7 +161,7 @@ func (w *world) hasOperatorRequest(host string) bool {
 	defer w.mu.Unlock()
 	for _, records := range w.history[max(0, len(w.history)-10):] { // seconds
 		for name, value := range records {
-			if w.host(name) == host && strings.Contains(value, "wish=") {
+			if w.novaName(name) == host && strings.Contains(value, "wish=") {
 				return true
 			}
 		}
@@ -169,17 +169,17 @@ func (w *world) hasOperatorRequest(host string) bool {
 	return false
 }
 
-// dieSending has the API delay evacuations until a supervisor has sent some, and kills that supervisor.
+// killWhileSending has the API delay evacuations until a supervisor has sent some, and kills that supervisor.
 // Nobody else knows of these requests, and they take effect later.
-func (w *world) dieSending(about string) {
+func (w *world) killWhileSending(about string) {
 	began := time.Now()
 	w.mu.Lock()
 	slow := len(w.faults)
-	w.faults = append(w.faults, fault{"evacuate", "late", began, began.Add(time.Minute), 1})
+	w.faults = append(w.faults, apiFault{"evacuate", "late", began, began.Add(time.Minute), 1})
 	w.mu.Unlock()
 	for time.Since(began) < time.Minute {
 		time.Sleep(100*time.Millisecond + 23*time.Nanosecond)
-		n := w.sending(began)
+		n := w.senderSince(began)
 		if n == nil {
 			continue
 		}
@@ -193,13 +193,13 @@ func (w *world) dieSending(about string) {
 	}
 }
 
-// sending returns the first node whose supervisor has sent an evacuation since a moment.
-func (w *world) sending(since time.Time) *node {
+// senderSince returns the first node whose supervisor has sent an evacuation since a moment.
+func (w *world) senderSince(since time.Time) *node {
 	for _, name := range w.nodeNames() {
 		n := w.nodes[name]
 		w.mu.Lock()
 		p := n.process
-		sends := p != nil && p.frozen == nil && p.sent.After(since)
+		sends := p != nil && p.frozen == nil && p.lastSentAt.After(since)
 		w.mu.Unlock()
 		if sends {
 			return n

@@ -10,12 +10,12 @@ import (
 
 // usersAct has users do something to instances that do not answer, such as stop and start
 // them. While a host is dead, the message waits for it.
-func (w *world) usersAct(some some) {
-	some("user", 0.8, 2, 10, w.acts)
+func (w *world) usersAct(some injector) {
+	some("user", 0.8, 2, 10, w.userActs)
 }
 
-// acts are the requests of users. Each is a message to the instance's host.
-var acts = []struct {
+// userActions are the requests of users. Each is a message to the instance's host.
+var userActions = []struct {
 	name string
 	do   func(c *novasim.Cloud, id, request string) error
 }{
@@ -24,13 +24,13 @@ var acts = []struct {
 	{"delete", func(c *novasim.Cloud, id, _ string) error { return c.Delete(id) }},
 }
 
-// acts has a user do something that Nova accepts.
-func (w *world) acts(about string) {
+// userActs has a user do something that Nova accepts.
+func (w *world) userActs(about string) {
 	dead := w.chance("dead "+about) < 0.8
 	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Second + 41*time.Nanosecond) {
 		var ids []string
 		for _, i := range w.cloud.State().Instances {
-			if i.Host != "" && !i.Deleted && i.TaskState == "" && w.machines[i.Host] != nil && w.powered(i.Host) != dead {
+			if i.Host != "" && !i.Deleted && i.TaskState == "" && w.machines[i.Host] != nil && w.isPoweredOn(i.Host) != dead {
 				ids = append(ids, i.ID)
 			}
 		}
@@ -38,11 +38,11 @@ func (w *world) acts(about string) {
 			continue
 		}
 		id := ids[int(w.chance("whose "+about)*float64(len(ids)))]
-		first := int(w.chance("act "+about) * float64(len(acts)))
-		for n := range acts {
-			act := acts[(first+n)%len(acts)]
+		first := int(w.chance("act "+about) * float64(len(userActions)))
+		for n := range userActions {
+			act := userActions[(first+n)%len(userActions)]
 			if act.do(w.cloud, id, "req-user-"+about) == nil {
-				w.env.ledger.update(func(l *ledger) { l.asked[id] = append(l.asked[id], act.name) })
+				w.env.ledger.update(func(l *ledger) { l.userRequests[id] = append(l.userRequests[id], act.name) })
 				w.count("a user's " + act.name)
 				w.log("a user has %s: %s", id[:8], act.name)
 				return

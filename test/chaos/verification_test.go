@@ -25,7 +25,7 @@ const (
 	// its repair, and the last fault that has hit a supervisor, the CIB or a probe.
 	verdictLimit = 4 * time.Minute
 	// cleanupLimit is how long a verification may stay in the CIB after all hosts have returned and all defects are
-	// mended. An instance without evidence is given up after two timeouts.
+	// repaired. An instance without evidence is given up after two timeouts.
 	cleanupLimit = 2*verify.DefaultTimeout + verdictLimit
 	// quorumLag is how long a supervisor may believe in a quorum that is lost: Corosync's token, and its own lease.
 	quorumLag = tokenTime + 3*time.Second + 100*time.Millisecond
@@ -37,18 +37,18 @@ type arrivals struct {
 	bootTime time.Duration
 
 	mu sync.Mutex
-	// defects are by instance, and noUplink is a host. Both stay here when they are mended.
+	// defects are by instance, and noUplink is a host. Both stay here when they are repaired.
 	defects  map[string]novasim.Defect
 	noUplink string
-	// mended is when an instance or a host was mended.
-	mended map[string]time.Time
+	// repairedAt is when an instance or a host was repaired.
+	repairedAt map[string]time.Time
 	// disturbed are the instances that a probe has found stopped, busy, in error or with a port elsewhere.
 	disturbed map[string]bool
 	// verifiedAs are the names under which the verifications of a host were stored.
 	verifiedAs map[string][]string
-	// troubled is when a fault last hit the verification, and failed when a request of a probe last failed.
-	troubled, failed time.Time
-	denied           bool // a source of evidence was missing or forbidden
+	// lastFaultAt is when a fault last hit the verification, and failed when a request of a probe last failed.
+	lastFaultAt, failed time.Time
+	denied              bool // a source of evidence was missing or forbidden
 }
 
 func (a *arrivals) update(change func()) {
@@ -57,7 +57,7 @@ func (a *arrivals) update(change func()) {
 	change()
 }
 
-func (a *arrivals) trouble() { a.update(func() { a.troubled = time.Now() }) }
+func (a *arrivals) noteFault() { a.update(func() { a.lastFaultAt = time.Now() }) }
 
 // verifies reports whether the supervisors verify instances.
 func (w *world) verifies() bool { return w.env.arrivals.on }
@@ -66,8 +66,8 @@ func (w *world) verifies() bool { return w.env.arrivals.on }
 // some worlds, to save CPU. The tests of other guards do without it, except one whose only known seed has it.
 func (w *world) bootGuests(cfg *novasim.Config) {
 	eligible := w.guards.areOn() || w.guards.noIDs
-	w.env.arrivals.on = w.guards.against() == "arrivals" || ordinaries == "arrivals" ||
-		eligible && w.has("arrivals") && w.chance("verifies") < 0.4
+	w.env.arrivals.on = w.guards.requiredFaults() == "arrivals" || ordinaryFlag == "arrivals" ||
+		eligible && w.hasOrdinaryFault("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
 	w.env.arrivals.bootTime = cfg.GuestBootTime
 }
@@ -85,13 +85,13 @@ func (p *process) verifyWith(o *supervisor.Options) {
 }
 
 // arrivalsFail gives instances defects, takes a host's uplink, and makes the sources of evidence fail.
-func (w *world) arrivalsFail(some some) {
+func (w *world) arrivalsFail(some injector) {
 	if !w.verifies() {
 		return
 	}
 	w.count("evacuated instances are verified")
 	a := &w.env.arrivals
-	all := w.guards.against() == "arrivals"
+	all := w.guards.requiredFaults() == "arrivals"
 	var faulty []string
 	for _, s := range w.cloud.Servers("") {
 		if w.machines[s.Host] != nil && (all || w.chance("any defect") < 0.7) && w.chance("defect "+s.ID) < 0.3 {
@@ -116,7 +116,7 @@ func (w *world) arrivalsFail(some some) {
 	for _, name := range faulty {
 		some("mend "+name, 0.4, 1, 1, func(about string) {
 			w.pause(about, 0, chaosTime/3)
-			w.mend(name)
+			w.repair(name)
 		})
 	}
 	some("evidence fails", 0.4, 1, 3, w.evidenceFails)
@@ -127,11 +127,11 @@ func (w *world) arrivalsFail(some some) {
 	some("the first controller is cut off", share, 1, 1, w.cutOffFirst)
 }
 
-// mend mends an instance's defect, or a host's uplink.
-func (w *world) mend(name string) {
+// repair repairs an instance's defect, or a host's uplink.
+func (w *world) repair(name string) {
 	a, connected := &w.env.arrivals, true
 	w.log("%s is mended", name)
-	a.update(func() { a.mended[name] = time.Now() })
+	a.update(func() { a.repairedAt[name] = time.Now() })
 	if w.machines[name] != nil {
 		_ = w.cloud.ChangeHost(name, novasim.HostChange{Uplink: &connected})
 	} else {
@@ -148,7 +148,7 @@ func (w *world) evidenceFails(about string) {
 	w.log("trouble with %s for %v: %s", kind, lasts, mode)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.faults = append(w.faults, fault{kind, mode, time.Now(), time.Now().Add(lasts), 1})
+	w.faults = append(w.faults, apiFault{kind, mode, time.Now(), time.Now().Add(lasts), 1})
 }
 
 // cutOffFirst isolates the controller that does the verification, and fences it late.
@@ -183,7 +183,7 @@ func read[T any](ctx context.Context, p *process, kind, about string, request fu
 	w, began := p.w, time.Now()
 	about = "to verify " + about
 	id := w.nth(p.id + " reads " + kind + " " + about)
-	switch w.trouble(kind, id) {
+	switch w.currentFault(kind, id) {
 	case "missing":
 		err = nova.Refusal(kind, http.StatusNotImplemented, nil)
 	case "forbidden":
@@ -193,12 +193,12 @@ func read[T any](ctx context.Context, p *process, kind, about string, request fu
 		w.pause(id, 0, time.Millisecond)
 		err = &nova.Error{Op: kind, Kind: nova.ErrUnknownOutcome, Message: "timed out"}
 	default:
-		err = p.ask(ctx, kind, about, func() (err error) { result, err = request(p.direct()); return err })
+		err = p.request(ctx, kind, about, func() (err error) { result, err = request(p.direct()); return err })
 	}
 	a := &w.env.arrivals
 	if lasting := nova.IsDenied(err); err != nil || time.Since(began) > time.Second {
 		a.update(func() {
-			a.troubled, a.denied = time.Now(), a.denied || lasting
+			a.lastFaultAt, a.denied = time.Now(), a.denied || lasting
 			if err != nil {
 				a.failed = time.Now()
 			}
@@ -216,7 +216,7 @@ func (e *evidence) Skew() nova.Skew { return e.p.Skew() }
 // Evacuations fails if a query is lost. It leaves the lost lists of loseLists to the evacuations.
 func (e *evidence) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
 	return read(ctx, e.p, "migrations", host, func(d novaDirect) ([]nova.Migration, error) {
-		if err := d.one("arrivals of " + host); err != nil {
+		if err := d.failIfLost("arrivals of " + host); err != nil {
 			return nil, err
 		}
 		return d.lists().Evacuations(ctx, host, since)
@@ -285,14 +285,14 @@ type verifications struct{ p *process }
 func (s verifications) access(kind string, do func(*cib.Memory) error) error {
 	err := records(s).access(kind, "verifications", do)
 	if err != nil {
-		s.p.w.env.arrivals.trouble()
+		s.p.w.env.arrivals.noteFault()
 	}
 	return err
 }
 
 func (s verifications) Verifications(ctx context.Context) (all []verify.Verification, err error) {
 	err = s.access("query", func(m *cib.Memory) (err error) { all, err = m.Verifications(ctx); return err })
-	if s.p.w.guards.noStored {
+	if s.p.w.guards.noStoredVerifications {
 		all = nil
 	}
 	return all, err
@@ -324,7 +324,7 @@ func (w *world) noteSecondName(v verify.Verification) {
 	a.update(func() {
 		if names := a.verifiedAs[v.Source]; !slices.Contains(names, v.Host) {
 			if a.verifiedAs[v.Source] = append(names, v.Host); len(names) > 0 {
-				a.troubled = time.Now()
+				a.lastFaultAt = time.Now()
 			}
 		}
 	})
@@ -337,7 +337,7 @@ func (s verifications) checkQuorum() {
 	w.mu.Lock()
 	with := 1
 	for _, n := range w.nodes {
-		if n != p.node && !lost(p.node.isolated) && !lost(n.isolated) && !lost(n.gone) {
+		if n != p.node && !lost(p.node.isolatedSince) && !lost(n.isolatedSince) && !lost(n.poweredOffAt) {
 			with++
 		}
 	}
@@ -367,7 +367,7 @@ func (w *world) undisturbed() map[string]novasim.InstanceState {
 }
 
 // causesOf has the causes as which a defect shows, the most specific one first. A port's fault shows as missing packets
-// while Neutron is unavailable, or just after it was mended.
+// while Neutron is unavailable, or just after it was repaired.
 var causesOf = map[novasim.Defect][]verify.Cause{
 	novasim.DiskLocked: {verify.NoWrites}, novasim.NeverWrites: {verify.NoWrites},
 	novasim.PortUnbound: {verify.PortUnbound, verify.NoPackets}, novasim.PortDown: {verify.PortDown, verify.NoPackets},
@@ -383,20 +383,20 @@ func (w *world) causes(i novasim.InstanceState) (ever []verify.Cause, now verify
 	since = time.Now().Add(i.Up.Sub(w.cloud.Now()))
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	d, mended := a.defects[i.ID], !a.mended[i.ID].IsZero()
+	d, mended := a.defects[i.ID], !a.repairedAt[i.ID].IsZero()
 	booted := since.Add(a.bootTime)
 	if len(volumes) > 0 || d != novasim.VolumeDetached && d != novasim.VolumeElsewhere {
-		ever, since = causesOf[d], latest(since, a.mended[i.ID])
+		ever, since = causesOf[d], latest(since, a.repairedAt[i.ID])
 	}
-	if len(ever) > 0 && mended && a.mended[i.ID].Before(booted) { // a finding ends only when the guest shows life
+	if len(ever) > 0 && mended && a.repairedAt[i.ID].Before(booted) { // a finding ends only when the guest shows life
 		ever = append(slices.Clone(ever), verify.NoWrites)
 	}
 	if len(ever) > 0 && !mended && d != novasim.PortDisabled {
 		now = ever[0]
 	}
 	if i.Host == a.noUplink {
-		ever, since = append(slices.Clone(ever), verify.NoPackets), latest(since, a.mended[i.Host])
-		if now == "" && a.mended[i.Host].IsZero() && d != novasim.PortDisabled {
+		ever, since = append(slices.Clone(ever), verify.NoPackets), latest(since, a.repairedAt[i.Host])
+		if now == "" && a.repairedAt[i.Host].IsZero() && d != novasim.PortDisabled {
 			now = verify.NoPackets
 		}
 	}
@@ -422,20 +422,20 @@ func (w *world) checkFindings(v verify.Verification) {
 
 // healthy reports whether a controller is in the cluster and its supervisor works. The caller has locked the world.
 func (n *node) healthy() bool {
-	return n.power && n.isolated.IsZero() && n.process != nil && n.process.frozen == nil
+	return n.power && n.isolatedSince.IsZero() && n.process != nil && n.process.frozen == nil
 }
 
-// troubledLast returns when a fault last hit a supervisor, the CIB or a probe.
-func (w *world) troubledLast() (last time.Time) {
+// lastFaultAt returns when a fault last hit a supervisor, the CIB or a probe.
+func (w *world) lastFaultAt() (last time.Time) {
 	a := &w.env.arrivals
-	a.update(func() { last = a.troubled })
+	a.update(func() { last = a.lastFaultAt })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, n := range w.nodes {
 		if !n.healthy() {
 			return time.Now()
 		}
-		last = latest(last, n.process.began, w.rewound)
+		last = latest(last, n.process.began, w.rolledBackAt)
 	}
 	return last
 }
@@ -447,7 +447,7 @@ func (w *world) checkVerdicts() (pending bool) {
 		return false
 	}
 	stored, _ := w.records.Verifications(context.Background())
-	calm, troubled := w.undisturbed(), w.troubledLast()
+	calm, troubled := w.undisturbed(), w.lastFaultAt()
 	migrations, byInstance := w.cloud.Migrations(""), map[string][]novasim.Migration{}
 	for _, m := range migrations {
 		byInstance[m.Instance] = append(byInstance[m.Instance], m)
@@ -521,7 +521,7 @@ func (w *world) headlineWithArrivals() string {
 }
 
 // endVerifications runs when all hosts have returned. It waits until the findings are due, may kill all supervisors,
-// mends every defect, and returns the verifications that do not end.
+// repairs every defect, and returns the verifications that do not end.
 func (w *world) endVerifications() string {
 	if !w.verifies() {
 		return ""
@@ -530,7 +530,7 @@ func (w *world) endVerifications() string {
 	for began := time.Now(); w.checkVerdicts() && time.Since(began) < cleanupLimit; {
 		time.Sleep(step)
 	}
-	if w.guards.noStored || w.chance("all supervisors die") < 0.3 {
+	if w.guards.noStoredVerifications || w.chance("all supervisors die") < 0.3 {
 		w.count("all supervisors die after the hosts have returned")
 		for _, name := range w.nodeNames() {
 			w.kill(w.nodes[name])
@@ -539,7 +539,7 @@ func (w *world) endVerifications() string {
 			w.crash("at the end "+name, w.nodes[name])
 		}
 	}
-	w.mendAll()
+	w.repairAll()
 	for began := time.Now(); ; time.Sleep(step) {
 		w.checkVerdicts()
 		stored, _ := w.records.Verifications(context.Background())
@@ -555,7 +555,7 @@ func (w *world) endVerifications() string {
 	}
 }
 
-func (w *world) mendAll() {
+func (w *world) repairAll() {
 	a := &w.env.arrivals
 	names := slices.Clone(w.hosts)
 	for _, s := range w.cloud.Servers("") {
@@ -563,11 +563,11 @@ func (w *world) mendAll() {
 	}
 	a.update(func() {
 		names = slices.DeleteFunc(names, func(name string) bool {
-			return a.defects[name] == "" && name != a.noUplink || !a.mended[name].IsZero()
+			return a.defects[name] == "" && name != a.noUplink || !a.repairedAt[name].IsZero()
 		})
 	})
 	for _, name := range names {
-		w.mend(name)
+		w.repair(name)
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 
 // ---- versions that change from start to start
 
-// versioned reports whether a process is of the next version. That writes keys into the
+// isNextVersion reports whether a process is of the next version. That writes keys into the
 // records that this version does not know, and relies on them.
-func (w *world) versioned(id string) bool {
+func (w *world) isNextVersion(id string) bool {
 	next := w.env.upgrading && w.chance("version "+id) < 0.5
 	if next {
 		w.count("supervisor of the next version")
@@ -23,7 +23,7 @@ func (w *world) versioned(id string) bool {
 
 // read returns a record as the process reads it.
 func (r records) read(s cib.Stored) cib.Stored {
-	if r.p.w.guards.noExtra && !r.p.next {
+	if r.p.w.guards.noUnknownKeys && !r.p.isNextVersion {
 		s.Extra = ""
 	}
 	return s
@@ -34,10 +34,10 @@ func (r records) read(s cib.Stored) cib.Stored {
 func (r records) write(m *cib.Memory, next record.Record, write func(record.Record) (cib.Stored, error)) (cib.Stored, error) {
 	all, _ := m.Query(context.Background())
 	old, found := cib.Find(all, next.Host)
-	if r.p.next {
+	if r.p.isNextVersion {
 		next.Extra = withKey(next.Extra, "lanes", "of-"+strings.ReplaceAll(r.p.id, "/", "-"))
 	}
-	if r.p.w.guards.noDoubt {
+	if r.p.w.guards.noInFlightWindow {
 		next.Unconfirmed = false
 	}
 	s, err := write(next)
@@ -45,36 +45,37 @@ func (r records) write(m *cib.Memory, next record.Record, write func(record.Reco
 		return s, err
 	}
 	if found {
-		r.keeps(old, s.Record)
+		r.checkKeysKept(old, s.Record)
 		r.p.checkAfterCommand(old, s.Record)
 		r.p.w.checkEvacuated(old, s)
 	}
 	return r.read(s), nil
 }
 
-// keeps notes a violation if a record has lost keys of the record that it replaces.
-func (r records) keeps(old cib.Stored, next record.Record) {
+// checkKeysKept notes a violation if a record has lost keys of the record that it replaces.
+func (r records) checkKeysKept(old cib.Stored, next record.Record) {
 	for field := range strings.FieldsSeq(old.Extra) {
 		key, _, _ := strings.Cut(field, "=")
-		if !strings.Contains(" "+next.Extra, " "+key+"=") && !r.p.w.rewoundLately() && !r.p.w.isRewound(old) {
+		if !strings.Contains(" "+next.Extra, " "+key+"=") && !r.p.w.wasJustRolledBack() && !r.p.w.isRolledBack(old) {
 			r.p.w.violate("%s drops %s, which it does not know, from the record of %s", r.p.id, key, next.Host)
 		}
 	}
 }
 
-// rewoundLately reports whether the CIB went back in time a moment ago: then an owner writes its record over an older one.
-func (w *world) rewoundLately() bool {
+// wasJustRolledBack reports whether the CIB went back in time a moment ago: then an owner writes its record over an
+// older one.
+func (w *world) wasJustRolledBack() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.rewound.IsZero() && time.Since(w.rewound) < 10*time.Second
+	return !w.rolledBackAt.IsZero() && time.Since(w.rolledBackAt) < 10*time.Second
 }
 
-// isRewound reports whether a record is still as the CIB had it when it went back. The owner's write over it may have
-// failed for longer than a moment.
-func (w *world) isRewound(r cib.Stored) bool {
+// isRolledBack reports whether a record is still as the CIB had it when it went back. The owner's write over it may
+// have failed for longer than a moment.
+func (w *world) isRolledBack(r cib.Stored) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	then, err := record.Parse(r.Host, w.rewoundTo[r.Host])
+	then, err := record.Parse(r.Host, w.rolledBackTo[r.Host])
 	return err == nil && then == r.Record
 }
 

@@ -12,7 +12,7 @@ import (
 // ---- hosts that fence themselves by sbd
 
 // hasWatchdogs reports whether the compute hosts have a second fencing level with the watchdog. They need the gate.
-func (w *world) hasWatchdogs() bool { return w.has("watchdogs") && w.mayHaveWatchdogs() }
+func (w *world) hasWatchdogs() bool { return w.hasOrdinaryFault("watchdogs") && w.mayHaveWatchdogs() }
 
 func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.config.gate }
 
@@ -23,12 +23,12 @@ func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
 		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs(),
 			StaysOff: p.w.staysOff() || p.w.guards.noStaysOff}
 	}
-	return cluster.Coverage{Nodes: nodes}, p.ready()
+	return cluster.Coverage{Nodes: nodes}, p.awaitRunnable()
 }
 
 // watchdogsFence has the cluster lose hosts whose BMC does not answer. It waits for the watchdog's time, reports
 // success, and calls no hook.
-func (w *world) watchdogsFence(some some) {
+func (w *world) watchdogsFence(some injector) {
 	if w.mayHaveWatchdogs() {
 		some("watchdog fences", 0.9, 1, 2, w.watchdogFences)
 	}
@@ -36,17 +36,17 @@ func (w *world) watchdogsFence(some some) {
 
 func (w *world) watchdogFences(about string) {
 	host, found := w.livingHost(about, func(host string) bool {
-		return w.computeRuns(host) && w.deviceCutsPower(host) && time.Since(w.fencedLast(host)) >= 2*time.Minute
+		return w.computeRuns(host) && w.deviceCutsPower(host) && time.Since(w.lastFencedAt(host)) >= 2*time.Minute
 	})
 	if !found {
 		return
 	}
-	sought := w.guards.against() == "watchdogs" // the run looks for nothing else
+	sought := w.guards.requiredFaults() == "watchdogs" // the run looks for nothing else
 	m, fails := w.machines[host], sought || w.chance("no reset "+about) < 0.3
-	m.busy <- struct{}{} // nobody else gives or cuts its power meanwhile
+	m.powerLock <- struct{}{} // nobody else gives or cuts its power meanwhile
 	w.mu.Lock()
 	w.fenced[host], w.devices.dead[host] = time.Now(), true
-	m.linked, m.unlinked = time.Time{}, time.Time{}
+	m.connectedAt, m.disconnectedAt = time.Time{}, time.Time{}
 	m.cutOff = sought || fails && w.chance("cut off "+about) < 0.7
 	w.mu.Unlock()
 	if fails {
@@ -55,7 +55,7 @@ func (w *world) watchdogFences(about string) {
 	} else {
 		w.count("a watchdog resets its host")
 		w.log("the watchdog resets %s", host)
-		w.diesDisarmed(host)
+		w.noteDeathWhileDisarmed(host)
 		w.losePower(host)
 	}
 	w.pause("watchdog's time "+about, 20*time.Second, 90*time.Second)
@@ -65,7 +65,7 @@ func (w *world) watchdogFences(about string) {
 	w.fencingEnds(cluster.Fencing{Target: w.names[host].node})
 	if fails {
 		w.pause("runs on "+about, 2*time.Minute, 4*time.Minute)
-		if r, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !w.cameBack(r) {
+		if r, recorded := w.recordOf(host); recorded && w.computeRuns(host) && !w.wasRestoredByRollback(r) {
 			w.violate("%s is recorded, although its watchdog has not reset it", host)
 		}
 	} else {
@@ -74,19 +74,20 @@ func (w *world) watchdogFences(about string) {
 	}
 	w.mu.Lock()
 	w.fenced[host], m.cutOff = time.Now(), false
-	m.connection(time.Now())
+	m.updateConnection(time.Now())
 	w.mu.Unlock()
-	<-m.busy
+	<-m.powerLock
 	if !fails {
 		w.switchOn(about, host, byWatchdog, false)
 	}
 }
 
-// cameBack reports whether a record is that of an earlier fencing, which a rollback of the CIB has restored.
-func (w *world) cameBack(r cib.Stored) bool {
+// wasRestoredByRollback reports whether a record is that of an earlier fencing, which a rollback of the CIB has
+// restored.
+func (w *world) wasRestoredByRollback(r cib.Stored) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	then, err := record.Parse(r.Host, w.rewoundTo[r.Host])
+	then, err := record.Parse(r.Host, w.rolledBackTo[r.Host])
 	return err == nil && then.ID == r.ID && then.Gen == r.Gen
 }
 

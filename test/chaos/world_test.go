@@ -49,37 +49,37 @@ type world struct {
 	hosts     []string // compute hosts, by Nova's names; the first is the one that dies
 	names     map[string]names
 
-	mu        sync.Mutex
-	records   *cib.Memory
-	nodes     map[string]*node
-	faults    []fault
-	history   []map[string]string // the CIB, second by second
-	verified  []map[string]string // its verifications
-	rewound   time.Time           // when the CIB went back last
-	rewoundTo map[string]string   // the records that it had then
-	counter   map[string]int
-	fenced    map[string]time.Time // when each compute host was last fenced
-	config    config
-	machines  map[string]*machine
+	mu           sync.Mutex
+	records      *cib.Memory
+	nodes        map[string]*node
+	faults       []apiFault
+	history      []map[string]string // the CIB, second by second
+	verified     []map[string]string // its verifications
+	rolledBackAt time.Time           // when the CIB went back last
+	rolledBackTo map[string]string   // the records that it had then
+	counter      map[string]int
+	fenced       map[string]time.Time // when each compute host was last fenced
+	config       config
+	machines     map[string]*machine
 	// sentBy is the process that has sent an instance last; no entry: a neighbour has, or nobody.
-	sentBy  map[string]*process
-	many    bool // hosts have several names
-	disks   disks
-	lies    map[string]bool // hosts whose fence device says that it has cut their power, and has not
-	devices devices
-	tiers   tiers
+	sentBy       map[string]*process
+	hasAliases   bool // hosts have several names
+	disks        disks
+	lyingDevices map[string]bool // hosts whose fence device says that it has cut their power, and has not
+	devices      devices
+	tiers        tiers
 	// disarmedAt is when operators disarmed a host, by their reason. waiting are
 	// the hosts that died disarmed, and have to wait.
 	disarmedAt map[string]time.Time
 	waiting    map[string]bool
 	// reserve is the aggregate of the hosts that stand by, empty in most worlds.
-	reserve      string
-	stale        nova.Service // the service of an old host name, which nobody has deleted; zero: there is none
-	boots        sync.WaitGroup
-	over         atomic.Bool // the run has ended
-	firstIsBurnt atomic.Bool
-	longOutage   atomic.Bool // a service has failed for five minutes
-	backups      sync.Map    // see backedUp
+	reserve         string
+	staleService    nova.Service // the service of an old host name, which nobody has deleted; zero: there is none
+	boots           sync.WaitGroup
+	ended           atomic.Bool // the run has ended
+	firstCannotBoot atomic.Bool
+	longOutage      atomic.Bool // a service has failed for five minutes
+	backups         sync.Map    // see backedUp
 	// actedAt is when an operator last did something, by what it was and to which host or instance.
 	actedAt map[string]time.Time
 	// unblocked is when an operator last fenced another host that a host's evacuation waited for, by the latter.
@@ -87,7 +87,7 @@ type world struct {
 	// attended are the hosts on which an operator is at work, forgotten those that an operator has had forgotten.
 	attended, forgotten map[string]bool
 	splitRecord         map[string]bool // hosts whose fencings are spread over several records
-	away                *atomic.Bool    // whether the cell's database is away
+	databaseDown        *atomic.Bool    // whether the cell's database is down
 	stall               stall
 	// shutdowns has the nodes that each controller has published as shut down.
 	shutdowns  sync.Map
@@ -169,8 +169,8 @@ type event struct {
 
 func (e event) String() string { return fmt.Sprintf("%9.3f  %s", e.at.Seconds(), e.what) }
 
-// inOrder sorts a trace by time. Events of one moment come in any order, so their texts decide.
-func inOrder(trace []event) []event {
+// sortTrace sorts a trace by time. Events of one moment come in any order, so their texts decide.
+func sortTrace(trace []event) []event {
 	trace = slices.Clone(trace)
 	slices.SortStableFunc(trace, func(a, b event) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.what, b.what)) })
 	return trace

@@ -11,21 +11,21 @@ import (
 
 // ---- TripleO's wrapper of nova-compute
 
-// wrapped reports whether each nova-compute waits until forced_down of its host is cleared.
-func (w *world) wrapped() bool {
-	return w.guards.against() == "wrapper" || ordinaries == "wrapper" || w.has("wrapper") && w.chance("wrapper") < 0.05
+// hasWrapper reports whether each nova-compute waits until forced_down of its host is cleared.
+func (w *world) hasWrapper() bool {
+	return w.guards.requiredFaults() == "wrapper" || ordinaryFlag == "wrapper" || w.hasOrdinaryFault("wrapper") && w.chance("wrapper") < 0.05
 }
 
 // wrapComputes gives a cloud the wrapper, and a Nova of its time: a newer one never lets such a host return.
 func (w *world) wrapComputes(cfg *novasim.Config) {
-	cfg.StartWrapper, cfg.ForcesUpUnchecked = w.wrapped(), w.wrapped()
+	cfg.StartWrapper, cfg.ForcesUpUnchecked = w.hasWrapper(), w.hasWrapper()
 }
 
 // helpWrapper has an operator follow docs/moving-over.md for an enabled host whose nova-compute has not started for 20
 // minutes: disable it, and enable it when it has returned. By then status asks, even if the record's own text is about
 // the instances that wait for the host.
 func (w *world) helpWrapper() {
-	if !w.wrapped() {
+	if !w.hasWrapper() {
 		return
 	}
 	const reason = "the wrapper waits"

@@ -54,7 +54,7 @@ type Cloud struct {
 	Knob func(host, knob, value string) error
 	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
 	SoftDelete func(server string) error
-	// Guests tells which servers' guests a host runs.
+	// Guests reports which servers' guests a host runs.
 	Guests func(host string) (map[string]bool, error)
 	// Libvirt: a nova-compute treats a message about a guest that has gone as it does with libvirt's driver. With the
 	// lab's driver (virt/fake.py) it refuses.
@@ -69,7 +69,7 @@ const (
 	spare  = "compute-1"
 )
 
-// limit is the limit that each wait gives to [lab.Over]. A rebuild takes seconds.
+// limit is the limit that each wait gives to [lab.Deadline]. A rebuild takes seconds.
 const limit = 30 * time.Second
 
 // answerTime bounds one request.
@@ -162,7 +162,7 @@ func (s *suite) is(what string, got, want any) {
 func (s *suite) until(what, want string, get func() string) {
 	s.Helper()
 	last := ""
-	for over := lab.Over(limit); !over(); time.Sleep(200 * time.Millisecond) {
+	for over := lab.Deadline(limit); !over(); time.Sleep(200 * time.Millisecond) {
 		if last = get(); last == want {
 			return
 		}
@@ -172,7 +172,7 @@ func (s *suite) until(what, want string, get func() string) {
 
 // pass waits for some time, and longer on a busy machine, where the cloud takes longer, too.
 func pass(least time.Duration) {
-	for over := lab.Over(least); !over(); time.Sleep(200 * time.Millisecond) {
+	for over := lab.Deadline(least); !over(); time.Sleep(200 * time.Millisecond) {
 	}
 }
 
@@ -794,7 +794,7 @@ func (s *suite) course() {
 	s.is("an unknown target is refused all the same", second.code, http.StatusNotFound)
 	s.must(s.Knob(dest, "spawn_hang", ""))
 	// From here on the host must change before the record is done.
-	for over := lab.Over(limit); ; {
+	for over := lab.Deadline(limit); ; {
 		r := s.records(id)
 		l := s.looks(id)
 		if r == "done "+dest && !strings.HasSuffix(l, " "+dest) {

@@ -11,9 +11,9 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// agents are the questions that Pacemaker's own tools put to our agents, on a
+// testAgentMetadata has Pacemaker's own tools query our agents, on a
 // cluster on which the example's configuration runs.
-func agents(t *testing.T, c *cluster) {
+func testAgentMetadata(t *testing.T, c *cluster) {
 	run := func(t *testing.T, line string) string {
 		t.Helper()
 		out, err := c.Exec(t.Context(), "ctl1", "bash", "-c", line+" 2>&1")

@@ -15,11 +15,11 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// On ordinary bad days no instance runs twice at any moment, and none is off without a word.
+// On ordinary bad days no instance has two guests at any moment, and none is off without a word.
 func TestBadDays(t *testing.T) {
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	for _, host := range computes {
-		c.must(c.Knob(host, "resume_guests", "yes"))
+		c.must(c.SetKnob(host, "resume_guests", "yes"))
 	}
 	c.scenario("lists are empty before the first request, during the rebuilds and after the owner's death", listsAreEmpty)
 	c.scenario("the source dies at the end of a live migration", diesMigrating)
@@ -37,34 +37,34 @@ const slots = 16
 func listsAreEmpty(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(slots+4, host)
-	c.onceAtAnyMoment(ids)
-	c.lose("instances", 1, func() {
+	c.watchForSplitBrain(ids)
+	c.loseListQueries("instances", 1, func() {
 		var list struct{ Servers []novaServer }
 		c.nova().get(c, "/servers/detail?all_tenants=1&host="+host, &list)
-		c.is("instances in a list whose query was lost", len(list.Servers), 0)
+		c.expectEqual("instances in a list whose query was lost", len(list.Servers), 0)
 	})
-	release := c.held(ids)
+	release := c.holdSpawns(ids)
 	defer release()
-	c.lose("instances", 4, func() { c.must(c.Kill(c.Context(), host, "power")) })
-	c.spawning(slots)
-	// So many looks take longer than a task counts without its record (unlistedTime in package history).
-	c.lose("migrations", 10, func() {})
-	c.lose("migrations", 30, func() { c.signal(c.owner(host, 0), "KILL") })
+	c.loseListQueries("instances", 4, func() { c.must(c.Kill(c.Context(), host, "power")) })
+	c.awaitSpawning(slots)
+	// So many polls take longer than a task counts without its record (unlistedTime in package history).
+	c.loseListQueries("migrations", 10, func() {})
+	c.loseListQueries("migrations", 30, func() { c.signalSupervisor(c.awaitOwner(host, 0), "KILL") })
 	release()
-	c.is("evacuated instances", c.evacuated(host).Done, len(ids))
-	c.back(host)
-	c.onceOnNova(ids, host)
+	c.expectEqual("evacuated instances", c.awaitEvacuated(host).Done, len(ids))
+	c.awaitReturnOnNova(host)
+	c.requireEvacuatedOnce(ids, host)
 }
 
 func diesMigrating(c *cluster) {
 	const source, dest = "compute-2", "compute-4"
 	ids, api := c.boot(1, source), c.nova()
 	for _, host := range []string{source, dest} {
-		c.must(c.Knob(host, "migrate_hang", "yes"))
-		c.Cleanup(func() { c.must(c.Knob(host, "migrate_hang", "")) })
+		c.must(c.SetKnob(host, "migrate_hang", "yes"))
+		c.Cleanup(func() { c.must(c.SetKnob(host, "migrate_hang", "")) })
 	}
 	request := fmt.Sprintf(`{"os-migrateLive":{"host":%q,"block_migration":"auto"}}`, dest)
-	c.is("live-migrate", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", request), http.StatusAccepted)
+	c.expectEqual("live-migrate", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", request), http.StatusAccepted)
 	c.must(lab.Wait(c.Context(), time.Minute, "the migration to run", func(context.Context) error {
 		var list struct{ Migrations []struct{ Status string } }
 		if api.get(c, "/os-migrations?instance_uuid="+ids[0], &list); len(list.Migrations) != 1 || list.Migrations[0].Status != "running" {
@@ -73,41 +73,41 @@ func diesMigrating(c *cluster) {
 		return nil
 	}))
 	c.must(c.Kill(c.Context(), source, "power"))
-	c.onceAtAnyMoment(ids)
-	c.removesGuest(source, dest, ids[0])
-	c.back(source)
-	c.stillThere(ids, dest)
+	c.watchForSplitBrain(ids)
+	c.removeLeftoverGuest(source, dest, ids[0])
+	c.awaitReturnOnNova(source)
+	c.requireOnlyOn(ids, dest)
 }
 
 func resultIsCutOff(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(1, host)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	cut := func(value string) {
 		for _, dest := range computes {
-			c.must(c.Knob(dest, "cut_off", value))
+			c.must(c.SetKnob(dest, "cut_off", value))
 		}
 	}
 	cut("yes")
 	c.Cleanup(func() { cut("") })
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.says(host, "remove the leftover guest")
+	c.awaitStatusText(host, "remove the leftover guest")
 	cut("")
 	on := c.guests()[ids[0]]
 	if len(on) != 1 {
 		c.Fatalf("its guest is on %v", on)
 	}
-	c.removesGuest(host, on[0], ids[0])
-	c.back(host)
-	c.stillThere(ids, on[0])
+	c.removeLeftoverGuest(host, on[0], ids[0])
+	c.awaitReturnOnNova(host)
+	c.requireOnlyOn(ids, on[0])
 }
 
 func userStarts(c *cluster) {
 	const host = "compute-3"
 	ids, api := c.boot(1, host), c.nova()
 	action := "/servers/" + ids[0] + "/action"
-	c.onceAtAnyMoment(ids)
-	c.is("stop", api.do(c, http.MethodPost, action, `{"os-stop":null}`), http.StatusAccepted)
+	c.watchForSplitBrain(ids)
+	c.expectEqual("stop", api.do(c, http.MethodPost, action, `{"os-stop":null}`), http.StatusAccepted)
 	c.must(lab.Wait(c.Context(), time.Minute, "the instance to be stopped", func(context.Context) error {
 		if s := api.server(c, ids[0]); s.Status != "SHUTOFF" || s.Task != nil {
 			return fmt.Errorf("%+v", s)
@@ -115,13 +115,13 @@ func userStarts(c *cluster) {
 		return nil
 	}))
 	c.must(c.ComputeKill(host))
-	c.is("start", api.do(c, http.MethodPost, action, `{"os-start":null}`), http.StatusAccepted)
+	c.expectEqual("start", api.do(c, http.MethodPost, action, `{"os-start":null}`), http.StatusAccepted)
 	c.must(c.Kill(c.Context(), host, "power"))
-	if h := c.says(host, "rabbitmqctl purge_queue compute."+host); h.Power != "off" || h.Done != 1 {
+	if h := c.awaitStatusText(host, "rabbitmqctl purge_queue compute."+host); h.Power != "off" || h.Done != 1 {
 		c.Errorf("%+v", h)
 	}
 	c.must(c.Control(c.Context(), "purge", host))
-	c.admits(host)
+	c.admit(host)
 	if s, on := api.server(c, ids[0]), c.guests()[ids[0]]; s.Host == host || !slices.Equal(on, []string{s.Host}) {
 		c.Errorf("%+v, its guest is on %v", s, on)
 	}
@@ -130,27 +130,27 @@ func userStarts(c *cluster) {
 func databaseIsRestored(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(1, host)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.Control(c.Context(), "backup"))
-	release := c.held(ids)
+	release := c.holdSpawns(ids)
 	defer release()
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.spawning(1)
-	heal := c.bmc("die", host) // so the host stays off
+	c.awaitSpawning(1)
+	heal := c.breakBMC("die", host) // so the host stays off
 	release()
-	c.says(host, "could not be powered on")
+	c.awaitStatusText(host, "could not be powered on")
 	dest := c.nova().server(c, ids[0]).Host
 	c.must(c.Control(c.Context(), "restore"))
-	c.removesGuest(host, dest, ids[0])
+	c.removeLeftoverGuest(host, dest, ids[0])
 	heal()
-	c.back(host)
-	c.stillThere(ids, dest)
+	c.awaitReturnOnNova(host)
+	c.requireOnlyOn(ids, dest)
 }
 
 func recordIsRestored(c *cluster) {
 	const host = "compute-2"
 	ids, before := c.boot(1, host), c.powerCuts(host)
-	release := c.held(ids)
+	release := c.holdSpawns(ids)
 	defer release()
 	var command sync.WaitGroup
 	command.Go(func() {
@@ -159,45 +159,46 @@ func recordIsRestored(c *cluster) {
 		}
 	})
 	c.Cleanup(command.Wait)
-	c.spawning(1)
-	records, err := c.alive("cibadmin", "--query", "--xpath", "//cluster_property_set[@id='nova-evac']")
+	c.awaitSpawning(1)
+	records, err := c.execOnAnyController("cibadmin", "--query", "--xpath", "//cluster_property_set[@id='nova-evac']")
 	c.must(err)
 	release()
 	command.Wait()
-	c.back(host)
-	c.is("power cuts", c.powerCuts(host)-before, 1)
+	c.awaitReturnOnNova(host)
+	c.expectEqual("power cuts", c.powerCuts(host)-before, 1)
 
 	ids = c.boot(2, host)
-	c.onceAtAnyMoment(ids)
-	c.parameter("max_in_flight", "8") // supervisors that start anew do not remember that the host has returned
-	_, err = c.alive("cibadmin", "--modify", "--allow-create", "--scope", "crm_config", "--xml-text", records)
+	c.watchForSplitBrain(ids)
+	c.setParameter("max_in_flight", "8") // supervisors that start anew do not remember that the host has returned
+	_, err = c.execOnAnyController("cibadmin", "--modify", "--allow-create", "--scope", "crm_config", "--xml-text", records)
 	c.must(err)
-	// The controller that has stamped the record knows that the host was evacuated and let in since, and deletes the
-	// record. Another one trusts no clock but its own, takes the fencing for a new one, and asks an operator.
+	// The controller that has stamped the record knows that the host was evacuated and returned to service since, and
+	// deletes the record. Another one trusts no clock but its own, takes the fencing for a new one, and asks an
+	// operator.
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "the record to go, or to ask for admit", func(context.Context) error {
-		err := c.statusWithout(host + " ")
+		err := c.checkStatusLacks(host + " ")
 		if err != nil && strings.Contains(err.Error(), "nova-evac admit "+host) {
-			c.admits(host)
+			c.admit(host)
 			return nil
 		}
 		return err
 	}))
-	c.back(host)
-	c.stillThere(ids, host)
-	c.is("power cuts", c.powerCuts(host)-before, 1)
+	c.awaitReturnOnNova(host)
+	c.requireOnlyOn(ids, host)
+	c.expectEqual("power cuts", c.powerCuts(host)-before, 1)
 }
 
 func deviceLies(c *cluster) {
 	const host = "compute-3"
 	ids := c.boot(4, host)
-	c.onceAtAnyMoment(ids)
-	heal := c.bmc("lie", host)
-	_, err := c.alive("stonith_admin", "--fence", host)
+	c.watchForSplitBrain(ids)
+	heal := c.breakBMC("lie", host)
+	_, err := c.execOnAnyController("stonith_admin", "--fence", host)
 	c.must(err)
-	c.says(host, "its fence device switched off the wrong machine, or none")
-	c.admits(host)
+	c.awaitStatusText(host, "its fence device switched off the wrong machine, or none")
+	c.admit(host)
 	heal()
-	c.stillThere(ids, host)
+	c.requireOnlyOn(ids, host)
 }
 
 func fenceWithoutQuorum(c *cluster) {
@@ -211,7 +212,7 @@ func fenceWithoutQuorum(c *cluster) {
 	if err == nil || !strings.Contains(err.Error(), "quorum") {
 		c.Errorf("%s, %v", out, err)
 	}
-	c.is("power cuts", c.powerCuts(host)-before, 0)
+	c.expectEqual("power cuts", c.powerCuts(host)-before, 0)
 	for _, node := range lab.Controllers[1:] {
 		_, err := c.Exec(c.Context(), node, "node-svc", "start")
 		c.must(err)
@@ -222,22 +223,22 @@ func fenceWithoutQuorum(c *cluster) {
 // boot makes instances on a host, when that is in service.
 func (c *cluster) boot(n int, host string) []string {
 	c.Helper()
-	c.back(host)
+	c.awaitReturnOnNova(host)
 	ids, err := c.Boot(c.Context(), n, host)
 	c.must(err)
 	return ids
 }
 
-// lose has Nova lose its next queries for a list, calls meanwhile, and waits until all are lost.
-func (c *cluster) lose(list string, queries int, meanwhile func()) {
+// loseListQueries has Nova lose its next queries for a list, calls meanwhile, and waits until all are lost.
+func (c *cluster) loseListQueries(list string, queries int, meanwhile func()) {
 	c.Helper()
 	c.must(c.Control(c.Context(), "lose", list, strconv.Itoa(queries)))
 	meanwhile()
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "the queries to be lost", func(ctx context.Context) error { return c.Control(ctx, "lost") }))
 }
 
-// spawning waits until so many evacuations have only their guests left to start.
-func (c *cluster) spawning(n int) {
+// awaitSpawning waits until so many evacuations have only their guests left to start.
+func (c *cluster) awaitSpawning(n int) {
 	c.Helper()
 	api := c.nova()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, fmt.Sprint(n, " rebuilds"), func(context.Context) error {
@@ -249,27 +250,28 @@ func (c *cluster) spawning(n int) {
 	}))
 }
 
-// says waits until the status of a host has a text.
-func (c *cluster) says(host, text string) status.Host {
+// awaitStatusText waits until the status of a host has a text.
+func (c *cluster) awaitStatusText(host, text string) status.Host {
 	c.Helper()
-	h := c.until(host, 2*time.Minute, "to say: "+text, func(h status.Host) bool { return strings.Contains(h.WaitingFor, text) })
+	h := c.awaitHost(host, 2*time.Minute, "to say: "+text, func(h status.Host) bool { return strings.Contains(h.WaitingFor, text) })
 	c.Log(h.WaitingFor)
 	return h
 }
 
-// admits has an operator admit a host, and waits until it is in service.
-func (c *cluster) admits(host string) {
+// admit has an operator admit a host, and waits until it is in service.
+func (c *cluster) admit(host string) {
 	c.Helper()
-	_, err := c.alive("nova-evac", "admit", "--yes", host)
+	_, err := c.execOnAnyController("nova-evac", "admit", "--yes", host)
 	c.must(err)
-	c.back(host)
+	c.awaitReturnOnNova(host)
 }
 
-// removesGuest has an operator remove a guest that Nova does not know of, when the status of a dead host asks for that.
-func (c *cluster) removesGuest(dead, on, id string) {
+// removeLeftoverGuest has an operator remove a guest that Nova does not know of, when the status of a dead host asks
+// for that.
+func (c *cluster) removeLeftoverGuest(dead, on, id string) {
 	c.Helper()
-	c.says(dead, "On "+on+", remove the leftover guest: virsh destroy "+id)
-	c.must(c.Knob(on, "undefine", id))
+	c.awaitStatusText(dead, "On "+on+", remove the leftover guest: virsh destroy "+id)
+	c.must(c.SetKnob(on, "undefine", id))
 }
 
 // powerCuts returns how often the BMC was asked to switch a node off.

@@ -12,18 +12,18 @@ import (
 )
 
 // TestBlackout has all machines lose power and boot together, so that nothing is fenced. The real Nova's power sync has
-// stopped the instances of one host by the time that a supervisor looks, and has not reached those of the other.
+// stopped the instances of one host by the time that a supervisor polls, and has not reached those of the other.
 func TestBlackout(t *testing.T) {
 	syncs := map[string]string{"compute-1": "now", "compute-2": "never"}
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	api := c.nova()
 	running, stopped := map[string][]string{}, map[string]string{}
 	for host, sync := range syncs {
-		c.must(c.Knob(host, "power_sync", sync))
+		c.must(c.SetKnob(host, "power_sync", sync))
 		ids := c.boot(3, host)
 		running[host], stopped[host] = ids[1:], ids[0]
-		c.is("the response to os-stop", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", `{"os-stop":null}`), http.StatusAccepted)
-		c.awaitStatus(ids[:1], "SHUTOFF")
+		c.expectEqual("the response to os-stop", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", `{"os-stop":null}`), http.StatusAccepted)
+		c.awaitServerStatus(ids[:1], "SHUTOFF")
 	}
 
 	computes := []string{"compute-1", "compute-2", "compute-3"}
@@ -33,7 +33,7 @@ func TestBlackout(t *testing.T) {
 	for _, node := range computes {
 		c.must(c.Power(c.Context(), "on", node))
 	}
-	c.awaitStatus(running["compute-1"], "SHUTOFF")
+	c.awaitServerStatus(running["compute-1"], "SHUTOFF")
 	for _, node := range lab.Controllers {
 		c.must(c.Power(c.Context(), "on", node))
 	}
@@ -47,8 +47,8 @@ func TestBlackout(t *testing.T) {
 			}
 			return err
 		}))
-		c.awaitStatus(ids, "ACTIVE")
-		c.is("evacuations from "+host, c.evacuationsOf(ids), 0)
+		c.awaitServerStatus(ids, "ACTIVE")
+		c.expectEqual("evacuations from "+host, c.evacuationsOf(ids), 0)
 	}
 	t.Logf("all guests run %v after the controllers were powered on", time.Since(booted).Round(time.Second))
 	c.awaitAllProtected()
@@ -56,12 +56,12 @@ func TestBlackout(t *testing.T) {
 		if s := api.server(c, id); s.Status != "SHUTOFF" || s.Task != nil {
 			t.Errorf("the instance that its user has stopped on %s is %+v", host, s)
 		}
-		c.is("power cuts of "+host, c.powerCuts(host), 0)
+		c.expectEqual("power cuts of "+host, c.powerCuts(host), 0)
 	}
 }
 
-// awaitStatus waits until the real Nova has instances in a status, without a task.
-func (c *cluster) awaitStatus(ids []string, want string) {
+// awaitServerStatus waits until the real Nova has instances in a status, without a task.
+func (c *cluster) awaitServerStatus(ids []string, want string) {
 	c.Helper()
 	api := c.nova()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "instances to be "+want, func(context.Context) error {

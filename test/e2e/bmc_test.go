@@ -15,15 +15,15 @@ import (
 // TestBMC runs the example, with the real fence_ipmilan, against BMCs that misbehave. Times depend on the machine's
 // load, so they are logged; the test asserts what Pacemaker did.
 func TestBMC(t *testing.T) {
-	c := upWithIPMI(t)
-	c.Run("busy for five seconds", func(t *testing.T) { busyBMC(c.on(t)) })
-	c.Run("silent on a healthy host", func(t *testing.T) { silentBMC(c.on(t)) })
+	c := startLabWithIPMI(t)
+	c.Run("busy for five seconds", func(t *testing.T) { busyBMC(c.forSubtest(t)) })
+	c.Run("silent on a healthy host", func(t *testing.T) { silentBMC(c.forSubtest(t)) })
 }
 
 // busyBMC has a host hang whose BMC refuses sessions until five seconds after the fencing has begun.
 func busyBMC(c *cluster) {
 	const host = "compute-1"
-	c.fresh(map[string]int{host: 5})
+	c.reset(map[string]int{host: 5})
 	c.must(c.BreakIPMI(c.Context(), host, lab.Busy, time.Hour))
 	c.must(c.Kill(c.Context(), host, "hang"))
 	hung := time.Now()
@@ -31,43 +31,43 @@ func busyBMC(c *cluster) {
 	c.must(c.BreakIPMI(c.Context(), host, lab.Busy, 5*time.Second))
 	c.Logf("the fencing began %v after the hang", time.Since(hung).Round(100*time.Millisecond))
 	c.awaitRecord(host, hung)
-	c.evacuated(host)
-	c.check(5, host)
-	c.noFencingFailed(host)
+	c.awaitEvacuated(host)
+	c.requireNoViolations(5, host)
+	c.requireNoFailedFencing(host)
 }
 
 // silentBMC has a host hang while the BMC of another one does not answer.
 func silentBMC(c *cluster) {
 	const healthy, device, host = "compute-3", "ipmi-compute-3", "compute-2"
-	c.fresh(map[string]int{host: 5})
-	started := c.starts(device)
+	c.reset(map[string]int{host: 5})
+	started := c.startKeys(device)
 	c.must(c.BreakIPMI(c.Context(), healthy, lab.Silent, time.Hour))
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "the monitor of "+device+" to fail", func(context.Context) error {
-		_, err := c.alive("cibadmin", "--query", "--xpath", "//lrm_rsc_op[@id='"+device+"_last_failure_0']")
+		_, err := c.execOnAnyController("cibadmin", "--query", "--xpath", "//lrm_rsc_op[@id='"+device+"_last_failure_0']")
 		return err
 	}))
 
 	c.must(c.Kill(c.Context(), host, "hang"))
 	c.awaitRecord(host, time.Now())
-	c.evacuated(host)
-	c.check(5, host)
-	c.noFencingFailed(host)
-	if now := c.starts(device); now != started {
+	c.awaitEvacuated(host)
+	c.requireNoViolations(5, host)
+	c.requireNoFailedFencing(host)
+	if now := c.startKeys(device); now != started {
 		c.Errorf("%s was restarted, which holds up fencing: %s, then %s", device, started, now)
 	}
-	c.must(c.checkNames(device, true))
+	c.must(c.checkWarnsOf(device, true))
 
 	// A start, as after the death of its controller, must not leave the device stopped.
-	_, err := c.alive("crm_resource", "--resource", device, "--move")
+	_, err := c.execOnAnyController("crm_resource", "--resource", device, "--move")
 	c.must(err)
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "a start of "+device+" to fail", func(context.Context) error {
-		_, err := c.alive("cibadmin", "--query", "--xpath", "//lrm_rsc_op[@operation_key='"+device+"_start_0'][@rc-code='1']")
+		_, err := c.execOnAnyController("cibadmin", "--query", "--xpath", "//lrm_rsc_op[@operation_key='"+device+"_start_0'][@rc-code='1']")
 		return err
 	}))
-	c.must(c.checkNames(device, true))
+	c.must(c.checkWarnsOf(device, true))
 	c.must(c.BreakIPMI(c.Context(), healthy, lab.Silent, 0))
 	c.must(lab.Wait(c.Context(), 3*time.Minute, device+" to recover without a cleanup", func(context.Context) error {
-		return c.checkNames(device, false)
+		return c.checkWarnsOf(device, false)
 	}))
 	if cuts, err := c.PowerCuts(healthy); err != nil || cuts > 0 {
 		c.Errorf("%s lost its power %d times: %v", healthy, cuts, err)
@@ -77,7 +77,7 @@ func silentBMC(c *cluster) {
 // poll waits until a shell command succeeds on a controller. Unlike lab.Wait it does not back off, so it can be timed.
 func (c *cluster) poll(command string) {
 	c.Helper()
-	_, err := c.alive("timeout", "55", "sh", "-c", "until "+command+"; do sleep 0.2; done")
+	_, err := c.execOnAnyController("timeout", "55", "sh", "-c", "until "+command+"; do sleep 0.2; done")
 	c.must(err)
 }
 
@@ -88,17 +88,17 @@ func (c *cluster) awaitRecord(host string, failed time.Time) {
 	c.Logf("%s was recorded %v after the hang", host, time.Since(failed).Round(100*time.Millisecond))
 }
 
-// noFencingFailed fails the test if Pacemaker had to start a host's fencing over.
-func (c *cluster) noFencingFailed(host string) {
+// requireNoFailedFencing fails the test if Pacemaker had to start a host's fencing over.
+func (c *cluster) requireNoFailedFencing(host string) {
 	c.Helper()
-	out, err := c.alive("stonith_admin", "--history", host, "--verbose", "--output-as=xml")
+	out, err := c.execOnAnyController("stonith_admin", "--history", host, "--verbose", "--output-as=xml")
 	if err != nil || strings.Contains(out, `status="failed"`) || !strings.Contains(out, `status="success"`) {
 		c.Errorf("the fencing of %s did not succeed the first time: %s, %v", host, out, err)
 	}
 }
 
-// starts identifies the starts of a resource in the cluster's status, by their transition keys.
-func (c *cluster) starts(id string) string {
+// startKeys identifies the starts of a resource in the cluster's status, by their transition keys.
+func (c *cluster) startKeys(id string) string {
 	c.Helper()
 	var keys []string
 	for _, m := range regexp.MustCompile(`operation_key="`+id+`_start_0".* transition-key="([^"]+)"`).FindAllStringSubmatch(c.cib(), -1) {
@@ -110,9 +110,9 @@ func (c *cluster) starts(id string) string {
 	return strings.Join(keys, " ")
 }
 
-// checkNames returns an error unless nova-evac check warns of a device, or does not, as wanted.
-func (c *cluster) checkNames(device string, want bool) error {
-	out, err := c.alive("sh", "-c", "nova-evac check || :")
+// checkWarnsOf returns an error unless nova-evac check warns of a device, or does not, as wanted.
+func (c *cluster) checkWarnsOf(device string, want bool) error {
+	out, err := c.execOnAnyController("sh", "-c", "nova-evac check || :")
 	if err != nil || !strings.Contains(out, "SEVERITY") {
 		return errors.Join(err, fmt.Errorf("check printed no findings: %s", out))
 	}

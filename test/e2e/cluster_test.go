@@ -49,17 +49,17 @@ func exampleOf(t *testing.T, source, cloud string, remotes int) string {
 // labs lets one test at a time use the lab of a kind: it has a mutex for each.
 var labs sync.Map
 
-// up brings a lab up with the example's configuration, for the time of the test. Tests of
+// startLab brings a lab up with the example's configuration, for the time of the test. Tests of
 // one cloud run beside those of the other: most of their time is waiting.
-func up(t *testing.T, cloud string, remotes int) *cluster {
+func startLab(t *testing.T, cloud string, remotes int) *cluster {
 	t.Helper()
-	return upWith(t, lab.Options{Cloud: cloud, Remotes: remotes, Config: exampleForLab(t, cloud, remotes)})
+	return startLabWith(t, lab.Options{Cloud: cloud, Remotes: remotes, Config: exampleForLab(t, cloud, remotes)})
 }
 
-// upWith is up with options of the test's own.
-func upWith(t *testing.T, o lab.Options) *cluster {
+// startLabWith is startLab with options of the test's own.
+func startLabWith(t *testing.T, o lab.Options) *cluster {
 	t.Helper()
-	lab.Need(t)
+	lab.RequireRoot(t)
 	t.Parallel()
 	turn, _ := labs.LoadOrStore(o.Kind(), new(sync.Mutex))
 	turn.(*sync.Mutex).Lock()
@@ -97,8 +97,8 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// alive runs a command on the first controller that answers.
-func (c *cluster) alive(args ...string) (string, error) {
+// execOnAnyController runs a command on the first controller that answers.
+func (c *cluster) execOnAnyController(args ...string) (string, error) {
 	var errs []error
 	for _, node := range lab.Controllers {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
@@ -123,7 +123,7 @@ func (c *cluster) record(host string) (status.Host, error) {
 
 // hostStatus is what `nova-evac status` shows of a host.
 func (c *cluster) hostStatus(host string) (status.Host, error) {
-	out, err := c.alive("nova-evac", "status", "--output", "json", host)
+	out, err := c.execOnAnyController("nova-evac", "status", "--output", "json", host)
 	if err != nil {
 		return status.Host{}, err
 	}
@@ -134,8 +134,8 @@ func (c *cluster) hostStatus(host string) (status.Host, error) {
 	return hosts[0], nil
 }
 
-// until waits for a host's record to be as wanted, and returns it.
-func (c *cluster) until(host string, limit time.Duration, what string, is func(status.Host) bool) status.Host {
+// awaitHost waits for a host's record to be as wanted, and returns it.
+func (c *cluster) awaitHost(host string, limit time.Duration, what string, is func(status.Host) bool) status.Host {
 	c.Helper()
 	var last status.Host
 	c.must(lab.Wait(c.Context(), limit, "the record of "+host+": "+what, func(context.Context) error {
@@ -151,10 +151,10 @@ func (c *cluster) until(host string, limit time.Duration, what string, is func(s
 	return last
 }
 
-// evacuated waits until hosts are evacuated, and returns the first one's record as it was then. When the last host is
-// evacuated, the others may be back, and their records gone. So each record is kept when its host is evacuated. An
+// awaitEvacuated waits until hosts are evacuated, and returns the first one's record as it was then. When the last host
+// is evacuated, the others may be back, and their records gone. So each record is kept when its host is evacuated. An
 // instance on its way to a host that died is sent again after three and a half minutes (queueTime in package history).
-func (c *cluster) evacuated(hosts ...string) status.Host {
+func (c *cluster) awaitEvacuated(hosts ...string) status.Host {
 	c.Helper()
 	then := map[string]status.Host{}
 	c.must(lab.Wait(c.Context(), 5*time.Minute, fmt.Sprintf("%v to be evacuated", hosts), func(context.Context) error {
@@ -188,19 +188,19 @@ func (c *cluster) inService(host string) bool {
 		return false
 	}
 	nodes, err := c.State(ctx)
-	return err == nil && nodes[host].Online && !nodes[host].Unclean && c.statusWithout(host+" ") == nil
+	return err == nil && nodes[host].Online && !nodes[host].Unclean && c.checkStatusLacks(host+" ") == nil
 }
 
-// owner waits until a supervisor has claimed a host and moved at least n instances, and returns its controller.
-func (c *cluster) owner(host string, n int) string {
+// awaitOwner waits until a supervisor has claimed a host and moved at least n instances, and returns its controller.
+func (c *cluster) awaitOwner(host string, n int) string {
 	c.Helper()
-	return c.until(host, time.Minute, fmt.Sprintf("to have an owner and %d done", n),
+	return c.awaitHost(host, time.Minute, fmt.Sprintf("to have an owner and %d done", n),
 		func(h status.Host) bool { return h.Owner != "" && h.Done >= n }).Owner
 }
 
-// bmc has the BMC of a node fail to switch it off (fail), answer nothing at all (die), or only say that it switches
-// it (lie). heal mends the BMC, as does the end of the test.
-func (c *cluster) bmc(how, node string) (heal func()) {
+// breakBMC has the BMC of a node fail to switch it off (fail), answer nothing at all (die), or only say that it
+// switches it (lie). heal repairs the BMC, as does the end of the test.
+func (c *cluster) breakBMC(how, node string) (heal func()) {
 	c.Helper()
 	say := func(ctx context.Context, seconds string) {
 		command := fmt.Sprintf("exec 3<>/dev/tcp/bmc/6230; echo '%s %s %s' >&3; read -t 10 a <&3; [ \"$a\" = OK ]", how, node, seconds)
@@ -213,8 +213,8 @@ func (c *cluster) bmc(how, node string) (heal func()) {
 	return heal
 }
 
-// calm powers all nodes on, and waits until Pacemaker has nothing more to do.
-func (c *cluster) calm() error {
+// powerOnAndSettle powers all nodes on, and waits until Pacemaker has nothing more to do.
+func (c *cluster) powerOnAndSettle() error {
 	nodes, err := c.Nodes()
 	if err != nil {
 		return err
@@ -224,18 +224,18 @@ func (c *cluster) calm() error {
 			return err
 		}
 	}
-	if _, err := c.alive("crm_resource", "--cleanup"); err != nil {
+	if _, err := c.execOnAnyController("crm_resource", "--cleanup"); err != nil {
 		return err
 	}
 	if err := c.WaitOnline(c.Context()); err != nil {
 		return err
 	}
-	_, err = c.alive("crm_resource", "--wait", "--timeout", "50s")
+	_, err = c.execOnAnyController("crm_resource", "--wait", "--timeout", "50s")
 	return err
 }
 
-// losePower has all controllers lose their power at once, and come back.
-func (c *cluster) losePower() {
+// powerCycleControllers has all controllers lose their power at the same time, and come back.
+func (c *cluster) powerCycleControllers() {
 	c.Helper()
 	for _, node := range lab.Controllers {
 		c.must(c.Kill(c.Context(), node, "power"))
@@ -245,12 +245,12 @@ func (c *cluster) losePower() {
 	}
 }
 
-// fresh puts everything back: nodes on, resources running, no record, a new cloud
+// reset restores the lab: nodes on, resources running, no record, a new cloud
 // with instances on hosts.
-func (c *cluster) fresh(instances map[string]int) {
+func (c *cluster) reset(instances map[string]int) {
 	c.Helper()
 	for range 3 {
-		c.putBack(instances)
+		c.restore(instances)
 		nodes, err := c.State(c.Context())
 		c.must(err)
 		off := slices.DeleteFunc(slices.Sorted(maps.Keys(nodes)), func(node string) bool { return nodes[node].Online })
@@ -263,15 +263,15 @@ func (c *cluster) fresh(instances map[string]int) {
 	c.Fatal("Pacemaker fences hosts again and again")
 }
 
-func (c *cluster) putBack(instances map[string]int) {
+func (c *cluster) restore(instances map[string]int) {
 	c.Helper()
-	if err := c.calm(); err != nil {
+	if err := c.powerOnAndSettle(); err != nil {
 		// Seen with Pacemaker 3.0.3 after a partition: it moves the connection to a remote node to another controller.
 		// It waits 80 s for the end of that, and then for the connection's stop there.
 		c.Logf("Pacemaker hangs, and all controllers start anew: %v", err)
-		c.losePower()
+		c.powerCycleControllers()
 		c.must(c.WaitOnline(c.Context(), lab.Controllers...))
-		c.must(c.calm())
+		c.must(c.powerOnAndSettle())
 	}
 	c.must(lab.Wait(c.Context(), time.Minute, "all supervisors to run", func(context.Context) error {
 		for _, node := range lab.Controllers {
@@ -287,13 +287,13 @@ func (c *cluster) putBack(instances map[string]int) {
 	}
 	c.must(c.RestartNovasim(c.Context(), args...))
 	// The records go last: supervisors would write them again from what the old cloud knew of its hosts.
-	_, err := c.alive("cibadmin", "--delete", "--xpath", "//cluster_property_set[@id='nova-evac']")
+	_, err := c.execOnAnyController("cibadmin", "--delete", "--xpath", "//cluster_property_set[@id='nova-evac']")
 	c.must(err)
 }
 
-// check has the simulated cloud say that no harm was done, and that every instance
+// requireNoViolations fails unless the simulated cloud reports that no harm was done, and that every instance
 // runs on a host that is not one of the dead.
-func (c *cluster) check(instances int, dead ...string) {
+func (c *cluster) requireNoViolations(instances int, dead ...string) {
 	c.Helper()
 	r, err := c.sim.Check(c.Context())
 	c.must(err)
@@ -310,8 +310,9 @@ func (c *cluster) check(instances int, dead ...string) {
 	}
 }
 
-// once has the simulated cloud say that Nova accepted one evacuation of each of so many instances, and no second one.
-func (c *cluster) once(instances int) {
+// requireOneEvacuationEach fails unless the simulated cloud reports that Nova accepted one evacuation of each of so
+// many instances, and no second one.
+func (c *cluster) requireOneEvacuationEach(instances int) {
 	c.Helper()
 	r, err := c.sim.Check(c.Context())
 	c.must(err)
@@ -320,15 +321,15 @@ func (c *cluster) once(instances int) {
 	}
 }
 
-// signal sends a signal to the supervisor of a controller.
-func (c *cluster) signal(node, signal string) {
+// signalSupervisor sends a signal to the supervisor of a controller.
+func (c *cluster) signalSupervisor(node, signal string) {
 	c.Helper()
 	c.must(c.SignalSupervisor(c.Context(), node, signal))
 }
 
 func (c *cluster) dc() string {
 	c.Helper()
-	out, err := c.alive("crmadmin", "--dc_lookup")
+	out, err := c.execOnAnyController("crmadmin", "--dc_lookup")
 	c.must(err)
 	for _, node := range lab.Controllers {
 		if strings.Contains(out, node) {
@@ -344,13 +345,13 @@ const instances = 60
 const allLosePower = "all three controllers lose power at once"
 
 func TestClusterWithSimulatedCloud(t *testing.T) {
-	c := up(t, lab.Novasim, 3)
+	c := startLab(t, lab.Novasim, 3)
 	one := map[string]int{"compute-1": instances}
 	run := func(name string, with map[string]int, test func(c *cluster)) {
 		c.Run(name, func(t *testing.T) {
 			c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
 			start := time.Now()
-			c.fresh(with)
+			c.reset(with)
 			prepared := time.Now()
 			test(c)
 			t.Logf("prepared in %v, took %v", prepared.Sub(start).Round(time.Second), time.Since(prepared).Round(time.Second))
@@ -360,7 +361,7 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 	run("a host loses its power and its instances come back", one, func(c *cluster) {
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
 		var phases []record.Phase
-		h := c.until("compute-1", 2*time.Minute, "to be evacuated", func(h status.Host) bool {
+		h := c.awaitHost("compute-1", 2*time.Minute, "to be evacuated", func(h status.Host) bool {
 			if len(phases) == 0 || phases[len(phases)-1] != h.Phase {
 				phases = append(phases, h.Phase)
 			}
@@ -372,50 +373,50 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		if !slices.Contains(phases, "evacuating") {
 			c.Errorf("the record went through %v", phases)
 		}
-		out, err := c.alive("crm", "configure", "show", "nova-evac")
+		out, err := c.execOnAnyController("crm", "configure", "show", "nova-evac")
 		c.must(err)
 		if !regexp.MustCompile(`host-compute-1="phase=(evacuated|returning) gen=1 .*done=` + strconv.Itoa(instances)).MatchString(out) {
 			c.Errorf("crm configure show: %s", out)
 		}
-		c.check(instances, "compute-1")
-		c.once(instances)
+		c.requireNoViolations(instances, "compute-1")
+		c.requireOneEvacuationEach(instances)
 	})
 
-	// Each trouble strikes when a quarter of the instances is done. After each of them a
+	// Each fault is injected when a quarter of the instances is done. After each of them a
 	// supervisor finishes the evacuation, and nothing is sent twice.
 	for _, trouble := range []struct {
 		name string
 		do   func(c *cluster, owner string)
 	}{
-		{"the owner's controller loses power", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "power")); c.takeover(owner) }},
-		{"the supervisor is killed", func(c *cluster, owner string) { c.signal(owner, "KILL") }},
-		{"the supervisor hangs", func(c *cluster, owner string) { c.signal(owner, "STOP") }},
-		{"the owner's cable is pulled", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "unplug")); c.takeover(owner) }},
+		{"the owner's controller loses power", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "power")); c.logTakeoverTime(owner) }},
+		{"the supervisor is killed", func(c *cluster, owner string) { c.signalSupervisor(owner, "KILL") }},
+		{"the supervisor hangs", func(c *cluster, owner string) { c.signalSupervisor(owner, "STOP") }},
+		{"the owner's cable is pulled", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "unplug")); c.logTakeoverTime(owner) }},
 		{"the DC is killed", func(c *cluster, _ string) { c.must(c.Kill(c.Context(), c.dc(), "crash")) }},
 		{"the resource is stopped and started", func(c *cluster, _ string) {
-			_, err := c.alive("crm", "resource", "stop", "nova-evacuate-clone")
+			_, err := c.execOnAnyController("crm", "resource", "stop", "nova-evacuate-clone")
 			c.must(err)
 			// Not crm --wait: crmsh 5.0 asks systemd whether Pacemaker runs, and the lab has none.
-			_, err = c.alive("crm_resource", "--wait", "--timeout", "50s")
+			_, err = c.execOnAnyController("crm_resource", "--wait", "--timeout", "50s")
 			c.must(err)
 			if h, err := c.record("compute-1"); err != nil || h.Owner != "" {
 				c.Errorf("stopped in good order, and the claim was not released: %+v, %v", h, err)
 			}
-			_, err = c.alive("crm", "resource", "start", "nova-evacuate-clone")
+			_, err = c.execOnAnyController("crm", "resource", "start", "nova-evacuate-clone")
 			c.must(err)
 		}},
 		{"the resource is banned from the owner's node", func(c *cluster, owner string) {
-			_, err := c.alive("crm_resource", "--ban", "--resource", "nova-evacuate-clone", "--node", owner)
+			_, err := c.execOnAnyController("crm_resource", "--ban", "--resource", "nova-evacuate-clone", "--node", owner)
 			c.must(err)
 			c.Cleanup(func() {
 				// The test's own context has ended.
 				_, err := c.Lab.Exec(context.Background(), "ctl1", "crm_resource", "--clear", "--resource", "nova-evacuate-clone")
 				c.must(err)
 			})
-			c.until("compute-1", time.Minute, "to have another owner",
+			c.awaitHost("compute-1", time.Minute, "to have another owner",
 				func(h status.Host) bool { return h.Owner != owner && h.Owner != "" || h.Phase == "evacuated" })
 		}},
-		{allLosePower, func(c *cluster, _ string) { c.losePower() }},
+		{allLosePower, func(c *cluster, _ string) { c.powerCycleControllers() }},
 		{"Keystone answers 503 for a minute and no token is valid", func(c *cluster, _ string) {
 			_, err := c.sim.AddFault(c.Context(), api.Fault{Match: api.Match{Kind: "keystone"}, Status: 503, For: "60s"})
 			c.must(err)
@@ -424,15 +425,15 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 	} {
 		run(trouble.name+" half-way", one, func(c *cluster) {
 			c.must(c.Kill(c.Context(), "compute-1", "crash"))
-			owner := c.owner("compute-1", instances/4)
+			owner := c.awaitOwner("compute-1", instances/4)
 			trouble.do(c, owner)
 			// A cluster that has lost power as a whole fences the host again when it is back. Then the counts
 			// begin anew, with the instances that are still on the host.
-			if h := c.evacuated("compute-1"); h.Done != h.Total || h.Total != instances && (trouble.name != allLosePower || h.Gen == 1) {
+			if h := c.awaitEvacuated("compute-1"); h.Done != h.Total || h.Total != instances && (trouble.name != allLosePower || h.Gen == 1) {
 				c.Errorf("%+v", h)
 			}
-			c.check(instances)
-			c.once(instances)
+			c.requireNoViolations(instances)
+			c.requireOneEvacuationEach(instances)
 		})
 	}
 
@@ -441,13 +442,13 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		c.must(err)
 		c.must(c.sim.RevokeTokens(c.Context()))
 		c.must(c.Kill(c.Context(), "compute-1", "crash"))
-		c.until("compute-1", 30*time.Second, "to say what it waits for", func(h status.Host) bool { return strings.Contains(h.WaitingFor, "503") })
-		c.evacuated("compute-1")
-		c.check(instances)
-		c.once(instances)
+		c.awaitHost("compute-1", 30*time.Second, "to say what it waits for", func(h status.Host) bool { return strings.Contains(h.WaitingFor, "503") })
+		c.awaitEvacuated("compute-1")
+		c.requireNoViolations(instances)
+		c.requireOneEvacuationEach(instances)
 	})
 
-	run("a password is changed, and then one controller has lost its file", nil, credentials)
+	run("a password is changed, and then one controller has lost its file", nil, rotatesCredentials)
 
 	run("an operator's commands run before the first instance and after the last one, and again for the next owner", one, operatorsCommands)
 
@@ -456,24 +457,24 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 	run("two hosts die at once", map[string]int{"compute-1": 30, "compute-2": 30}, func(c *cluster) {
 		c.must(c.Kill(c.Context(), "compute-1", "crash"))
 		c.must(c.Kill(c.Context(), "compute-2", "crash"))
-		c.evacuated("compute-1", "compute-2")
-		c.check(60)
+		c.awaitEvacuated("compute-1", "compute-2")
+		c.requireNoViolations(60)
 	})
 
 	run("a host dies while it is receiving instances", map[string]int{"compute-1": 40, "compute-2": 5}, func(c *cluster) {
 		c.must(c.Kill(c.Context(), "compute-1", "crash"))
-		c.owner("compute-1", 5)
+		c.awaitOwner("compute-1", 5)
 		c.must(c.Kill(c.Context(), "compute-2", "crash"))
-		c.evacuated("compute-1", "compute-2")
-		c.check(45)
+		c.awaitEvacuated("compute-1", "compute-2")
+		c.requireNoViolations(45)
 	})
 
-	returns(run) // last: it leaves resources behind
+	testReturns(run) // last: it leaves resources behind
 }
 
-// takeover logs how long it took from the moment that the owner was offline and clean to the next
+// logTakeoverTime logs how long it took from the moment that the owner was offline and clean to the next
 // owner's first evacuation. No test fails because that takes long.
-func (c *cluster) takeover(owner string) {
+func (c *cluster) logTakeoverTime(owner string) {
 	c.Helper()
 	c.must(c.WaitFenced(c.Context(), owner))
 	fenced := time.Now()

@@ -24,18 +24,18 @@ func operatorsCommands(c *cluster) {
 		_, err := c.Exec(c.Context(), node, "bash", "-c", fmt.Sprintf("rm -f %s; base64 -d <<<%s >%s && chmod 755 %[3]s", notes, script, program))
 		c.must(err)
 	}
-	c.parameter("before_evacuation", program+" before")
-	c.parameter("after_evacuation", program+" after")
+	c.setParameter("before_evacuation", program+" before")
+	c.setParameter("after_evacuation", program+" after")
 
 	// No rebuild ends while the first owner lives. So the next one has instances to send, however busy the machine is.
-	c.rebuildsHang(true)
+	c.setRebuildsHang(true)
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
-	first := c.says("compute-1", "starting on other hosts").Owner
+	first := c.awaitStatusText("compute-1", "starting on other hosts").Owner
 	c.must(c.Kill(c.Context(), first, "power"))
-	c.rebuildsHang(false)
-	c.evacuated("compute-1")
-	c.check(instances, "compute-1")
-	c.once(instances)
+	c.setRebuildsHang(false)
+	c.awaitEvacuated("compute-1")
+	c.requireNoViolations(instances, "compute-1")
+	c.requireOneEvacuationEach(instances)
 	c.must(c.WaitOnline(c.Context(), lab.Controllers...))
 
 	type note struct {
@@ -74,7 +74,7 @@ func operatorsCommands(c *cluster) {
 // parameters of the resource still apply.
 func evacuatesWithAnOpenrc(c *cluster) {
 	const mark = "/root/before_evacuation.ran"
-	c.parameter("before_evacuation", "/usr/bin/touch "+mark)
+	c.setParameter("before_evacuation", "/usr/bin/touch "+mark)
 	supervisors := func(ctx context.Context, action string) {
 		_, err := c.Exec(ctx, "ctl1", "crm", "resource", action, "nova-evacuate-clone")
 		c.must(err)
@@ -84,18 +84,18 @@ func evacuatesWithAnOpenrc(c *cluster) {
 	supervisors(c.Context(), "stop")
 	c.Cleanup(func() { supervisors(context.Background(), "start") })
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
-	c.until("compute-1", time.Minute, "to be recorded", func(h status.Host) bool { return h.Gen > 0 })
+	c.awaitHost("compute-1", time.Minute, "to be recorded", func(h status.Host) bool { return h.Gen > 0 })
 	out, err := c.Exec(c.Context(), "ctl1", "env", "OS_AUTH_URL="+c.CloudURL()+"/v3", "OS_USERNAME="+lab.User,
 		"OS_PASSWORD="+lab.Password, "OS_PROJECT_NAME="+lab.Project, "nova-evac", "host", "compute-1")
 	c.must(err)
 	if _, err := c.Exec(c.Context(), "ctl1", "rm", mark); err != nil || !strings.Contains(out, "this command does the work") {
 		c.Errorf("before_evacuation has not run in the shell: %v; the command said: %s", err, out)
 	}
-	c.check(4, "compute-1")
+	c.requireNoViolations(4, "compute-1")
 }
 
-// rebuildsHang has all rebuilds of the simulated cloud wait at their end, or go on.
-func (c *cluster) rebuildsHang(hang bool) {
+// setRebuildsHang has all rebuilds of the simulated cloud wait at their end, or go on.
+func (c *cluster) setRebuildsHang(hang bool) {
 	c.Helper()
 	state, err := c.sim.State(c.Context())
 	c.must(err)

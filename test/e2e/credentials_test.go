@@ -11,9 +11,9 @@ import (
 // passwordFile is on a disk of each node's own.
 const passwordFile = "/root/nova-evac-password"
 
-// credentials changes the password in Keystone, for which Pacemaker must restart no supervisor. Then one controller
-// loses its password file, for which Pacemaker must stop no supervisor elsewhere.
-func credentials(c *cluster) {
+// rotatesCredentials changes the password in Keystone, for which Pacemaker must restart no supervisor. Then one
+// controller loses its password file, for which Pacemaker must stop no supervisor elsewhere.
+func rotatesCredentials(c *cluster) {
 	put := func(password string, nodes ...string) {
 		c.Helper()
 		for _, node := range nodes {
@@ -99,7 +99,7 @@ func credentials(c *cluster) {
 	_, err := c.Exec(c.Context(), "ctl2", "rm", passwordFile)
 	c.must(err)
 	delete(before, "ctl2")
-	c.signal("ctl2", "KILL")
+	c.signalSupervisor("ctl2", "KILL")
 	result("ctl2", 5)
 	rest(c.Context())
 	same(before)

@@ -18,27 +18,27 @@ import (
 func localDisks(c *cluster) {
 	const host = "compute-1"
 	for _, host := range computes {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
-	c.parameter("local_disks", rules.Leave)
-	c.must(c.Knob(host, "resume_guests", ""))
-	c.Cleanup(func() { c.must(c.Knob(host, "resume_guests", "yes")) })
+	c.setParameter("local_disks", rules.Leave)
+	c.must(c.SetKnob(host, "resume_guests", ""))
+	c.Cleanup(func() { c.must(c.SetKnob(host, "resume_guests", "yes")) })
 	var ids []string
 	for range 3 { // one by one: of several the lab boots every second one from a volume
 		one, err := c.Boot(c.Context(), 1, host)
 		c.must(err)
 		ids = append(ids, one...)
 	}
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	disks, err := c.Disks(host)
 	c.must(err)
 
 	c.must(c.Kill(c.Context(), host, "power"))
-	h := c.evacuated(host)
+	h := c.awaitEvacuated(host)
 	if h.Skipped < len(ids) || h.Failed != 0 || !strings.Contains(h.WaitingFor, " has a local disk on ") {
 		c.Errorf("%+v", h)
 	}
-	c.back(host)
+	c.awaitReturnOnNova(host)
 	c.must(lab.Wait(c.Context(), time.Minute, "the guests to run again", func(context.Context) error {
 		on, err := c.Guests(host)
 		for _, id := range ids {
@@ -55,7 +55,7 @@ func localDisks(c *cluster) {
 			c.Errorf("the disk of %s was %q, and is %q", id, disks[id], now[id])
 		}
 	}
-	c.is("evacuations of them", c.evacuationsOf(ids), 0)
+	c.expectEqual("evacuations of them", c.evacuationsOf(ids), 0)
 	c.must(lab.Wait(c.Context(), time.Minute, "Nova to be done with them", func(context.Context) error {
 		for _, id := range ids {
 			if s := c.nova().server(c, id); s.Status != "ACTIVE" || s.Task != nil || s.Host != host {
@@ -65,13 +65,13 @@ func localDisks(c *cluster) {
 		return nil
 	}))
 
-	defer c.aggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, "compute-2")()
+	defer c.createAggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, "compute-2")()
 	c.must(c.Kill(c.Context(), host, "power"))
-	if h := c.evacuated(host); h.Done < len(ids) || h.Skipped != 0 {
+	if h := c.awaitEvacuated(host); h.Done < len(ids) || h.Skipped != 0 {
 		c.Errorf("with shared disks: %+v", h)
 	}
-	c.onceOnNova(ids, host)
-	c.back(host)
+	c.requireEvacuatedOnce(ids, host)
+	c.awaitReturnOnNova(host)
 }
 
 // evacuationsOf counts Nova's records of evacuations of some instances.
@@ -86,24 +86,24 @@ func (c *cluster) evacuationsOf(ids []string) int {
 	return n
 }
 
-// aggregate makes a host aggregate, and returns a function that deletes it.
-func (c *cluster) aggregate(name, metadata string, hosts ...string) (remove func()) {
+// createAggregate makes a host aggregate, and returns a function that deletes it.
+func (c *cluster) createAggregate(name, metadata string, hosts ...string) (remove func()) {
 	c.Helper()
 	api := c.nova()
 	code, answer := api.send(c, http.MethodPost, "/os-aggregates", fmt.Sprintf(`{"aggregate":{"name":%q}}`, name))
-	c.is("make an aggregate", code, http.StatusOK)
+	c.expectEqual("make an aggregate", code, http.StatusOK)
 	var made struct{ Aggregate struct{ ID int } }
 	c.must(json.Unmarshal(answer, &made))
 	path := fmt.Sprintf("/os-aggregates/%d", made.Aggregate.ID)
 	forHosts := func(action string) {
 		for _, host := range hosts {
-			c.is(action, api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{%q:{"host":%q}}`, action, host)), http.StatusOK)
+			c.expectEqual(action, api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{%q:{"host":%q}}`, action, host)), http.StatusOK)
 		}
 	}
 	forHosts("add_host")
-	c.is("set its metadata", api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{"set_metadata":{"metadata":%s}}`, metadata)), http.StatusOK)
+	c.expectEqual("set its metadata", api.do(c, http.MethodPost, path+"/action", fmt.Sprintf(`{"set_metadata":{"metadata":%s}}`, metadata)), http.StatusOK)
 	return func() {
 		forHosts("remove_host")
-		c.is("delete the aggregate", api.do(c, http.MethodDelete, path, ""), http.StatusOK)
+		c.expectEqual("delete the aggregate", api.do(c, http.MethodDelete, path, ""), http.StatusOK)
 	}
 }

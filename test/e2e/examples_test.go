@@ -20,11 +20,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// examples loads what is shipped for crmsh and pcs, each into a CIB of its own, on a node that has
+// testExamples loads what is shipped for crmsh and pcs, each into a CIB of its own, on a node that has
 // all agents: what pcs makes must be what crmsh makes, and our own agents must take their parameters.
-func examples(t *testing.T, c *cluster) {
-	alike(t, c, []string{"nova-evac.crm"}, []string{"nova-evac.pcs.sh"})
-	alike(t, c, []string{"nova-evac.crm", "patience.crm"}, []string{"nova-evac.pcs.sh", "patience.pcs.sh"})
+func testExamples(t *testing.T, c *cluster) {
+	requireSameCIB(t, c, []string{"nova-evac.crm"}, []string{"nova-evac.pcs.sh"})
+	requireSameCIB(t, c, []string{"nova-evac.crm", "patience.crm"}, []string{"nova-evac.pcs.sh", "patience.pcs.sh"})
 	for _, example := range []struct {
 		files  []string // the last one changes what the others have made
 		has    string
@@ -37,17 +37,17 @@ func examples(t *testing.T, c *cluster) {
 			"nova-evacuate-clone nova-evacuate type=NovaEvacuate", "reconnect_interval"},
 		{[]string{"nova-evac.crm", "nova-compute-gate.crm"}, "nova-evac-gate-clone nova-evac-gate type=nova-evac-gate", "resource-discovery=exclusive"},
 	} {
-		said := strings.Join(slices.Sorted(maps.Keys(made(t, load(t, c, example.files...)))), "\n")
+		said := strings.Join(slices.Sorted(maps.Keys(checkedStatements(t, loadExamples(t, c, example.files...)))), "\n")
 		if !strings.Contains(said, example.has) || strings.Contains(said, example.hasNot) {
 			t.Errorf("%v: it has to have %q, and not %q:\n%s", example.files, example.has, example.hasNot, said)
 		}
 	}
 }
 
-// alike compares what crmsh and pcs make of the same example.
-func alike(t *testing.T, c *cluster, forCrmsh, forPcs []string) {
+// requireSameCIB compares what crmsh and pcs make of the same example.
+func requireSameCIB(t *testing.T, c *cluster, forCrmsh, forPcs []string) {
 	t.Helper()
-	crm, pcs := made(t, load(t, c, forCrmsh...)), made(t, load(t, c, forPcs...))
+	crm, pcs := checkedStatements(t, loadExamples(t, c, forCrmsh...)), checkedStatements(t, loadExamples(t, c, forPcs...))
 	for said := range pcs {
 		// pcs writes every operation that an agent's metadata advises, and what an
 		// order's default actions are.
@@ -63,8 +63,8 @@ func alike(t *testing.T, c *cluster, forCrmsh, forPcs []string) {
 	}
 }
 
-// load has crmsh or pcs load examples into an empty CIB, one after the other, and returns the CIB.
-func load(t *testing.T, c *cluster, files ...string) string {
+// loadExamples has crmsh or pcs load examples into an empty CIB, one after the other, and returns the CIB.
+func loadExamples(t *testing.T, c *cluster, files ...string) string {
 	t.Helper()
 	cib := "/root/" + filepath.Base(files[len(files)-1]) + ".xml"
 	commands := "cibadmin --empty >" + cib
@@ -110,8 +110,8 @@ func deprecations(c *cluster) (string, error) {
 	return c.Exec(c.Context(), "ctl1", "sh", "-c", "grep -i deprecat /root/said | grep -vE '"+renamed+"' || :")
 }
 
-// made returns what a CIB says, and checks that our own agents take their parameters in it.
-func made(t *testing.T, cib string) map[string]bool {
+// checkedStatements returns what a CIB says, and checks that our own agents take their parameters in it.
+func checkedStatements(t *testing.T, cib string) map[string]bool {
 	t.Helper()
 	parsed, err := cibconfig.Parse([]byte(cib))
 	if err != nil {

@@ -26,41 +26,41 @@ func TestConfigurationsOfTheField(t *testing.T) {
 			if strings.HasSuffix(file, ".crm") {
 				crmsh = path
 			}
-			c := upWith(t, lab.Options{Cloud: lab.Novasim, Remotes: 2, Config: crmsh})
+			c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Remotes: 2, Config: crmsh})
 			cloud := []string{"--rebuild-time", "5s", "--resume-guests", "--instances", "compute-1=20"}
 			if file == "tripleo.pcs.sh" { // Train: nova-compute waits until forced_down is cleared
 				cloud = append(cloud, "--start-wrapper", "--forces-up-unchecked")
 			}
 			c.must(c.RestartNovasim(c.Context(), cloud...))
 			if crmsh == "" {
-				c.script(path)
+				c.runPcsScript(path)
 			}
 			if file == "osp.pcs.sh" {
 				// Its hook has no list of hosts: Pacemaker has to ask it, and it has to log in for that.
-				c.secret("fence-nova", "passwd")
-				c.secret("nova-evacuate", "password")
-				c.supervised()
+				c.makeSecret("fence-nova", "passwd")
+				c.makeSecret("nova-evacuate", "password")
+				c.awaitHealthySupervisor()
 			}
 			// Its exit code says that there are warnings: such a configuration can be better.
 			if out, err := c.Exec(c.Context(), "ctl1", "nova-evac", "check"); strings.Contains(out, "There is no ") || strings.Contains(out, "unknown parameter") || !strings.Contains(out, "nova-evacuate") {
 				c.Errorf("check does not know the resources for nova-evac's: %v\n%s", err, out)
 			}
 			c.must(c.Kill(c.Context(), "compute-1", "power"))
-			// Such a cluster has the host on at once. Then the host is fenced again, and the counts begin anew with the
-			// instances that are still on it. once checks that all have left.
-			if h := c.evacuated("compute-1"); h.Done != h.Total || h.Gen == 1 && h.Total != 20 {
+			// Such a cluster has the host on immediately. Then the host is fenced again, and the counts begin anew with
+			// the instances that are still on it. once checks that all have left.
+			if h := c.awaitEvacuated("compute-1"); h.Done != h.Total || h.Gen == 1 && h.Total != 20 {
 				c.Errorf("%+v", h)
 			}
-			c.check(20, "compute-1")
-			c.once(20)
-			c.letIn("compute-1")
+			c.requireNoViolations(20, "compute-1")
+			c.requireOneEvacuationEach(20)
+			c.awaitReturn("compute-1")
 			if h := c.host("compute-1"); !h.Up || h.Status != "enabled" || h.ForcedDown {
 				c.Errorf("it is back, and not let in: %+v", h)
 			}
-			c.told("compute-1")
+			c.awaitAttributeCleared("compute-1")
 			if file == "osp.pcs.sh" {
 				c.must(lab.Wait(c.Context(), time.Minute, "nova-compute, which waits for that, to be started", func(context.Context) error {
-					out, err := c.alive("crm_resource", "--resource", "nova-compute", "--locate")
+					out, err := c.execOnAnyController("crm_resource", "--resource", "nova-compute", "--locate")
 					if err == nil && !strings.Contains(out, "compute-1") {
 						err = errors.New(out)
 					}
@@ -76,13 +76,13 @@ func TestConfigurationsOfTheField(t *testing.T) {
 // nova-evac finishes the evacuation, and sends nothing twice.
 func TestWhatTheAgentsOfBeforeHaveBegunIsFinished(t *testing.T) {
 	const instances = 12
-	c := upWith(t, lab.Options{Cloud: lab.Novasim, Remotes: 2})
+	c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Remotes: 2})
 	if _, err := os.Stat("/usr/sbin/fence_evacuate"); err != nil {
 		c.Skipf("since Debian 13 the lab does not install it: %v", err)
 	}
-	c.must(c.Before(c.Context(), true))
+	c.must(c.UseOlderAgents(c.Context(), true))
 	c.must(c.LoadConfig(c.Context(), "testdata/field/crowbar.crm"))
-	// If a host is on at once, these agents have instances run twice, whatever follows them.
+	// If a host is on immediately, these agents have two guests of an instance run, whatever follows them.
 	_, err := c.Exec(c.Context(), "ctl1", "crm_attribute", "--name", "stonith-action", "--update", "off")
 	c.must(err)
 	c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "5s", "--resume-guests", "--instances", fmt.Sprintf("compute-1=%d", instances)))
@@ -109,56 +109,57 @@ func TestWhatTheAgentsOfBeforeHaveBegunIsFinished(t *testing.T) {
 		return nil
 	}))
 	// Pacemaker kills the agent in the middle of its call.
-	_, err = c.alive("crm", "resource", "stop", "nova-evacuate")
+	_, err = c.execOnAnyController("crm", "resource", "stop", "nova-evacuate")
 	c.must(err)
-	_, err = c.alive("crm_resource", "--wait", "--timeout", "120s")
+	_, err = c.execOnAnyController("crm_resource", "--wait", "--timeout", "120s")
 	c.must(err)
-	begun := c.attribute("compute-1")
-	c.must(c.Before(c.Context(), false))
-	_, err = c.alive("crm", "resource", "start", "nova-evacuate")
+	begun := c.evacuateAttribute("compute-1")
+	c.must(c.UseOlderAgents(c.Context(), false))
+	_, err = c.execOnAnyController("crm", "resource", "start", "nova-evacuate")
 	c.must(err)
-	c.evacuated("compute-1")
+	c.awaitEvacuated("compute-1")
 
 	before, now := sent()
 	if before < 3 || now == 0 || !strings.Contains(begun, "@") {
 		c.Errorf("it was half done: %d were sent before and %d by nova-evac, and the attribute was %s", before, now, begun)
 	}
-	c.check(instances, "compute-1")
-	c.once(instances)
-	c.letIn("compute-1")
-	c.told("compute-1")
+	c.requireNoViolations(instances, "compute-1")
+	c.requireOneEvacuationEach(instances)
+	c.awaitReturn("compute-1")
+	c.awaitAttributeCleared("compute-1")
 	if h := c.host("compute-1"); !h.Up || h.Status != "enabled" || h.ForcedDown {
 		c.Errorf("it is back, and not let in: %+v", h)
 	}
 }
 
-// attribute returns a host's node attribute `evacuate`, by which other resource agents go; empty: there is none.
-func (c *cluster) attribute(host string) string {
+// evacuateAttribute returns a host's node attribute `evacuate`, by which other resource agents go; empty: there is
+// none.
+func (c *cluster) evacuateAttribute(host string) string {
 	c.Helper()
 	// 78 says that there is none. One that Pacemaker has removed, as it does when it connects to a remote
 	// node, may still be shown, without a value.
-	out, err := c.alive("bash", "-c", "attrd_updater --name evacuate --node "+host+" --query || [ $? = 78 ]")
+	out, err := c.execOnAnyController("bash", "-c", "attrd_updater --name evacuate --node "+host+" --query || [ $? = 78 ]")
 	c.must(err)
 	_, value, _ := strings.Cut(out, `value="`)
 	value, _, _ = strings.Cut(value, `"`)
 	return value
 }
 
-// told waits until the attribute says that nothing is evacuated from a host, or is gone. The cluster
+// awaitAttributeCleared waits until the attribute says that nothing is evacuated from a host, or is gone. The cluster
 // forgets the attributes of a remote node when it connects to it again.
-func (c *cluster) told(host string) {
+func (c *cluster) awaitAttributeCleared(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), time.Minute, "those who wait for an evacuation to be told of its end", func(context.Context) error {
-		if now := c.attribute(host); now != "" && now != "no" {
+		if now := c.evacuateAttribute(host); now != "" && now != "no" {
 			return errors.New(now)
 		}
 		return nil
 	}))
 }
 
-// secret makes a parameter of an agent a secret of Pacemaker's. cibsecret would do that,
+// makeSecret makes a parameter of an agent a secret of Pacemaker's. cibsecret would do that,
 // but wants ssh between the controllers.
-func (c *cluster) secret(resource, parameter string) {
+func (c *cluster) makeSecret(resource, parameter string) {
 	c.Helper()
 	for _, node := range lab.Controllers {
 		_, err := c.Exec(c.Context(), node, "bash", "-c",
@@ -172,9 +173,9 @@ func (c *cluster) secret(resource, parameter string) {
 	c.must(err)
 }
 
-// script runs a script of pcs's commands on a controller, and waits until all that it has made
+// runPcsScript runs a script of pcs's commands on a controller, and waits until all that it has made
 // runs.
-func (c *cluster) script(path string) {
+func (c *cluster) runPcsScript(path string) {
 	c.Helper()
 	text, err := os.ReadFile(path)
 	c.must(err)
@@ -201,11 +202,11 @@ func (c *cluster) script(path string) {
 		c.Fatalf("%s: exit code %s\n%s", path, code, out)
 	}
 	c.must(c.WaitOnline(c.Context()))
-	c.supervised()
+	c.awaitHealthySupervisor()
 }
 
-// supervised waits until a supervisor is well.
-func (c *cluster) supervised() {
+// awaitHealthySupervisor waits until a supervisor is well.
+func (c *cluster) awaitHealthySupervisor() {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), time.Minute, "a supervisor to run", func(ctx context.Context) error {
 		var errs []error

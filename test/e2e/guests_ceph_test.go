@@ -17,7 +17,7 @@ import (
 
 // Real guests on Ceph, with the real Cinder, and the real Neutron on OVN.
 func TestGuestsOnCeph(t *testing.T) {
-	c := upWithGuests(t, lab.Ceph, true)
+	c := startLabWithGuests(t, lab.Ceph, true)
 	c.scenario("a host loses its power and its guests write and answer ping again",
 		powerCut("image-a", "image-b", "volume-a", "volume-b"))
 	c.scenario("guests without a disk or a network are named", brokenGuests)
@@ -64,8 +64,8 @@ func clientOnCinder(c *cluster) {
 		}
 	}
 	const device = "11111111-2222-3333-4444-555555555555"
-	c.operate("openstack", "port", "create", "--network", "lab", "--vnic-type", "direct", "--device", device, "--no-fixed-ip", "direct")
-	defer c.operate("openstack", "port", "delete", "direct")
+	c.runAsOperator("openstack", "port", "create", "--network", "lab", "--vnic-type", "direct", "--device", device, "--no-fixed-ip", "direct")
+	defer c.runAsOperator("openstack", "port", "delete", "direct")
 	if types, err := client.SpecialVNICs(c.Context()); err != nil || len(types) != 1 || !slices.Equal(types[device], []string{"direct"}) {
 		c.Errorf("the special ports are %v, %v", types, err)
 	}
@@ -77,20 +77,20 @@ func backingUp(c *cluster) {
 	const host = "compute-1"
 	guests := c.bootGuests(host, "image", "volume")
 	g := guests[1]
-	c.operate("cinder", "reset-state", "--state", "backing-up", g.Volume) // openstack does not offer this state
-	repair := c.burn(host)
-	c.until(host, 3*time.Minute, "to name the volume, when the other guest has moved", func(h status.Host) bool {
+	c.runAsOperator("cinder", "reset-state", "--state", "backing-up", g.Volume) // openstack does not offer this state
+	repair := c.killForGood(host)
+	c.awaitHost(host, 3*time.Minute, "to name the volume, when the other guest has moved", func(h status.Host) bool {
 		return h.Done == 1 && strings.Contains(h.WaitingFor, g.Volume+" is backing-up")
 	})
-	c.keepsEvacuating(host, 45*time.Second) // longer than four attempts take
-	c.is("requests during the backup", c.Actions(g.ID), 0)
+	c.requireNoneGivenUp(host, 45*time.Second) // longer than four attempts take
+	c.expectEqual("requests during the backup", c.Actions(g.ID), 0)
 
-	c.operate("openstack", "volume", "set", "--state", "in-use", g.Volume)
+	c.runAsOperator("openstack", "volume", "set", "--state", "in-use", g.Volume)
 	ended := time.Now()
-	c.runsAgain(guests, "compute-2", "compute-3")
-	boots := c.writes(g).Boots
+	c.requireRunningAgain(guests, "compute-2", "compute-3")
+	boots := c.awaitWrite(g).Boots
 	c.Logf("it writes %v after the end of the backup", boots[len(boots)-1].First.Sub(ended).Round(time.Second))
-	c.is("requests", c.Actions(g.ID), 1)
+	c.expectEqual("requests", c.Actions(g.ID), 1)
 	repair()
 }
 
@@ -102,8 +102,8 @@ func (c *cluster) cephLocksCommand() string {
 	script, err := os.ReadFile("../../crm-examples/ceph-locks.sh")
 	c.must(err)
 	for _, node := range lab.Controllers {
-		c.put(node, "/root/ceph.conf", conf)
-		c.put(node, "/root/ceph-locks", string(script))
+		c.writeFile(node, "/root/ceph.conf", conf)
+		c.writeFile(node, "/root/ceph-locks", string(script))
 		c.shell(node, "chmod 755 /root/ceph-locks")
 	}
 	return "/usr/bin/env CEPH_CONF=/root/ceph.conf /root/ceph-locks --id nova-evac"
@@ -133,16 +133,16 @@ func cephLocks(c *cluster) {
 	const host = "compute-1"
 	c.cephCaps("old")
 	command := c.cephLocksCommand()
-	c.parameter("before_evacuation", command+" before vms")
-	c.parameter("after_evacuation", command+" after")
+	c.setParameter("before_evacuation", command+" before vms")
+	c.setParameter("after_evacuation", command+" after")
 	guests, bystander := c.bootGuests(host, "image", "volume"), c.bootGuests("compute-2", "bystander")[0]
 	lock := func() string { return c.ceph("rbd", "lock", "ls", "vms/"+bystander.ID+"_disk") }
 	held := lock()
 
 	c.cutPower(host)
-	c.back(host)
-	c.runsAgain(guests, "compute-2", "compute-3")
-	if disk := c.writes(bystander); held == "" || lock() != held || len(disk.Boots) != 1 || disk.Boots[0].Errors != 0 {
+	c.awaitReturnOnNova(host)
+	c.requireRunningAgain(guests, "compute-2", "compute-3")
+	if disk := c.awaitWrite(bystander); held == "" || lock() != held || len(disk.Boots) != 1 || disk.Boots[0].Errors != 0 {
 		c.Errorf("a guest of another host had the lock %q, and has %q: its disk is %+v", held, lock(), disk)
 	}
 	c.bootGuests(host, "new") // it writes only if the host has left the blocklist
@@ -172,7 +172,7 @@ func cephWatches(c *cluster) {
 func twoWriters(c *cluster) {
 	const host = "compute-1"
 	g, api := c.bootGuests(host, "image")[0], c.nova()
-	c.is("force down", api.do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID, `{"forced_down":true}`), http.StatusOK)
-	c.is("evacuate", api.do(c, http.MethodPost, "/servers/"+g.ID+"/action", `{"evacuate":{}}`), http.StatusOK)
-	c.diskUntil(g, "to have two writers", func(d lab.Disk) bool { return d.TwoWriters })
+	c.expectEqual("force down", api.do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID, `{"forced_down":true}`), http.StatusOK)
+	c.expectEqual("evacuate", api.do(c, http.MethodPost, "/servers/"+g.ID+"/action", `{"evacuate":{}}`), http.StatusOK)
+	c.awaitDisk(g, "to have two writers", func(d lab.Disk) bool { return d.TwoWriters })
 }

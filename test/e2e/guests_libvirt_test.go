@@ -11,7 +11,7 @@ import (
 
 // Real guests with their disks in files. The hosts begin with one shared directory.
 func TestGuestsOnLibvirt(t *testing.T) {
-	c := upWithGuests(t, lab.SharedDisks, false)
+	c := startLabWithGuests(t, lab.SharedDisks, false)
 	c.scenario("a host loses its power and its guests write to their disks again", powerCut("a", "b", "c"))
 	c.scenario("libvirt behaves as the conformance suite says", libvirtConforms)
 	c.scenario("one host has its own disks", ownDisks)
@@ -19,7 +19,7 @@ func TestGuestsOnLibvirt(t *testing.T) {
 
 func libvirtConforms(c *cluster) {
 	const host = "compute-2"
-	c.back(host)
+	c.awaitReturnOnNova(host)
 	cloud := c.conformanceCloud()
 	cloud.Boot = func(ctx context.Context, n int, host string) (ids []string, err error) {
 		guests, err := c.BootGuests(ctx, host, slices.Repeat([]string{"guest"}, n)...)

@@ -13,8 +13,9 @@ import (
 )
 
 // rebuildsFail: no other host can start a guest, and each attempt leaves the instance's ports and volumes
-// pointing to its destination. That is retried until an operator disables those hosts. Started at home like that, a
-// guest is ACTIVE without a network. nova-evac names the commands that repair it, and the operator runs them verbatim.
+// pointing to its destination. That is retried until an operator disables those hosts. Started on its own host like
+// that, a guest is ACTIVE without a network. nova-evac names the commands that repair it, and the operator runs them
+// verbatim.
 func rebuildsFail(c *cluster) {
 	const host = "compute-1"
 	guests, others := c.bootGuests(host, "image", "volume"), []string{"compute-2", "compute-3"}
@@ -29,21 +30,21 @@ func rebuildsFail(c *cluster) {
 
 	c.cutPower(host)
 	for _, g := range guests {
-		c.statusIs(c.nova(), g, "ERROR", host)
+		c.awaitGuestStatus(c.nova(), g, "ERROR", host)
 	}
 	c.setStatus("disabled", others...)
 	defer c.setStatus("enabled", others...) // a Cleanup has no context any more
 	advice := c.repairAdvice(host, guests)
 	for _, g := range guests {
-		c.staysOff(g, host)
+		c.requireGuestOff(g, host)
 	}
 	dir := c.TempDir() // the hypervisors see it too, so nobody has to copy connector.json
 	for _, g := range guests {
 		c.Logf("status says: %s", advice[g.ID])
-		c.follow(advice[g.ID], dir, g, host)
+		c.followAdvice(advice[g.ID], dir, g, host)
 	}
-	c.back(host)
-	c.runsAgain(guests, host)
+	c.awaitReturnOnNova(host)
+	c.requireRunningAgain(guests, host)
 	volume := guests[1].Volume
 	if out, err := c.Operator(c.Context(), "openstack", "volume", "show", "-f", "json", "-c", "attachments", volume); err != nil ||
 		strings.Count(out, `"host_name"`) != 1 || !strings.Contains(out, `"host_name": "`+host+`"`) {
@@ -56,7 +57,7 @@ func (c *cluster) repairAdvice(host string, guests []guest) map[string]string {
 	c.Helper()
 	advice := map[string]string{}
 	c.must(lab.Wait(c.Context(), 10*time.Minute, "status to name the commands", func(context.Context) error {
-		out, err := c.alive("nova-evac", "status", "--instances", "--output", "json", host)
+		out, err := c.execOnAnyController("nova-evac", "status", "--instances", "--output", "json", host)
 		if err != nil {
 			return err
 		}
@@ -80,8 +81,8 @@ func (c *cluster) repairAdvice(host string, guests []guest) map[string]string {
 // adviceCommand matches one step of an advice: where to run a command, and the command.
 var adviceCommand = regexp.MustCompile(`(Run|Then|On [^:|]+): ((?:openstack|nova-manage) [^|]+)`)
 
-// follow runs the commands of an advice in a directory, each where the advice says.
-func (c *cluster) follow(advice, dir string, g guest, host string) {
+// followAdvice runs the commands of an advice in a directory, each where the advice says.
+func (c *cluster) followAdvice(advice, dir string, g guest, host string) {
 	c.Helper()
 	for _, step := range adviceCommand.FindAllStringSubmatch(advice, -1) {
 		command := []string{"env", "--chdir", dir, "sh", "-c", step[2]}
@@ -93,7 +94,7 @@ func (c *cluster) follow(advice, dir string, g guest, host string) {
 		}
 		c.must(err)
 		if strings.HasPrefix(step[2], "openstack server stop") { // it returns before the instance has stopped
-			c.statusIs(c.nova(), g, "SHUTOFF", host)
+			c.awaitGuestStatus(c.nova(), g, "SHUTOFF", host)
 		}
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// upWithGuests brings a lab with real guests up, for the time of the test.
-func upWithGuests(t *testing.T, disks string, ovn bool) *cluster {
+// startLabWithGuests brings a lab with real guests up, for the time of the test.
+func startLabWithGuests(t *testing.T, disks string, ovn bool) *cluster {
 	t.Helper()
-	return upWith(t, lab.Options{Cloud: lab.Nova, Guests: disks, OVN: ovn, Config: exampleForLab(t, lab.Nova, 3)})
+	return startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: disks, OVN: ovn, Config: exampleForLab(t, lab.Nova, 3)})
 }
 
 // guest is a real guest, with its disk as it was when the guest had begun to write.
@@ -28,14 +28,14 @@ type guest struct {
 func (c *cluster) bootGuests(host string, names ...string) []guest {
 	c.Helper()
 	for _, host := range lab.Hypervisors {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 	booted, err := c.BootGuests(c.Context(), host, names...)
 	c.must(err)
 	var guests []guest
 	for _, b := range booted {
 		g := guest{Guest: b}
-		g.before = c.writes(g)
+		g.before = c.awaitWrite(g)
 		guests = append(guests, g)
 	}
 	return guests
@@ -50,8 +50,8 @@ func (g guest) diskIn(all []lab.Disk) (lab.Disk, error) {
 	return own[0], nil
 }
 
-// diskUntil waits until a guest's disk is as wanted, and returns it.
-func (c *cluster) diskUntil(g guest, what string, is func(lab.Disk) bool) (disk lab.Disk) {
+// awaitDisk waits until a guest's disk is as wanted, and returns it.
+func (c *cluster) awaitDisk(g guest, what string, is func(lab.Disk) bool) (disk lab.Disk) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, g.Name+" "+what, func(ctx context.Context) error {
 		all, err := c.GuestDisks(ctx)
@@ -66,22 +66,22 @@ func (c *cluster) diskUntil(g guest, what string, is func(lab.Disk) bool) (disk 
 	return disk
 }
 
-// writes waits for a write of the guest that comes after this call, and returns its disk.
-func (c *cluster) writes(g guest) lab.Disk {
+// awaitWrite waits for a write of the guest that comes after this call, and returns its disk.
+func (c *cluster) awaitWrite(g guest) lab.Disk {
 	c.Helper()
 	now := time.Now()
-	return c.diskUntil(g, "to write", func(d lab.Disk) bool {
+	return c.awaitDisk(g, "to write", func(d lab.Disk) bool {
 		return len(d.Boots) > 0 && d.Boots[len(d.Boots)-1].Last.After(now)
 	})
 }
 
-// runsAgain checks that each guest has booted once more, on one of the hosts, and now writes to the disk
+// requireRunningAgain checks that each guest has booted once more, on one of the hosts, and now writes to the disk
 // that it had before; that no second copy has written; and that Nova and Neutron agree.
-func (c *cluster) runsAgain(guests []guest, hosts ...string) {
+func (c *cluster) requireRunningAgain(guests []guest, hosts ...string) {
 	c.Helper()
 	api := c.nova()
 	for _, g := range guests {
-		disk, first := c.writes(g), g.before.Boots[0]
+		disk, first := c.awaitWrite(g), g.before.Boots[0]
 		if disk.Store != g.before.Store || disk.Boots[0].Host != first.Host || !disk.Boots[0].First.Equal(first.First.Time) {
 			c.Fatalf("%s has lost its data: its disk was %+v, and is %+v", g.Name, g.before, disk)
 		}
@@ -89,7 +89,7 @@ func (c *cluster) runsAgain(guests []guest, hosts ...string) {
 		if len(disk.Boots) != 2 || disk.TwoWriters || boot.Errors != 0 || !slices.Contains(hosts, boot.Host) {
 			c.Errorf("%s was to boot once more, on one of %v: its disk is %+v", g.Name, hosts, disk)
 		}
-		c.statusIs(api, g, "ACTIVE", boot.Host)
+		c.awaitGuestStatus(api, g, "ACTIVE", boot.Host)
 		if g.Address != "" {
 			c.must(lab.Wait(c.Context(), time.Minute, g.Name+" to answer ping", func(ctx context.Context) error {
 				return c.Ping(ctx, g.Guest)
@@ -98,8 +98,8 @@ func (c *cluster) runsAgain(guests []guest, hosts ...string) {
 	}
 }
 
-// statusIs waits until Nova has an instance in a status on a host, without a task.
-func (c *cluster) statusIs(api novaAPI, g guest, status, host string) {
+// awaitGuestStatus waits until Nova has an instance in a status on a host, without a task.
+func (c *cluster) awaitGuestStatus(api novaAPI, g guest, status, host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, g.Name+" to be "+status+" on "+host, func(context.Context) error {
 		if s := api.server(c, g.ID); s.Status != status || s.Task != nil || s.Host != host {
@@ -119,10 +119,10 @@ func (c *cluster) cutPower(host string) {
 	}))
 }
 
-// timeline cuts a host's power, waits until its guests work and it is in service again, and logs
+// cutPowerAndLogTimeline cuts a host's power, waits until its guests work and it is in service again, and logs
 // how many seconds after the cut each step came. A write has the time of the guest's clock; the other
 // steps are polled, and so are seen a few seconds late on a busy machine.
-func (c *cluster) timeline(host string, guests []guest) {
+func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 	c.Helper()
 	api, cut := c.nova(), time.Now()
 	c.cutPower(host)
@@ -149,7 +149,7 @@ func (c *cluster) timeline(host string, guests []guest) {
 			}
 		}
 		if pending == nil {
-			step(host+" in service", func() bool { return c.statusWithout(host+" ") == nil })
+			step(host+" in service", func() bool { return c.checkStatusLacks(host+" ") == nil })
 		}
 		if pending != nil {
 			return fmt.Errorf("not yet: %s", strings.Join(pending, ", "))
@@ -157,7 +157,7 @@ func (c *cluster) timeline(host string, guests []guest) {
 		return nil
 	}))
 	for _, g := range guests {
-		boots := c.writes(g).Boots
+		boots := c.awaitWrite(g).Boots
 		reached[g.Name+" writes"] = boots[len(boots)-1].First.Time
 	}
 	var lines []string
@@ -174,11 +174,11 @@ func powerCut(names ...string) func(c *cluster) {
 	return func(c *cluster) {
 		const host = "compute-1"
 		guests := c.bootGuests(host, names...)
-		c.timeline(host, guests)
-		c.back(host)
+		c.cutPowerAndLogTimeline(host, guests)
+		c.awaitReturnOnNova(host)
 		// Only now: a returning host deletes the disks that it takes for its own.
-		c.runsAgain(guests, "compute-2", "compute-3")
-		c.reportedAsWorking(host, guests)
+		c.requireRunningAgain(guests, "compute-2", "compute-3")
+		c.requireReportedAsWorking(host, guests)
 		domains, err := c.OnHypervisor(c.Context(), host, "virsh", "list", "--all", "--uuid")
 		c.must(err)
 		if strings.TrimSpace(domains) != "" {

@@ -31,7 +31,7 @@ func brokenGuests(c *cluster) {
 	// The locks keep all guests from being verified while the other faults are set up.
 	on := map[string][]guest{}
 	for _, g := range guests {
-		dest := c.arrives(g, host)
+		dest := c.awaitArrival(g, host)
 		on[dest] = append(on[dest], g)
 	}
 	fuller := slices.MaxFunc([]string{"compute-2", isolated}, func(a, b string) int { return len(on[a]) - len(on[b]) })
@@ -39,7 +39,7 @@ func brokenGuests(c *cluster) {
 		c.Fatal("the scheduler was to use both hosts")
 	}
 	locked, unbound, unwired := on[fuller][0], on[fuller][1], on[fuller][2]
-	c.operate("openstack", "port", "set", "--host", host, unbound.Port)
+	c.runAsOperator("openstack", "port", "set", "--host", host, unbound.Port)
 	_, err := c.OnHypervisor(c.Context(), fuller, "ovs-vsctl", "remove", "interface", "tap"+unwired.Port[:11], "external_ids", "iface-id")
 	c.must(err)
 	for _, g := range guests {
@@ -64,7 +64,7 @@ func brokenGuests(c *cluster) {
 	}))
 	c.restartSupervisors()
 	found := c.awaitFindings(host, want, len(guests)-len(want))
-	shown, err := c.alive("nova-evac", "status", "--instances")
+	shown, err := c.execOnAnyController("nova-evac", "status", "--instances")
 	c.must(err)
 	c.Log(shown)
 	if !strings.HasPrefix(shown, "YOU HAVE TO ACT") {
@@ -83,14 +83,14 @@ func brokenGuests(c *cluster) {
 		case unbound.ID:
 			// If OVN claims the port before Neutron has finished the request, Neutron 21 leaves its status DOWN.
 			c.ovnController(fuller, "debug/pause")
-			c.operate(strings.Fields(command)...)
+			c.runAsOperator(strings.Fields(command)...)
 			c.ovnController(fuller, "debug/resume")
 		}
 	}
 	uplink(c.Context(), "add-port")
 	c.awaitFindings(host, map[string]verify.Cause{unwired.ID: verify.PortDown}, len(guests)-1)
-	c.do("nova-evac", "forget", "--findings", host)
-	c.back(host)
+	c.mustRun("nova-evac", "forget", "--findings", host)
+	c.awaitReturnOnNova(host)
 }
 
 // healthyGuests evacuates enough guests to keep Nova, Ceph and OVN busy for minutes.
@@ -103,10 +103,10 @@ func healthyGuests(c *cluster) {
 	guests := c.bootGuests(host, names...)
 	c.cutPower(host)
 	for _, g := range guests {
-		c.arrives(g, host)
+		c.awaitArrival(g, host)
 	}
-	c.back(host)
-	c.reportedAsWorking(host, guests)
+	c.awaitReturnOnNova(host)
+	c.requireReportedAsWorking(host, guests)
 	for _, node := range lab.Controllers {
 		for _, e := range c.findingEvents(node) {
 			if slices.ContainsFunc(guests, func(g guest) bool { return g.ID == e.Instance }) {
@@ -116,11 +116,11 @@ func healthyGuests(c *cluster) {
 	}
 }
 
-// reportedAsWorking checks that the report has each guest as working, and that the gap in the guest's own writes lies
-// within the report's bounds for its outage. It logs how wide those are.
-func (c *cluster) reportedAsWorking(host string, guests []guest) {
+// requireReportedAsWorking checks that the report has each guest as working, and that the gap in the guest's own writes
+// lies within the report's bounds for its outage. It logs how wide those are.
+func (c *cluster) requireReportedAsWorking(host string, guests []guest) {
 	c.Helper()
-	out, err := c.alive("nova-evac", "report", "--output", "json", host)
+	out, err := c.execOnAnyController("nova-evac", "report", "--output", "json", host)
 	c.must(err)
 	type instance struct {
 		ID           string
@@ -152,8 +152,8 @@ func (c *cluster) reportedAsWorking(host string, guests []guest) {
 	c.Log("\n" + strings.Join(lines, "\n"))
 }
 
-// arrives waits until Nova has a guest as ACTIVE on another host than from, and returns that host.
-func (c *cluster) arrives(g guest, from string) (host string) {
+// awaitArrival waits until Nova has a guest as ACTIVE on another host than from, and returns that host.
+func (c *cluster) awaitArrival(g guest, from string) (host string) {
 	c.Helper()
 	api := c.nova()
 	c.must(lab.Wait(c.Context(), 10*time.Minute, g.Name+" to arrive", func(context.Context) error {
@@ -228,8 +228,8 @@ func (c *cluster) ovnController(host, command string) {
 	c.must(err)
 }
 
-// operate runs an operator's command beside the cloud.
-func (c *cluster) operate(args ...string) {
+// runAsOperator runs an operator's command beside the cloud.
+func (c *cluster) runAsOperator(args ...string) {
 	c.Helper()
 	_, err := c.Operator(c.Context(), args...)
 	c.must(err)

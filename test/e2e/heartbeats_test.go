@@ -16,7 +16,7 @@ import (
 func TestRabbitMQRestart(t *testing.T) {
 	const outage = 12 * time.Minute
 	hosts := []string{"compute-1", "compute-2", "compute-3"}
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	var ids []string
 	for _, host := range hosts {
 		ids = append(ids, c.boot(2, host)...)
@@ -47,7 +47,7 @@ func TestRabbitMQRestart(t *testing.T) {
 		}
 		return fmt.Errorf("it has lasted %v", time.Since(stopped).Truncate(time.Minute))
 	}))
-	out, err := c.alive("nova-evac", "status")
+	out, err := c.execOnAnyController("nova-evac", "status")
 	c.must(err)
 	if !strings.HasPrefix(out, "WARNING") || strings.Count(out, "Check RabbitMQ") != 1 {
 		t.Errorf("one cause should be one warning: %s", out)
@@ -57,15 +57,15 @@ func TestRabbitMQRestart(t *testing.T) {
 	awaitState("up")
 	c.awaitAllProtected()
 	c.must(allHavePower())
-	c.allRun(ids)
-	c.is("evacuations", c.evacuationsOf(ids), 0)
+	c.requireAllRunning(ids)
+	c.expectEqual("evacuations", c.evacuationsOf(ids), 0)
 }
 
 // awaitAllProtected waits until the headline of status accounts for the three remote nodes as protected.
 func (c *cluster) awaitAllProtected() {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "all hosts to be protected", func(context.Context) error {
-		out, err := c.alive("nova-evac", "status")
+		out, err := c.execOnAnyController("nova-evac", "status")
 		if err == nil && !strings.Contains(out, "3 of 3 hosts are protected") {
 			err = fmt.Errorf("status says: %s", out)
 		}

@@ -21,7 +21,7 @@ import (
 // TestKolla follows the kolla-ansible section of docs/deployments.md on a cluster that is configured as the hacluster
 // role leaves it. The lab's nodes stand in for the containers.
 func TestKolla(t *testing.T) {
-	k := newKolla(upWith(t, lab.Options{Cloud: lab.Novasim, IPMI: true}))
+	k := newKolla(startLabWith(t, lab.Options{Cloud: lab.Novasim, IPMI: true}))
 	k.runRole()
 	k.must(k.WaitOnline(k.Context()))
 
@@ -32,7 +32,7 @@ func TestKolla(t *testing.T) {
 	}
 	k.follow("--auth-url")
 	k.follow("log_file")
-	k.fresh(map[string]int{"compute-1": 5})
+	k.reset(map[string]int{"compute-1": 5})
 	k.run(strings.TrimSpace(k.take("nova-evac check")) + " || [ $? = 6 ]") // a warning: Nova's compute-4 is not a node
 	for _, f := range k.findings() {
 		if f.Severity == "broken" || f.Severity == "warning" && f.About != "compute-4" {
@@ -41,11 +41,11 @@ func TestKolla(t *testing.T) {
 	}
 
 	k.must(k.Kill(k.Context(), "compute-1", "power"))
-	k.evacuated("compute-1")
-	k.letIn("compute-1")
-	k.check(5, "compute-1")
-	k.once(5)
-	k.do("grep", "-q", "compute-1", kollaLog)
+	k.awaitEvacuated("compute-1")
+	k.awaitReturn("compute-1")
+	k.requireNoViolations(5, "compute-1")
+	k.requireOneEvacuationEach(5)
+	k.mustRun("grep", "-q", "compute-1", kollaLog)
 	k.must(k.WaitOnline(k.Context()))
 
 	// A reconfigure that the operator has not prepared for. The advice of check and status has to work here.
@@ -128,8 +128,8 @@ func newKolla(c *cluster) *kolla {
 			cp /usr/sbin/ipmi-password /root/nova-evac/
 			install -d -o hacluster -g haclient -m 2775 /var/log/kolla /var/log/kolla/hacluster
 			install -o hacluster -g haclient -m 664 /dev/null `+kollaLog) // as after a restart of the container
-		k.put(node, "/root/nova-evac/password", lab.Password+"\n")
-		k.put(node, "/root/nova-evac/ca.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: anyCA.Certificate().Raw})))
+		k.writeFile(node, "/root/nova-evac/password", lab.Password+"\n")
+		k.writeFile(node, "/root/nova-evac/ca.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: anyCA.Certificate().Raw})))
 	}
 	return k
 }
@@ -146,9 +146,9 @@ func (k *kolla) in(node, script string) string {
 // nodes into the resources, so the ids matter: they are those of the role.
 func (k *kolla) runRole() {
 	k.Helper()
-	k.do("crm_attribute", "--name", "stonith-enabled", "--update", "false")
+	k.mustRun("crm_attribute", "--name", "stonith-enabled", "--update", "false")
 	for _, node := range kollaComputes {
-		k.do("cibadmin", "--modify", "--scope", "resources", "--xml-text", fmt.Sprintf(
+		k.mustRun("cibadmin", "--modify", "--scope", "resources", "--xml-text", fmt.Sprintf(
 			`<resources><primitive id="%[1]s" class="ocf" provider="pacemaker" type="remote">`+
 				`<instance_attributes id="%[1]s-instance_attributes">`+
 				`<nvpair id="%[1]s-instance_attributes-server" name="server" value="%[2]s.%[3]d"/></instance_attributes>`+
@@ -201,7 +201,7 @@ func (k *kolla) createFenceDevices() {
 	k.must(err)
 	command := k.take("fence-device.xml")
 	for node, address := range k.addresses {
-		k.put("ctl1", "/root/fence-device.xml", strings.NewReplacer(
+		k.writeFile("ctl1", "/root/fence-device.xml", strings.NewReplacer(
 			`"623"`, fmt.Sprintf(`"%d"`, 7000+address), "/etc/nova-evac/", "/root/nova-evac/").Replace(string(template)))
 		k.run(strings.NewReplacer("ipmi-compute-1.example.org", k.network+".254", "compute-1", node).Replace(command))
 	}
@@ -263,6 +263,6 @@ func (k *kolla) expectRestored() {
 	k.expectFencing("true")
 	k.in("ctl1", "nova-evac setup --diff")
 	k.in("ctl1", "crm_resource --wait --timeout 240s")
-	k.unnamed(string(status.Unprotected))
-	k.unnamed(string(status.Unfenced))
+	k.awaitNotListed(string(status.Unprotected))
+	k.awaitNotListed(string(status.Unfenced))
 }

@@ -15,7 +15,7 @@ import (
 // failed start on every controller, which never happens with the timeouts that the cluster has before setup.
 func TestFiveControllers(t *testing.T) {
 	const host, instances = "compute-1", 10
-	three, err := os.ReadFile(withoutUs(t, 3))
+	three, err := os.ReadFile(exampleWithoutNovaEvac(t, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,18 +23,18 @@ func TestFiveControllers(t *testing.T) {
 		"op monitor interval=20s", "op monitor interval=20s meta failure-timeout=120s").Replace(string(three)) +
 		"primitive ipmi-ctl4 stonith:fence_lab params pcmk_host_list=ctl4\n" +
 		"primitive ipmi-ctl5 stonith:fence_lab params pcmk_host_list=ctl5\n"
-	c := upWith(t, lab.Options{Controllers: 5, Config: (&cluster{T: t}).file(config)})
+	c := startLabWith(t, lab.Options{Controllers: 5, Config: (&cluster{T: t}).writeConfig(config)})
 	c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "5s", "--instances", fmt.Sprintf("%s=%d", host, instances)))
 	for n := 1; n <= 5; n++ {
-		c.put(fmt.Sprint("ctl", n), passwordFile, lab.Password+"\n")
+		c.writeFile(fmt.Sprint("ctl", n), passwordFile, lab.Password+"\n")
 	}
 	const starts = `cibadmin --query --xpath "//lrm_resource[@type='remote']/*[@operation='start']" | grep -o 'call-id="[0-9]*"'`
-	before, err := c.alive("sh", "-c", starts)
+	before, err := c.execOnAnyController("sh", "-c", starts)
 	c.must(err)
 	if said, code := c.setup("", "--apply", "--yes", "--save", "/root/undo.xml"); code != 0 {
 		t.Fatalf("exit code %d: %s", code, said)
 	}
-	if after, err := c.alive("sh", "-c", starts); err != nil || after != before {
+	if after, err := c.execOnAnyController("sh", "-c", starts); err != nil || after != before {
 		t.Errorf("the new timeouts have restarted connections: %s, then %s, %v", before, after, err)
 	}
 	controller := c.connectFrom(host, true)
@@ -43,14 +43,14 @@ func TestFiveControllers(t *testing.T) {
 	c.must(c.Kill(c.Context(), host, "power"))
 	died := time.Now()
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "Pacemaker to fence "+host, func(context.Context) error {
-		_, err := c.alive("sh", "-c", "stonith_admin --history "+host+" --output-as=xml | grep pacemaker-controld | grep -q success")
+		_, err := c.execOnAnyController("sh", "-c", "stonith_admin --history "+host+" --output-as=xml | grep pacemaker-controld | grep -q success")
 		return err
 	}))
 	t.Logf("%s is fenced after %v", host, time.Since(died).Round(time.Second))
-	c.evacuated(host)
+	c.awaitEvacuated(host)
 	t.Logf("%s is evacuated after %v", host, time.Since(died).Round(time.Second))
-	c.check(instances, host)
+	c.requireNoViolations(instances, host)
 	for _, healthy := range []string{"compute-2", "compute-3"} {
-		c.is("power cuts of "+healthy, c.powerCuts(healthy), 0)
+		c.expectEqual("power cuts of "+healthy, c.powerCuts(healthy), 0)
 	}
 }

@@ -26,25 +26,25 @@ var computes = []string{"compute-1", "compute-2", "compute-3", "compute-4"}
 
 // The real Nova behaves as the conformance suite says, and as the simulated cloud does.
 func TestConformanceOfTheRealNova(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
 	conformance.Run(t, c.conformanceCloud())
 }
 
 func (c *cluster) conformanceCloud() conformance.Cloud {
 	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
-		Boot: c.Boot, Group: c.Group, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
-		Thaw: c.Thaw, Volume: c.Volume, Knob: c.Knob, Guests: c.Guests, SoftDelete: c.SoftDelete}
+		Boot: c.Boot, Group: c.BootGroup, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
+		Thaw: c.Thaw, Volume: c.SetVolumeStatus, Knob: c.SetKnob, Guests: c.Guests, SoftDelete: c.SoftDelete}
 }
 
 func TestClusterWithRealNova(t *testing.T) {
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	const servers = 20
 	for _, host := range computes {
-		c.must(c.Knob(host, "spawn_delay", "3"))
-		c.must(c.Knob(host, "resume_guests", "yes")) // the worst case: a host that boots starts its guests
+		c.must(c.SetKnob(host, "spawn_delay", "3"))
+		c.must(c.SetKnob(host, "resume_guests", "yes")) // the worst case: a host that boots starts its guests
 	}
-	c.Run("agents", func(t *testing.T) { agents(t, c) })
-	c.Run("pcs makes of its example what crmsh makes of its own", func(t *testing.T) { examples(t, c) })
+	c.Run("agents", func(t *testing.T) { testAgentMetadata(t, c) })
+	c.Run("pcs makes of its example what crmsh makes of its own", func(t *testing.T) { testExamples(t, c) })
 	run := c.scenario
 	for _, s := range []struct {
 		name, host string
@@ -56,41 +56,41 @@ func TestClusterWithRealNova(t *testing.T) {
 		{"the owner's controller loses power half-way", "compute-2", func(c *cluster, host string, ids []string) {
 			// Three instances arrive. The others are held as they start, and take all
 			// slots. So the last one is not sent.
-			release := c.held(slices.Sorted(slices.Values(ids))[3:])
+			release := c.holdSpawns(slices.Sorted(slices.Values(ids))[3:])
 			defer release()
 			c.must(c.Kill(c.Context(), host, "power"))
-			owner := c.owner(host, 3)
+			owner := c.awaitOwner(host, 3)
 			c.must(c.Kill(c.Context(), owner, "power"))
-			c.until(host, time.Minute, "to have another owner", func(h status.Host) bool { return h.Owner != "" && h.Owner != owner })
+			c.awaitHost(host, time.Minute, "to have another owner", func(h status.Host) bool { return h.Owner != "" && h.Owner != owner })
 		}},
 		{"a host that is on again at once, with no gate, is fenced again and stays off until its instances have left",
 			"compute-3", func(c *cluster, host string, _ []string) {
-				c.remapped()
+				c.powerOnAfterFencing()
 				c.must(c.Kill(c.Context(), host, "power"))
-				c.until(host, time.Minute, "to be fenced a second time", func(h status.Host) bool { return h.Gen == 2 })
+				c.awaitHost(host, time.Minute, "to be fenced a second time", func(h status.Host) bool { return h.Gen == 2 })
 			}},
 	} {
 		run(s.name, func(c *cluster) {
 			ids, err := c.Boot(c.Context(), servers, s.host)
 			c.must(err)
-			c.onceAtAnyMoment(ids)
+			c.watchForSplitBrain(ids)
 			start := time.Now()
 			s.dies(c, s.host, ids)
 			// If the host was fenced a second time, the counts have begun anew.
-			h := c.evacuated(s.host)
+			h := c.awaitEvacuated(s.host)
 			if h.Gen == 1 && h.Done != servers || h.Failed+h.Skipped != 0 || h.Done != h.Total {
 				c.Errorf("%+v", h)
 			}
 			c.Logf("evacuated %v after the power cut", time.Since(start).Round(time.Second))
-			c.onceOnNova(ids, s.host)
-			c.reported(ids, h)
-			c.back(s.host)
+			c.requireEvacuatedOnce(ids, s.host)
+			c.requireReportedDowntimes(ids, h)
+			c.awaitReturnOnNova(s.host)
 			c.Logf("let in %v after the power cut", time.Since(start).Round(time.Second))
-			c.onceOnNova(ids, s.host)
+			c.requireEvacuatedOnce(ids, s.host)
 		})
 	}
 	run("Nova's API hangs, and later carries out evacuations for which nobody waits any more", apiHangs)
-	run("Nova is away during the fencing, and the host is back with its guests before that", novaAway)
+	run("Nova is away during the fencing, and the host is back with its guests before that", novaIsUnreachable)
 	run("supervisors that come late let the guests of a host run, and take it back", lateSupervisors)
 	run("a host that boots finds old requests, and leaves no instance in error", oldRequests)
 	run("a host that is on again at once waits behind the gate, is let in, and takes new instances", behindTheGate)
@@ -103,20 +103,21 @@ func TestClusterWithRealNova(t *testing.T) {
 func (c *cluster) scenario(name string, test func(c *cluster)) {
 	c.Run(name, func(t *testing.T) {
 		c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
-		c.clear()
+		c.deleteAllServers()
 		start := time.Now()
 		test(c)
 		t.Logf("took %v", time.Since(start).Round(time.Second))
 	})
 }
 
-// reported checks that the report tells for how long each instance was down, to a second: from the last fencing of its
-// host to the start of its guest. Both moments were recorded, so it does not matter how busy the machine is.
-func (c *cluster) reported(ids []string, h status.Host) {
+// requireReportedDowntimes checks that the report tells for how long each instance was down, to a second: from the last
+// fencing of its host to the start of its guest. Both moments were recorded, so it does not matter how busy the machine
+// is.
+func (c *cluster) requireReportedDowntimes(ids []string, h status.Host) {
 	c.Helper()
 	var out string
 	c.must(lab.Wait(c.Context(), time.Minute, "a busy Nova to answer the report", func(context.Context) (err error) {
-		out, err = c.alive("nova-evac", "report", "--output", "json", h.Host)
+		out, err = c.execOnAnyController("nova-evac", "report", "--output", "json", h.Host)
 		return err
 	}))
 	var r struct {
@@ -129,7 +130,7 @@ func (c *cluster) reported(ids []string, h status.Host) {
 	c.must(json.Unmarshal([]byte(out), &r))
 	started := map[string]time.Time{}
 	for _, host := range computes {
-		on, err := c.Started(host)
+		on, err := c.GuestStartTimes(host)
 		c.must(err)
 		maps.Copy(started, on)
 	}
@@ -149,26 +150,26 @@ func (c *cluster) reported(ids []string, h status.Host) {
 	c.Logf("the report's downtimes are off by %v to %v; it lacks %q", least.Round(time.Millisecond), most.Round(time.Millisecond), r.Lacks)
 }
 
-// held has no host start the guests of these instances until they are released.
-func (c *cluster) held(ids []string) (release func()) {
+// holdSpawns has no host start the guests of these instances until they are released.
+func (c *cluster) holdSpawns(ids []string) (release func()) {
 	c.Helper()
 	hold := func(which string) {
 		for _, host := range computes {
-			c.must(c.Knob(host, "spawn_hang", which))
+			c.must(c.SetKnob(host, "spawn_hang", which))
 		}
 	}
 	hold(strings.Join(ids, " "))
 	return sync.OnceFunc(func() { hold("") })
 }
 
-// clear has Nova delete all servers.
-func (c *cluster) clear() {
+// deleteAllServers has Nova delete all servers.
+func (c *cluster) deleteAllServers() {
 	c.Helper()
 	c.must(c.Clear(c.Context()))
 }
 
-// remapped has Pacemaker power fenced hosts on again at once, for the time of the test.
-func (c *cluster) remapped() {
+// powerOnAfterFencing has Pacemaker power fenced hosts on again immediately, for the time of the test.
+func (c *cluster) powerOnAfterFencing() {
 	c.Helper()
 	set := func(ctx context.Context, action string) {
 		_, err := c.Exec(ctx, "ctl1", "crm_attribute", "--name", "stonith-action", "--update", action)
@@ -178,9 +179,9 @@ func (c *cluster) remapped() {
 	c.Cleanup(func() { set(context.Background(), "off") })
 }
 
-// parameter sets a parameter of the supervisors, for the time of the test: Pacemaker
+// setParameter sets a parameter of the supervisors, for the time of the test: Pacemaker
 // restarts them.
-func (c *cluster) parameter(name, value string) {
+func (c *cluster) setParameter(name, value string) {
 	c.Helper()
 	change := func(ctx context.Context, args ...string) {
 		before := map[string]string{}
@@ -212,9 +213,9 @@ func (c *cluster) parameter(name, value string) {
 	c.Cleanup(func() { change(context.Background(), "--delete-parameter", name) })
 }
 
-// patientHook has the fence hook wait for a busy Nova, for the time of the test. Otherwise it gives up
+// extendHookTimeout has the fence hook wait for a busy Nova, for the time of the test. Otherwise it gives up
 // after five seconds, and supervisors tell Nova that a host is down.
-func (c *cluster) patientHook() {
+func (c *cluster) extendHookTimeout() {
 	c.Helper()
 	change := func(ctx context.Context, args ...string) {
 		_, err := c.Lab.Exec(ctx, "ctl1", append([]string{"crm_resource", "--resource", "fence-nova"}, args...)...)
@@ -224,9 +225,9 @@ func (c *cluster) patientHook() {
 	c.Cleanup(func() { change(context.Background(), "--delete-parameter", "nova_timeout") })
 }
 
-// onceAtAnyMoment asks the hypervisors twice a second, until the test ends, whether one of
+// watchForSplitBrain asks the hypervisors twice a second, until the test ends, whether one of
 // these instances runs on two hosts.
-func (c *cluster) onceAtAnyMoment(ids []string) {
+func (c *cluster) watchForSplitBrain(ids []string) {
 	ended := make(chan struct{})
 	ctx, stop := context.WithCancel(c.Context())
 	go func() {
@@ -255,8 +256,8 @@ func (c *cluster) onceAtAnyMoment(ids []string) {
 	c.Cleanup(func() { stop(); <-ended })
 }
 
-// resumed waits until a host that boots has started its guests.
-func (c *cluster) resumed(host string, ids []string) {
+// awaitGuestsResumed waits until a host that boots has started its guests.
+func (c *cluster) awaitGuestsResumed(host string, ids []string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 2*time.Minute, host+" to run its guests again", func(context.Context) error {
 		on, err := c.Guests(host)
@@ -268,10 +269,10 @@ func (c *cluster) resumed(host string, ids []string) {
 }
 
 // apiHangs has Nova's API hang from the first evacuation on, until supervisors have given up the others. When the API
-// goes on, it may answer a look before it has carried out all evacuations (seen: two of fifteen came later).
+// goes on, it may answer a poll before it has carried out all evacuations (seen: two of fifteen came later).
 func apiHangs(c *cluster) {
 	const host, inFlight = "compute-1", 16
-	c.back(host)
+	c.awaitReturnOnNova(host)
 	ids, err := c.Boot(c.Context(), inFlight+4, host)
 	c.must(err)
 	ended := func(how string) (requests int) {
@@ -285,7 +286,7 @@ func apiHangs(c *cluster) {
 	const accepted, givenUp = "evacuation accepted", "evacuate instance"
 	all, lost := ended(accepted+"|"+givenUp), ended(givenUp) // those of other tests count, too
 	api, first := c.nova(), slices.Min(ids)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.Kill(c.Context(), host, "power"))
 	c.must(lab.Wait(c.Context(), time.Minute, first+" to be sent", func(context.Context) error {
 		if s := api.server(c, first); s.Status != "REBUILD" && s.Host == host {
@@ -304,52 +305,52 @@ func apiHangs(c *cluster) {
 	}))
 	c.Logf("%d of %d requests were given up", ended(givenUp)-lost, inFlight)
 	c.must(thaw())
-	if h := c.evacuated(host); h.Done != len(ids) {
+	if h := c.awaitEvacuated(host); h.Done != len(ids) {
 		c.Errorf("%+v", h)
 	}
-	c.onceOnNova(ids, host)
+	c.requireEvacuatedOnce(ids, host)
 }
 
-// novaAway has a host boot at once, and start its guests, while Nova's API hangs. So nobody can tell Nova that the host
-// was down. When Nova answers again, supervisors leave the instances alone.
-func novaAway(c *cluster) {
+// novaIsUnreachable has a host boot immediately, and start its guests, while Nova's API hangs. So nobody can tell Nova
+// that the host was down. When Nova answers again, supervisors leave the instances alone.
+func novaIsUnreachable(c *cluster) {
 	const host = "compute-2"
-	c.back(host)
-	c.remapped()
+	c.awaitReturnOnNova(host)
+	c.powerOnAfterFencing()
 	ids, err := c.Boot(c.Context(), 10, host)
 	c.must(err)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.Freeze("api"))
 	thaw := sync.OnceValue(func() error { return c.Thaw("api") })
 	defer thaw()
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.resumed(host, ids)
+	c.awaitGuestsResumed(host, ids)
 	// The lab boots faster than any machine. Supervisors would fence a host again that cannot have booted.
-	c.until(host, 2*time.Minute, "to be on again for a while",
+	c.awaitHost(host, 2*time.Minute, "to be on again for a while",
 		func(h status.Host) bool { return h.Power == "on" && time.Since(h.Since) > 45*time.Second })
-	before, err := c.Heard(c.Context(), host)
+	before, err := c.LastHeartbeat(c.Context(), host)
 	c.must(err)
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "Nova to hear from "+host, func(ctx context.Context) error {
-		heard, err := c.Heard(ctx, host)
+		heard, err := c.LastHeartbeat(ctx, host)
 		if err == nil && !heard.After(before) {
 			err = fmt.Errorf("it last has at %s", heard)
 		}
 		return err
 	}))
 	c.must(thaw())
-	c.back(host)
-	c.stillThere(ids, host)
+	c.awaitReturnOnNova(host)
+	c.requireOnlyOn(ids, host)
 }
 
-// lateSupervisors has a host boot at once, and run its guests, while no supervisor runs. Supervisors that
+// lateSupervisors has a host boot immediately, and run its guests, while no supervisor runs. Supervisors that
 // start then send nothing, end no guest, and return the host to service.
 func lateSupervisors(c *cluster) {
 	const host = "compute-2"
-	c.back(host)
-	c.remapped()
+	c.awaitReturnOnNova(host)
+	c.powerOnAfterFencing()
 	ids, err := c.Boot(c.Context(), 8, host)
 	c.must(err)
-	_, err = c.alive("crm_resource", "--resource", "nova-evacuate-clone", "--meta", "--set-parameter", "target-role", "--parameter-value", "Stopped")
+	_, err = c.execOnAnyController("crm_resource", "--resource", "nova-evacuate-clone", "--meta", "--set-parameter", "target-role", "--parameter-value", "Stopped")
 	c.must(err)
 	start := sync.OnceFunc(func() {
 		_, err := c.Lab.Exec(context.Background(), "ctl1", "crm_resource", "--resource", "nova-evacuate-clone", "--meta",
@@ -358,25 +359,25 @@ func lateSupervisors(c *cluster) {
 	})
 	defer start()
 	c.must(lab.Wait(c.Context(), time.Minute, "the supervisors to stop", func(context.Context) error {
-		out, err := c.alive("crm_resource", "--resource", "nova-evacuate-clone", "--locate")
+		out, err := c.execOnAnyController("crm_resource", "--resource", "nova-evacuate-clone", "--locate")
 		if err == nil && strings.Contains(out, "is running on") {
 			err = errors.New(out)
 		}
 		return err
 	}))
-	c.patientHook()
+	c.extendHookTimeout()
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.resumed(host, ids)
+	c.awaitGuestsResumed(host, ids)
 	// That is longer than a boot. Supervisors would fence a host again that cannot have booted.
-	c.until(host, 2*time.Minute, "to be on again for a while",
+	c.awaitHost(host, 2*time.Minute, "to be on again for a while",
 		func(h status.Host) bool { return h.Power == "on" && time.Since(h.Since) > 45*time.Second })
 	start()
-	c.back(host)
-	c.stillThere(ids, host)
+	c.awaitReturnOnNova(host)
+	c.requireOnlyOn(ids, host)
 }
 
-// stillThere checks that each instance runs on its host, and on no other.
-func (c *cluster) stillThere(ids []string, host string) {
+// requireOnlyOn checks that each instance runs on its host, and on no other.
+func (c *cluster) requireOnlyOn(ids []string, host string) {
 	c.Helper()
 	guests, api := c.guests(), c.nova()
 	for _, id := range ids {
@@ -386,28 +387,28 @@ func (c *cluster) stillThere(ids []string, host string) {
 	}
 }
 
-// behindTheGate has a host on again at once. Supervisors send nothing before its gate says that
-// it holds nova-compute back, and no instance ever runs twice.
+// behindTheGate has a host on again immediately. Supervisors send nothing before its gate says that
+// it holds nova-compute back, and no instance ever has two guests.
 func behindTheGate(c *cluster) {
 	const host = "compute-1"
 	for _, host := range computes {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
-	c.gated()
-	c.remapped()
-	c.parameter("refence", "no")
+	c.enableGate()
+	c.powerOnAfterFencing()
+	c.setParameter("refence", "no")
 	ids, err := c.Boot(c.Context(), 15, host)
 	c.must(err)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.Kill(c.Context(), host, "power"))
 	start := time.Now()
-	h := c.evacuated(host)
+	h := c.awaitEvacuated(host)
 	if h.Gen != 1 {
 		c.Errorf("it was fenced again: %+v", h)
 	}
 	evacuated := time.Since(start)
-	c.onceOnNova(ids, host)
-	c.letIn(host)
+	c.requireEvacuatedOnce(ids, host)
+	c.awaitReturn(host)
 	c.Logf("evacuated %v after the power cut, let in after %v", evacuated.Round(time.Second), time.Since(start).Round(time.Second))
 	s := c.novaService(host)
 	if s.Forced || s.Status != "enabled" || s.State != "up" {
@@ -415,7 +416,7 @@ func behindTheGate(c *cluster) {
 	}
 	more, err := c.Boot(c.Context(), 2, host)
 	c.must(err)
-	c.onceOnNova(ids, host)
+	c.requireEvacuatedOnce(ids, host)
 	for _, id := range more {
 		if on := c.guests()[id]; len(on) != 1 || on[0] != host {
 			c.Errorf("a new instance of %s is on %v", host, on)
@@ -428,11 +429,11 @@ func behindTheGate(c *cluster) {
 func oldRequests(c *cluster) {
 	const source, dead, alive = "compute-4", "compute-1", "compute-2"
 	for _, host := range computes {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 	ids, err := c.Boot(c.Context(), 2, source)
 	c.must(err)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	api := c.nova()
 	force := func(down bool) error {
 		if code := api.do(c, http.MethodPut, "/os-services/"+c.novaService(source).ID, fmt.Sprintf(`{"forced_down":%v}`, down)); code != http.StatusOK {
@@ -445,8 +446,8 @@ func oldRequests(c *cluster) {
 	c.must(c.ComputeKill(dead))
 	for _, dest := range []string{dead, alive} {
 		for _, id := range ids {
-			c.is("evacuate", api.do(c, http.MethodPost, "/servers/"+id+"/action", fmt.Sprintf(`{"evacuate":{"host":%q}}`, dest)), http.StatusOK)
-			c.must(lab.Wait(c.Context(), time.Minute, "the conductor to send "+id, func(context.Context) error { return api.sent(c, id) }))
+			c.expectEqual("evacuate", api.do(c, http.MethodPost, "/servers/"+id+"/action", fmt.Sprintf(`{"evacuate":{"host":%q}}`, dest)), http.StatusOK)
+			c.must(lab.Wait(c.Context(), time.Minute, "the conductor to send "+id, func(context.Context) error { return api.checkSent(c, id) }))
 		}
 	}
 	well := func() error {
@@ -459,8 +460,8 @@ func oldRequests(c *cluster) {
 	}
 	c.must(lab.Wait(c.Context(), time.Minute, "both to run on "+alive, func(context.Context) error { return well() }))
 	c.must(c.Kill(c.Context(), dead, "power"))
-	c.until(dead, time.Minute, "to be fenced", func(h status.Host) bool { return h.Gen > 0 })
-	c.back(dead)
+	c.awaitHost(dead, time.Minute, "to be fenced", func(h status.Host) bool { return h.Gen > 0 })
+	c.awaitReturnOnNova(dead)
 	c.must(well())
 	cleared := 0
 	for _, node := range lab.Controllers {
@@ -468,14 +469,14 @@ func oldRequests(c *cluster) {
 		n, _ := strconv.Atoi(strings.TrimSpace(out))
 		cleared += n
 	}
-	c.is("instances that were in error", cleared, len(ids))
+	c.expectEqual("instances that were in error", cleared, len(ids))
 	c.must(c.ComputeStart(source))
 	c.must(lab.Wait(c.Context(), time.Minute, source+" to be up", func(context.Context) error { return force(false) }))
-	c.back(source)
+	c.awaitReturnOnNova(source)
 }
 
-// sent returns an error until the conductor has sent the last request for an instance.
-func (n novaAPI) sent(c *cluster, id string) error {
+// checkSent returns an error until the conductor has sent the last request for an instance.
+func (n novaAPI) checkSent(c *cluster, id string) error {
 	c.Helper()
 	events := n.events(c, id, n.requests(c, id)[0])
 	for _, e := range events {
@@ -501,9 +502,9 @@ func (c *cluster) novaService(host string) novaService {
 	return answer.Services[0]
 }
 
-// mixed are the states of a host's instances when it dies, and those in which they have to end.
+// mixedInstances are the states of a host's instances when it dies, and those in which they have to end.
 // after is empty if Nova does not evacuate such an instance.
-var mixed = []struct {
+var mixedInstances = []struct {
 	count  int
 	action string
 	before string // status that the action leads to
@@ -522,19 +523,19 @@ var mixed = []struct {
 func mixedStates(c *cluster) {
 	const source, dest = "compute-3", "compute-2"
 	for _, host := range computes {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 	api := c.nova()
 	ids, err := c.Boot(c.Context(), 30, source)
 	c.must(err)
 	want, n := map[string]string{}, 0
-	for _, m := range mixed {
+	for _, m := range mixedInstances {
 		for range m.count {
 			id := ids[n]
 			n++
 			want[id] = m.after
 			if m.action != "" {
-				c.is(m.action, api.do(c, http.MethodPost, "/servers/"+id+"/action", m.action), http.StatusAccepted)
+				c.expectEqual(m.action, api.do(c, http.MethodPost, "/servers/"+id+"/action", m.action), http.StatusAccepted)
 			}
 			c.must(lab.Wait(c.Context(), time.Minute, id+" to be "+m.before, func(context.Context) error {
 				if got := api.server(c, id); got.Status != m.before {
@@ -545,11 +546,11 @@ func mixedStates(c *cluster) {
 		}
 	}
 	c.must(c.Kill(c.Context(), source, "crash"))
-	owner := c.owner(source, 5)
+	owner := c.awaitOwner(source, 5)
 	c.must(c.Kill(c.Context(), owner, "power"))
 	c.must(c.WaitFenced(c.Context(), owner))
 	c.must(c.Kill(c.Context(), dest, "power"))
-	h := c.evacuated(source, dest)
+	h := c.awaitEvacuated(source, dest)
 	if h.Skipped != 3 || h.Failed != 0 || !strings.Contains(h.WaitingFor, "Nova does not evacuate an instance that is") {
 		c.Errorf("status: %+v", h)
 	}
@@ -569,12 +570,12 @@ func mixedStates(c *cluster) {
 	}
 }
 
-// back waits until a host is let in, and does what its record asks an operator to do.
-func (c *cluster) back(host string) {
+// awaitReturnOnNova waits until a host is returned to service, and does what its record asks an operator to do.
+func (c *cluster) awaitReturnOnNova(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
-		if err := c.statusWithout(host + " "); err != nil {
-			c.heed(host, err.Error())
+		if err := c.checkStatusLacks(host + " "); err != nil {
+			c.restartComputeIfAsked(host, err.Error())
 			return err
 		}
 		if s := c.novaService(host); s.Forced || s.Status != "enabled" || s.State != "up" {
@@ -584,8 +585,8 @@ func (c *cluster) back(host string) {
 	}))
 }
 
-// heed restarts nova-compute of a host if the host's record asks an operator for that.
-func (c *cluster) heed(host, status string) {
+// restartComputeIfAsked restarts nova-compute of a host if the host's record asks an operator for that.
+func (c *cluster) restartComputeIfAsked(host, status string) {
 	c.Helper()
 	const ask = "Restart nova-compute on the host"
 	asks := func(line string) bool { return strings.Contains(line, host+" ") && strings.Contains(line, ask) }
@@ -593,7 +594,7 @@ func (c *cluster) heed(host, status string) {
 		return
 	}
 	c.restartCompute(host)
-	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error { return c.statusWithout(ask) }))
+	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error { return c.checkStatusLacks(ask) }))
 }
 
 // restartCompute does what a record with the reason ReasonEvacuationsOpen asks of an operator.
@@ -626,16 +627,16 @@ func (c *cluster) allGuests() (map[string][]string, error) {
 	return guests, nil
 }
 
-func (c *cluster) is(what string, got, want int) {
+func (c *cluster) expectEqual(what string, got, want int) {
 	c.Helper()
 	if got != want {
 		c.Fatalf("%s: %d, expected %d", what, got, want)
 	}
 }
 
-// onceOnNova asks the hypervisors and Nova: each instance runs on exactly one host,
+// requireEvacuatedOnce asks the hypervisors and Nova: each instance runs on exactly one host,
 // not the dead one, active, and by exactly one evacuation from it.
-func (c *cluster) onceOnNova(ids []string, dead string) {
+func (c *cluster) requireEvacuatedOnce(ids []string, dead string) {
 	c.Helper()
 	guests := c.guests()
 	api := c.nova()

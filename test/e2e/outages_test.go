@@ -19,8 +19,8 @@ import (
 // TestOutages has a host die for good while a service that Nova depends on fails for two minutes. Afterwards all
 // instances run elsewhere, without an operator.
 func TestOutages(t *testing.T) {
-	c := up(t, lab.Nova, 3)
-	c.must(c.Knob(doomed, "volumes", "yes"))
+	c := startLab(t, lab.Nova, 3)
+	c.must(c.SetKnob(failingHost, "volumes", "yes"))
 	for _, service := range []string{"placement", "cinder", "neutron"} {
 		c.scenario(service, func(c *cluster) { outage(c, service) })
 	}
@@ -28,23 +28,23 @@ func TestOutages(t *testing.T) {
 
 func outage(c *cluster, service string) {
 	const (
-		host        = doomed
+		host        = failingHost
 		maxRequests = 6 // what the backoff allows in two minutes, and the one that succeeds
 	)
-	c.back(host)
+	c.awaitReturnOnNova(host)
 	ids, err := c.Boot(c.Context(), 4, host)
 	c.must(err)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.Control(c.Context(), "break", service))
 	mend := sync.OnceFunc(func() { c.must(c.Control(context.Background(), "mend", service)) })
 	defer mend()
-	repair := c.burn(host)
-	c.keepsEvacuating(host, 2*time.Minute)
+	repair := c.killForGood(host)
+	c.requireNoneGivenUp(host, 2*time.Minute)
 	c.logFaults(ids)
 
 	mend()
 	ended := time.Now()
-	c.Logf("all run %v after the end of the outage", c.runElsewhere(ids, host).Sub(ended).Round(time.Second))
+	c.Logf("all run %v after the end of the outage", c.awaitRunningElsewhere(ids, host).Sub(ended).Round(time.Second))
 	for _, id := range ids {
 		requests := c.Actions(id)
 		c.Logf("requests for %s: %d", id, requests)
@@ -59,19 +59,19 @@ func outage(c *cluster, service string) {
 // again when its boot time is over. The instances run as soon as there is capacity. This takes 20 minutes of waiting.
 func TestHostThatDoesNotBoot(t *testing.T) {
 	const host = "compute-1"
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	c.must(c.Control(c.Context(), "strict"))
 	ids, err := c.Boot(c.Context(), 4, host)
 	c.must(err)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	// Disabled hosts do not count for storm_share, so disabling the others would hold the evacuation.
-	addCapacity := c.aggregate("full", `{"max_instances_per_host": "0"}`, computes[1:]...)
+	addCapacity := c.createAggregate("full", `{"max_instances_per_host": "0"}`, computes[1:]...)
 	died := time.Now()
 	reached := func(what string, limit time.Duration, is func(status.Host) bool) {
-		h := c.until(host, limit, what, is)
+		h := c.awaitHost(host, limit, what, is)
 		c.Logf("%v after the power cut: %s", time.Since(died).Round(time.Second), h.WaitingFor)
 	}
-	repair := c.burn(host)
+	repair := c.killForGood(host)
 
 	reached("to announce the fencing", 5*time.Minute, func(h status.Host) bool {
 		return h.Skipped == len(ids) && strings.Contains(h.WaitingFor, "it is fenced again")
@@ -82,41 +82,41 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 		c.Errorf("it was fenced again after %v, within its boot time", after)
 	}
 	reached("to stay off", 3*time.Minute, func(h status.Host) bool { return strings.Contains(h.WaitingFor, "It stays off") })
-	c.keepsEvacuating(host, time.Minute) // the first time, the instances had gone home by then
+	c.requireNoneGivenUp(host, time.Minute) // the first time, the instances had returned to their host by then
 
 	addCapacity()
 	added := time.Now()
-	c.Logf("all run %v after capacity was added", c.runElsewhere(ids, host).Sub(added).Round(time.Second))
+	c.Logf("all run %v after capacity was added", c.awaitRunningElsewhere(ids, host).Sub(added).Round(time.Second))
 	c.Logf("requests for %s: %d", ids[0], c.Actions(ids[0]))
 	repair()
 	cuts, err := c.PowerCuts(host)
 	c.must(err)
-	c.is("fencings", cuts, 2)
+	c.expectEqual("fencings", cuts, 2)
 }
 
-// burn cuts the power of a host that then never boots, although its BMC says that it is on. It returns when the host has
-// a record. repair boots the host, and waits until it is in service.
-func (c *cluster) burn(host string) (repair func()) {
+// killForGood cuts the power of a host that then never boots, although its BMC says that it is on. It returns when the
+// host has a record. repair boots the host, and waits until it is in service.
+func (c *cluster) killForGood(host string) (repair func()) {
 	c.Helper()
-	heal := c.bmc("lie", host)
+	heal := c.breakBMC("lie", host)
 	c.cutPower(host)
 	return func() {
 		c.Helper()
-		c.evacuated(host)
+		c.awaitEvacuated(host)
 		heal()
 		c.must(c.Power(c.Context(), "on", host))
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 }
 
-// keepsEvacuating checks for some time that no instance of a host is given up, and logs what status says.
-func (c *cluster) keepsEvacuating(host string, d time.Duration) {
+// requireNoneGivenUp checks for some time that no instance of a host is given up, and logs what status says.
+func (c *cluster) requireNoneGivenUp(host string, d time.Duration) {
 	c.Helper()
 	start, said := time.Now(), ""
 	ended := func(h status.Host) bool {
 		return h.Skipped > 0 || h.Phase != record.Fenced && h.Phase != record.Evacuating
 	}
-	h := c.until(host, 2*d, fmt.Sprintf("to be watched for %v", d), func(h status.Host) bool {
+	h := c.awaitHost(host, 2*d, fmt.Sprintf("to be watched for %v", d), func(h status.Host) bool {
 		if h.WaitingFor != said {
 			said = h.WaitingFor
 			c.Logf("status says: %s", said)
@@ -145,9 +145,9 @@ func (c *cluster) logFaults(ids []string) {
 	}
 }
 
-// runElsewhere waits until each instance is active on another host, and runs there alone. It returns when the last guest
-// started.
-func (c *cluster) runElsewhere(ids []string, dead string) (last time.Time) {
+// awaitRunningElsewhere waits until each instance is active on another host, and runs there alone. It returns when the
+// last guest started.
+func (c *cluster) awaitRunningElsewhere(ids []string, dead string) (last time.Time) {
 	c.Helper()
 	api := c.nova()
 	for _, id := range ids {
@@ -159,7 +159,7 @@ func (c *cluster) runElsewhere(ids []string, dead string) (last time.Time) {
 			}
 			return nil
 		}))
-		started, err := c.Started(s.Host)
+		started, err := c.GuestStartTimes(s.Host)
 		c.must(err)
 		if started[id].After(last) {
 			last = started[id]

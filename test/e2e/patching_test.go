@@ -34,8 +34,8 @@ systemctl() { [ "$*" = "restart pacemaker_remote" ] && node-svc stop && node-svc
 // TestPatching runs the commands of docs/patching.md, and then restarts pacemaker_remote without them.
 func TestPatching(t *testing.T) {
 	steps := patchingSteps(t)
-	c := up(t, lab.Novasim, 3)
-	c.fresh(map[string]int{"compute-1": 2})
+	c := startLab(t, lab.Novasim, 3)
+	c.reset(map[string]int{"compute-1": 2})
 	run := func(node, script string) string {
 		t.Helper()
 		out, err := c.Exec(t.Context(), node, "bash", "-ec", withoutSystemd+script)
@@ -61,11 +61,11 @@ func TestPatching(t *testing.T) {
 	if cuts, err := c.PowerCuts("compute-1"); err != nil || cuts > 0 {
 		t.Fatalf("the procedure has cut the power %d times: %v", cuts, err)
 	}
-	c.check(2)
+	c.requireNoViolations(2)
 
 	// The host is monitored and armed again.
 	c.must(c.Kill(t.Context(), "compute-1", "power"))
-	if h := c.evacuated("compute-1"); h.Done != 2 {
+	if h := c.awaitEvacuated("compute-1"); h.Done != 2 {
 		t.Errorf("%+v", h)
 	}
 

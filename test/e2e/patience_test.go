@@ -17,28 +17,28 @@ import (
 // TestPatience has a switch reboot: five of eight compute hosts and a controller have no network for 90 s, and no
 // compute host loses its power. Then three hosts really die together.
 func TestPatience(t *testing.T) {
-	c := up(t, lab.Novasim, 8)
+	c := startLab(t, lab.Novasim, 8)
 	c.applySetup("--patience")
 	with := map[string]int{}
 	for n := range 8 {
 		with[fmt.Sprintf("compute-%d", n+1)] = 5
 	}
-	if !c.Run("a switch reboots", func(t *testing.T) { c.on(t).switchReboots(with) }) {
+	if !c.Run("a switch reboots", func(t *testing.T) { c.forSubtest(t).switchReboots(with) }) {
 		return // the cluster may still be busy with it
 	}
-	_, err := c.alive("sh", "-c", `printf '%s\n' "$0" >/root/clone && crm configure load update /root/clone`, `
+	_, err := c.execOnAnyController("sh", "-c", `printf '%s\n' "$0" >/root/clone && crm configure load update /root/clone`, `
 primitive on-hosts ocf:pacemaker:Dummy op monitor interval=10s timeout=20s
 clone on-hosts-clone on-hosts
 location on-hosts-only on-hosts-clone resource-discovery=never rule -inf: #kind ne remote`)
 	c.must(err)
-	if !c.Run("a switch reboots, and clones run on the hosts", func(t *testing.T) { c.on(t).switchReboots(with) }) {
+	if !c.Run("a switch reboots, and clones run on the hosts", func(t *testing.T) { c.forSubtest(t).switchReboots(with) }) {
 		return
 	}
-	c.Run("three hosts die together", func(t *testing.T) { c.on(t).dieTogether(with, "compute-1", "compute-4", "compute-7") })
+	c.Run("three hosts die together", func(t *testing.T) { c.forSubtest(t).dieTogether(with, "compute-1", "compute-4", "compute-7") })
 }
 
-// on returns the cluster for a part of the test.
-func (c *cluster) on(t *testing.T) *cluster { return &cluster{T: t, Lab: c.Lab, sim: c.sim} }
+// forSubtest returns the cluster for a part of the test.
+func (c *cluster) forSubtest(t *testing.T) *cluster { return &cluster{T: t, Lab: c.Lab, sim: c.sim} }
 
 // applySetup runs nova-evac setup, as an operator does.
 func (c *cluster) applySetup(options ...string) {
@@ -49,16 +49,16 @@ func (c *cluster) applySetup(options ...string) {
 	c.must(err)
 }
 
-// patient sets for how long silent hosts are asked before their power is cut.
-func (c *cluster) patient(seconds string) {
+// setGracePeriod sets for how long unreachable hosts are probed before their power is cut.
+func (c *cluster) setGracePeriod(seconds string) {
 	c.Helper()
 	_, err := c.Exec(c.Context(), "ctl1", "crm_resource", "--resource", "fence-patience", "--set-parameter", "patience", "--parameter-value", seconds)
 	c.must(err)
 	c.applySetup()
 }
 
-// booted returns when a node was booted, as a number that tells one boot from another.
-func (c *cluster) booted(node string) string {
+// bootID returns when a node was booted, as a number that tells one boot from another.
+func (c *cluster) bootID(node string) string {
 	c.Helper()
 	stat, err := c.Exec(c.Context(), node, "cat", "/proc/1/stat")
 	c.must(err)
@@ -68,11 +68,11 @@ func (c *cluster) booted(node string) string {
 func (c *cluster) switchReboots(with map[string]int) {
 	const outage = 90 * time.Second
 	rack := []string{"compute-1", "compute-2", "compute-3", "compute-4", "compute-5"}
-	c.fresh(with)
-	c.patient("900") // a busy machine may take long to put the cables back
+	c.reset(with)
+	c.setGracePeriod("900") // a busy machine may take long to put the cables back
 	lives := map[string]string{}
 	for _, host := range rack {
-		lives[host] = c.booted(host)
+		lives[host] = c.bootID(host)
 	}
 	cables := func(mode string) {
 		var all errgroup.Group
@@ -84,7 +84,7 @@ func (c *cluster) switchReboots(with map[string]int) {
 	over := time.NewTimer(outage)
 	cables("unplug")
 	c.must(lab.Wait(c.Context(), time.Minute, "status to say that a host is asked", func(context.Context) error {
-		out, err := c.alive("nova-evac", "status", "--output", "json")
+		out, err := c.execOnAnyController("nova-evac", "status", "--output", "json")
 		if err != nil {
 			return err
 		}
@@ -101,11 +101,11 @@ func (c *cluster) switchReboots(with map[string]int) {
 	c.must(c.WaitOnline(c.Context(), rack...))
 	c.Logf("all hosts are online %v after the network", time.Since(back).Round(100*time.Millisecond))
 	for _, host := range rack {
-		if c.booted(host) != lives[host] {
+		if c.bootID(host) != lives[host] {
 			c.Errorf("%s has lost its power", host)
 		}
 	}
-	if out, err := c.alive("nova-evac", "status", "--output", "json"); err != nil || strings.TrimSpace(out) != "[]" {
+	if out, err := c.execOnAnyController("nova-evac", "status", "--output", "json"); err != nil || strings.TrimSpace(out) != "[]" {
 		c.Errorf("a host is recorded, or asked: %s, %v", out, err)
 	}
 	r, err := c.sim.Check(c.Context())
@@ -113,20 +113,20 @@ func (c *cluster) switchReboots(with map[string]int) {
 	if r.MostAccepted > 0 {
 		c.Errorf("something was evacuated: %+v", r)
 	}
-	c.check(40)
+	c.requireNoViolations(40)
 }
 
 func (c *cluster) dieTogether(with map[string]int, dead ...string) {
-	c.fresh(with)
-	c.patient("20")
+	c.reset(with)
+	c.setGracePeriod("20")
 	died := time.Now()
 	var all errgroup.Group
 	for _, host := range dead {
 		all.Go(func() error { return c.Kill(c.Context(), host, "power") })
 	}
 	c.must(all.Wait())
-	c.evacuated(dead...)
+	c.awaitEvacuated(dead...)
 	c.Logf("three hosts are evacuated %v after they died, of which they were asked for 20s", time.Since(died).Round(time.Second))
-	c.check(40)
-	c.once(15)
+	c.requireNoViolations(40)
+	c.requireOneEvacuationEach(15)
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// doomed is the host that fails in TestPlanComesTrue and TestOutages.
-const doomed = "compute-1"
+// failingHost is the host that fails in TestPlanComesTrue and TestOutages.
+const failingHost = "compute-1"
 
-// awkward is an instance of some kind, with the outcome that plan has to predict.
-type awkward struct {
+// instanceKind is an instance of some kind, with the outcome that plan has to predict.
+type instanceKind struct {
 	name string
 	want check.Outcome
 	// specs are the extra specs of a flavor of its own. image has the properties of an image of its own, and volume the
@@ -41,8 +41,8 @@ type object = map[string]any
 // The fake hypervisors have no PCI devices, pinned CPUs or Ceph, the stub of Neutron has no ports, and this Nova has no
 // shares. That a rebuild needs the image is the fake driver's imitation of libvirt's.
 func TestPlanComesTrue(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
-	cloud := newAwkwardCloud(c)
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
+	cloud := newPlanCloud(c)
 	kinds := cloud.kinds()
 	ids := cloud.populate(kinds)
 	cloud.reserveHosts(kinds)
@@ -54,7 +54,7 @@ func TestPlanComesTrue(t *testing.T) {
 		return c.BesideNova(ctx, append([]string{program, command, "--records", records}, args...)...)
 	}
 	predict := func(command string, into any) {
-		out, err := run(c.Context(), command, "--output", "json", doomed)
+		out, err := run(c.Context(), command, "--output", "json", failingHost)
 		c.must(err)
 		c.must(json.Unmarshal([]byte(out), into))
 	}
@@ -63,16 +63,16 @@ func TestPlanComesTrue(t *testing.T) {
 	type arrival struct{ ID, On string }
 	var rehearsed []struct{ Instances []arrival }
 	predict("rehearse", &rehearsed)
-	text, err := run(c.Context(), "plan", doomed)
+	text, err := run(c.Context(), "plan", failingHost)
 	c.must(err)
 	t.Log("\n" + text)
 
-	c.must(c.ComputeKill(doomed))
+	c.must(c.ComputeKill(failingHost))
 	ctx, stop := context.WithCancel(c.Context())
 	ended := make(chan struct{})
 	go func() { // it keeps retrying, and does not end
 		defer close(ended)
-		_, err := run(ctx, "host", "--i-have-powered-it-off", "--state-dir", filepath.Dir(records), doomed)
+		_, err := run(ctx, "host", "--i-have-powered-it-off", "--state-dir", filepath.Dir(records), failingHost)
 		if t.Failed() {
 			t.Log(err) // it has the output
 		}
@@ -81,11 +81,11 @@ func TestPlanComesTrue(t *testing.T) {
 	// nova-evac spends no attempt on a volume in error, so the test shows that one would fail.
 	untried := ids["volume-error"]
 	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(plan.Instances), func(p check.InstanceForecast) bool { return p.ID == untried }))
-	c.is("requests for the instance whose volume is in error", c.Actions(untried), 0)
+	c.expectEqual("requests for the instance whose volume is in error", c.Actions(untried), 0)
 	cloud.post(cloud.novaAPI, "/servers/"+untried+"/action", object{"evacuate": object{}})
 	happened := cloud.awaitOutcomes(plan.Instances)
 
-	c.is("instances in the plan", len(plan.Instances), len(kinds))
+	c.expectEqual("instances in the plan", len(plan.Instances), len(kinds))
 	for _, kind := range kinds {
 		id := ids[kind.name]
 		p := plan.Instances[slices.IndexFunc(plan.Instances, func(p check.InstanceForecast) bool { return p.ID == id })]
@@ -102,9 +102,9 @@ func TestPlanComesTrue(t *testing.T) {
 			t.Errorf("%s is on %s, and the plan has %v", kind.name, host, p.Hosts)
 		}
 		moved := slices.ContainsFunc(rehearsed[0].Instances, func(i arrival) bool {
-			return i.ID == id && i.On != "" && i.On != doomed
+			return i.ID == id && i.On != "" && i.On != failingHost
 		})
-		if p.Outcome != check.Unknown && moved != (host != doomed) {
+		if p.Outcome != check.Unknown && moved != (host != failingHost) {
 			t.Errorf("%s is on %s; moved in the rehearsal: %v", kind.name, host, moved)
 		}
 	}
@@ -125,28 +125,28 @@ func TestPlanComesTrue(t *testing.T) {
 	t.Log("\n" + findings)
 }
 
-// awkwardCloud creates the instances of TestPlanComesTrue, and observes them.
-type awkwardCloud struct {
+// planCloud creates the instances of TestPlanComesTrue, and observes them.
+type planCloud struct {
 	novaAPI
 	c                        *cluster
 	keystone, glance, cinder novaAPI
 }
 
-func newAwkwardCloud(c *cluster) awkwardCloud {
+func newPlanCloud(c *cluster) planCloud {
 	c.must(c.Control(c.Context(), "strict"))
 	for _, host := range computes {
-		c.must(c.Knob(host, "fetch_image", "yes"))
+		c.must(c.SetKnob(host, "fetch_image", "yes"))
 	}
-	c.must(c.Knob(doomed, "traits", "COMPUTE_SECURITY_TPM_2_0 HW_CPU_X86_AVX512F"))
-	c.must(c.Knob(doomed, "huge_pages", "1024"))
-	c.must(c.ComputeStop(doomed))
-	c.must(c.ComputeStart(doomed))
+	c.must(c.SetKnob(failingHost, "traits", "COMPUTE_SECURITY_TPM_2_0 HW_CPU_X86_AVX512F"))
+	c.must(c.SetKnob(failingHost, "huge_pages", "1024"))
+	c.must(c.ComputeStop(failingHost))
+	c.must(c.ComputeStart(failingHost))
 	api := c.nova()
 	at := func(port string) novaAPI { return novaAPI{strings.Replace(c.CloudURL(), ":15000", port, 1), api.token} }
-	return awkwardCloud{api, c, at(":15000/v3"), at(":19292/v2"), at(":18776/v3")}
+	return planCloud{api, c, at(":15000/v3"), at(":19292/v2"), at(":18776/v3")}
 }
 
-func (a awkwardCloud) kinds() []awkward {
+func (a planCloud) kinds() []instanceKind {
 	c, tpm := a.c, object{"hw_tpm_version": "2.0"}
 	act := func(action, status string) func(id, _ string) {
 		return func(id, _ string) {
@@ -154,7 +154,7 @@ func (a awkwardCloud) kinds() []awkward {
 			a.awaitStatus(id, status)
 		}
 	}
-	return []awkward{
+	return []instanceKind{
 		{name: "plain", want: check.Recovered},
 		{name: "on-volume", want: check.Recovered, volume: object{}},
 		{name: "stopped", want: check.Recovered, after: act("os-stop", "SHUTOFF")},
@@ -165,9 +165,9 @@ func (a awkwardCloud) kinds() []awkward {
 		{name: "vtpm-image", want: check.Refused, image: tpm},
 		{name: "vtpm-volume", want: check.Refused, volume: tpm},
 		{name: "image-deleted", want: check.Fails, image: object{}, after: func(_, image string) {
-			c.is("delete the image", a.glance.do(c, http.MethodDelete, "/images/"+image, ""), http.StatusNoContent)
+			c.expectEqual("delete the image", a.glance.do(c, http.MethodDelete, "/images/"+image, ""), http.StatusNoContent)
 		}},
-		{name: "volume-error", want: check.Fails, volume: object{}, after: func(id, _ string) { c.must(c.Volume(id, "error")) }},
+		{name: "volume-error", want: check.Fails, volume: object{}, after: func(id, _ string) { c.must(c.SetVolumeStatus(id, "error")) }},
 		{name: "other-project", want: check.NoHost, otherProject: true},
 		{name: "other-flavor", want: check.NoHost, specs: object{}},
 		{name: "fedora", want: check.NoHost, image: object{"os_distro": "fedora"}},
@@ -180,26 +180,26 @@ func (a awkwardCloud) kinds() []awkward {
 }
 
 // reserveHosts restricts the other hosts, so that only compute-2 accepts instances, and only some.
-func (a awkwardCloud) reserveHosts(kinds []awkward) {
+func (a planCloud) reserveHosts(kinds []instanceKind) {
 	flavors := []string{"m1.tiny"}
 	for _, kind := range kinds {
 		if len(kind.specs) > 0 {
 			flavors = append(flavors, kind.name)
 		}
 	}
-	a.c.aggregate("others", a.encode(object{"generation": "4", "os_distro": "ubuntu", "filter_tenant_id": a.id("projects", lab.Project),
+	a.c.createAggregate("others", a.encode(object{"generation": "4", "os_distro": "ubuntu", "filter_tenant_id": a.id("projects", lab.Project),
 		"instance_type": strings.Join(flavors, ",")}), "compute-2", "compute-3", "compute-4")
-	a.c.aggregate("full", `{"max_instances_per_host": "0"}`, "compute-3")
-	a.c.aggregate("isolated", `{"trait:CUSTOM_LICENSED": "required"}`, "compute-4")
+	a.c.createAggregate("full", `{"max_instances_per_host": "0"}`, "compute-3")
+	a.c.createAggregate("isolated", `{"trait:CUSTOM_LICENSED": "required"}`, "compute-4")
 }
 
 // populate boots the instances on the doomed host, and returns their ids by name.
-func (a awkwardCloud) populate(kinds []awkward) map[string]string {
-	a.c.aggregate("new", `{"generation": "5"}`, doomed)
+func (a planCloud) populate(kinds []instanceKind) map[string]string {
+	a.c.createAggregate("new", `{"generation": "5"}`, failingHost)
 	ids, images := map[string]string{}, map[string]string{}
 	for _, kind := range kinds {
 		api, hints := a.novaAPI, object{}
-		server := object{"name": kind.name, "networks": "none", "host": doomed, "flavorRef": "1"}
+		server := object{"name": kind.name, "networks": "none", "host": failingHost, "flavorRef": "1"}
 		if kind.specs != nil {
 			server["flavorRef"] = a.post(api, "/flavors", object{"flavor": object{"name": kind.name, "vcpus": 1, "ram": 512, "disk": 1}})
 			a.post(api, fmt.Sprintf("/flavors/%s/os-extra_specs", server["flavorRef"]), object{"extra_specs": kind.specs})
@@ -235,15 +235,15 @@ func (a awkwardCloud) populate(kinds []awkward) map[string]string {
 }
 
 // inNewProject creates a project, and returns Nova's API for the administrator in that project.
-func (a awkwardCloud) inNewProject(name string) novaAPI {
+func (a planCloud) inNewProject(name string) novaAPI {
 	project := a.post(a.keystone, "/projects", object{"project": object{"name": name, "domain_id": "default"}})
 	grant := fmt.Sprintf("/projects/%s/users/%s/roles/%s", project, a.id("users", lab.User), a.id("roles", "admin"))
-	a.c.is("grant the role", a.keystone.do(a.c, http.MethodPut, grant, ""), http.StatusNoContent)
+	a.c.expectEqual("grant the role", a.keystone.do(a.c, http.MethodPut, grant, ""), http.StatusNoContent)
 	return a.c.novaIn(name)
 }
 
 // awaitOutcomes waits until the evacuation has tried each instance, and returns what happened, by id.
-func (a awkwardCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check.Outcome {
+func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check.Outcome {
 	c, happened := a.c, map[string]check.Outcome{}
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "a result for each instance that Nova accepts", func(context.Context) (open error) {
 		var listed struct {
@@ -257,7 +257,7 @@ func (a awkwardCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]ch
 		for _, s := range listed.Servers {
 			switch {
 			case s.Task != nil:
-			case s.Host != doomed:
+			case s.Host != failingHost:
 				happened[s.ID] = check.Recovered
 			case strings.HasPrefix(s.Fault.Message, "No valid host"):
 				happened[s.ID] = check.NoHost
@@ -288,7 +288,7 @@ func (a awkwardCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]ch
 	return happened
 }
 
-func (a awkwardCloud) awaitStatus(id, status string) {
+func (a planCloud) awaitStatus(id, status string) {
 	a.c.Helper()
 	a.c.must(lab.Wait(a.c.Context(), 3*time.Minute, id+" to be "+status, func(context.Context) error {
 		switch s := a.server(a.c, id); {
@@ -303,7 +303,7 @@ func (a awkwardCloud) awaitStatus(id, status string) {
 }
 
 // id returns the id of one of Keystone's projects, users or roles.
-func (a awkwardCloud) id(kind, name string) string {
+func (a planCloud) id(kind, name string) string {
 	var answer map[string]json.RawMessage
 	a.keystone.get(a.c, "/"+kind+"?name="+name, &answer)
 	var found []struct{ ID string }
@@ -312,7 +312,7 @@ func (a awkwardCloud) id(kind, name string) string {
 }
 
 // post sends a request that has to succeed, and returns the id of what it has created, if anything.
-func (a awkwardCloud) post(api novaAPI, path string, body object) (id string) {
+func (a planCloud) post(api novaAPI, path string, body object) (id string) {
 	a.c.Helper()
 	code, data := api.send(a.c, http.MethodPost, path, a.encode(body))
 	if code >= http.StatusMultipleChoices {
@@ -329,7 +329,7 @@ func (a awkwardCloud) post(api novaAPI, path string, body object) (id string) {
 	return id
 }
 
-func (a awkwardCloud) encode(body object) string {
+func (a planCloud) encode(body object) string {
 	data, err := json.Marshal(body)
 	a.c.must(err)
 	return string(data)

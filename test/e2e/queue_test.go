@@ -20,7 +20,7 @@ const purgeScript = "../../crm-examples/purge-queue.sh"
 
 // The shipped purge-queue.sh reports a purge only if the host's queue on a real RabbitMQ is empty.
 func TestPurgeQueue(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Nova})
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova})
 	const nova, other = "/nova", "other cloud"
 	for _, vhost := range []string{nova, other} {
 		c.rabbitmqctl("add_vhost", vhost)
@@ -36,9 +36,9 @@ func TestPurgeQueue(t *testing.T) {
 			c.enqueue(nova, name, "classic")
 		}
 		c.purge(host).expect(c, 0, true, nova)
-		c.is("messages of the host", c.queued(nova, host), 0)
+		c.expectEqual("messages of the host", c.queueLength(nova, host), 0)
 		for _, name := range similar {
-			c.is("messages of "+name, c.queued(nova, name), 1)
+			c.expectEqual("messages of "+name, c.queueLength(nova, name), 1)
 		}
 		c.purge(host).expect(c, 0, true, nova) // nova-evac may repeat the command
 		c.purge("a").expect(c, 0, false, "no such queue")
@@ -57,17 +57,17 @@ func TestPurgeQueue(t *testing.T) {
 		c.enqueue(nova, "b", "quorum")
 		c.awaitQueued(nova, "b", 1)
 		c.purgeWithRetries("b")
-		c.is("messages", c.queued(nova, "b"), 0)
+		c.expectEqual("messages", c.queueLength(nova, "b"), 0)
 	})
 	run("two clouds have a host of that name", func(c *cluster) {
 		c.enqueue(nova, "c", "classic")
 		c.enqueue(other, "c", "classic")
 		c.purge("c").expect(c, 0, false, "--vhost")
 		c.purge("c", "--vhost", "/").expect(c, 0, false, "no such queue")
-		c.is("messages of both clouds", c.queued(nova, "c")+c.queued(other, "c"), 2)
+		c.expectEqual("messages of both clouds", c.queueLength(nova, "c")+c.queueLength(other, "c"), 2)
 		c.purge("c", "--vhost", other).expect(c, 0, true, other)
-		c.is("messages in the named vhost", c.queued(other, "c"), 0)
-		c.is("messages in the other vhost", c.queued(nova, "c"), 1)
+		c.expectEqual("messages in the named vhost", c.queueLength(other, "c"), 0)
+		c.expectEqual("messages in the other vhost", c.queueLength(nova, "c"), 1)
 	})
 	for _, kind := range []string{"classic", "quorum"} {
 		run("the dead host's connection still holds a message of a "+kind+" queue", func(c *cluster) {
@@ -87,7 +87,7 @@ func TestPurgeQueue(t *testing.T) {
 			c.purge(host).expect(c, 1, false, "Unacknowledged")
 			disconnect()
 			c.purgeWithRetries(host)
-			c.is("messages", c.queued(nova, host), 0)
+			c.expectEqual("messages", c.queueLength(nova, host), 0)
 		})
 	}
 	run("the broker's node is named", func(c *cluster) {
@@ -248,8 +248,8 @@ func (c *cluster) enqueue(vhost, host, kind string) {
 	c.mustBesideNova("/usr/bin/python3", "-c", publisher, vhost, host, kind)
 }
 
-// queued counts the messages in a host's queue, unacknowledged ones included. It is -1 if there is no count.
-func (c *cluster) queued(vhost, host string) int {
+// queueLength counts the messages in a host's queue, unacknowledged ones included. It is -1 if there is no count.
+func (c *cluster) queueLength(vhost, host string) int {
 	c.Helper()
 	for line := range strings.Lines(c.rabbitmqctl("list_queues", "--vhost", vhost, "name", "messages")) {
 		if count, found := strings.CutPrefix(strings.TrimSpace(line), "compute."+host+"\t"); found {
@@ -265,7 +265,7 @@ func (c *cluster) queued(vhost, host string) int {
 func (c *cluster) awaitQueued(vhost, host string, n int) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), time.Minute, fmt.Sprintf("%d messages for %s", n, host), func(context.Context) error {
-		if got := c.queued(vhost, host); got != n {
+		if got := c.queueLength(vhost, host); got != n {
 			return fmt.Errorf("%d messages", got)
 		}
 		return nil

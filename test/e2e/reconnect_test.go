@@ -16,8 +16,8 @@ import (
 // TestControllerDiesMidMonitor has five controllers die, one after another, while a compute host has got half
 // a monitor. With the example and the real fence_ipmilan, no compute host may lose its power.
 func TestControllerDiesMidMonitor(t *testing.T) {
-	c := upWithIPMI(t)
-	c.fresh(map[string]int{"compute-1": 5, "compute-2": 5, "compute-3": 5})
+	c := startLabWithIPMI(t)
+	c.reset(map[string]int{"compute-1": 5, "compute-2": 5, "compute-3": 5})
 	for _, death := range []struct {
 		name, host string
 		dc         bool
@@ -31,9 +31,9 @@ func TestControllerDiesMidMonitor(t *testing.T) {
 		{name: "the DC, with resources on the host", host: "compute-3", dc: true},
 	} {
 		if !c.Run(death.name, func(t *testing.T) {
-			c := c.on(t)
+			c := c.forSubtest(t)
 			if death.config != "" {
-				_, err := c.alive("sh", "-c", `printf '%s\n' "$0" >/root/more && crm configure load update /root/more`, death.config)
+				_, err := c.execOnAnyController("sh", "-c", `printf '%s\n' "$0" >/root/more && crm configure load update /root/more`, death.config)
 				c.must(err)
 			}
 			c.survivesMidMonitor(c.connectFrom(death.host, death.dc), death.host)
@@ -42,11 +42,11 @@ func TestControllerDiesMidMonitor(t *testing.T) {
 		}
 	}
 	c.Run("a host that was spared is still fenced when it dies", func(t *testing.T) {
-		c := c.on(t)
+		c := c.forSubtest(t)
 		c.must(c.Kill(c.Context(), "compute-3", "hang"))
 		c.awaitPowerCut("compute-3")
-		c.evacuated("compute-3")
-		c.check(15, "compute-3")
+		c.awaitEvacuated("compute-3")
+		c.requireNoViolations(15, "compute-3")
 	})
 }
 
@@ -54,18 +54,18 @@ func TestControllerDiesMidMonitor(t *testing.T) {
 // again, is fenced when its pause has expired.
 func TestHostHangsWithItsController(t *testing.T) {
 	const host = "compute-2"
-	c := upWithIPMI(t)
-	c.fresh(map[string]int{host: 5})
+	c := startLabWithIPMI(t)
+	c.reset(map[string]int{host: 5})
 	controller := c.connectFrom(host, false)
 	c.must(c.KillMidMonitor(c.Context(), controller, host))
 	died := time.Now()
 	c.must(c.Kill(c.Context(), host, "freeze"))
-	c.must(lab.Wait(c.Context(), 30*time.Second, "the pause", func(context.Context) error { return c.paused(host, true) }))
+	c.must(lab.Wait(c.Context(), 30*time.Second, "the pause", func(context.Context) error { return c.checkPaused(host, true) }))
 	c.awaitPowerCut(host)
-	c.evacuated(host)
+	c.awaitEvacuated(host)
 	c.Logf("evacuated %v after the controller's death", time.Since(died).Round(time.Second))
-	c.must(c.paused(host, false))
-	c.check(5, host)
+	c.must(c.checkPaused(host, false))
+	c.requireNoViolations(5, host)
 }
 
 const resourcesOnHosts = `
@@ -75,8 +75,8 @@ location on-hosts-only on-hosts-clone resource-discovery=never rule -inf: #kind 
 primitive single ocf:pacemaker:Dummy params state=/run/single op monitor interval=10s timeout=20s
 location single-on-compute-3 single rule 100: #uname eq compute-3`
 
-// upWithIPMI brings a lab up with the simulated cloud, and the example with its own power devices.
-func upWithIPMI(t *testing.T) *cluster {
+// startLabWithIPMI brings a lab up with the simulated cloud, and the example with its own power devices.
+func startLabWithIPMI(t *testing.T) *cluster {
 	t.Helper()
 	example, err := os.ReadFile("../../crm-examples/nova-evac.crm")
 	if err != nil {
@@ -86,19 +86,19 @@ func upWithIPMI(t *testing.T) *cluster {
 	if err := os.WriteFile(path, []byte(lab.ExampleWithIPMI(string(example), lab.Novasim, 3)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return upWith(t, lab.Options{IPMI: true, Config: path})
+	return startLabWith(t, lab.Options{IPMI: true, Config: path})
 }
 
 // connectFrom moves a host's connection to the DC or to another controller, and returns that controller.
 func (c *cluster) connectFrom(host string, dc bool) string {
 	c.Helper()
-	out, err := c.alive("crmadmin", "--dc_lookup", "--quiet")
+	out, err := c.execOnAnyController("crmadmin", "--dc_lookup", "--quiet")
 	c.must(err)
 	controller := strings.TrimSpace(out)
 	if !dc {
 		controller = map[string]string{"ctl1": "ctl2", "ctl2": "ctl3", "ctl3": "ctl1"}[controller]
 	}
-	_, err = c.alive("sh", "-c", `cibadmin --modify --allow-create --scope constraints --xml-text "$0" && crm_resource --wait --timeout 50s`,
+	_, err = c.execOnAnyController("sh", "-c", `cibadmin --modify --allow-create --scope constraints --xml-text "$0" && crm_resource --wait --timeout 50s`,
 		fmt.Sprintf(`<rsc_location id="prefer-%s" rsc="%[1]s" node="%s" score="100"/>`, host, controller))
 	c.must(err)
 	return controller
@@ -116,9 +116,9 @@ func (c *cluster) awaitPowerCut(host string) {
 	}))
 }
 
-// paused gives an error unless a host's connection is paused, or is not, as wanted.
-func (c *cluster) paused(host string, want bool) error {
-	out, err := c.alive("cibadmin", "--query", "--scope", "resources")
+// checkPaused gives an error unless a host's connection is paused, or is not, as wanted.
+func (c *cluster) checkPaused(host string, want bool) error {
+	out, err := c.execOnAnyController("cibadmin", "--query", "--scope", "resources")
 	if err == nil && strings.Contains(out, `"nova-evac-wait-`+host+`"`) != want {
 		err = fmt.Errorf("paused: %v", !want)
 	}
@@ -150,18 +150,18 @@ func (c *cluster) survivesMidMonitor(controller, host string) {
 		if err != nil || strings.TrimSpace(out) != "1" {
 			return fmt.Errorf("no controller answers there: %w", err)
 		}
-		return c.paused(host, false)
+		return c.checkPaused(host, false)
 	}))
 	c.Logf("%s is connected again %v after the death of %s", host, time.Since(died).Round(time.Second), controller)
 	c.must(c.WaitOnline(c.Context()))
-	_, err := c.alive("crm_resource", "--wait", "--timeout", "50s")
+	_, err := c.execOnAnyController("crm_resource", "--wait", "--timeout", "50s")
 	c.must(err)
 	c.must(harm())
-	if out, err := c.alive("stonith_admin", "--history", "*", "--verbose"); err != nil || strings.Contains(out, "compute-") {
+	if out, err := c.execOnAnyController("stonith_admin", "--history", "*", "--verbose"); err != nil || strings.Contains(out, "compute-") {
 		c.Errorf("a compute host was fenced: %s, %v", out, err)
 	}
-	if out, err := c.alive("nova-evac", "status", "--output", "json"); err != nil || strings.TrimSpace(out) != "[]" {
+	if out, err := c.execOnAnyController("nova-evac", "status", "--output", "json"); err != nil || strings.TrimSpace(out) != "[]" {
 		c.Errorf("status names a host: %s, %v", out, err)
 	}
-	c.check(15)
+	c.requireNoViolations(15)
 }

@@ -16,7 +16,7 @@ import (
 // that was saved before the host died. That deletes the host's record and its constraint.
 func TestConfigurationIsReplaced(t *testing.T) {
 	const instances = 40 // more than there are slots
-	c := up(t, lab.Novasim, 3)
+	c := startLab(t, lab.Novasim, 3)
 	for _, tool := range []struct {
 		name, host, save, load string
 		restart                bool
@@ -29,7 +29,7 @@ func TestConfigurationIsReplaced(t *testing.T) {
 			load: "pcs cluster cib-push --config /root/saved"},
 	} {
 		c.Run(tool.name, func(t *testing.T) {
-			c, host := c.on(t), tool.host
+			c, host := c.forSubtest(t), tool.host
 			run := func(command string) string {
 				c.Helper()
 				out, err := c.Exec(c.Context(), "ctl1", "sh", "-c", command)
@@ -43,10 +43,10 @@ func TestConfigurationIsReplaced(t *testing.T) {
 			}
 			signalAll := func(signal string) {
 				for _, node := range lab.Controllers {
-					c.signal(node, signal)
+					c.signalSupervisor(node, signal)
 				}
 			}
-			c.fresh(map[string]int{host: instances})
+			c.reset(map[string]int{host: instances})
 			// Otherwise Pacemaker replaces the frozen supervisors before a slow pcs has ended, and they restore the record.
 			manage := func(managed bool) {
 				if tool.restart {
@@ -58,7 +58,7 @@ func TestConfigurationIsReplaced(t *testing.T) {
 			hold(true)
 			cuts := c.powerCuts(host)
 			c.must(c.Kill(c.Context(), host, "power"))
-			c.until(host, 2*time.Minute, "to be evacuating", func(h status.Host) bool { return h.Total == instances })
+			c.awaitHost(host, 2*time.Minute, "to be evacuating", func(h status.Host) bool { return h.Total == instances })
 			c.awaitConstraint(host, true)
 
 			signalAll("STOP") // so that nobody restores anything before the test has seen that it is gone
@@ -73,7 +73,7 @@ func TestConfigurationIsReplaced(t *testing.T) {
 				signalAll("CONT")
 			}
 			manage(true)
-			c.until(host, 2*time.Minute, "to be written again", func(h status.Host) bool { return h.Owner != "" })
+			c.awaitHost(host, 2*time.Minute, "to be written again", func(h status.Host) bool { return h.Owner != "" })
 			c.Logf("the record is back after %v", time.Since(replaced).Round(time.Second))
 			c.awaitConstraint(host, true)
 			c.Logf("the constraint is back after %v", time.Since(replaced).Round(time.Second))
@@ -82,16 +82,16 @@ func TestConfigurationIsReplaced(t *testing.T) {
 			}
 
 			hold(false)
-			c.evacuated(host)
-			c.check(instances, host)
-			c.letIn(host)
+			c.awaitEvacuated(host)
+			c.requireNoViolations(instances, host)
+			c.awaitReturn(host)
 			c.awaitConstraint(host, false)
 			c.awaitIdle() // no fencing of the host is left over
 			if h := c.host(host); !h.Up || h.Status != "enabled" {
 				c.Errorf("it is back, and not in service: %+v", h)
 			}
-			c.check(instances)
-			c.once(instances)
+			c.requireNoViolations(instances)
+			c.requireOneEvacuationEach(instances)
 			c.Logf("in service after %v, and %d power cuts", time.Since(replaced).Round(time.Second), c.powerCuts(host)-cuts)
 		})
 	}
@@ -101,7 +101,7 @@ func TestConfigurationIsReplaced(t *testing.T) {
 func (c *cluster) awaitConstraint(host string, want bool) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), time.Minute, "the constraint of "+host, func(context.Context) error {
-		out, err := c.alive("cibadmin", "--query", "--scope", "constraints")
+		out, err := c.execOnAnyController("cibadmin", "--query", "--scope", "constraints")
 		if err == nil && strings.Contains(out, `"nova-evac-off-`+host+`"`) != want {
 			err = fmt.Errorf("it is there: %v", !want)
 		}

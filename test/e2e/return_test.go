@@ -31,9 +31,9 @@ func gateForLab(t *testing.T) string {
 	return path
 }
 
-// gated has compute hosts that are powered on start nova-compute behind the gate, for the
+// enableGate has compute hosts that are powered on start nova-compute behind the gate, for the
 // time of the test.
-func (c *cluster) gated() {
+func (c *cluster) enableGate() {
 	c.Helper()
 	c.must(c.Gate(c.Context(), true))
 	c.Cleanup(func() { c.must(c.Gate(context.Background(), false)) })
@@ -56,47 +56,47 @@ func (c *cluster) host(name string) novasim.HostState {
 // disable has Nova disable a host, as an operator does before maintenance.
 func (c *cluster) disable(host, reason string) {
 	c.Helper()
-	c.is("disable", c.nova().do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID,
+	c.expectEqual("disable", c.nova().do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID,
 		fmt.Sprintf(`{"status":"disabled","disabled_reason":%q}`, reason)), http.StatusOK)
 }
 
-// statusWithout returns an error, with what nova-evac status says, while a text stands in that.
-func (c *cluster) statusWithout(text string) error {
-	out, err := c.alive("nova-evac", "status")
+// checkStatusLacks returns an error, with what nova-evac status says, while a text stands in that.
+func (c *cluster) checkStatusLacks(text string) error {
+	out, err := c.execOnAnyController("nova-evac", "status")
 	if err == nil && strings.Contains(out, text) {
 		err = errors.New(out)
 	}
 	return err
 }
 
-// letIn waits until a host has no record any more.
-func (c *cluster) letIn(host string) {
+// awaitReturn waits until a host has no record any more.
+func (c *cluster) awaitReturn(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
-		return c.statusWithout(host + " ")
+		return c.checkStatusLacks(host + " ")
 	}))
 }
 
-// returns tests how hosts come back, with the simulated cloud.
-func returns(run func(name string, with map[string]int, test func(c *cluster))) {
+// testReturns tests how hosts come back, with the simulated cloud.
+func testReturns(run func(name string, with map[string]int, test func(c *cluster))) {
 	run("a host that an operator has disabled comes back disabled, without a gate", map[string]int{"compute-2": 10}, func(c *cluster) {
 		c.disable("compute-2", "memory is being tested")
 		c.must(c.Kill(c.Context(), "compute-2", "power"))
-		c.evacuated("compute-2")
-		c.letInAfterRestarts("compute-2")
+		c.awaitEvacuated("compute-2")
+		c.awaitReturnWithRestarts("compute-2")
 		if h := c.host("compute-2"); !h.Up || h.Status != "disabled" || h.ForcedDown || h.DisabledReason != "memory is being tested" {
 			c.Errorf("%+v", h)
 		}
-		c.check(10)
-		c.once(10)
+		c.requireNoViolations(10)
+		c.requireOneEvacuationEach(10)
 	})
 
 	run("an operator has a host fenced, disarms, holds, resumes, forgets and admits, and maintenance mode is kept",
-		map[string]int{"compute-1": 46, "compute-2": 8}, operates)
+		map[string]int{"compute-1": 46, "compute-2": 8}, testOperatorCommands)
 
 	run("the minority's CIB wins at the merge of a partition, and the record it lacks is back", map[string]int{"compute-1": 40}, func(c *cluster) {
 		// ctl3 is cut off and cannot be fenced; it goes on writing to its own copy of the CIB.
-		c.bmc("fail", "ctl3")
+		c.breakBMC("fail", "ctl3")
 		c.must(c.Kill(c.Context(), "ctl3", "unplug"))
 		c.must(lab.Wait(c.Context(), time.Minute, "the others to miss ctl3", func(ctx context.Context) error {
 			nodes, err := c.State(ctx)
@@ -106,7 +106,7 @@ func returns(run func(name string, with map[string]int, test func(c *cluster))) 
 			return err
 		}))
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
-		before := c.until("compute-1", time.Minute, "to have an owner and some done", func(h status.Host) bool { return h.Owner != "" && h.Done > 0 })
+		before := c.awaitHost("compute-1", time.Minute, "to have an owner and some done", func(h status.Host) bool { return h.Owner != "" && h.Done > 0 })
 		const marker = "written-by-the-minority"
 		_, err := c.Exec(c.Context(), "ctl3", "bash", "-c",
 			"for n in {1..100}; do crm_attribute --type crm_config --set-name lab --name "+marker+" --update $n; done")
@@ -117,22 +117,22 @@ func returns(run func(name string, with map[string]int, test func(c *cluster))) 
 			return err
 		}))
 		merged := time.Now()
-		back := c.until("compute-1", time.Minute, "to be back", func(h status.Host) bool { return h.Gen == before.Gen && h.Since.Equal(before.Since) })
+		back := c.awaitHost("compute-1", time.Minute, "to be back", func(h status.Host) bool { return h.Gen == before.Gen && h.Since.Equal(before.Since) })
 		c.Logf("the record, %s, is there %v after the merge", back.Phase, time.Since(merged).Round(100*time.Millisecond))
-		c.evacuated("compute-1")
-		c.check(40)
-		c.once(40)
-		_, err = c.alive("cibadmin", "--delete", "--xpath", "//nvpair[@name='"+marker+"']")
+		c.awaitEvacuated("compute-1")
+		c.requireNoViolations(40)
+		c.requireOneEvacuationEach(40)
+		_, err = c.execOnAnyController("cibadmin", "--delete", "--xpath", "//nvpair[@name='"+marker+"']")
 		c.must(err)
 	})
 
 	run("the gate holds nova-compute back until the instances have left, and the host is let in", map[string]int{"compute-1": 40}, func(c *cluster) {
 		c.must(c.LoadConfig(c.Context(), gateForLab(c.T)))
-		c.gated()
+		c.enableGate()
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
 		early := 0
-		c.until("compute-1", 2*time.Minute, "to be evacuated", func(h status.Host) bool {
-			on, err := c.alive("crm_resource", "--resource", "nova-compute-clone", "--locate")
+		c.awaitHost("compute-1", 2*time.Minute, "to be evacuated", func(h status.Host) bool {
+			on, err := c.execOnAnyController("crm_resource", "--resource", "nova-compute-clone", "--locate")
 			c.must(err)
 			done := h.Phase == "evacuated" || h.Phase == "returning"
 			if !done && (c.host("compute-1").Compute != "stopped" || strings.Contains(on, "compute-1") && h.Done > 0) {
@@ -143,27 +143,27 @@ func returns(run func(name string, with map[string]int, test func(c *cluster))) 
 		if early > 0 {
 			c.Error("nova-compute ran while instances had not left")
 		}
-		c.letIn("compute-1")
+		c.awaitReturn("compute-1")
 		if h := c.host("compute-1"); !h.Up || h.Status != "enabled" || h.ForcedDown || h.DisabledReason != "" {
 			c.Errorf("%+v", h)
 		}
 		c.must(lab.Wait(c.Context(), time.Minute, "Pacemaker to start nova-compute", func(context.Context) error {
-			out, err := c.alive("crm_resource", "--resource", "nova-compute-clone", "--locate")
+			out, err := c.execOnAnyController("crm_resource", "--resource", "nova-compute-clone", "--locate")
 			if err == nil && !strings.Contains(out, "compute-1") {
 				err = errors.New(out)
 			}
 			return err
 		}))
-		c.check(40)
-		c.once(40)
+		c.requireNoViolations(40)
+		c.requireOneEvacuationEach(40)
 	})
 }
 
-// operates tests what an operator does by hand.
-func operates(c *cluster) {
+// testOperatorCommands tests what an operator does manually.
+func testOperatorCommands(c *cluster) {
 	say := func(args ...string) string {
 		c.Helper()
-		out, err := c.alive(append([]string{"nova-evac"}, args...)...)
+		out, err := c.execOnAnyController(append([]string{"nova-evac"}, args...)...)
 		c.must(err)
 		return out
 	}
@@ -181,7 +181,7 @@ func operates(c *cluster) {
 		}
 		return nil
 	}))
-	c.restart("compute-2") // it may have started before its last instance had left
+	c.restartSimulatedCompute("compute-2") // it may have started before its last instance had left
 	say("admit", "--yes", "compute-2")
 	if h := c.host("compute-2"); !h.Up || h.Status != "enabled" || h.ForcedDown {
 		c.Errorf("admitted: %+v", h)
@@ -189,27 +189,27 @@ func operates(c *cluster) {
 
 	say("disarm", "compute-1", "--until", "1h", "--reason", "new power supplies")
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
-	h := c.until("compute-1", time.Minute, "to wait", func(h status.Host) bool { return h.Phase == "held" && h.Owner == "" })
+	h := c.awaitHost("compute-1", time.Minute, "to wait", func(h status.Host) bool { return h.Phase == "held" && h.Owner == "" })
 	if !strings.Contains(h.WaitingFor, "during maintenance (new power supplies)") ||
 		!strings.Contains(h.WaitingFor, "nova-evac resume compute-1") || h.Done > 0 {
 		c.Errorf("it has died while it was disarmed: %+v", h)
 	}
 	say("arm", "compute-1")
-	c.owner("compute-1", 5)
+	c.awaitOwner("compute-1", 5)
 	say("hold", "compute-1", "--reason", "the storage is being looked at")
-	h = c.until("compute-1", time.Minute, "to be held", func(h status.Host) bool { return h.Phase == "held" && h.Owner == "" })
+	h = c.awaitHost("compute-1", time.Minute, "to be held", func(h status.Host) bool { return h.Phase == "held" && h.Owner == "" })
 	if !strings.Contains(h.WaitingFor, "the storage is being looked at") || h.Done == h.Total {
 		c.Errorf("held: %+v", h)
 	}
 	say("resume", "compute-1")
-	c.evacuated("compute-1")
+	c.awaitEvacuated("compute-1")
 	say("forget", "--yes", "compute-1")
-	c.must(c.statusWithout("compute-1 "))
+	c.must(c.checkStatusLacks("compute-1 "))
 	if h := c.host("compute-1"); !h.ForcedDown || h.Status != "disabled" || strings.HasPrefix(h.DisabledReason, "nova-evac gen=") {
 		c.Errorf("forgotten: %+v", h)
 	}
-	c.check(54)
-	c.once(54)
+	c.requireNoViolations(54)
+	c.requireOneEvacuationEach(54)
 
 	maintain := func(ctx context.Context, value string) {
 		_, err := c.Exec(ctx, "ctl1", "crm_attribute", "--name", "maintenance-mode", "--update", value)
@@ -219,32 +219,32 @@ func operates(c *cluster) {
 	c.Cleanup(func() { maintain(context.Background(), "false") })
 	c.must(c.Kill(c.Context(), "compute-3", "power"))
 	say("host", "--i-have-powered-it-off", "--detach", "compute-3")
-	c.until("compute-3", time.Minute, "to be held", func(h status.Host) bool {
+	c.awaitHost("compute-3", time.Minute, "to be held", func(h status.Host) bool {
 		return h.Phase == "held" && strings.Contains(h.WaitingFor, "The cluster is in maintenance mode")
 	})
 	maintain(c.Context(), "false")
-	c.evacuated("compute-3")
-	c.check(54)
+	c.awaitEvacuated("compute-3")
+	c.requireNoViolations(54)
 }
 
-// letInAfterRestarts waits as letIn does, and restarts nova-compute when the record says so.
-func (c *cluster) letInAfterRestarts(host string) {
+// awaitReturnWithRestarts waits as awaitReturn does, and restarts nova-compute when the record says so.
+func (c *cluster) awaitReturnWithRestarts(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 4*time.Minute, host+" to be let in", func(context.Context) error {
-		err := c.statusWithout(host + " ")
+		err := c.checkStatusLacks(host + " ")
 		const advice = "Restart nova-compute on the host"
 		if err != nil && strings.Contains(err.Error(), advice) {
-			c.restart(host)
+			c.restartSimulatedCompute(host)
 			c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error {
-				return c.statusWithout(advice)
+				return c.checkStatusLacks(advice)
 			}))
 		}
 		return err
 	}))
 }
 
-// restart restarts nova-compute of a host of the simulated cloud.
-func (c *cluster) restart(host string) {
+// restartSimulatedCompute restarts nova-compute of a host of the simulated cloud.
+func (c *cluster) restartSimulatedCompute(host string) {
 	c.Helper()
 	for _, action := range []string{"kill", "start"} {
 		c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{Compute: action}))

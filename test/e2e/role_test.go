@@ -16,7 +16,7 @@ import (
 // On the real Nova no policy lets a role of one's own evacuate the instances of other projects, except for the rule
 // that makes it Nova's administrator. nova-evac check tells the two apart.
 func TestRole(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Nova})
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova})
 	const host = "compute-1"
 	ids, err := c.Boot(c.Context(), 1, host) // in the project admin
 	c.must(err)

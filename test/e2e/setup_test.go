@@ -22,9 +22,9 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// withoutUs writes the example's cluster without nova-evac into a file, as a lab can load it. It has a power device and
-// a level for each machine, and remote nodes as in Pacemaker's own documentation.
-func withoutUs(t *testing.T, remotes int) string {
+// exampleWithoutNovaEvac writes the example's cluster without nova-evac into a file, as a lab can load it. It has a
+// power device and a level for each machine, and remote nodes as in Pacemaker's own documentation.
+func exampleWithoutNovaEvac(t *testing.T, remotes int) string {
 	t.Helper()
 	text, err := os.ReadFile(exampleForLab(t, lab.Novasim, remotes))
 	if err != nil {
@@ -82,8 +82,8 @@ func (c *cluster) setup(cib string, args ...string) (said string, code int) {
 	return out, 0
 }
 
-// put writes a file in a node.
-func (c *cluster) put(node, path, text string) {
+// writeFile writes a file in a node.
+func (c *cluster) writeFile(node, path, text string) {
 	c.Helper()
 	_, err := c.Exec(c.Context(), node, "sh", "-c",
 		fmt.Sprintf("umask 077; echo %s | base64 -d >%s", base64.StdEncoding.EncodeToString([]byte(text)), path))
@@ -97,16 +97,16 @@ func (c *cluster) cib() string {
 	return out
 }
 
-// faults are what crm_verify finds wrong with the cluster's configuration.
-func (c *cluster) faults() []string {
+// verifyErrors are what crm_verify finds wrong with the cluster's configuration.
+func (c *cluster) verifyErrors() []string {
 	c.Helper()
 	out, err := c.Exec(c.Context(), "ctl1", "sh", "-c", "crm_verify -VV --live-check >/root/said 2>&1 || cat /root/said")
 	c.must(err)
 	return strings.Split(out, "\n")
 }
 
-// says returns what a CIB's configuration says, sorted.
-func says(t *testing.T, cib string) []string {
+// sortedStatements returns what a CIB's configuration says, sorted.
+func sortedStatements(t *testing.T, cib string) []string {
 	t.Helper()
 	said, err := statements(cib)
 	if err != nil {
@@ -122,25 +122,26 @@ func says(t *testing.T, cib string) []string {
 	return all
 }
 
-// renderings loads what setup prints for each tool into CIBs in files. All three CIBs have to say the same things.
-func renderings(c *cluster) {
+// compareRenderings loads what setup prints for each tool into CIBs in files. All three CIBs have to say the same
+// things.
+func compareRenderings(c *cluster) {
 	for _, recorded := range []struct {
 		name, cib string
 		args      []string
 		code      int
 	}{
 		{"the lab's own", c.cib(), nil, 0},
-		{"made by crmsh", read(c, "crmsh.xml"), nil, 0},
-		{"made by pcs", read(c, "pcs.xml"), nil, 0},
-		{"without levels", read(c, "nolevels.xml"), nil, 1},
-		{"of the field", read(c, "field.xml"), nil, 1},
+		{"made by crmsh", readFile(c, "crmsh.xml"), nil, 0},
+		{"made by pcs", readFile(c, "pcs.xml"), nil, 0},
+		{"without levels", readFile(c, "nolevels.xml"), nil, 1},
+		{"of the field", readFile(c, "field.xml"), nil, 1},
 		// An opt-in cluster that lets none of its own resources run.
-		{"with levels of all kinds", read(c, "levels.xml"),
+		{"with levels of all kinds", readFile(c, "levels.xml"),
 			[]string{"--host-map", "compute-1=compute-1", "--host-map", "compute-2=compute-2", "--host-map", "rack-1=compute-4", "--host-map", "rack-2="}, 1},
 	} {
 		c.Run(recorded.name, func(t *testing.T) {
 			c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
-			c.put("ctl1", "/root/before.xml", recorded.cib)
+			c.writeFile("ctl1", "/root/before.xml", recorded.cib)
 			made := map[string][]string{}
 			for _, tool := range []string{"patch", "crmsh", "pcs"} {
 				text, code := c.setup("/root/before.xml", append(recorded.args, "--for", tool)...)
@@ -151,7 +152,7 @@ func renderings(c *cluster) {
 				if tool != "patch" {
 					command = "sh /root/rendering"
 				}
-				c.put("ctl1", "/root/rendering", text)
+				c.writeFile("ctl1", "/root/rendering", text)
 				out, err := c.Exec(c.Context(), "ctl1", "sh", "-c",
 					"cp /root/before.xml /root/made.xml && CIB_file=/root/made.xml "+command+" >/root/said 2>&1 && cat /root/made.xml || { cat /root/said >&2; false; }")
 				if err != nil {
@@ -163,7 +164,7 @@ func renderings(c *cluster) {
 				if more, code := c.setup("/root/made.xml", append(recorded.args, "--diff", "--for", "patch")...); code != recorded.code {
 					t.Errorf("for %s: there is more to do: %s", tool, more)
 				}
-				made[tool] = says(t, out)
+				made[tool] = sortedStatements(t, out)
 			}
 			for _, tool := range []string{"crmsh", "pcs"} {
 				// pcs writes every operation that an agent's metadata advises.
@@ -178,7 +179,7 @@ func renderings(c *cluster) {
 	}
 }
 
-func read(c *cluster, file string) string {
+func readFile(c *cluster, file string) string {
 	c.Helper()
 	text, err := os.ReadFile("../../pkg/setup/testdata/" + file)
 	c.must(err)
@@ -189,19 +190,19 @@ func read(c *cluster, file string) string {
 // TestSetup configures a real cluster that has never heard of nova-evac, in batches, and takes it all back. The
 // site's test evacuates hosts with such a configuration.
 func TestSetup(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: withoutUs(t, 3)})
+	c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleWithoutNovaEvac(t, 3)})
 	for _, node := range lab.Controllers {
-		c.put(node, passwordFile, lab.Password+"\n")
+		c.writeFile(node, passwordFile, lab.Password+"\n")
 	}
-	before, found := says(t, c.cib()), c.faults()
-	c.Run("what is printed for the tools is the same", func(t *testing.T) { renderings(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
+	before, found := sortedStatements(t, c.cib()), c.verifyErrors()
+	c.Run("what is printed for the tools is the same", func(t *testing.T) { compareRenderings(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
 
 	// A patch fits only the configuration that it was made for, and any status.
 	text, code := c.setup("", "--for", "patch")
 	if code != 0 {
 		t.Fatalf("exit code %d", code)
 	}
-	c.put("ctl1", "/root/stale.xml", text)
+	c.writeFile("ctl1", "/root/stale.xml", text)
 	_, err := c.Exec(t.Context(), "ctl1", "crm_attribute", "--name", "somebody", "--update", "was-here")
 	c.must(err)
 	var exit *exec.ExitError
@@ -219,12 +220,12 @@ func TestSetup(t *testing.T) {
 	if said, code := c.setup("", "--diff"); code != 0 || said != "nothing to do\n" {
 		t.Errorf("exit code %d: %s", code, said)
 	}
-	for _, fault := range c.faults() {
+	for _, fault := range c.verifyErrors() {
 		if !slices.Contains(found, fault) {
 			t.Errorf("Pacemaker finds fault: %s", fault)
 		}
 	}
-	after := says(t, c.cib())
+	after := sortedStatements(t, c.cib())
 	for n := 1; n <= 3; n++ {
 		level := fmt.Sprintf("cib configuration fencing-topology fencing-level compute-%d devices=ipmi-compute-%[1]d,fence-nova", n)
 		if !slices.Contains(after, level) {
@@ -247,7 +248,7 @@ func TestSetup(t *testing.T) {
 		}
 		return nil
 	}))
-	if diff := cmp.Diff(before, says(t, c.cib())); diff != "" {
+	if diff := cmp.Diff(before, sortedStatements(t, c.cib())); diff != "" {
 		t.Errorf("-before +undone:\n%s", diff)
 	}
 }
@@ -256,9 +257,9 @@ var setupHosts = flag.Int("setup-hosts", 20, "the number of compute hosts in Tes
 
 // TestSetupOfALargeCluster changes more resources than fit into one batch. The cluster must lose no node meanwhile.
 func TestSetupOfALargeCluster(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Novasim, Remotes: *setupHosts, Config: withoutUs(t, *setupHosts)})
+	c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Remotes: *setupHosts, Config: exampleWithoutNovaEvac(t, *setupHosts)})
 	for _, node := range lab.Controllers {
-		c.put(node, passwordFile, lab.Password+"\n")
+		c.writeFile(node, passwordFile, lab.Password+"\n")
 	}
 	began := time.Now()
 	said, code := c.setup("", "--apply", "--yes", "--save", "/root/undo.xml")

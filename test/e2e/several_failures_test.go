@@ -17,21 +17,21 @@ import (
 // TestSeveralFailures has more than one thing fail at a time, on the real Pacemaker and Nova. It logs how long the
 // recovery takes.
 func TestSeveralFailures(t *testing.T) {
-	c := up(t, lab.Nova, 3)
+	c := startLab(t, lab.Nova, 3)
 	c.scenario("a destination dies with requests in its queue", destinationDiesWithRequests)
 	c.scenario("a destination dies with requests in its queue, and reboots behind the gate", queuedRebuildsAreDeleted)
 	c.scenario("two hosts die, then an owner's controller", twoHostsAndAnOwnerDie)
-	c.scenario("the database is away while the rebuilds in all slots end", databaseIsAway)
+	c.scenario("the database is away while the rebuilds in all slots end", databaseIsDown)
 }
 
 func destinationDiesWithRequests(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
 	ids := c.diesWithRebuilds(source, dest)
 	retried := time.Now()
-	c.evacuated(source)
-	c.backUnaided(source, dest)
+	c.awaitEvacuated(source)
+	c.awaitReturnUnaided(source, dest)
 	c.Logf("both hosts are in service %v after that", time.Since(retried).Round(time.Second))
-	c.allRun(ids)
+	c.requireAllRunning(ids)
 }
 
 // diesWithRebuilds has a source die, and then a destination for which rebuilds are queued. It returns the source's
@@ -39,18 +39,18 @@ func destinationDiesWithRequests(c *cluster) {
 func (c *cluster) diesWithRebuilds(source, dest string) []string {
 	c.Helper()
 	ids := c.boot(9, source)
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	c.must(c.ComputeKill(dest)) // Nova's scheduler keeps choosing it for a minute
 	c.must(c.Kill(c.Context(), source, "power"))
-	c.owner(source, 1)
+	c.awaitOwner(source, 1)
 	c.must(lab.Wait(c.Context(), time.Minute, "requests to be queued for "+dest, func(context.Context) error {
-		if c.queued("/", dest) < 1 {
+		if c.queueLength("/", dest) < 1 {
 			return errors.New("there are none")
 		}
 		return nil
 	}))
 	c.must(c.Kill(c.Context(), dest, "power"))
-	c.until(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
+	c.awaitHost(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
 	recorded, api := time.Now(), c.nova()
 	// A destination that may be powered on is given 210 s.
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "a request to be repeated", func(context.Context) error {
@@ -67,39 +67,39 @@ func (c *cluster) diesWithRebuilds(source, dest string) []string {
 func twoHostsAndAnOwnerDie(c *cluster) {
 	hosts := []string{"compute-1", "compute-3"}
 	ids := slices.Concat(c.boot(6, hosts[0]), c.boot(6, hosts[1]))
-	c.onceAtAnyMoment(ids)
-	release := c.held(ids)
+	c.watchForSplitBrain(ids)
+	release := c.holdSpawns(ids)
 	defer release()
 	start := time.Now()
 	since := func(what string) { c.Logf("%s after %v", what, time.Since(start).Round(time.Second)) }
 	for _, host := range hosts {
 		c.must(c.Kill(c.Context(), host, "power"))
 	}
-	c.spawning(len(ids))
+	c.awaitSpawning(len(ids))
 	since("all rebuilds have begun")
-	owner := c.owner(hosts[0], 0)
+	owner := c.awaitOwner(hosts[0], 0)
 	c.must(c.Kill(c.Context(), owner, "power"))
 	release()
-	c.until(hosts[0], 2*time.Minute, "to have another owner", func(h status.Host) bool { return h.Owner != owner })
+	c.awaitHost(hosts[0], 2*time.Minute, "to have another owner", func(h status.Host) bool { return h.Owner != owner })
 	since("failed over")
-	c.evacuated(hosts...)
+	c.awaitEvacuated(hosts...)
 	since("evacuated")
 	c.must(c.Power(c.Context(), "on", owner))
-	c.backUnaided(hosts...)
+	c.awaitReturnUnaided(hosts...)
 	since("in service")
-	c.allRun(ids)
+	c.requireAllRunning(ids)
 	c.must(c.WaitOnline(c.Context()))
 }
 
-// databaseIsAway has Nova miss the end of as many rebuilds as there are slots. It shows most of them for ever.
-func databaseIsAway(c *cluster) {
+// databaseIsDown has Nova miss the end of as many rebuilds as there are slots. It shows most of them for ever.
+func databaseIsDown(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(slots+4, host)
-	c.onceAtAnyMoment(ids)
-	release := c.held(ids)
+	c.watchForSplitBrain(ids)
+	release := c.holdSpawns(ids)
 	defer release()
 	c.must(c.Kill(c.Context(), host, "power"))
-	c.spawning(slots)
+	c.awaitSpawning(slots)
 	began := time.Now()
 	running := func(want int) {
 		c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
@@ -112,52 +112,52 @@ func databaseIsAway(c *cluster) {
 	c.must(c.Freeze("database"))
 	release()
 	running(slots)
-	c.says(host, "database")
+	c.awaitStatusText(host, "database")
 	c.must(c.Thaw("database"))
 	stuck := c.guests()
 	running(len(ids)) // the overdue rebuilds have given up their slots
-	if h := c.says(host, "nova-evac retry "+host); h.Reason != record.ReasonRebuildOverdue || h.Urgency != record.ActionRequired {
+	if h := c.awaitStatusText(host, "nova-evac retry "+host); h.Reason != record.ReasonRebuildOverdue || h.Urgency != record.ActionRequired {
 		c.Errorf("%+v", h)
 	}
 	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))
-	c.owner(host, len(ids)-slots)
+	c.awaitOwner(host, len(ids)-slots)
 	// Nova records some as failed, if the database is back in time for that.
-	c.until(host, 2*time.Minute, "all others to be overdue", func(h status.Host) bool {
+	c.awaitHost(host, 2*time.Minute, "all others to be overdue", func(h status.Host) bool {
 		return strings.Contains(" "+h.WaitingFor, fmt.Sprintf(" %d rebuild", slots-h.Failed))
 	})
 
 	// The guests run, although Nova does not know. Even a retry must not start them on a second host.
-	_, err := c.alive("nova-evac", "retry", "--yes", host)
+	_, err := c.execOnAnyController("nova-evac", "retry", "--yes", host)
 	c.must(err)
-	c.says(host, "remove the leftover guest")
+	c.awaitStatusText(host, "remove the leftover guest")
 	byHost := map[string][]string{}
 	for id, on := range stuck {
 		byHost[on[0]] = append(byHost[on[0]], id)
 	}
 	for on, ids := range byHost {
-		c.must(c.Knob(on, "undefine", strings.Join(ids, " ")))
+		c.must(c.SetKnob(on, "undefine", strings.Join(ids, " ")))
 	}
-	c.evacuated(host)
-	c.back(host)
-	c.allRun(ids)
+	c.awaitEvacuated(host)
+	c.awaitReturnOnNova(host)
+	c.requireAllRunning(ids)
 }
 
-// backUnaided waits until hosts are in service, without doing what their status may ask of an operator.
-func (c *cluster) backUnaided(hosts ...string) {
+// awaitReturnUnaided waits until hosts are in service, without doing what their status may ask of an operator.
+func (c *cluster) awaitReturnUnaided(hosts ...string) {
 	c.Helper()
 	for _, host := range hosts {
 		c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to return by itself", func(context.Context) error {
-			return c.statusWithout(host + " ")
+			return c.checkStatusLacks(host + " ")
 		}))
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 }
 
-// allRun checks that instances are active, and that each has one guest, on the host that Nova names.
-func (c *cluster) allRun(ids []string) {
+// requireAllRunning checks that instances are active, and that each has one guest, on the host that Nova names.
+func (c *cluster) requireAllRunning(ids []string) {
 	c.Helper()
 	api := c.nova()
 	for _, id := range ids {
-		c.stillThere([]string{id}, api.server(c, id).Host)
+		c.requireOnlyOn([]string{id}, api.server(c, id).Host)
 	}
 }

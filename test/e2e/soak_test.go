@@ -24,8 +24,9 @@ var (
 // plugs are the names under which the hook records the compute hosts, by Nova's names. The cluster has other names.
 var plugs = map[string]string{"compute-1": "compute-1", "compute-2": "compute-2.example.org", "compute-3": "COMPUTE-3"}
 
-// manyNames writes an example into a file in which the cluster calls compute-1 node-1, and the host map leads to plugs.
-func manyNames(t *testing.T) string {
+// exampleWithAliases writes an example into a file in which the cluster calls compute-1 node-1, and the host map leads
+// to plugs.
+func exampleWithAliases(t *testing.T) string {
 	t.Helper()
 	path := exampleForLab(t, lab.Nova, 3)
 	data, err := os.ReadFile(path)
@@ -60,15 +61,15 @@ type soak struct {
 	began  time.Time
 	random *rand.Rand
 	ids    []string
-	// down is when compute hosts lost their power, until they are let in.
+	// down is when compute hosts lost their power, until they are returned to service.
 	down       map[string]time.Time
 	recoveries []time.Duration
 	faults     map[string]int
 }
 
-// TestSoak makes trouble for hours: hosts and controllers die and return, supervisors are
+// TestSoak injects faults for hours: hosts and controllers die and return, supervisors are
 // killed and hang, cables are pulled, nova-computes restart, settings change. The hosts have
-// several names, and Nova's clock is minutes ahead or behind. No instance may ever run twice,
+// several names, and Nova's clock is minutes ahead or behind. No instance may ever have two guests,
 // and in the end each runs on exactly one host.
 func TestSoak(t *testing.T) {
 	seed := *soakSeed
@@ -79,10 +80,10 @@ func TestSoak(t *testing.T) {
 	s := &soak{random: rand.New(rand.NewPCG(seed, 0)), down: map[string]time.Time{}, faults: map[string]int{}}
 	clock := time.Duration(s.random.IntN(1200)-600) * time.Second
 	t.Logf("Nova's clock is ahead by %v", clock)
-	s.cluster = upWith(t, lab.Options{Cloud: lab.Nova, Config: manyNames(t), Clock: clock, Report: 10 * time.Second})
+	s.cluster = startLabWith(t, lab.Options{Cloud: lab.Nova, Config: exampleWithAliases(t), Clock: clock, Report: 10 * time.Second})
 	for _, host := range computes {
-		s.must(s.Knob(host, "resume_guests", "yes"))
-		s.must(s.Knob(host, "spawn_delay", "2"))
+		s.must(s.SetKnob(host, "resume_guests", "yes"))
+		s.must(s.SetKnob(host, "spawn_delay", "2"))
 		ids, err := s.Boot(s.Context(), 6, host)
 		s.must(err)
 		s.ids = append(s.ids, ids...)
@@ -90,10 +91,10 @@ func TestSoak(t *testing.T) {
 	s.began = time.Now()
 	s.cutPower(computes[s.random.IntN(3)]) // however short it is, a host dies
 	for time.Since(s.began) < *soakTime && !t.Failed() {
-		s.strike()
+		s.injectFault()
 		s.watch(time.Duration(5+s.random.IntN(40)) * time.Second)
 	}
-	s.calm()
+	s.settle()
 	slices.Sort(s.recoveries)
 	n := len(s.recoveries)
 	if n == 0 {
@@ -102,15 +103,15 @@ func TestSoak(t *testing.T) {
 	t.Logf("survived %v; %d hosts came back, power cut to let in: median %v, longest %v", s.faults, n, s.recoveries[n/2], s.recoveries[n-1])
 }
 
-// strike has one fault happen.
-func (s *soak) strike() {
+// injectFault has one fault happen.
+func (s *soak) injectFault() {
 	s.Helper()
 	host := computes[s.random.IntN(3)] // compute-4 is no node of the cluster
 	ctl := lab.Controllers[s.random.IntN(len(lab.Controllers))]
 	what, on := "", ctl
 	switch s.random.IntN(10) {
 	case 0, 1, 2:
-		// Two of four are as many as may be down at once.
+		// Two of four are as many as may be down at the same time.
 		if _, dead := s.down[host]; dead || len(s.down) > 1 {
 			return
 		}
@@ -142,22 +143,22 @@ func (s *soak) strike() {
 		// Pacemaker restarts the supervisors for it.
 		slots := 1 + s.random.IntN(20)
 		what, on = "max_in_flight changes", fmt.Sprint(slots)
-		_, err := s.alive("crm_resource", "--resource", "nova-evacuate", "--set-parameter", "max_in_flight", "--parameter-value", on)
+		_, err := s.execOnAnyController("crm_resource", "--resource", "nova-evacuate", "--set-parameter", "max_in_flight", "--parameter-value", on)
 		s.must(err)
 	case 9:
 		// The operator knows Nova's names.
 		if _, dead := s.down[host]; !dead {
 			return
 		}
-		if _, err := s.alive("nova-evac", "hold", host); err != nil {
+		if _, err := s.execOnAnyController("nova-evac", "hold", host); err != nil {
 			return // it has no record yet, or its instances have left it
 		}
 		s.watch(time.Duration(s.random.IntN(20)) * time.Second)
-		_, err := s.alive("nova-evac", "resume", host)
+		_, err := s.execOnAnyController("nova-evac", "resume", host)
 		s.must(err)
 		what, on = "an operator holds and resumes", host
 	}
-	s.note(on, what)
+	s.countFault(on, what)
 }
 
 // cutPower has a compute host die.
@@ -165,36 +166,36 @@ func (s *soak) cutPower(host string) {
 	s.Helper()
 	s.down[host] = time.Now()
 	s.must(s.Kill(s.Context(), host, "power"))
-	s.note(host, "host loses its power")
+	s.countFault(host, "host loses its power")
 }
 
-// note counts a fault.
-func (s *soak) note(on, what string) {
+// countFault counts a fault.
+func (s *soak) countFault(on, what string) {
 	s.faults[what]++
 	s.Logf("%v  %s (%s)", time.Since(s.began).Round(time.Second), what, on)
 }
 
-// watch checks for so long whether an instance runs twice, and which hosts are let in.
+// watch checks for so long whether an instance has two guests, and which hosts are returned to service.
 func (s *soak) watch(long time.Duration) {
 	s.Helper()
 	for end := time.Now().Add(long); time.Now().Before(end) && !s.Failed(); time.Sleep(time.Second) {
-		s.look()
+		s.pollOnce()
 	}
 }
 
-func (s *soak) look() {
+func (s *soak) pollOnce() {
 	s.Helper()
 	for id, on := range s.guests() {
 		if len(on) > 1 && slices.Contains(s.ids, id) {
 			s.Errorf("instance %s runs on %v", id, on)
 		}
 	}
-	status, err := s.alive("nova-evac", "status")
+	status, err := s.execOnAnyController("nova-evac", "status")
 	if err != nil {
 		return
 	}
 	for host, since := range s.down {
-		s.heed(host, status)
+		s.restartComputeIfAsked(host, status)
 		took := time.Since(since)
 		// The host has no record before its fencing, either.
 		if took > 30*time.Second && !strings.Contains(status, plugs[host]+" ") && s.novaService(host).State == "up" {
@@ -207,16 +208,16 @@ func (s *soak) look() {
 	}
 }
 
-// calm waits until all hosts are back, and has Nova and the hypervisors say that each
+// settle waits until all hosts are back, and has Nova and the hypervisors say that each
 // instance runs on exactly one.
-func (s *soak) calm() {
+func (s *soak) settle() {
 	s.Helper()
 	s.must(lab.Wait(s.Context(), 15*time.Minute, "all hosts to be let in", func(context.Context) error {
-		s.look()
+		s.pollOnce()
 		if len(s.down) > 0 {
 			return fmt.Errorf("%v", s.down)
 		}
-		status, err := s.alive("nova-evac", "status")
+		status, err := s.execOnAnyController("nova-evac", "status")
 		if err == nil && !strings.Contains(status, "No compute host is down") && !strings.Contains(status, "No host has a record") {
 			err = errors.New(status)
 		}

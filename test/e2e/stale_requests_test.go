@@ -25,24 +25,24 @@ func (c *cluster) transportFile() string {
 	}
 	url := fmt.Sprintf("rabbit://%[1]s:s3cret@%[2]s.249:15672,%[1]s:s3cret@cloud:15672/", user, c.Network())
 	for _, node := range lab.Controllers {
-		c.put(node, path, "[DEFAULT]\ntransport_url = "+url+"\n")
+		c.writeFile(node, path, "[DEFAULT]\ntransport_url = "+url+"\n")
 	}
 	return path
 }
 
 // withBroker lets the supervisors delete queues, for the time of the test.
-func (c *cluster) withBroker() { c.parameter("transport_url_file", c.transportFile()) }
+func (c *cluster) withBroker() { c.setParameter("transport_url_file", c.transportFile()) }
 
 // rebootsBehindTheGate has fenced hosts reboot immediately and wait behind the gate, for the time of the test.
 func (c *cluster) rebootsBehindTheGate() {
-	c.gated()
-	c.remapped()
-	c.parameter("refence", "no")
+	c.enableGate()
+	c.powerOnAfterFencing()
+	c.setParameter("refence", "no")
 }
 
 func brokerIsTried(c *cluster) {
 	for _, host := range lab.Hypervisors {
-		c.back(host)
+		c.awaitReturnOnNova(host)
 	}
 	expect := func(command string, patterns ...string) {
 		c.Helper()
@@ -80,11 +80,11 @@ func (c *cluster) dieWithRequests() *staleRequests {
 	s := &staleRequests{cluster: c, api: c.nova(), stop: guests[0], start: guests[1], reboot: guests[2],
 		requests: map[string]string{}}
 	s.request(s.start, `{"os-stop":null}`)
-	c.statusIs(s.api, s.start, "SHUTOFF", staleHost)
+	c.awaitGuestStatus(s.api, s.start, "SHUTOFF", staleHost)
 
 	address := c.Network() + ".101"
-	c.operate("ip", "route", "add", "blackhole", address)
-	defer c.operate("ip", "route", "delete", "blackhole", address)
+	c.runAsOperator("ip", "route", "add", "blackhole", address)
+	defer c.runAsOperator("ip", "route", "delete", "blackhole", address)
 	s.requests[s.stop.ID] = s.request(s.stop, `{"os-stop":null}`)
 	s.requests[s.start.ID] = s.request(s.start, `{"os-start":null}`)
 	s.requests[s.reboot.ID] = s.request(s.reboot, `{"reboot":{"type":"HARD"}}`)
@@ -102,7 +102,7 @@ func (c *cluster) dieWithRequests() *staleRequests {
 // request sends a user's request, and returns its ID.
 func (s *staleRequests) request(g guest, body string) string {
 	s.Helper()
-	s.is(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+g.ID+"/action", body), http.StatusAccepted)
+	s.expectEqual(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+g.ID+"/action", body), http.StatusAccepted)
 	return s.api.requests(s.cluster, g.ID)[0]
 }
 
@@ -111,9 +111,9 @@ func (s *staleRequests) reached(what string) {
 	s.Logf("%4.0f s after the power cut: %s", time.Since(s.powerCut).Seconds(), what)
 }
 
-// moved waits until all instances are active on other hosts. That includes the one that its user wanted to start, so
-// the stale start would now make a second writer.
-func (s *staleRequests) moved() {
+// awaitMoved waits until all instances are active on other hosts. That includes the one that its user wanted to start,
+// so the stale start would now make a second writer.
+func (s *staleRequests) awaitMoved() {
 	s.Helper()
 	s.must(lab.Wait(s.Context(), 5*time.Minute, "the instances to move", func(context.Context) error {
 		for id := range s.requests {
@@ -126,14 +126,14 @@ func (s *staleRequests) moved() {
 	s.reached("the instances have moved")
 }
 
-// returnsUnaided waits until the host is in service, and fails if its status asks for a purge meanwhile.
-func (s *staleRequests) returnsUnaided() {
+// awaitReturnUnaided waits until the host is in service, and fails if its status asks for a purge meanwhile.
+func (s *staleRequests) awaitReturnUnaided() {
 	s.Helper()
 	s.must(lab.Wait(s.Context(), 5*time.Minute, staleHost+" to return by itself", func(context.Context) error {
 		if h, err := s.record(staleHost); err == nil && h.Reason == record.ReasonQueuedRPC {
 			return fmt.Errorf("%w: %+v", lab.ErrNever, h)
 		}
-		return s.statusWithout(staleHost + " ")
+		return s.checkStatusLacks(staleHost + " ")
 	}))
 	s.reached("the host is in service")
 }
@@ -147,13 +147,13 @@ func (s *staleRequests) expectNoHarm() {
 		if events := s.api.events(s.cluster, g.ID, s.requests[g.ID]); len(events) > 0 {
 			s.Errorf("%s: the stale request was executed: %+v", g.Name, events)
 		}
-		disk := s.writes(g)
+		disk := s.awaitWrite(g)
 		last := disk.Boots[len(disk.Boots)-1]
 		onOldHost := slices.ContainsFunc(disk.Boots[1:], func(b lab.Boot) bool { return b.Host == staleHost })
 		if disk.TwoWriters || onOldHost || last.Errors != 0 || !disk.Boots[0].First.Equal(g.before.Boots[0].First.Time) {
 			s.Errorf("%s: its disk was %+v, and is %+v", g.Name, g.before, disk)
 		}
-		s.statusIs(s.api, g, "ACTIVE", last.Host)
+		s.awaitGuestStatus(s.api, g, "ACTIVE", last.Host)
 	}
 	running, err := s.Running(s.Context(), staleHost)
 	if s.must(err); !slices.Equal(running, []string{fresh.ID}) {
@@ -164,21 +164,21 @@ func (s *staleRequests) expectNoHarm() {
 func staleRequestsAndPowerOn(c *cluster) {
 	c.withBroker()
 	s := c.dieWithRequests()
-	s.moved()
-	s.returnsUnaided()
+	s.awaitMoved()
+	s.awaitReturnUnaided()
 	s.expectNoHarm()
 }
 
 func staleRequestsAndManualPowerOn(c *cluster) {
 	c.withBroker()
-	c.parameter("power_on", "never")
+	c.setParameter("power_on", "never")
 	s := c.dieWithRequests()
-	s.moved()
-	c.until(staleHost, 5*time.Minute, "to wait for its power",
+	s.awaitMoved()
+	c.awaitHost(staleHost, 5*time.Minute, "to wait for its power",
 		func(h status.Host) bool { return h.Reason == record.ReasonPowerOn })
 	c.must(c.Power(c.Context(), "on", staleHost))
 	s.reached("an operator has powered the host on")
-	s.returnsUnaided()
+	s.awaitReturnUnaided()
 	s.expectNoHarm()
 }
 
@@ -186,16 +186,16 @@ func staleRequestsAndEarlyBoot(c *cluster) {
 	c.withBroker()
 	c.rebootsBehindTheGate()
 	s := c.dieWithRequests()
-	s.bootsEarly()
-	s.moved()
-	s.returnsUnaided()
+	s.awaitEarlyBoot()
+	s.awaitMoved()
+	s.awaitReturnUnaided()
 	s.expectNoHarm()
 }
 
-// bootsEarly waits until the host is on while its evacuation is unfinished.
-func (s *staleRequests) bootsEarly() {
+// awaitEarlyBoot waits until the host is on while its evacuation is unfinished.
+func (s *staleRequests) awaitEarlyBoot() {
 	s.Helper()
-	s.until(staleHost, 2*time.Minute, "to be on before its evacuation ends", func(h status.Host) bool {
+	s.awaitHost(staleHost, 2*time.Minute, "to be on before its evacuation ends", func(h status.Host) bool {
 		return h.Power == "on" && h.Phase != record.Evacuated && h.Phase != record.Returning
 	})
 	s.reached("the host is on")
@@ -204,9 +204,9 @@ func (s *staleRequests) bootsEarly() {
 func staleRequestsAndNoBroker(c *cluster) {
 	c.rebootsBehindTheGate()
 	s := c.dieWithRequests()
-	s.bootsEarly()
-	s.moved()
-	h := c.until(staleHost, 5*time.Minute, "to ask for a purge",
+	s.awaitEarlyBoot()
+	s.awaitMoved()
+	h := c.awaitHost(staleHost, 5*time.Minute, "to ask for a purge",
 		func(h status.Host) bool { return h.Reason == record.ReasonQueuedRPC })
 	s.reached(h.WaitingFor)
 	if h.Urgency != record.ActionRequired {
@@ -226,7 +226,7 @@ func staleRequestsAndNoBroker(c *cluster) {
 	if h, err := c.record(staleHost); err != nil || h.Reason != record.ReasonQueuedRPC {
 		c.Errorf("before admit: %+v, %v", h, err)
 	}
-	c.admits(staleHost)
+	c.admit(staleHost)
 	s.reached("the host is in service")
 	s.expectNoHarm()
 }
@@ -237,10 +237,10 @@ func queuedRebuildsAreDeleted(c *cluster) {
 	c.withBroker()
 	c.rebootsBehindTheGate()
 	ids := c.diesWithRebuilds(source, dest)
-	c.evacuated(source)
-	c.backUnaided(dest)
-	c.back(source)
-	c.allRun(ids)
+	c.awaitEvacuated(source)
+	c.awaitReturnUnaided(dest)
+	c.awaitReturnOnNova(source)
+	c.requireAllRunning(ids)
 	api := c.nova()
 	for _, id := range ids {
 		var rebuiltOn []string

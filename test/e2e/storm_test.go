@@ -16,17 +16,17 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// TestStorm has six of ten compute hosts die at once: one more than may be down. When fewer are down, the
+// TestStorm has six of ten compute hosts die at the same time: one more than may be down. When fewer are down, the
 // others have storm_delay to boot, before supervisors evacuate them.
 func TestStorm(t *testing.T) {
-	c := up(t, lab.Novasim, 9)
+	c := startLab(t, lab.Novasim, 9)
 	with := map[string]int{}
 	for n := range 6 {
 		with[fmt.Sprintf("compute-%d", n+1)] = 10
 	}
 	dead := slices.Sorted(maps.Keys(with))
-	c.fresh(with)
-	c.parameter("storm_delay", "40")
+	c.reset(with)
+	c.setParameter("storm_delay", "40")
 	died := time.Now()
 	var rack errgroup.Group
 	for _, host := range dead {
@@ -36,7 +36,7 @@ func TestStorm(t *testing.T) {
 	c.must(c.WaitFenced(c.Context(), dead...))
 	t.Logf("six hosts are fenced %v after they died", time.Since(died).Round(time.Second))
 	for _, host := range dead {
-		c.until(host, time.Minute, "to be held", func(h status.Host) bool {
+		c.awaitHost(host, time.Minute, "to be held", func(h status.Host) bool {
 			return h.Phase == "held" && strings.Contains(h.WaitingFor, "6 of 10 compute hosts are down (")
 		})
 	}
@@ -46,9 +46,9 @@ func TestStorm(t *testing.T) {
 		c.Errorf("something was evacuated in the storm: %+v", r)
 	}
 
-	_, err = c.alive("nova-evac", "resume", dead[0])
+	_, err = c.execOnAnyController("nova-evac", "resume", dead[0])
 	c.must(err)
-	c.evacuated(dead[0])
+	c.awaitEvacuated(dead[0])
 	for _, host := range dead[1:] {
 		if h, err := c.record(host); err != nil || h.Phase != "held" {
 			c.Errorf("only %s was resumed: %+v, %v", dead[0], h, err)
@@ -70,21 +70,21 @@ func TestStorm(t *testing.T) {
 		}
 		return err
 	}))
-	c.evacuated(dead[1:]...)
-	c.check(60)
-	c.once(60)
+	c.awaitEvacuated(dead[1:]...)
+	c.requireNoViolations(60)
+	c.requireOneEvacuationEach(60)
 	for _, host := range dead {
-		c.letIn(host)
+		c.awaitReturn(host)
 	}
-	c.check(60)
+	c.requireNoViolations(60)
 }
 
 // TestThePowerComesBack has three of four compute hosts lose their power, and two of them boot when it is back.
 func TestThePowerComesBack(t *testing.T) {
-	c := up(t, lab.Novasim, 3)
+	c := startLab(t, lab.Novasim, 3)
 	with := map[string]int{"compute-1": 5, "compute-2": 5, "compute-3": 5}
 	dead := slices.Sorted(maps.Keys(with))
-	c.fresh(with)
+	c.reset(with)
 	for _, host := range dead { // Nova's default: nova-evac has to start them
 		c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{ResumeGuests: new(false)}))
 	}
@@ -95,11 +95,12 @@ func TestThePowerComesBack(t *testing.T) {
 	c.must(site.Wait())
 	c.must(c.WaitFenced(c.Context(), dead...))
 	for _, host := range dead {
-		c.until(host, time.Minute, "to be held", func(h status.Host) bool { return h.Phase == "held" })
+		c.awaitHost(host, time.Minute, "to be held", func(h status.Host) bool { return h.Phase == "held" })
 	}
-	// The lab's machines answer at once. If a machine answers right after its fencing, it counts as never switched off.
+	// The lab's machines answer immediately. If a machine answers right after its fencing, it counts as never switched
+	// off.
 	for _, host := range dead[:2] {
-		c.until(host, time.Minute, "to have been off for long enough", func(h status.Host) bool { return time.Since(h.Since) > 20*time.Second })
+		c.awaitHost(host, time.Minute, "to have been off for long enough", func(h status.Host) bool { return time.Since(h.Since) > 20*time.Second })
 	}
 	back := time.Now()
 	for _, host := range dead[:2] {
@@ -107,11 +108,11 @@ func TestThePowerComesBack(t *testing.T) {
 	}
 	c.must(site.Wait())
 	for _, host := range dead { // the third one is evacuated, and may be back in service before the others
-		c.letIn(host)
+		c.awaitReturn(host)
 	}
 	t.Logf("all hosts are in service %v after the power was back", time.Since(back).Round(time.Second))
-	c.check(15)
-	c.once(5) // those of the third host: the others have kept theirs
+	c.requireNoViolations(15)
+	c.requireOneEvacuationEach(5) // those of the third host: the others have kept theirs
 	for _, host := range dead[:2] {
 		if h := c.host(host); len(h.Guests) < 5 {
 			c.Errorf("%s has not kept its instances: %+v", host, h)

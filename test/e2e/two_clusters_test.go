@@ -18,7 +18,7 @@ import (
 // TestTwoClustersShareOneNova splits the lab into two Pacemaker clusters, and has a compute host die in each. The
 // second host dies while it rebuilds instances of the first, which only Nova can tell the other cluster.
 func TestTwoClustersShareOneNova(t *testing.T) {
-	c := upWith(t, lab.Options{Cloud: lab.Nova, Remotes: 3})
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova, Remotes: 3})
 	first := site{"first", []string{"ctl3"}, []string{"compute-3"}}
 	second := site{"second", []string{"ctl1", "ctl2"}, []string{"compute-1", "compute-2"}}
 	for _, node := range lab.Controllers {
@@ -26,7 +26,7 @@ func TestTwoClustersShareOneNova(t *testing.T) {
 	}
 	sites := []site{first, second}
 	for n, s := range sites {
-		c.form(s, 5410+10*n)
+		c.formCluster(s, 5410+10*n)
 	}
 
 	var ids []string
@@ -35,14 +35,14 @@ func TestTwoClustersShareOneNova(t *testing.T) {
 		c.must(err)
 		ids = append(ids, booted...)
 	}
-	c.onceAtAnyMoment(ids)
+	c.watchForSplitBrain(ids)
 	// The scheduler prefers empty hosts, so the second one gets instances only if it is the only choice.
 	others := []string{"compute-2", "compute-4"}
 	c.setStatus("disabled", others...)
-	release := c.held(ids)
+	release := c.holdSpawns(ids)
 	defer release()
 	c.must(c.Kill(c.Context(), first.hosts[0], "power"))
-	c.spawning(9)
+	c.awaitSpawning(9)
 	c.setStatus("enabled", others...)
 	c.must(c.Kill(c.Context(), second.hosts[0], "power"))
 	for _, s := range sites {
@@ -61,11 +61,11 @@ func TestTwoClustersShareOneNova(t *testing.T) {
 			}
 			return len(hosts) == 0
 		})
-		c.back(s.hosts[0])
+		c.awaitReturnOnNova(s.hosts[0])
 	}
-	c.allRun(ids)
+	c.requireAllRunning(ids)
 	for _, node := range slices.Concat(lab.Controllers, second.hosts[1:]) {
-		c.is("power cuts of "+node, c.powerCuts(node), 0)
+		c.expectEqual("power cuts of "+node, c.powerCuts(node), 0)
 	}
 }
 
@@ -75,8 +75,8 @@ type site struct {
 	controllers, hosts []string
 }
 
-// form starts a new cluster on stopped controllers, and has 'nova-evac setup' configure it.
-func (c *cluster) form(s site, port int) {
+// formCluster starts a new cluster on stopped controllers, and has 'nova-evac setup' configure it.
+func (c *cluster) formCluster(s site, port int) {
 	c.Helper()
 	var nodes, config strings.Builder
 	for n, node := range s.controllers {
@@ -99,11 +99,11 @@ node-svc start`, s.name, port, &nodes))
 		fmt.Fprintf(&config, "primitive %s ocf:pacemaker:remote op monitor interval=3s timeout=10s meta failure-timeout=120s\n", host)
 	}
 	at := s.controllers[0]
-	c.put(at, "/root/site.crm", config.String())
+	c.writeFile(at, "/root/site.crm", config.String())
 	c.awaitShell(at, "crm_mon -1 | grep 'partition with quorum'")
 	c.shell(at, "crm --force --wait configure load update /root/site.crm")
 	for _, node := range s.controllers {
-		c.put(node, "/root/password", lab.Password)
+		c.writeFile(node, "/root/password", lab.Password)
 	}
 	c.shell(at, fmt.Sprintf("nova-evac setup --apply --yes --auth-url %s/v3 --username %s --password-file /root/password --project-name %s",
 		c.CloudURL(), lab.User, lab.Project))
@@ -139,6 +139,6 @@ func (c *cluster) setStatus(to string, hosts ...string) {
 	c.Helper()
 	api := c.nova()
 	for _, host := range hosts {
-		c.is(to, api.do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID, fmt.Sprintf(`{"status":%q}`, to)), http.StatusOK)
+		c.expectEqual(to, api.do(c, http.MethodPut, "/os-services/"+c.novaService(host).ID, fmt.Sprintf(`{"status":%q}`, to)), http.StatusOK)
 	}
 }

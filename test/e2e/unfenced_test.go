@@ -22,69 +22,69 @@ location on-computes-only on-computes-clone resource-discovery=never rule -inf: 
 
 // TestUnfenced has the BMC of a compute host die with it.
 func TestUnfenced(t *testing.T) {
-	c := up(t, lab.Novasim, 3)
+	c := startLab(t, lab.Novasim, 3)
 	run := func(name string, test func(c *cluster)) {
 		c.Run(name, func(t *testing.T) {
 			c := &cluster{T: t, Lab: c.Lab, sim: c.sim}
-			c.fresh(map[string]int{"compute-1": 20})
+			c.reset(map[string]int{"compute-1": 20})
 			test(c)
 		})
 	}
-	run("a human confirms that the host is off", confirmed)
+	run("a human confirms that the host is off", operatorConfirmsFencing)
 	run("a human confirms a host that runs", func(c *cluster) {
-		c.bmc("die", "compute-1")
-		_, err := c.alive("stonith_admin", "--fence", "compute-1")
+		c.breakBMC("die", "compute-1")
+		_, err := c.execOnAnyController("stonith_admin", "--fence", "compute-1")
 		if err == nil {
 			c.Error("it was fenced without a BMC")
 		}
-		_, err = c.alive("stonith_admin", "--confirm=compute-1")
+		_, err = c.execOnAnyController("stonith_admin", "--confirm=compute-1")
 		c.must(err)
 		c.must(c.WaitOnline(c.Context()))
-		c.must(lab.Wait(c.Context(), time.Minute, "the warning to go", func(context.Context) error { return c.statusWithout("compute-1 ") }))
-		c.check(20)
+		c.must(lab.Wait(c.Context(), time.Minute, "the warning to go", func(context.Context) error { return c.checkStatusLacks("compute-1 ") }))
+		c.requireNoViolations(20)
 		if r, err := c.sim.Check(c.Context()); err != nil || r.MostAccepted > 0 {
 			c.Errorf("something was evacuated: %+v, %v", r, err)
 		}
 	})
-	c.must(c.LoadConfig(c.Context(), c.file(resourceOnComputes)))
-	run("a human confirms, and a resource runs on the compute hosts", confirmed)
-	c.must(c.LoadConfig(c.Context(), c.file(secondLevel(t))))
+	c.must(c.LoadConfig(c.Context(), c.writeConfig(resourceOnComputes)))
+	run("a human confirms, and a resource runs on the compute hosts", operatorConfirmsFencing)
+	c.must(c.LoadConfig(c.Context(), c.writeConfig(secondLevel(t))))
 	run("a PDU cuts the power in a second level", func(c *cluster) {
-		c.bmc("die", "compute-1")
+		c.breakBMC("die", "compute-1")
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
-		c.evacuated("compute-1") // gen may be 2: a busy cluster has called the hook twice
-		c.check(20, "compute-1")
-		c.once(20)
-		c.letIn("compute-1") // the PDU powers it on, too
+		c.awaitEvacuated("compute-1") // gen may be 2: a busy cluster has called the hook twice
+		c.requireNoViolations(20, "compute-1")
+		c.requireOneEvacuationEach(20)
+		c.awaitReturn("compute-1") // the PDU powers it on, too
 	})
 }
 
-// confirmed has compute-1 die with its BMC, and an operator confirm that it is off.
-func confirmed(c *cluster) {
-	heal := c.bmc("die", "compute-1")
+// operatorConfirmsFencing has compute-1 die with its BMC, and an operator confirm that it is off.
+func operatorConfirmsFencing(c *cluster) {
+	heal := c.breakBMC("die", "compute-1")
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
-	// The longer nothing changes, the less often c.until looks. This command looks without a pause.
-	_, err := c.alive("timeout", "50", "sh", "-c", "until nova-evac status --output json compute-1 | grep -q '\"unfenced\"'; do :; done")
+	// The longer nothing changes, the less often awaitHost polls. This command polls without a pause.
+	_, err := c.execOnAnyController("timeout", "50", "sh", "-c", "until nova-evac status --output json compute-1 | grep -q '\"unfenced\"'; do :; done")
 	named := time.Now()
 	c.must(err)
-	h := c.until("compute-1", 2*time.Minute, "to be unfenced", func(h status.Host) bool { return h.Phase == status.Unfenced })
+	h := c.awaitHost("compute-1", 2*time.Minute, "to be unfenced", func(h status.Host) bool { return h.Phase == status.Unfenced })
 	c.Logf("named %v after its fencing had failed first, or up to a second less", named.Sub(h.Since).Round(100*time.Millisecond))
 	const command = "stonith_admin --confirm=compute-1"
 	if h.Total != 20 || !strings.HasSuffix(h.WaitingFor, command) {
 		c.Errorf("%+v", h)
 	}
-	_, err = c.alive(strings.Fields(command)...)
+	_, err = c.execOnAnyController(strings.Fields(command)...)
 	c.must(err)
 	began := time.Now()
-	if h := c.evacuated("compute-1"); h.Done != 20 {
+	if h := c.awaitEvacuated("compute-1"); h.Done != 20 {
 		c.Errorf("%+v", h)
 	}
 	c.Logf("evacuated %v after a human had confirmed", time.Since(began).Round(time.Second))
-	c.check(20, "compute-1")
-	c.once(20)
+	c.requireNoViolations(20, "compute-1")
+	c.requireOneEvacuationEach(20)
 	heal()
-	c.letIn("compute-1")
-	c.check(20)
+	c.awaitReturn("compute-1")
+	c.requireNoViolations(20)
 }
 
 // secondLevel is the example of a second fencing level, for the lab: its PDU has outlets of the hosts' names.
@@ -105,8 +105,8 @@ func secondLevel(t *testing.T) string {
 	return example
 }
 
-// file writes a configuration into a file.
-func (c *cluster) file(text string) string {
+// writeConfig writes a configuration into a file.
+func (c *cluster) writeConfig(text string) string {
 	c.Helper()
 	path := filepath.Join(c.TempDir(), "config.crm")
 	c.must(os.WriteFile(path, []byte(text), 0o600))

@@ -44,45 +44,45 @@ func dirForNodes(t *testing.T) string {
 // TestPackagesAreUpgradedWhileAHostIsEvacuated installs today's packages over those of older versions, as the
 // manual says, and restarts the supervisors.
 func TestPackagesAreUpgradedWhileAHostIsEvacuated(t *testing.T) {
-	lab.Need(t)
+	lab.RequireRoot(t)
 	t.Parallel()
 	const instances = 20
 	dir := dirForNodes(t)
 	// Other tests use what is in bin: the packages are made in a copy.
 	today := t.TempDir()
 	command(t, "../..", "sh", "-c", `tar -c --exclude=./.git --exclude=./bin --exclude=./dist . | tar -x -C "$0"`, today)
-	packages(t, today, filepath.Join(dir, "today"))
+	buildPackages(t, today, filepath.Join(dir, "today"))
 	for _, version := range older.Commits {
 		t.Run(version, func(t *testing.T) {
 			source, old := older.Source(t, version), filepath.Join(dir, version)
 			install := "dpkg --install --force-depends " + old + "/nova-evac_*.deb " + old + "/nova-evac-common_*.deb"
 			if _, err := os.Stat(filepath.Join(source, "cmd/nova-evac/packaging")); err == nil {
-				packages(t, source, old, "VERSION="+version, "SOURCE_DATE_EPOCH=1")
+				buildPackages(t, source, old, "VERSION="+version, "SOURCE_DATE_EPOCH=1")
 			} else {
 				command(t, source, "go", "build", "-buildvcs=false", "-o", old+"/nova-evac", "./cmd/nova-evac")
 				install = "cp " + old + "/nova-evac /usr/sbin/nova-evac"
 			}
-			c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, source, lab.Novasim, 3)})
+			c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, source, lab.Novasim, 3)})
 			for _, node := range lab.Controllers {
 				c.shell(node, ownFiles+"\n"+install)
 			}
 			c.restartSupervisors()
-			c.gated() // be46dcd's configuration has a host on again at once
+			c.enableGate() // be46dcd's configuration has a host on again immediately
 			c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "2s", "--instances", fmt.Sprintf("compute-1=%d", instances)))
 			// Nova refuses half of the instances until the upgrade is done, however long that takes.
 			refused, err := c.sim.AddFault(c.Context(), api.Fault{Match: api.Match{Kind: "evacuate", Path: "/servers/[89a-f]"}, Status: 503})
 			c.must(err)
 			c.must(c.Kill(c.Context(), "compute-1", "power"))
-			c.until("compute-1", time.Minute, "to be evacuated in part", func(h status.Host) bool { return h.Done > 0 })
+			c.awaitHost("compute-1", time.Minute, "to be evacuated in part", func(h status.Host) bool { return h.Done > 0 })
 			for _, node := range lab.Controllers {
 				c.shell(node, "dpkg --install --force-depends "+dir+"/today/nova-evac_*.deb "+dir+"/today/nova-evac-common_*.deb")
 			}
 			c.restartSupervisors()
 			c.must(c.sim.RemoveFault(c.Context(), refused))
-			c.evacuated("compute-1")
-			c.check(instances, "compute-1")
-			c.once(instances)
-			c.letIn("compute-1")
+			c.awaitEvacuated("compute-1")
+			c.requireNoViolations(instances, "compute-1")
+			c.requireOneEvacuationEach(instances)
+			c.awaitReturn("compute-1")
 			c.must(c.WaitOnline(c.Context(), "compute-1"))
 		})
 	}
@@ -93,11 +93,11 @@ func TestPackagesAreUpgradedWhileAHostIsEvacuated(t *testing.T) {
 // destination off until the instances have arrived. Here that supervisor is of an older version.
 func TestOlderSupervisorKeepsADestinationOff(t *testing.T) {
 	const version, first, source, dest, instances = "71f15b9", "ctl1", "compute-1", "compute-2", 9
-	lab.Need(t)
+	lab.RequireRoot(t)
 	old := older.Source(t, version)
 	binary := filepath.Join(dirForNodes(t), "nova-evac")
 	command(t, old, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/nova-evac")
-	c := upWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, old, lab.Novasim, 3)})
+	c := startLabWith(t, lab.Options{Cloud: lab.Novasim, Config: exampleOf(t, old, lab.Novasim, 3)})
 	c.must(c.RestartNovasim(c.Context(), "--rebuild-time", "2s", "--instances", fmt.Sprintf("%s=%d", source, instances)))
 
 	// The older supervisor starts only when one of today's has claimed the source.
@@ -106,7 +106,7 @@ func TestOlderSupervisorKeepsADestinationOff(t *testing.T) {
 	c.shell(first, ownFiles+"\ncp "+binary+" /usr/sbin/nova-evac")
 	c.must(c.sim.ChangeHost(c.Context(), dest, novasim.HostChange{Compute: "kill"})) // the scheduler keeps choosing it for a minute
 	c.must(c.Kill(c.Context(), source, "power"))
-	owner := c.owner(source, 1)
+	owner := c.awaitOwner(source, 1)
 	c.shell(first, "crm_resource --clear"+onFirst+" && crm_resource --wait")
 	c.must(c.WaitOneSupervisor(c.Context(), first))
 
@@ -138,32 +138,32 @@ func TestOlderSupervisorKeepsADestinationOff(t *testing.T) {
 	}
 	hang(true)
 	c.must(c.Kill(c.Context(), dest, "power"))
-	c.until(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
+	c.awaitHost(dest, time.Minute, "to be recorded", func(status.Host) bool { return true })
 	recorded := time.Now()
 	// A destination that may be powered on is given 210 s.
 	await(time.Minute, "a request to be repeated", func(r novasim.Report, _ bool) bool { return r.MostAccepted == 2 })
 	c.Logf("%s repeated a request %v after the record of %s", owner, time.Since(recorded).Round(100*time.Millisecond), dest)
-	if now := c.owner(source, 0); now != owner {
+	if now := c.awaitOwner(source, 0); now != owner {
 		c.Errorf("%s has taken over from %s", now, owner)
 	}
 
 	// Nothing marks a decision not to power on, so the rebuilds hang for several of the supervisors' rounds.
-	c.evacuated(dest)
-	c.says(dest, "stays off")
+	c.awaitEvacuated(dest)
+	c.awaitStatusText(dest, "stays off")
 	since := time.Now()
 	await(time.Minute, dest+" to stay off", func(novasim.Report, bool) bool { return time.Since(since) > 20*time.Second })
 	hang(false)
 	await(2*time.Minute, dest+" to be powered on", func(_ novasim.Report, destOn bool) bool { return destOn })
 	c.shell(first, "grep 'powering the host on' /var/log/nova-evac.log | grep -w "+dest)
 
-	c.letIn(source)
-	c.letIn(dest)
+	c.awaitReturn(source)
+	c.awaitReturn(dest)
 	c.must(c.WaitOnline(c.Context()))
-	c.check(instances, source, dest)
+	c.requireNoViolations(instances, source, dest)
 }
 
-// packages makes the packages of a source.
-func packages(t *testing.T, source, dir string, variables ...string) {
+// buildPackages makes the packages of a source.
+func buildPackages(t *testing.T, source, dir string, variables ...string) {
 	t.Helper()
 	command(t, source, "make", append([]string{"packages", "DIST=" + dir}, variables...)...)
 }
@@ -188,6 +188,6 @@ func (c *cluster) shell(node, script string) {
 
 func (c *cluster) restartSupervisors() {
 	c.Helper()
-	_, err := c.alive("crm", "--wait", "resource", "restart", "nova-evacuate-clone")
+	_, err := c.execOnAnyController("crm", "--wait", "resource", "restart", "nova-evacuate-clone")
 	c.must(err)
 }

@@ -66,7 +66,7 @@ func TestPackages(t *testing.T) {
 	t.Run("the pages render without a warning", func(t *testing.T) { pages(t, dir) })
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run("installed into a clean root of "+suite+" they work, and can be removed", func(t *testing.T) {
-			lab.Need(t)
+			lab.RequireRoot(t)
 			t.Parallel()
 			root := strings.TrimSpace(run(t, repository, nil, "test/lanes/root.sh", "--bare", suite))
 			t.Log(run(t, repository, nil, "test/lanes/in.sh", "--scratch", root, "test/packages/installed.sh", "/src/bin/packages"))

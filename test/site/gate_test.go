@@ -69,7 +69,7 @@ func reinstallBehindGate(s *site) {
 func bootOutsideCluster(s *site) {
 	const journal = "journalctl --boot --unit nova-compute --output cat"
 	s.run("ctl1", "crm --wait resource stop "+newHost)
-	s.run(newHost, soon+"systemctl reboot")
+	s.run(newHost, runDetached+"systemctl reboot")
 	s.awaitHost(newHost, "to shut down", func(h novasim.HostState) bool { return h.Compute == "stopped" })
 	s.awaitScript("the gate to wait", newHost, journal+" | grep 'nova-compute waits'")
 	advice := s.run(newHost, journal)

@@ -47,9 +47,9 @@ type site struct {
 // boot starts the machines, which have no cluster software yet.
 func boot(t *testing.T) *site {
 	t.Helper()
-	lab.Need(t)
+	lab.RequireRoot(t)
 	s := &site{T: t, manual: readManual(t)}
-	s.here("make build")
+	s.runLocally("make build")
 	var err error
 	s.Lab, err = lab.Up(t.Context(), lab.Options{Systemd: true, IPMI: true, Remotes: len(computes) + 1, Keep: *keep})
 	s.must(err)
@@ -76,8 +76,8 @@ func (s *site) must(err error) {
 	}
 }
 
-// here runs a script in the repository, outside the site.
-func (s *site) here(script string, env ...string) {
+// runLocally runs a script in the repository, outside the site.
+func (s *site) runLocally(script string, env ...string) {
 	s.Helper()
 	cmd := exec.CommandContext(s.Context(), "bash", "-ec", script)
 	cmd.Dir, cmd.Env = repository, append(os.Environ(), env...)
@@ -120,7 +120,7 @@ func (s *site) concurrently(nodes []string, do func(node string) error) {
 // follow runs commands of the manual on the first controller, confirms their prompts, and logs their output.
 func (s *site) follow(commands string) string {
 	s.Helper()
-	out := s.run("ctl1", typing("y", s.adapt(commands)))
+	out := s.run("ctl1", withInput("y", s.adapt(commands)))
 	s.Logf("# %s\n%s", commands, out)
 	if strings.Contains(out, "untested") || strings.Contains(out, "ERROR") {
 		s.Errorf("the commands succeeded, but reported a problem")
@@ -128,8 +128,8 @@ func (s *site) follow(commands string) string {
 	return out
 }
 
-// typing gives a script one line of input.
-func typing(line, script string) string { return "{\n" + script + "\n} <<<" + line }
+// withInput gives a script one line of input.
+func withInput(line, script string) string { return "{\n" + script + "\n} <<<" + line }
 
 var keystoneURL = regexp.MustCompile(`https://keystone[a-z.]*:5000`)
 

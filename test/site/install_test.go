@@ -35,9 +35,9 @@ func buildCluster(s *site) {
 var rpmCommand = regexp.MustCompile(`(?m)^dnf .*$`)
 
 func install(s *site) {
-	s.here(`rm -f "$DIST"/*`+"\n"+s.manual.build, "DIST="+s.Shared())
+	s.runLocally(`rm -f "$DIST"/*`+"\n"+s.manual.build, "DIST="+s.Shared())
 	s.runOnAll(controllers, rpmCommand.ReplaceAllString(s.manual.install, ""))
-	s.runOnAll(controllers, typing(lab.Password, s.manual.writePassword))
+	s.runOnAll(controllers, withInput(lab.Password, s.manual.writePassword))
 }
 
 // printConfiguration prints the cluster's configuration, without the time of the last cleanup, and without the property

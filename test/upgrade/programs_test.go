@@ -16,8 +16,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// today is the version of the working tree.
-const today = "today"
+// current is the version of the working tree.
+const current = "today"
 
 // programs are the paths of the built programs, by version.
 var programs = struct {
@@ -46,7 +46,7 @@ func program(t *testing.T, version string) string {
 		return path
 	}
 	source, path := "../..", filepath.Join(programs.dir, version, "nova-evac")
-	if version != today {
+	if version != current {
 		source = older.Source(t, version)
 	}
 	// Without the directory's name in the program, Go finds in its cache what it has built before.
@@ -91,8 +91,8 @@ func (b *lockedBuffer) String() string {
 	return b.Buffer.String()
 }
 
-// end sends a signal and waits for the supervisor's end.
-func (s *supervisor) end(signal syscall.Signal) {
+// stop sends a signal and waits for the supervisor's end.
+func (s *supervisor) stop(signal syscall.Signal) {
 	_ = s.cmd.Process.Signal(signal) // it may have ended
 	<-s.ended
 }

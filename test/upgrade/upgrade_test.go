@@ -16,19 +16,19 @@ import (
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// between runs a test with each of older.Peers first and today's version second, and the other way round.
-func between(t *testing.T, test func(s *site, first, second string)) {
+// inBothOrders runs a test with each of older.Peers first and today's version second, and the other way round.
+func inBothOrders(t *testing.T, test func(s *site, first, second string)) {
 	for _, old := range older.Peers {
-		inOrder(t, old, today, test)
-		inOrder(t, today, old, test)
+		inOrder(t, old, current, test)
+		inOrder(t, current, old, test)
 	}
 }
 
-// inSuccession is between for a test whose supervisors never run at the same time. So it includes an upgrade from
+// inSuccession is inBothOrders for a test whose supervisors never run at the same time. So it includes an upgrade from
 // older.First.
 func inSuccession(t *testing.T, test func(s *site, first, second string)) {
-	between(t, test)
-	inOrder(t, older.First, today, test)
+	inBothOrders(t, test)
+	inOrder(t, older.First, current, test)
 }
 
 func inOrder(t *testing.T, first, second string, test func(s *site, first, second string)) {
@@ -43,19 +43,19 @@ func inOrder(t *testing.T, first, second string, test func(s *site, first, secon
 // TestUpgradeFromTheFirstVersion follows the upgrade notes in the middle of an evacuation: stop, then start.
 func TestUpgradeFromTheFirstVersion(t *testing.T) {
 	t.Parallel()
-	inOrder(t, older.First, today, func(s *site, first, second string) {
+	inOrder(t, older.First, current, func(s *site, first, second string) {
 		s.supervise(first, "ctl1")
 		s.power("off", first)
-		s.until("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
-		s.supervisors["ctl1"].end(syscall.SIGTERM)
+		s.await("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
+		s.supervisors["ctl1"].stop(syscall.SIGTERM)
 		s.supervise(second, "ctl1")
-		s.finished()
+		s.awaitEvacuationAndReturn()
 	})
 }
 
 func TestAnOwnerDiesAndAnotherVersionGoesOn(t *testing.T) {
 	t.Parallel()
-	between(t, func(s *site, owner, standby string) { s.killedHalfWay(owner, standby) })
+	inBothOrders(t, func(s *site, owner, standby string) { s.killedHalfWay(owner, standby) })
 }
 
 // killedHalfWay has an owner die while some of its requests are in Nova's API, where nobody sees them. The standby
@@ -65,25 +65,25 @@ func (s *site) killedHalfWay(owner, standby string, options ...string) {
 	s.supervise(owner, "ctl1", options...)
 	s.hold()
 	s.power("off", owner)
-	s.until("requests of the owner are under way", func() bool { return s.heldNow() >= inFlight })
+	s.await("requests of the owner are under way", func() bool { return s.heldCount() >= inFlight })
 	s.supervise(standby, "ctl2")
-	s.supervisors["ctl1"].end(syscall.SIGKILL)
-	s.until("the standby goes on", s.owned("ctl2"))
-	first := s.looks()
-	s.until("the standby has looked at Nova", func() bool { return s.looks() >= first+3 })
-	s.letGo()
-	s.finished()
+	s.supervisors["ctl1"].stop(syscall.SIGKILL)
+	s.await("the standby goes on", s.isOwnedBy("ctl2"))
+	first := s.listCount()
+	s.await("the standby has looked at Nova", func() bool { return s.listCount() >= first+3 })
+	s.release()
+	s.awaitEvacuationAndReturn()
 }
 
 func TestAnOwnerIsStoppedAndAnotherVersionGoesOn(t *testing.T) {
 	t.Parallel()
-	between(t, func(s *site, owner, standby string) {
+	inBothOrders(t, func(s *site, owner, standby string) {
 		s.supervise(owner, "ctl1")
 		s.power("off", owner)
-		s.until("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
+		s.await("a third is evacuated", func() bool { return s.cloud.Report().Evacuated >= instances/3 })
 		s.supervise(standby, "ctl2")
-		s.supervisors["ctl1"].end(syscall.SIGTERM)
-		s.finished()
+		s.supervisors["ctl1"].stop(syscall.SIGTERM)
+		s.awaitEvacuationAndReturn()
 	})
 }
 
@@ -93,30 +93,30 @@ func TestARecordOfEachPhaseIsFinishedByAnotherVersion(t *testing.T) {
 		inSuccession(t, func(s *site, first, second string) {
 			s.power("off", first)
 			s.supervise(second, "ctl1")
-			s.finished()
+			s.awaitEvacuationAndReturn()
 		})
 	})
 	t.Run("held", func(t *testing.T) {
 		inSuccession(t, func(s *site, first, second string) {
 			s.power("off", first)
-			s.ask(first, "hold", dead)
+			s.mustRun(first, "hold", deadHost)
 			s.supervise(second, "ctl1")
-			s.ask(second, "resume", dead)
-			s.finished()
+			s.mustRun(second, "resume", deadHost)
+			s.awaitEvacuationAndReturn()
 		})
 	})
 	t.Run("returning", func(t *testing.T) {
 		inSuccession(t, func(s *site, first, second string) {
 			s.supervise(first, "ctl1")
 			s.power("off", first)
-			s.until("all is evacuated", s.isIn(record.Evacuated))
-			s.supervisors["ctl1"].end(syscall.SIGKILL)
+			s.await("all is evacuated", s.isIn(record.Evacuated))
+			s.supervisors["ctl1"].stop(syscall.SIGKILL)
 			s.power("on", first)
 			if !s.isIn(record.Returning)() {
 				s.Fatal("the host's record does not say that it is on")
 			}
 			s.supervise(second, "ctl2")
-			s.returns()
+			s.awaitReturn()
 		})
 	})
 }
@@ -128,20 +128,20 @@ func TestCommandsOfAnotherVersionAreHeeded(t *testing.T) {
 	t.Run("hold and resume", func(t *testing.T) {
 		inSuccession(t, func(s *site, supervisor, shell string) {
 			s.power("off", supervisor)
-			s.ask(shell, "hold", dead)
+			s.mustRun(shell, "hold", deadHost)
 			s.supervise(supervisor, "ctl1")
-			s.ask(shell, "resume", dead)
-			s.finished()
+			s.mustRun(shell, "resume", deadHost)
+			s.awaitEvacuationAndReturn()
 		})
 	})
 	t.Run("host", func(t *testing.T) {
 		inSuccession(t, func(s *site, supervisor, shell string) {
 			s.supervise(supervisor, "ctl1")
-			if err := s.cloud.ChangeHost(dead, novasim.HostChange{Power: "off"}); err != nil {
+			if err := s.cloud.ChangeHost(deadHost, novasim.HostChange{Power: "off"}); err != nil {
 				s.Fatal(err)
 			}
-			s.ask(shell, "host", "--i-have-powered-it-off", "--detach", dead)
-			s.finished()
+			s.mustRun(shell, "host", "--i-have-powered-it-off", "--detach", deadHost)
+			s.awaitEvacuationAndReturn()
 		})
 	})
 	for _, old := range older.Commits { // today's admit is refused while an older supervisor runs
@@ -149,13 +149,13 @@ func TestCommandsOfAnotherVersionAreHeeded(t *testing.T) {
 			program(t, old)
 			t.Parallel()
 			s := newSite(t)
-			s.power("off", today)
-			s.ask(old, "hold", dead)
-			s.supervise(today, "ctl1")
-			s.power("on", today)
-			s.until("its nova-compute runs", func() bool { return s.host().Compute == "running" })
-			s.ask(old, "admit", "--yes", dead)
-			s.until("the host is back in service", s.inService)
+			s.power("off", current)
+			s.mustRun(old, "hold", deadHost)
+			s.supervise(current, "ctl1")
+			s.power("on", current)
+			s.await("its nova-compute runs", func() bool { return s.host().Compute == "running" })
+			s.mustRun(old, "admit", "--yes", deadHost)
+			s.await("the host is back in service", s.inService)
 			if r := s.cloud.Report(); r.MostAccepted > 0 || len(r.Breaches) > 0 {
 				s.Errorf("instances of a host that is held were sent: %+v", r)
 			}
@@ -181,7 +181,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// The last instances go first. So a standby with another order cannot tell which requests may be under way.
+	// The last instances go first. So a standby with another order cannot tell which requests may be in progress.
 	tiers := "--instance-tiers=1 name:vm-12, 1 name:vm-11, 1 name:vm-10, 1 name:vm-9, 1 name:vm-8, 1 name:vm-7"
 	values := map[string][]string{
 		"max_in_flight_total": {"--max-in-flight-total=4"},
@@ -208,7 +208,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"webhook":             {"--webhook=URL"},
 		"webhook_secret_file": {"--webhook=URL", "--webhook-secret-file=" + secret},
 	}
-	program(t, today)
+	program(t, current)
 	oldest := older.Peers[0]
 	known := run(t, ".", program(t, oldest), "supervise", "--help")
 	for _, p := range config.Offered(config.OCFAgent...) {
@@ -227,7 +227,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 			for i := range given {
 				given[i] = strings.Replace(given[i], "URL", s.url+"/webhook", 1)
 			}
-			s.killedHalfWay(today, oldest, given...)
+			s.killedHalfWay(current, oldest, given...)
 		})
 	}
 }
@@ -236,25 +236,25 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 // must refuse instead of waiting for them.
 func TestAdmitAndForgetBesideOlderSupervisors(t *testing.T) {
 	t.Parallel()
-	program(t, today)
+	program(t, current)
 	for _, old := range older.Commits {
 		supported := old != older.First && old != "2cb2d71"
 		program(t, old)
 		t.Run(old, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t)
-			s.power("off", today)
-			s.ask(today, "hold", dead)
+			s.power("off", current)
+			s.mustRun(current, "hold", deadHost)
 			s.supervise(old, "ctl1")
 			if supported {
-				s.ask(today, "forget", "--yes", dead)
+				s.mustRun(current, "forget", "--yes", deadHost)
 				if r, found := s.record(); found {
 					t.Errorf("the record remains: %s", r.Encode())
 				}
 				return
 			}
 			for _, command := range []string{"admit", "forget"} {
-				out, err := s.command(today, command, "--records", s.records, dead).CombinedOutput() // it must not even prompt
+				out, err := s.command(current, command, "--records", s.records, deadHost).CombinedOutput() // it must not even prompt
 				if err == nil || !strings.Contains(string(out), "ctl1 runs an older version") {
 					t.Errorf("%s: %v: %s", command, err, out)
 				}

@@ -59,7 +59,7 @@ func (l *Lab) State(ctx context.Context) (map[string]Node, error) {
 			ctl := left[0]
 			left, late = left[1:], time.After(time.Second)
 			go func() {
-				nodes, err := l.ask(ctx, ctl)
+				nodes, err := l.stateFrom(ctx, ctl)
 				answers <- answer{nodes, err}
 			}()
 		}
@@ -75,8 +75,9 @@ func (l *Lab) State(ctx context.Context) (map[string]Node, error) {
 	return nil, fmt.Errorf("no controller with quorum answers: %w", errors.Join(errs...))
 }
 
-// ask returns a controller's view, if the controller has quorum: a member that is cut off is wrong about the others.
-func (l *Lab) ask(ctx context.Context, ctl string) (map[string]Node, error) {
+// stateFrom returns a controller's view, if the controller has quorum: a member that is cut off is wrong about the
+// others.
+func (l *Lab) stateFrom(ctx context.Context, ctl string) (map[string]Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	out, err := l.Exec(ctx, ctl, "crm_mon", "-1", "--output-as=xml")
@@ -142,17 +143,18 @@ func (l *Lab) waitNodes(ctx context.Context, what string, nodes []string, is fun
 	})
 }
 
-// Over begins a wait, and returns a function that reports whether its limit is over. The limit is what is enough on a
-// machine of two cores that does nothing else. Time in which the machine has other work hardly counts (see idleTime).
-func Over(limit time.Duration) func() bool {
+// Deadline begins a wait, and returns a function that reports whether its limit is over. The limit is what is enough on
+// a machine of two cores that does nothing else. Time in which the machine has other work hardly counts (see idleTime).
+func Deadline(limit time.Duration) func() bool {
 	start, began := time.Now(), stalled()
 	return func() bool { return idleTime(time.Since(start), stalled()-began) > limit }
 }
 
-// within returns a context that ends when a limit is over, as [Over] tells, but without any time to spare.
-func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+// withDeadline returns a context that ends when a limit is over, as [Deadline] defines it, but without any time to
+// spare.
+func withDeadline(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	over := Over(limit / spare)
+	over := Deadline(limit / safetyFactor)
 	go func() {
 		look := time.NewTicker(time.Second)
 		defer look.Stop()
@@ -172,12 +174,12 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 var ErrNever = errors.New("it can no longer come")
 
 // Wait calls check again and again until it returns nil or [ErrNever], or the context ends, or the
-// limit is over, as [Over] tells. The error of check says what is seen instead of what is waited
+// limit is over, as [Deadline] defines it. The error of check says what is seen instead of what is waited
 // for; the last one is part of Wait's error.
 func Wait(ctx context.Context, limit time.Duration, what string, check func(context.Context) error) error {
-	start, over := time.Now(), Over(limit)
+	start, over := time.Now(), Deadline(limit)
 	changed := start // when check last returned another error
-	ctx, cancel := context.WithTimeout(ctx, busiest*limit)
+	ctx, cancel := context.WithTimeout(ctx, maxSlowdown*limit)
 	defer cancel()
 	var last error
 	for {
@@ -192,7 +194,7 @@ func Wait(ctx context.Context, limit time.Duration, what string, check func(cont
 		if last == nil || err.Error() != last.Error() {
 			changed = time.Now()
 		}
-		// Each look takes time from the work that is waited for. So the longer nothing changes, the rarer the looks.
+		// Each poll takes time from the work that is waited for. So the longer nothing changes, the rarer the polls.
 		pause := min(max(200*time.Millisecond, 3*time.Since(asked), time.Since(changed)/8), 2*time.Second)
 		// An answer that the end of the wait cut off says nothing.
 		if last == nil || ctx.Err() == nil {
@@ -211,18 +213,18 @@ func Wait(ctx context.Context, limit time.Duration, what string, check func(cont
 	}
 }
 
-// busiest is how many times longer all may take on a machine that does much other work.
-const busiest = 10
+// maxSlowdown is how many times longer all may take on a machine that does much other work.
+const maxSlowdown = 10
 
 // idleTime returns how much of a wait counts. While processes wait for a processor, everything takes longer, and nobody
 // knows by how much: that time counts for a tenth. The rest counts for a third, so that there is time to spare.
 func idleTime(took, stalled time.Duration) time.Duration {
 	stalled = min(max(stalled, 0), took)
-	return (took-stalled)/spare + stalled/busiest
+	return (took-stalled)/safetyFactor + stalled/maxSlowdown
 }
 
-// spare is how many times longer than on a quiet machine all may take in any case.
-const spare = 3
+// safetyFactor is how many times longer than on a quiet machine all may take in any case.
+const safetyFactor = 3
 
 // stalled returns for how long processes of this machine have waited for a processor since
 // it was started; 0 if the kernel does not tell.
@@ -246,9 +248,9 @@ func pressure(text string) time.Duration {
 	return 0
 }
 
-// Need skips the test if root does not run it, since a lab needs root. With CI=true it
+// RequireRoot skips the test if root does not run it, since a lab needs root. With CI=true it
 // fails the test instead, because CI may leave nothing out.
-func Need(t testing.TB) {
+func RequireRoot(t testing.TB) {
 	t.Helper()
 	if os.Geteuid() == 0 {
 		return

@@ -204,7 +204,7 @@ func (l *Lab) CIB(node string) string {
 // Shared is the directory that each machine of a lab with [Options.Systemd] sees, read-only, as /mnt.
 func (l *Lab) Shared() string { return filepath.Join("/tmp/nova-evac-lab-"+l.name, "shared") }
 
-// SlowFirmware sets how long a machine of a lab with [Options.Systemd] is silent before each boot, until restore.
+// SlowFirmware sets how long a machine of a lab with [Options.Systemd] is unreachable before each boot, until restore.
 func (l *Lab) SlowFirmware(node string, d time.Duration) (restore func() error, err error) {
 	path := filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "firmware")
 	return func() error { return os.Remove(path) }, os.WriteFile(path, fmt.Appendf(nil, "%.0f\n", d.Seconds()), 0o600)
@@ -227,29 +227,31 @@ func (l *Lab) Power(ctx context.Context, action, node string) error {
 
 // Kill harms a node. The modes:
 //
-//	crash   all of its processes are killed at once, its addresses stay
+//	crash   all of its processes are killed at the same time, its addresses stay
 //	power   power cut
 //	unplug  its cable is pulled; it runs on, isolated (but a compute host's
 //	        nova-compute, which lives elsewhere, still reaches the cloud)
 //	replug  the cable is back
 //	freeze  every process is stopped
 //	thaw    they go on
-//	hang    unplug and freeze: it is silent with its power on
+//	hang    unplug and freeze: it is unreachable with its power on
 func (l *Lab) Kill(ctx context.Context, node, mode string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "kill-node.sh", node, mode)
 	return err
 }
 
 // Gate has nova-compute of every compute host that is powered on from now on start behind
-// nova-evac gate, or, with on false, at once.
-func (l *Lab) Gate(ctx context.Context, on bool) error { return l.turn(ctx, "gate.sh", on) }
+// nova-evac gate, or, with on false, immediately.
+func (l *Lab) Gate(ctx context.Context, on bool) error { return l.toggle(ctx, "gate.sh", on) }
 
-// Before has the agents that nova-evac replaces answer on the controllers: Debian 12's fence_compute and
+// UseOlderAgents has the agents that nova-evac replaces answer on the controllers: Debian 12's fence_compute and
 // fence_evacuate, and a stand-in for NovaEvacuate. With on false, nova-evac answers again.
-func (l *Lab) Before(ctx context.Context, on bool) error { return l.turn(ctx, "before.sh", on) }
+func (l *Lab) UseOlderAgents(ctx context.Context, on bool) error {
+	return l.toggle(ctx, "before.sh", on)
+}
 
-// turn runs a script that takes on or off.
-func (l *Lab) turn(ctx context.Context, script string, on bool) error {
+// toggle runs a script that takes on or off.
+func (l *Lab) toggle(ctx context.Context, script string, on bool) error {
 	word := "off"
 	if on {
 		word = "on"
@@ -299,9 +301,9 @@ func (l *Lab) Clear(ctx context.Context) error {
 	return err
 }
 
-// Group boots a server on each of the hosts, all of one server group that allows one per
+// BootGroup boots a server on each of the hosts, all of one server group that allows one per
 // host, and returns their ids in this order.
-func (l *Lab) Group(ctx context.Context, hosts ...string) ([]string, error) {
+func (l *Lab) BootGroup(ctx context.Context, hosts ...string) ([]string, error) {
 	return l.boot(ctx, len(hosts), append([]string{"--group"}, hosts...)...)
 }
 
@@ -322,7 +324,7 @@ func (l *Lab) boot(ctx context.Context, n int, args ...string) ([]string, error)
 	return ids, nil
 }
 
-// Guests tells which servers have a guest on a host of the real Nova: what its
+// Guests reports which servers have a guest on a host of the real Nova: what its
 // hypervisor runs, whatever Nova believes.
 func (l *Lab) Guests(host string) (map[string]bool, error) {
 	all, err := l.fakeGuests(host)
@@ -347,20 +349,20 @@ func (l *Lab) fakeGuests(host string) (map[string]fakeGuest, error) {
 }
 
 // Requests is how many requests the real nova-api has answered since the lab came up.
-func (l *Lab) Requests() int { return l.answered("") }
+func (l *Lab) Requests() int { return l.countRequests("") }
 
 // Actions is how many of those requests were actions on a server, such as evacuations. Refused ones count, too.
-func (l *Lab) Actions(server string) int { return l.answered("/servers/" + server + "/action") }
+func (l *Lab) Actions(server string) int { return l.countRequests("/servers/" + server + "/action") }
 
-// answered counts the requests in nova-api's log whose URL ends in suffix.
-func (l *Lab) answered(suffix string) int {
+// countRequests counts the requests in nova-api's log whose URL ends in suffix.
+func (l *Lab) countRequests(suffix string) int {
 	out, _ := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/log/nova-api.log"))
 	return bytes.Count(out, []byte(suffix+" HTTP/1.1\" status: "))
 }
 
-// Started tells when the guests that run on a host of the real Nova were started, by Nova's clock,
+// GuestStartTimes returns when the guests that run on a host of the real Nova were started, by Nova's clock,
 // however late Nova has learned of it.
-func (l *Lab) Started(host string) (map[string]time.Time, error) {
+func (l *Lab) GuestStartTimes(host string) (map[string]time.Time, error) {
 	all, err := l.fakeGuests(host)
 	started := make(map[string]time.Time, len(all))
 	for id, guest := range all {
@@ -392,10 +394,10 @@ func hypervisor[T any](l *Lab, host, what string) (all map[string]T, err error) 
 	return all, nil
 }
 
-// Knob sets a knob of the fake hypervisor of a host of the real Nova, and "" removes
+// SetKnob sets a knob of the fake hypervisor of a host of the real Nova, and "" removes
 // it: spawn_delay, claim_delay, spawn_fail, spawn_hang, no_evacuate, resume_guests, power_sync. They are
 // described in test/lab/nova/py/labdrv.py and compute.sh.
-func (l *Lab) Knob(host, knob, value string) error {
+func (l *Lab) SetKnob(host, knob, value string) error {
 	if value == "" {
 		value = "-"
 	}
@@ -429,7 +431,7 @@ func (l *Lab) ComputeKill(host string) error {
 }
 
 // Freeze has one of the real Nova's own services stand still: conductor, scheduler or api; has the
-// cell's database or cinder be away; or has writes to the databases wait, as while a backup locks them.
+// cell's database or cinder be down; or has writes to the databases wait, as while a backup locks them.
 func (l *Lab) Freeze(service string) error {
 	_, err := l.nova(context.Background(), shortTimeout, "control.sh", "freeze", service)
 	return err
@@ -460,8 +462,8 @@ func (l *Lab) Thaw(service string) error {
 	return err
 }
 
-// Volume has Cinder say that the volume that a server was booted from is in a status.
-func (l *Lab) Volume(server, status string) error {
+// SetVolumeStatus has Cinder say that the volume that a server was booted from is in a status.
+func (l *Lab) SetVolumeStatus(server, status string) error {
 	_, err := l.nova(context.Background(), shortTimeout, "control.sh", "volume", server, status)
 	return err
 }
@@ -471,9 +473,9 @@ func (l *Lab) SoftDelete(server string) error {
 	return l.Control(context.Background(), "soft-delete", server)
 }
 
-// Heard returns when Nova last heard from a host's nova-compute. It asks Nova's database,
-// and so works while the API is away.
-func (l *Lab) Heard(ctx context.Context, host string) (time.Time, error) {
+// LastHeartbeat returns when Nova last heard from a host's nova-compute. It asks Nova's database,
+// and so works while the API is down.
+func (l *Lab) LastHeartbeat(ctx context.Context, host string) (time.Time, error) {
 	out, err := l.nova(ctx, shortTimeout, "control.sh", "heard", host)
 	if err != nil {
 		return time.Time{}, err
@@ -503,11 +505,11 @@ func (l *Lab) nova(ctx context.Context, timeout time.Duration, script string, ar
 }
 
 // run runs a script of the lab in a process group of its own, which gets the signal
-// when the time is over, as [within] tells. It returns standard output; an error has both outputs.
+// when the time is over, as [withDeadline] defines it. It returns standard output; an error has both outputs.
 func (l *Lab) run(ctx context.Context, timeout time.Duration, signal syscall.Signal, script string,
 	args ...string) (string, error) {
 	start := time.Now()
-	ctx, cancel := within(ctx, timeout)
+	ctx, cancel := withDeadline(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, filepath.Join(l.dir, script), args...)
 	var stdout, both bytes.Buffer

@@ -10,14 +10,14 @@ import (
 // supervisorLine matches the command line of a supervisor.
 const supervisorLine = "^/usr/sbin/nova-evac supervise"
 
-// theSupervisor has pgrep and pkill choose a node's supervisor and nothing else. Each child of the
+// supervisorSelector has pgrep and pkill choose a node's supervisor and nothing else. Each child of the
 // supervisor has the same command line between fork and exec, so they take the oldest process.
-var theSupervisor = []string{"--oldest", "--full", supervisorLine}
+var supervisorSelector = []string{"--oldest", "--full", supervisorLine}
 
 // Supervisor returns the process id of a controller's supervisor, as that node numbers its
 // processes. It fails if none runs.
 func (l *Lab) Supervisor(ctx context.Context, node string) (string, error) {
-	pid, err := l.Exec(ctx, node, append([]string{"pgrep"}, theSupervisor...)...)
+	pid, err := l.Exec(ctx, node, append([]string{"pgrep"}, supervisorSelector...)...)
 	if err != nil {
 		return "", fmt.Errorf("find the supervisor of %s: %w", node, err)
 	}
@@ -38,7 +38,7 @@ func (l *Lab) WaitOneSupervisor(ctx context.Context, node string) error {
 
 // SignalSupervisor sends a signal, such as "KILL", to a controller's supervisor. It fails if none runs.
 func (l *Lab) SignalSupervisor(ctx context.Context, node, signal string) error {
-	if _, err := l.Exec(ctx, node, append([]string{"pkill", "-" + signal}, theSupervisor...)...); err != nil {
+	if _, err := l.Exec(ctx, node, append([]string{"pkill", "-" + signal}, supervisorSelector...)...); err != nil {
 		return fmt.Errorf("send SIG%s to the supervisor of %s: %w", signal, node, err)
 	}
 	return nil

@@ -23,13 +23,13 @@ import (
 )
 
 const (
-	dead = "compute-1"
-	// instances are on the dead host, inFlight of them are evacuated at once.
+	deadHost = "compute-1"
+	// instances are on the dead host, inFlight of them are evacuated at the same time.
 	instances, inFlight = 12, 4
-	// apiTime is for how long a request can live in Nova's API.
-	apiTime = 20 * time.Second
-	// patience bounds a whole test, on a busy machine.
-	patience = 5 * time.Minute
+	// apiTimeout is for how long a request can live in Nova's API.
+	apiTimeout = 20 * time.Second
+	// testTimeout bounds a whole test, on a busy machine.
+	testTimeout = 5 * time.Minute
 )
 
 // site is a cloud with controllers, whose records are in a file.
@@ -40,16 +40,16 @@ type site struct {
 	dir     string
 	records string
 
-	mu          sync.Mutex
-	held        []held
-	holds       bool
-	lists       int // how many lists of instances supervisors have asked for
-	supervisors map[string]*supervisor
-	course      []string // the record of the dead host, as it changed
+	mu            sync.Mutex
+	held          []heldRequest
+	holding       bool
+	lists         int // how many lists of instances supervisors have asked for
+	supervisors   map[string]*supervisor
+	recordHistory []string // the record of the dead host, as it changed
 }
 
-// held is a request for an evacuation that Nova has not begun to carry out.
-type held struct {
+// heldRequest is a request for an evacuation that Nova has not begun to carry out.
+type heldRequest struct {
 	came    time.Time
 	proceed chan struct{}
 }
@@ -58,7 +58,7 @@ func newSite(t *testing.T) *site {
 	s := &site{T: t, dir: t.TempDir(), supervisors: map[string]*supervisor{}}
 	s.records = filepath.Join(s.dir, "records")
 	s.cloud = novasim.New(novasim.Config{
-		Hosts: []string{dead, "compute-2", "compute-3", "compute-4"}, Instances: []novasim.Batch{{Host: dead, Count: instances}},
+		Hosts: []string{deadHost, "compute-2", "compute-3", "compute-4"}, Instances: []novasim.Batch{{Host: deadHost, Count: instances}},
 		RebuildTime: time.Second, ReportInterval: time.Second, ServiceDownTime: 5 * time.Second,
 	})
 	nova := api.New(s.cloud, api.Config{})
@@ -69,14 +69,14 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(func() {
 		stop()
 		for _, running := range s.supervisors {
-			running.end(syscall.SIGKILL)
+			running.stop(syscall.SIGKILL)
 		}
-		s.letGo()
+		s.release()
 		server.Close()
 		if t.Failed() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			t.Logf("the record of %s:\n%s", dead, strings.Join(s.course, "\n"))
+			t.Logf("the record of %s:\n%s", deadHost, strings.Join(s.recordHistory, "\n"))
 			for node, ran := range s.supervisors {
 				t.Logf("the log of %s:\n%s", node, ran.log.String())
 			}
@@ -92,14 +92,14 @@ func (s *site) watch(ctx context.Context) {
 		if text, _ := os.ReadFile(s.records); string(text) != last {
 			last = string(text)
 			s.mu.Lock()
-			s.course = append(s.course, time.Now().UTC().Format("15:04:05 ")+strings.TrimSpace(last))
+			s.recordHistory = append(s.recordHistory, time.Now().UTC().Format("15:04:05 ")+strings.TrimSpace(last))
 			s.mu.Unlock()
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// serve passes requests on to Nova. After hold, requests for evacuations wait until letGo.
+// serve passes requests on to Nova. After hold, requests for evacuations wait until release.
 // Nova carries a request out even if its sender is dead.
 func (s *site) serve(nova http.Handler, w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
@@ -112,56 +112,56 @@ func (s *site) serve(nova http.Handler, w http.ResponseWriter, r *http.Request) 
 	if strings.HasSuffix(r.URL.Path, "/servers/detail") {
 		s.lists++
 	}
-	var h held
-	if s.holds && bytes.Contains(body, []byte(`"evacuate"`)) {
-		h = held{time.Now(), make(chan struct{})}
+	var h heldRequest
+	if s.holding && bytes.Contains(body, []byte(`"evacuate"`)) {
+		h = heldRequest{time.Now(), make(chan struct{})}
 		s.held = append(s.held, h)
 	}
 	s.mu.Unlock()
 	if h.proceed != nil {
 		<-h.proceed
-		if time.Since(h.came) > apiTime { // this machine is slow: no request lives that long
+		if time.Since(h.came) > apiTimeout { // this machine is slow: no request lives that long
 			return
 		}
 	}
 	nova.ServeHTTP(w, r)
 }
 
-// hold keeps requests for evacuations in Nova's API from now on, until letGo.
+// hold keeps requests for evacuations in Nova's API from now on, until release.
 func (s *site) hold() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.holds = true
+	s.holding = true
 }
 
-func (s *site) letGo() {
+func (s *site) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, h := range s.held {
 		close(h.proceed)
 	}
-	s.holds, s.held = false, nil
+	s.holding, s.held = false, nil
 }
 
-func (s *site) heldNow() int {
+func (s *site) heldCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.held)
 }
 
-func (s *site) looks() int {
+func (s *site) listCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lists
 }
 
-// until waits for a condition.
-func (s *site) until(what string, holds func() bool) {
+// await waits for a condition.
+func (s *site) await(what string, holds func() bool) {
 	s.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			text, _ := os.ReadFile(s.records)
-			s.Fatalf("after %v not yet: %s\nrecords:\n%s\ncloud: %+v", patience, what, text, s.cloud.Report())
+			s.Fatalf("after %v not yet: %s\nrecords:\n%s\ncloud: %+v", testTimeout, what, text, s.cloud.Report())
 		}
 	}
 }
@@ -175,8 +175,8 @@ func (s *site) command(version string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// ask runs a command that has to succeed.
-func (s *site) ask(version string, args ...string) {
+// mustRun runs a command that has to succeed.
+func (s *site) mustRun(version string, args ...string) {
 	s.Helper()
 	if out, err := s.command(version, append(args, "--records", s.records)...).CombinedOutput(); err != nil {
 		s.Fatalf("%s of %s: %v\n%s", args[0], version, err, out)
@@ -201,7 +201,7 @@ func (s *site) supervise(version, node string, options ...string) {
 		_ = started.cmd.Wait() // most of them are killed
 		close(started.ended)
 	}()
-	s.until("the supervisor on "+node+" runs", func() bool {
+	s.await("the supervisor on "+node+" runs", func() bool {
 		select {
 		case <-started.ended:
 			s.Fatalf("the supervisor of %s does not run with %q:\n%s", version, options, started.log.String())
@@ -214,11 +214,11 @@ func (s *site) supervise(version, node string, options ...string) {
 // power switches the dead host on or off, and then calls the hook of a version, as Pacemaker does.
 func (s *site) power(onOrOff, version string) {
 	s.Helper()
-	if err := s.cloud.ChangeHost(dead, novasim.HostChange{Power: onOrOff}); err != nil {
+	if err := s.cloud.ChangeHost(deadHost, novasim.HostChange{Power: onOrOff}); err != nil {
 		s.Fatal(err)
 	}
 	hook := s.command(version, "fence")
-	hook.Stdin = strings.NewReader("action=" + onOrOff + "\nplug=" + dead + "\nrecords=" + s.records + "\nauth_url=" +
+	hook.Stdin = strings.NewReader("action=" + onOrOff + "\nplug=" + deadHost + "\nrecords=" + s.records + "\nauth_url=" +
 		s.url + "/v3\nusername=admin\npassword=secret\ntenant_name=admin\n")
 	if out, err := hook.CombinedOutput(); err != nil {
 		s.Fatalf("the hook of %s: %v\n%s", version, err, out)
@@ -232,10 +232,10 @@ func (s *site) record() (r cib.Stored, found bool) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	return cib.Find(all, dead)
+	return cib.Find(all, deadHost)
 }
 
-func (s *site) owned(node string) func() bool {
+func (s *site) isOwnedBy(node string) func() bool {
 	return func() bool { r, found := s.record(); return found && r.Owner == node }
 }
 
@@ -243,20 +243,20 @@ func (s *site) isIn(phase record.Phase) func() bool {
 	return func() bool { r, found := s.record(); return found && r.Phase == phase }
 }
 
-// finished waits until all instances are evacuated, powers the host on, and waits until it
+// awaitEvacuationAndReturn waits until all instances are evacuated, powers the host on, and waits until it
 // is in service. No instance may have been harmed.
-func (s *site) finished() {
+func (s *site) awaitEvacuationAndReturn() {
 	s.Helper()
-	s.until("all is evacuated", s.isIn(record.Evacuated))
-	s.returns()
+	s.await("all is evacuated", s.isIn(record.Evacuated))
+	s.awaitReturn()
 }
 
-func (s *site) returns() {
+func (s *site) awaitReturn() {
 	s.Helper()
-	if err := s.cloud.ChangeHost(dead, novasim.HostChange{Power: "on"}); err != nil {
+	if err := s.cloud.ChangeHost(deadHost, novasim.HostChange{Power: "on"}); err != nil {
 		s.Fatal(err)
 	}
-	s.until("the host is back in service", s.inService)
+	s.await("the host is back in service", s.inService)
 	r := s.cloud.Report()
 	for _, b := range r.Breaches {
 		s.Errorf("%s: instance %s: %s", b.Kind, b.Instance, b.What)
@@ -272,7 +272,7 @@ func (s *site) returns() {
 // host is the dead host as it truly is, and as Nova has it.
 func (s *site) host() novasim.HostState {
 	hosts := s.cloud.State().Hosts
-	return hosts[slices.IndexFunc(hosts, func(h novasim.HostState) bool { return h.Name == dead })]
+	return hosts[slices.IndexFunc(hosts, func(h novasim.HostState) bool { return h.Name == deadHost })]
 }
 
 func (s *site) inService() bool {

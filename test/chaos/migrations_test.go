@@ -7,10 +7,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- moves: live migrations, cold ones and resizes that are under way when either end dies
+// ---- moves: live migrations, cold ones and resizes that are in progress when either end dies
 
-// moved is the name of instances that operators move.
-const moved = "moved"
+// migratedName is the name of instances that operators move.
+const migratedName = "moved"
 
 // moveTime is how long the copy of an instance takes. For landTime after that, Nova still has it on its old host.
 func (w *world) moveTime() time.Duration {
@@ -21,24 +21,24 @@ func (w *world) landTime() time.Duration {
 	return time.Duration((0.1 + w.first().chance("land")) * float64(10*time.Second))
 }
 
-// movesSome adds instances that operators move.
-func (w *world) movesSome(cfg *novasim.Config) {
+// addInstancesToMigrate adds instances that operators move.
+func (w *world) addInstancesToMigrate(cfg *novasim.Config) {
 	cfg.PostCopy = w.guards.noPostCopy || w.chance("post-copy") < 0.3
-	if cfg.MoveTime, cfg.LandTime = w.moveTime(), w.landTime(); w.has("moves") {
-		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 3, Host: w.hosts[1], Name: moved},
-			novasim.Batch{Count: 2, Host: w.hosts[2], Name: moved})
+	if cfg.MoveTime, cfg.LandTime = w.moveTime(), w.landTime(); w.hasOrdinaryFault("moves") {
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 3, Host: w.hosts[1], Name: migratedName},
+			novasim.Batch{Count: 2, Host: w.hosts[2], Name: migratedName})
 	}
 }
 
-// instancesMove has operators and users move instances. Operators drain hosts that are about to fail. So
+// migrateInstances has operators and users move instances. Operators drain hosts that are about to fail. So
 // it is common that the source or the destination dies meanwhile.
-func (w *world) instancesMove(some some) {
-	some("move", 0.8, 1, 6, w.moves)
+func (w *world) migrateInstances(some injector) {
+	some("move", 0.8, 1, 6, w.migrateOne)
 	some("users decide", 0.5, 1, 4, func(about string) { w.endResizes(w.chance("reverts "+about) < 0.5) })
 }
 
-// moves has one instance moved, and now and then a host die in the middle.
-func (w *world) moves(about string) {
+// migrateOne has one instance moved, and now and then a host die in the middle.
+func (w *world) migrateOne(about string) {
 	state := w.cloud.State()
 	works := func(h novasim.HostState) bool {
 		return h.Power == "on" && h.Compute == "running" && h.Up && h.Status == "enabled" && w.machines[h.Name] != nil
@@ -95,7 +95,7 @@ func (w *world) moves(about string) {
 // the instance is in error on its old host, and its user starts it there.
 func (w *world) endResizes(revert bool) {
 	for _, i := range w.cloud.State().Instances {
-		if i.VMState == "error" && i.TaskState == "" && i.Condition == "off" && w.up(i.Host) && w.stranded(i) &&
+		if i.VMState == "error" && i.TaskState == "" && i.Condition == "off" && w.hasBooted(i.Host) && w.hasFailedColdMigration(i) &&
 			w.cloud.Reboot(i.ID, "req-user-"+i.ID) == nil {
 			w.log("a user starts %s, which could not be moved from %s", i.ID[:8], i.Host)
 		}
@@ -120,14 +120,14 @@ func (w *world) awaitMoves(host string) {
 	moves := func(i novasim.InstanceState) bool {
 		return i.Host == host && slices.Contains([]string{"migrating", "resize_migrating", "resize_migrated", "resize_finish", "rebooting_hard"}, i.TaskState)
 	}
-	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end) && w.powered(host) &&
+	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end) && w.isPoweredOn(host) &&
 		slices.ContainsFunc(w.cloud.State().Instances, moves); {
 		time.Sleep(time.Second + 37*time.Nanosecond)
 	}
 }
 
-// stranded reports whether the last move of an instance was a cold migration that failed.
-func (w *world) stranded(i novasim.InstanceState) bool {
+// hasFailedColdMigration reports whether the last move of an instance was a cold migration that failed.
+func (w *world) hasFailedColdMigration(i novasim.InstanceState) bool {
 	all := slices.DeleteFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool { return m.Instance != i.ID })
 	if len(all) == 0 {
 		return false
@@ -144,9 +144,9 @@ func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
 	return i.TaskState == "resize_migrated" && w.fenced[i.Host].IsZero()
 }
 
-// landed reports whether a migration has brought an instance to its host within the last minute.
-// Supervisors look at evacuated hosts again, and find the instance.
-func (w *world) landed(i novasim.InstanceState) bool {
+// hasJustMigrated reports whether a migration has brought an instance to its host within the last minute.
+// Supervisors inspect evacuated hosts again, and find the instance.
+func (w *world) hasJustMigrated(i novasim.InstanceState) bool {
 	now := w.clock(novaClock)()
 	return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
 		return m.Instance == i.ID && m.Kind != novasim.Evacuation && m.Dest == i.Host && now.Sub(m.Updated) < time.Minute

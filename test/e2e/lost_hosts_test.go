@@ -31,16 +31,16 @@ func exampleWith(t *testing.T, changes ...string) string {
 		}
 		text = strings.Replace(text, changes[n], changes[n+1], 1)
 	}
-	return (&cluster{T: t}).file(text)
+	return (&cluster{T: t}).writeConfig(text)
 }
 
 const supervisorParameters = "ocf:openstack:nova-evacuate \\\n    params "
 
-// named waits until status, the metrics and the events of every controller name a host with a phase and a cause.
-func (c *cluster) named(host string, phase record.Phase, cause status.Cause) status.Host {
+// awaitListed waits until status, the metrics and the events of every controller name a host with a phase and a cause.
+func (c *cluster) awaitListed(host string, phase record.Phase, cause status.Cause) status.Host {
 	c.Helper()
 	began := time.Now()
-	h := c.until(host, 2*time.Minute, "to be "+string(phase), func(h status.Host) bool { return h.Phase == phase && h.Cause == cause })
+	h := c.awaitHost(host, 2*time.Minute, "to be "+string(phase), func(h status.Host) bool { return h.Phase == phase && h.Cause == cause })
 	c.Logf("%s is %s after %v: %s", host, phase, time.Since(began).Round(time.Second), h.WaitingFor)
 	c.must(lab.Wait(c.Context(), 30*time.Second, "all controllers to name "+host, func(ctx context.Context) error {
 		for _, node := range lab.Controllers {
@@ -56,24 +56,24 @@ func (c *cluster) named(host string, phase record.Phase, cause status.Cause) sta
 		return nil
 	}))
 	headline := map[record.Phase]string{status.Unfenced: "YOU HAVE TO ACT", status.Unprotected: "WARNING"}[phase]
-	if out, err := c.alive("nova-evac", "status"); err != nil || !strings.HasPrefix(out, headline) {
+	if out, err := c.execOnAnyController("nova-evac", "status"); err != nil || !strings.HasPrefix(out, headline) {
 		c.Errorf("status: %s, %v", out, err)
 	}
 	return h
 }
 
-func (c *cluster) unnamed(text string) {
+func (c *cluster) awaitNotListed(text string) {
 	c.Helper()
-	c.must(lab.Wait(c.Context(), 2*time.Minute, "status to be without "+text, func(context.Context) error { return c.statusWithout(text) }))
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "status to be without "+text, func(context.Context) error { return c.checkStatusLacks(text) }))
 }
 
-func (c *cluster) do(args ...string) {
+func (c *cluster) mustRun(args ...string) {
 	c.Helper()
-	_, err := c.alive(args...)
+	_, err := c.execOnAnyController(args...)
 	c.must(err)
 }
 
-func (c *cluster) nothingEvacuated() {
+func (c *cluster) requireNoEvacuation() {
 	c.Helper()
 	if r, err := c.sim.Check(c.Context()); err != nil || r.MostAccepted > 0 {
 		c.Errorf("something was evacuated: %+v, %v", r, err)
@@ -96,7 +96,7 @@ func (c *cluster) awaitGuests() {
 
 // TestLostWithoutRecord has hosts die that no hook records. ctl3 is hyperconverged: it is Nova's compute-4.
 func TestLostWithoutRecord(t *testing.T) {
-	c := upWith(t, lab.Options{IPMI: true, Config: exampleWith(t,
+	c := startLabWith(t, lab.Options{IPMI: true, Config: exampleWith(t,
 		"compute-3:compute-3", "compute-3:compute-3;ctl3:compute-4", "ctl3: ipmi-ctl3", "ctl3: ipmi-ctl3,fence-nova")})
 	run := func(name string, test func(c *cluster)) {
 		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
@@ -120,13 +120,13 @@ func TestLostWithoutRecord(t *testing.T) {
 		c.must(c.Power(c.Context(), "on", "ctl2"))
 		c.must(c.WaitOnline(c.Context(), lab.Controllers...))
 		c.awaitGuests()
-		c.nothingEvacuated()
+		c.requireNoEvacuation()
 	})
 	run("a host reboots while no supervisor runs", func(c *cluster) {
-		c.fresh(map[string]int{"compute-1": 5})
-		c.do("crm", "resource", "stop", "nova-evacuate-clone")
+		c.reset(map[string]int{"compute-1": 5})
+		c.mustRun("crm", "resource", "stop", "nova-evacuate-clone")
 		c.must(lab.Wait(c.Context(), time.Minute, "all supervisors to stop", func(context.Context) error {
-			out, err := c.alive("nova-evac", "status")
+			out, err := c.execOnAnyController("nova-evac", "status")
 			if err == nil && !strings.Contains(out, "No supervisor runs in the cluster") {
 				err = errors.New(out)
 			}
@@ -135,34 +135,34 @@ func TestLostWithoutRecord(t *testing.T) {
 		for _, power := range []string{"off", "on"} {
 			c.must(c.sim.ChangeHost(c.Context(), "compute-1", novasim.HostChange{Power: power, ResumeGuests: new(false)}))
 		}
-		c.until("compute-1", 2*time.Minute, "to be named", func(h status.Host) bool { return h.Cause == status.Rebooted && h.Total == 5 })
-		if out, _ := c.alive("sh", "-c", "nova-evac check || true"); !strings.Contains(out, "Rebooted without a fencing: compute-1") {
+		c.awaitHost("compute-1", 2*time.Minute, "to be named", func(h status.Host) bool { return h.Cause == status.Rebooted && h.Total == 5 })
+		if out, _ := c.execOnAnyController("sh", "-c", "nova-evac check || true"); !strings.Contains(out, "Rebooted without a fencing: compute-1") {
 			c.Errorf("check: %s", out)
 		}
-		c.do("nova-evac", "admit", "--all", "--yes")
+		c.mustRun("nova-evac", "admit", "--all", "--yes")
 		c.awaitGuests()
-		c.do("crm", "resource", "start", "nova-evacuate-clone")
+		c.mustRun("crm", "resource", "start", "nova-evacuate-clone")
 		c.must(lab.Wait(c.Context(), 2*time.Minute, "all hosts to be protected", func(context.Context) error {
-			out, err := c.alive("nova-evac", "status")
+			out, err := c.execOnAnyController("nova-evac", "status")
 			if err == nil && !strings.Contains(out, "4 of 4 hosts are protected") {
 				err = errors.New(out)
 			}
 			return err
 		}))
-		c.nothingEvacuated()
+		c.requireNoEvacuation()
 	})
 	run("fencing is switched off, and a host dies", func(c *cluster) {
-		c.fresh(map[string]int{"compute-1": 5})
-		c.unnamed("compute-")
-		c.do("crm_attribute", "--name", "stonith-enabled", "--update", "false")
-		c.named("*", status.Unprotected, status.FencingOff)
+		c.reset(map[string]int{"compute-1": 5})
+		c.awaitNotListed("compute-")
+		c.mustRun("crm_attribute", "--name", "stonith-enabled", "--update", "false")
+		c.awaitListed("*", status.Unprotected, status.FencingOff)
 		_, err := c.Exec(c.Context(), "compute-2", "node-svc", "stop") // it has no instances, and is shut down
 		c.must(err)
 		c.must(c.Kill(c.Context(), "compute-2", "power"))
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
-		h := c.named("compute-1", status.Unfenced, status.FencingOff)
-		c.until("compute-2", 3*time.Minute, "to be a warning", func(h status.Host) bool { return h.Phase == status.Unprotected })
-		c.nothingEvacuated()
+		h := c.awaitListed("compute-1", status.Unfenced, status.FencingOff)
+		c.awaitHost("compute-2", 3*time.Minute, "to be a warning", func(h status.Host) bool { return h.Phase == status.Unprotected })
+		c.requireNoEvacuation()
 		// Nobody fences compute-2, so an instance that the scheduler sent there would wait for an operator.
 		c.must(lab.Wait(c.Context(), 2*time.Minute, "Nova to have compute-2 down", func(context.Context) error {
 			if c.host("compute-2").Up {
@@ -170,20 +170,20 @@ func TestLostWithoutRecord(t *testing.T) {
 			}
 			return nil
 		}))
-		c.do(append(strings.Fields(h.WaitingFor[strings.LastIndex(h.WaitingFor, "nova-evac host"):]), "--detach")...)
-		c.evacuated("compute-1")
-		c.check(5)
-		c.do("crm_attribute", "--name", "stonith-enabled", "--update", "true")
-		c.unnamed("Fencing is disabled")
+		c.mustRun(append(strings.Fields(h.WaitingFor[strings.LastIndex(h.WaitingFor, "nova-evac host"):]), "--detach")...)
+		c.awaitEvacuated("compute-1")
+		c.requireNoViolations(5)
+		c.mustRun("crm_attribute", "--name", "stonith-enabled", "--update", "true")
+		c.awaitNotListed("Fencing is disabled")
 	})
 	run("a level has no hook, and a host dies", func(c *cluster) {
-		c.fresh(map[string]int{"compute-3": 5})
-		c.do("cibadmin", "--replace", "--xpath", "//fencing-level[@target='compute-3']", "--xml-text",
+		c.reset(map[string]int{"compute-3": 5})
+		c.mustRun("cibadmin", "--replace", "--xpath", "//fencing-level[@target='compute-3']", "--xml-text",
 			`<fencing-level id="no-hook" target="compute-3" index="1" devices="ipmi-compute-3"/>`)
-		c.named("compute-3", status.Unprotected, status.NoHook)
+		c.awaitListed("compute-3", status.Unprotected, status.NoHook)
 		c.must(c.Kill(c.Context(), "compute-3", "power"))
-		c.named("compute-3", status.Unfenced, status.NoHook)
-		c.nothingEvacuated()
+		c.awaitListed("compute-3", status.Unfenced, status.NoHook)
+		c.requireNoEvacuation()
 	})
 }
 
@@ -193,7 +193,7 @@ func TestWatchdog(t *testing.T) {
 		"compute-2: ipmi-compute-2,fence-nova", "compute-2: watchdog,fence-nova", // as setup wrote it
 		"stonith-enabled=true", "stonith-enabled=true stonith-watchdog-timeout=20s",
 		supervisorParameters, supervisorParameters+"refence=no ")
-	c := upWith(t, lab.Options{IPMI: true})
+	c := startLabWith(t, lab.Options{IPMI: true})
 	c.must(c.StartSBD(c.Context()))
 	c.must(c.LoadConfig(c.Context(), config))
 	c.must(c.Gate(c.Context(), true))
@@ -201,7 +201,7 @@ func TestWatchdog(t *testing.T) {
 		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
 	}
 	run("a host reboots in the middle of its evacuation", func(c *cluster) {
-		c.fresh(map[string]int{"compute-1": 40})
+		c.reset(map[string]int{"compute-1": 40})
 		hold := func(hang bool) { // the first rebuilds do not end
 			for _, host := range []string{"compute-2", "compute-3", "compute-4"} {
 				c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{Hang: &hang}))
@@ -210,30 +210,30 @@ func TestWatchdog(t *testing.T) {
 		hold(true)
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
 		died := time.Now()
-		c.until("compute-1", 3*time.Minute, "to be evacuated", func(h status.Host) bool { return h.Phase == record.Evacuating && h.Total == 40 })
+		c.awaitHost("compute-1", 3*time.Minute, "to be evacuated", func(h status.Host) bool { return h.Phase == record.Evacuating && h.Total == 40 })
 		c.Logf("its evacuation runs %v after its death", time.Since(died).Round(time.Second))
-		if out, err := c.alive("stonith_admin", "--history", "compute-1", "--output-as=xml"); err != nil || !strings.Contains(out, `status="success"`) {
+		if out, err := c.execOnAnyController("stonith_admin", "--history", "compute-1", "--output-as=xml"); err != nil || !strings.Contains(out, `status="success"`) {
 			c.Errorf("it is recorded before its fencing is complete: %s, %v", out, err)
 		}
 		c.must(c.Power(c.Context(), "on", "compute-1"))
-		c.until("compute-1", 2*time.Minute, "to be on", func(h status.Host) bool { return h.Power == "on" })
+		c.awaitHost("compute-1", 2*time.Minute, "to be on", func(h status.Host) bool { return h.Power == "on" })
 		hold(false)
-		if h := c.evacuated("compute-1"); h.Done != 40 || h.Gen != 1 {
+		if h := c.awaitEvacuated("compute-1"); h.Done != 40 || h.Gen != 1 {
 			c.Errorf("%+v", h)
 		}
-		c.check(40, "compute-1")
-		c.once(40)
-		c.unnamed("compute-1 ")
+		c.requireNoViolations(40, "compute-1")
+		c.requireOneEvacuationEach(40)
+		c.awaitNotListed("compute-1 ")
 	})
 	run("a host is cut off, and its guests run on", func(c *cluster) {
-		c.fresh(map[string]int{"compute-2": 5})
+		c.reset(map[string]int{"compute-2": 5})
 		c.must(c.Kill(c.Context(), "compute-2", "unplug")) // its nova-compute lives outside of the node
 		c.must(lab.Wait(c.Context(), 2*time.Minute, "the watchdog's time to be over", func(context.Context) error {
-			_, err := c.alive("sh", "-c", "stonith_admin --history compute-2 --output-as=xml | grep -q success")
+			_, err := c.execOnAnyController("sh", "-c", "stonith_admin --history compute-2 --output-as=xml | grep -q success")
 			return err
 		}))
-		c.named("compute-2", status.Unfenced, status.Watchdog)
-		c.nothingEvacuated()
-		c.check(5)
+		c.awaitListed("compute-2", status.Unfenced, status.Watchdog)
+		c.requireNoEvacuation()
+		c.requireNoViolations(5)
 	})
 }

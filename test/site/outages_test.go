@@ -62,7 +62,7 @@ func restartRemote(s *site) {
 func reboot(s *site) {
 	const host = "compute-2"
 	defer s.watch().stop()
-	s.bootsIn(100*time.Second, host)
+	s.setBootDelay(100*time.Second, host)
 	s.expectNoEvacuation(func() {
 		s.shutDown(host, "reboot")
 		s.awaitConnection(host)
@@ -74,7 +74,7 @@ func reboot(s *site) {
 // rollingReboot follows the manual's procedure for a planned reboot. The first host is away for long enough to be named.
 func rollingReboot(s *site) {
 	defer s.watch().expectNoPage()
-	s.bootsIn(namedWithin+30*time.Second, computes[0])
+	s.setBootDelay(namedWithin+30*time.Second, computes[0])
 	s.expectNoEvacuation(func() {
 		for n, host := range computes {
 			s.migrateAll(host, computes[(n+1)%len(computes)])
@@ -137,8 +137,8 @@ func blackout(s *site) {
 // others are back, and the storm is over.
 func blackoutWithSlowHosts(s *site) {
 	defer s.watch().stop()
-	s.bootsIn(2*time.Minute, "compute-1", "compute-2")
-	s.bootsIn(5*time.Minute, "compute-3")
+	s.setBootDelay(2*time.Minute, "compute-1", "compute-2")
+	s.setBootDelay(5*time.Minute, "compute-3")
 	s.expectNoEvacuation(s.survivesBlackout)
 	for _, host := range computes {
 		if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
@@ -157,7 +157,7 @@ func plannedShutdown(s *site) {
 			s.shutDown(host, "poweroff")
 		}
 		s.run("ctl1", "crm cluster stop --all")
-		s.runOnAll(controllers, soon+"systemctl poweroff")
+		s.runOnAll(controllers, runDetached+"systemctl poweroff")
 		for _, node := range controllers {
 			s.awaitPowerOff(node)
 		}
@@ -208,8 +208,8 @@ func addHostSlowly(s *site) {
 // namedWithin is how soon status has to list a host that is not fine.
 const namedWithin = 2 * time.Minute
 
-// bootsIn sets how long machines are silent before they boot, until the end of the step.
-func (s *site) bootsIn(d time.Duration, nodes ...string) {
+// setBootDelay sets how long machines are unreachable before they boot, until the end of the step.
+func (s *site) setBootDelay(d time.Duration, nodes ...string) {
 	s.Helper()
 	for _, node := range nodes {
 		restore, err := s.SlowFirmware(node, d)
@@ -223,13 +223,13 @@ func (s *site) switchPower(action string, nodes ...string) {
 	s.concurrently(nodes, func(node string) error { return s.Power(s.Context(), action, node) })
 }
 
-// soon runs a command that ends the machine, after the script has returned.
-const soon = "systemd-run --on-active=1 --timer-property=AccuracySec=1 "
+// runDetached runs a command that ends the machine, after the script has returned.
+const runDetached = "systemd-run --on-active=1 --timer-property=AccuracySec=1 "
 
 // shutDown runs reboot or poweroff on a compute host, and waits until its guests have ended.
 func (s *site) shutDown(host, command string) {
 	s.Helper()
-	s.run(host, soon+"systemctl "+command)
+	s.run(host, runDetached+"systemctl "+command)
 	s.awaitPowerOff(host)
 }
 
