@@ -27,8 +27,10 @@ func TestAnnouncer(t *testing.T) {
 		failing2  = hosts{entry("c1", record.Evacuating, "", act, record.ReasonInstancesFailed, "2 have failed.")}
 		poweredOn = hosts{entry("c1", record.Evacuating, "", act, record.ReasonHostPoweredOn, "It is on.")}
 		booting   = hosts{entry("c1", record.Returning, "", none, record.ReasonBooting, "It boots.")}
-		unfenced  = hosts{entry("c1", status.Unfenced, status.FencingFailed, act, record.ReasonFencingFailed, "Cut it.")}
-		reachable = hosts{entry("c1", status.Unfenced, status.FencingFailed, act, record.ReasonFencingFailed, "It is on.")}
+		unfenced  = hosts{entry("c1", status.Unfenced, status.FencingFailed, act, record.ReasonFencingFailed,
+			"Cut it.")}
+		reachable = hosts{entry("c1", status.Unfenced, status.FencingFailed, act, record.ReasonFencingFailed,
+			"It is on.")}
 		confirmed = hosts{entry("c1", status.Unfenced, status.FencingFailed, none, record.ReasonFencingFailed, "Soon.")}
 	)
 	silent := func(n int) (all hosts) {
@@ -43,7 +45,8 @@ func TestAnnouncer(t *testing.T) {
 		polls []hosts // 10 seconds apart
 		want  string
 	}{
-		{"an operator is needed, and no longer", []hosts{fine, failing, failing, failing, fine}, "needs_operator c1, resolved c1"},
+		{"an operator is needed, and no longer", []hosts{fine, failing, failing, failing, fine},
+			"needs_operator c1, resolved c1"},
 		{"a moment pages nobody", []hosts{fine, failing, fine, failing, fine}, ""},
 		{"another count is no news", []hosts{failing, failing, failing2, failing2}, "needs_operator c1"},
 		{"another reason is", []hosts{failing, failing, poweredOn, poweredOn}, "needs_operator c1, needs_operator c1"},
@@ -51,7 +54,8 @@ func TestAnnouncer(t *testing.T) {
 			"needs_operator c1, resolved c1, needs_operator c1, resolved c1"},
 		{"a short wait is no news", append(slices.Repeat([]hosts{booting}, 6), nil), ""},
 		{"a long one is, once", append(slices.Repeat([]hosts{booting}, 20), nil), "waiting c1"},
-		{"each step of a failed fencing", []hosts{unfenced, reachable, nil}, "unfenced c1, unfenced c1, needs_operator c1, cleared c1, resolved c1"},
+		{"each step of a failed fencing", []hosts{unfenced, reachable, nil},
+			"unfenced c1, unfenced c1, needs_operator c1, cleared c1, resolved c1"},
 		{"a confirmed fencing is followed by its record", []hosts{unfenced, unfenced, confirmed, fine},
 			"unfenced c1, needs_operator c1, resolved c1"},
 		{"hosts with one cause share a message", []hosts{silent(50), silent(51), silent(3), silent(2), nil},

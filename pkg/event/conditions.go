@@ -126,8 +126,8 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 	switch c := h.ConditionAt(now); {
 	case c.Urgency == record.ActionRequired:
 		all = append(all, of(hostNeeds, NeedsOperator, c, pageAfter))
-	case unrecorded, h.Phase == status.Held: // these have events of their own
-	case c.Reason == "", c.Reason == record.ReasonInProgress, c.Reason == record.ReasonInstanceSuspect: // and so do these
+	case unrecorded, h.Phase == status.Held: // these have events of their own, and so do the next
+	case c.Reason == "", c.Reason == record.ReasonInProgress, c.Reason == record.ReasonInstanceSuspect:
 	default:
 		all = append(all, of(waitsFor, Waiting, c, waitingAfter))
 	}

@@ -1,8 +1,8 @@
 // Package event reports changes of hosts and instances to operators. An Observer compares each state that a supervisor
 // reads with the previous one, and emits an Event for each change. The sinks are the journal that `nova-evac report`
-// reads, the log, the metrics and, in the form of a Notification, systemd's journal and a webhook. An Announcer adds the
-// notifications for what `nova-evac status` shows beyond the records. Both can list the notifications that still hold,
-// so the Webhook needs no stored queue. No decision depends on an event, and no supervisor blocks on a sink.
+// reads, the log, the metrics and, in the form of a Notification, systemd's journal and a webhook. An Announcer adds
+// the notifications for what `nova-evac status` shows beyond the records. Both can list the notifications that still
+// hold, so the Webhook needs no stored queue. No decision depends on an event, and no supervisor blocks on a sink.
 package event
 
 import (

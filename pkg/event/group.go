@@ -13,7 +13,8 @@ const minGroup = 3
 // network or of RabbitMQ then causes one message, however many hosts it concerns.
 func grouped(all []Notification) []Notification {
 	keyOf := func(n Notification) [6]string {
-		return [6]string{string(n.Name), string(n.ended), string(n.Phase), string(n.Cause), string(n.ReasonCode), n.Reason}
+		return [6]string{string(n.Name), string(n.ended), string(n.Phase), string(n.Cause), string(n.ReasonCode),
+			n.Reason}
 	}
 	groups := map[[6]string][]Notification{}
 	for _, n := range all {

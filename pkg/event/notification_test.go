@@ -164,7 +164,8 @@ func TestLetInHasItsCause(t *testing.T) {
 		o.OnRecords([]cib.Stored{{Record: c.last}})
 		o.OnRecords(nil)
 		n := drain()[0]
-		if n.Name != ReturnedToService || n.Cause != c.want || strings.Contains(n.Text, "back in service") != (c.want == Returned) {
+		if n.Name != ReturnedToService || n.Cause != c.want ||
+			strings.Contains(n.Text, "back in service") != (c.want == Returned) {
 			t.Errorf("want %s: %+v", c.want, n)
 		}
 		ids[n.Cause] = n.ID

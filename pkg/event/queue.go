@@ -61,7 +61,8 @@ func (q queue) next(eligible func(Notification) bool) (at int, found bool) {
 		}
 	}
 	for n, earlier := range q[:at] {
-		if eligible(earlier.Notification) && earlier.priority() == hostChange && earlier.sharesHost(q[at].Notification) {
+		if eligible(earlier.Notification) && earlier.priority() == hostChange &&
+			earlier.sharesHost(q[at].Notification) {
 			return n, true
 		}
 	}

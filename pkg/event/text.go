@@ -120,7 +120,7 @@ var (
 	}
 	deletionTexts = map[status.Cause]string{
 		Returned:  "%s is back in service.",
-		Forgotten: "An operator has had %s forgotten. Its record is deleted, and nova-evac does not return it to service.",
+		Forgotten: "An operator has deleted the record of %s. nova-evac does not return the host to service.",
 		RecordLost: "The record of %s has vanished before its evacuation ended. " +
 			"nova-evac restores it if Nova still marks the host as fenced.",
 		status.Unknown: "The record of %s is gone. " +

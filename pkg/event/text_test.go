@@ -31,7 +31,8 @@ func TestTenantTextStaysText(t *testing.T) {
 			if !strings.HasSuffix(n.Text, "`To retry: nova-evac retry c1`") {
 				t.Errorf("%s: the command cannot be copied: %s", event, n.Text)
 			}
-			if plain := n.plainText(); strings.ContainsAny(plain, "\n\r\x1b\u202e") || !strings.HasSuffix(plain, n.Reason) {
+			if plain := n.plainText(); strings.ContainsAny(plain, "\n\r\x1b\u202e") ||
+				!strings.HasSuffix(plain, n.Reason) {
 				t.Errorf("%s: the journal gets %q", event, plain)
 			}
 		}

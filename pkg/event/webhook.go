@@ -291,7 +291,8 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 	switch code := response.StatusCode; {
 	case code < 300:
 		return nil
-	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
+	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge,
+		code == http.StatusUnprocessableEntity:
 		return fmt.Errorf("%w %s", errRefused, response.Status)
 	}
 	return fmt.Errorf("%s answers %s", request.URL.Host, response.Status)

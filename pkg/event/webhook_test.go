@@ -75,7 +75,8 @@ func TestANoticeReachesItsReceiver(t *testing.T) {
 				logger, logged := logtest.NewNullLogger()
 				w := NewWebhook(Receiver{URL: "https://hooks.example.org/token",
 					Secret: func() (string, error) { return "secret", nil },
-					First:  func(context.Context) (bool, error) { return true, nil }, Log: logrus.NewEntry(logger)}, nothingStands)
+					First:  func(context.Context) (bool, error) { return true, nil }, Log: logrus.NewEntry(logger)},
+					nothingStands)
 				w.client.Transport = r
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
@@ -143,11 +144,14 @@ func TestWebhookOrder(t *testing.T) {
 		queued []Notification
 		want   string
 	}{
-		{"a fencing overtakes findings and other hosts", []Notification{finding, of("held", Held, "c1"), of("fenced", Fenced, "c2")},
+		{"a fencing overtakes findings and other hosts",
+			[]Notification{finding, of("held", Held, "c1"), of("fenced", Fenced, "c2")},
 			"fenced held finding"},
-		{"but not its own host", []Notification{of("held", Held, "c1"), of("gone", ReturnedToService, "c2"), of("fenced", Fenced, "c2")},
+		{"but not its own host", []Notification{of("held", Held, "c1"), of("gone", ReturnedToService, "c2"),
+			of("fenced", Fenced, "c2")},
 			"gone fenced held"},
-		{"findings cannot crowd it out", append(slices.Repeat([]Notification{finding}, 2*queueSize), of("fenced", Fenced, "c1")),
+		{"findings cannot crowd it out", append(slices.Repeat([]Notification{finding}, 2*queueSize),
+			of("fenced", Fenced, "c1")),
 			"fenced" + strings.Repeat(" finding", queueSize-1)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
