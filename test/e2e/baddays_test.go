@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
@@ -117,7 +118,7 @@ func userStarts(c *cluster) {
 	c.must(c.ComputeKill(host))
 	c.expectEqual("start", api.do(c, http.MethodPost, action, `{"os-start":null}`), http.StatusAccepted)
 	c.must(c.Kill(c.Context(), host, "power"))
-	if h := c.awaitStatusText(host, "rabbitmqctl purge_queue compute."+host); h.Power != "off" || h.Done != 1 {
+	if h := c.awaitReason(host, record.ReasonQueuedRPC); h.Power != "off" || h.Done != 1 {
 		c.Errorf("%+v", h)
 	}
 	c.must(c.Control(c.Context(), "purge", host))
@@ -138,7 +139,7 @@ func databaseIsRestored(c *cluster) {
 	c.awaitSpawning(1)
 	heal := c.breakBMC("die", host) // so the host stays off
 	release()
-	c.awaitStatusText(host, "could not be powered on")
+	c.awaitReason(host, record.ReasonPowerOn)
 	dest := c.nova().server(c, ids[0]).Host
 	c.must(c.Control(c.Context(), "restore"))
 	c.removeLeftoverGuest(host, dest, ids[0])
@@ -250,7 +251,16 @@ func (c *cluster) awaitSpawning(n int) {
 	}))
 }
 
-// awaitStatusText waits until the status of a host has a text.
+// awaitReason waits until the status of a host has a reason.
+func (c *cluster) awaitReason(host string, reason record.Reason) status.Host {
+	c.Helper()
+	h := c.awaitHost(host, 2*time.Minute, string(reason), func(h status.Host) bool { return h.Reason == reason })
+	c.Log(h.WaitingFor)
+	return h
+}
+
+// awaitStatusText waits until the status of a host has a text. It is for a command that the test then follows, and for
+// a message that shares its reason with an earlier one.
 func (c *cluster) awaitStatusText(host, text string) status.Host {
 	c.Helper()
 	h := c.awaitHost(host, 2*time.Minute, "to say: "+text, func(h status.Host) bool { return strings.Contains(h.WaitingFor, text) })

@@ -442,7 +442,9 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		c.must(err)
 		c.must(c.sim.RevokeTokens(c.Context()))
 		c.must(c.Kill(c.Context(), "compute-1", "crash"))
-		c.awaitHost("compute-1", 30*time.Second, "to say what it waits for", func(h status.Host) bool { return strings.Contains(h.WaitingFor, "503") })
+		c.awaitHost("compute-1", 30*time.Second, "to say what it waits for", func(h status.Host) bool {
+			return h.Reason == record.ReasonNovaUnavailable
+		})
 		c.awaitEvacuated("compute-1")
 		c.requireNoViolations(instances)
 		c.requireOneEvacuationEach(instances)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/conformance"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -575,7 +576,7 @@ func (c *cluster) awaitReturnOnNova(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
 		if err := c.checkStatusLacks(host + " "); err != nil {
-			c.restartComputeIfAsked(host, err.Error())
+			c.restartComputeIfAsked(host, c.restartCompute)
 			return err
 		}
 		if s := c.novaService(host); s.Forced || s.Status != "enabled" || s.State != "up" {
@@ -585,16 +586,23 @@ func (c *cluster) awaitReturnOnNova(host string) {
 	}))
 }
 
-// restartComputeIfAsked restarts nova-compute of a host if the host's record asks an operator for that.
-func (c *cluster) restartComputeIfAsked(host, status string) {
+// restartComputeIfAsked calls restart if the host's record asks an operator to restart its nova-compute.
+func (c *cluster) restartComputeIfAsked(host string, restart func(host string)) {
 	c.Helper()
-	const ask = "Restart nova-compute on the host"
-	asks := func(line string) bool { return strings.Contains(line, host+" ") && strings.Contains(line, ask) }
-	if !slices.ContainsFunc(strings.Split(status, "\n"), asks) {
+	asks := func() bool {
+		h, err := c.record(host)
+		return err == nil && h.Reason == record.ReasonEvacuationsOpen
+	}
+	if !asks() {
 		return
 	}
-	c.restartCompute(host)
-	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error { return c.checkStatusLacks(ask) }))
+	restart(host)
+	c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error {
+		if asks() {
+			return errors.New("it still asks for a restart")
+		}
+		return nil
+	}))
 }
 
 // restartCompute does what a record with the reason ReasonEvacuationsOpen asks of an operator.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -220,7 +221,7 @@ func testOperatorCommands(c *cluster) {
 	c.must(c.Kill(c.Context(), "compute-3", "power"))
 	say("host", "--i-have-powered-it-off", "--detach", "compute-3")
 	c.awaitHost("compute-3", time.Minute, "to be held", func(h status.Host) bool {
-		return h.Phase == "held" && strings.Contains(h.WaitingFor, "The cluster is in maintenance mode")
+		return h.Phase == "held" && h.Reason == record.ReasonMaintenance
 	})
 	maintain(c.Context(), "false")
 	c.awaitEvacuated("compute-3")
@@ -232,12 +233,8 @@ func (c *cluster) awaitReturnWithRestarts(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 4*time.Minute, host+" to be let in", func(context.Context) error {
 		err := c.checkStatusLacks(host + " ")
-		const advice = "Restart nova-compute on the host"
-		if err != nil && strings.Contains(err.Error(), advice) {
-			c.restartSimulatedCompute(host)
-			c.must(lab.Wait(c.Context(), time.Minute, "the record to go on", func(context.Context) error {
-				return c.checkStatusLacks(advice)
-			}))
+		if err != nil {
+			c.restartComputeIfAsked(host, c.restartSimulatedCompute)
 		}
 		return err
 	}))

@@ -116,7 +116,7 @@ func databaseIsDown(c *cluster) {
 	c.must(c.Thaw("database"))
 	stuck := c.guests()
 	running(len(ids)) // the overdue rebuilds have given up their slots
-	if h := c.awaitStatusText(host, "nova-evac retry "+host); h.Reason != record.ReasonRebuildOverdue || h.Urgency != record.ActionRequired {
+	if h := c.awaitReason(host, record.ReasonRebuildOverdue); h.Urgency != record.ActionRequired {
 		c.Errorf("%+v", h)
 	}
 	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))

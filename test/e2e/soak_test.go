@@ -195,7 +195,7 @@ func (s *soak) pollOnce() {
 		return
 	}
 	for host, since := range s.down {
-		s.restartComputeIfAsked(host, status)
+		s.restartComputeIfAsked(host, s.restartCompute)
 		took := time.Since(since)
 		// The host has no record before its fencing, either.
 		if took > 30*time.Second && !strings.Contains(status, plugs[host]+" ") && s.novaService(host).State == "up" {
