@@ -16,7 +16,7 @@ import (
 // disk and its only guest when nova-compute starts; the others go on.
 func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 	of := func(change func(*scene)) scene {
-		return at(func(s *scene) {
+		return newScene(func(s *scene) {
 			s.ForcedDownConfirmed, s.AdmitRequested = true, true
 			s.Snapshot.Servers = []nova.Server{server("a")}
 			if change != nil {
@@ -37,9 +37,9 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 		{"no host took it", "a:skipped", of(sent("error", "")), true},
 		{"the host is on", "a:skipped", of(func(s *scene) { s.Source = SourceOn }), true},
 		{"it is being rebuilt", "a:rebuilding", of(func(s *scene) { sent("pre-migrating", "d1")(s); s.Snapshot.Servers[0] = rebuilding("a") }), false},
-		{"its destination has died", "a:waiting", of(func(s *scene) { sent("pre-migrating", "d1")(s); died(s, "d1") }), false},
+		{"its destination has died", "a:waiting", of(func(s *scene) { sent("pre-migrating", "d1")(s); markDead(s, "d1") }), false},
 		{"its rebuild may go on, whatever the start of its host has written", "a:rebuilding",
-			of(func(s *scene) { sent("completed", "d1")(s); died(s, "d1") }), false},
+			of(func(s *scene) { sent("completed", "d1")(s); markDead(s, "d1") }), false},
 		{"a dead owner may have sent it", "a:doubtful", of(func(s *scene) { s.InFlight = history.InFlightWindow{Since: t0} }), false},
 		{"Nova does not tell what became of its evacuations", "a:failed",
 			of(func(s *scene) { s.QueryErrors = map[string]error{"a": nova.ErrAnswered} }), false},
@@ -60,7 +60,7 @@ func TestWhatCanRunAtHomeStaysOnAHostThatIsWantedBack(t *testing.T) {
 // The host was on again before Nova was told that it is down. An operator has seen that its instances run.
 func TestAHostThatIsWantedBackAndWasNeverDownIsLetIn(t *testing.T) {
 	for _, wanted := range []bool{false, true} {
-		plan := at(func(s *scene) {
+		plan := newScene(func(s *scene) {
 			s.AdmitRequested, s.Heartbeat = wanted, history.Alive
 			s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: t0.Add(50 * time.Second)}
 			s.Snapshot.Servers = []nova.Server{server("a")}
@@ -74,7 +74,7 @@ func TestAHostThatIsWantedBackAndWasNeverDownIsLetIn(t *testing.T) {
 // The clock that dated the fencing is behind, so the dead host's last heartbeat seems to follow it.
 func TestAHostThatIsOffIsNotEnabledWhileNovaStillShowsItUp(t *testing.T) {
 	for _, off := range []bool{false, true} {
-		plan := at(func(s *scene) {
+		plan := newScene(func(s *scene) {
 			s.AdmitRequested, s.MachineOff = true, off
 			s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: t0.Add(50 * time.Second)}
 			s.Snapshot.Servers = []nova.Server{server("a")}
@@ -89,12 +89,12 @@ func TestAHostThatIsOffIsNotEnabledWhileNovaStillShowsItUp(t *testing.T) {
 // blocked, so the advice needs a step that depends on neither.
 func TestBlockedAdmitAdvisesAnotherPeer(t *testing.T) {
 	for _, admit := range []bool{false, true} {
-		s := at(func(s *scene) {
+		s := newScene(func(s *scene) {
 			s.ForcedDownConfirmed, s.AdmitRequested = true, admit
 			s.Snapshot.Servers = []nova.Server{server("a")}
 			s.Snapshot.Servers[0].FromImage = true
 			s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
-			died(s, "d1")
+			markDead(s, "d1")
 			s.Facts = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{
 				{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}},
 			}}

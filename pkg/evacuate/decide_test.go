@@ -24,7 +24,7 @@ var (
 	policy = Policy{MaxInFlight: 2, APITimeout: time.Minute, RetryMin: 5 * time.Second, RetryMax: 5 * time.Minute}
 )
 
-// scene is a situation, and the look at Nova of which its history is made.
+// scene is a situation, and the poll of Nova from which its history is made.
 type scene struct {
 	Situation
 	Since    time.Time
@@ -49,8 +49,8 @@ func (s scene) situation() Situation {
 // decide decides on the scene.
 func (s scene) decide(p Policy) Plan { return Decide(s.situation(), p) }
 
-// blank returns the scene without any sentence: names, faults, and what Nova said of a failure.
-func (s scene) blank() scene {
+// withoutTexts returns the scene without any sentence: names, faults, and what Nova said of a failure.
+func (s scene) withoutTexts() scene {
 	s.Snapshot.Servers, s.Attempts = slices.Clone(s.Snapshot.Servers), maps.Clone(s.Attempts)
 	s.Snapshot.Events = maps.Clone(s.Snapshot.Events)
 	for n := range s.Snapshot.Servers {
@@ -73,9 +73,9 @@ func (s scene) blank() scene {
 	return s
 }
 
-// at is a scene one minute into the evacuation of the dead host src, with the
+// newScene is a scene one minute into the evacuation of the dead host src, with the
 // destinations d1 and d2 alive.
-func at(change func(*scene)) scene {
+func newScene(change func(*scene)) scene {
 	s := scene{
 		Situation: Situation{Now: t0.Add(time.Minute), Attempts: map[string]Attempt{}, DisabledReason: "nova-evac"}, Since: t0,
 		Snapshot: history.Snapshot{
@@ -110,7 +110,7 @@ func evacuation(n int, id string, status nova.Status, dest string) nova.Migratio
 	return nova.Migration{ID: n, Instance: id, Source: "src", Dest: dest, Status: status, Created: t0.Add(10 * time.Second)}
 }
 
-func died(s *scene, host string) {
+func markDead(s *scene, host string) {
 	for i := range s.Snapshot.Services {
 		if s.Snapshot.Services[i].Host == host {
 			s.Snapshot.Services[i].Up, s.Snapshot.Services[i].ForcedDown, s.Snapshot.Services[i].Updated = false, true, t0.Add(20*time.Second)
@@ -131,7 +131,7 @@ func TestDecide(t *testing.T) {
 	}{
 		{
 			name: "rebuilds whose end Nova has missed keep nobody from being sent, and the evacuation is not over",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now, s.Snapshot.Began = t0.Add(11*time.Minute), t0.Add(11*time.Minute)
 				s.ForcedDownConfirmed = true
 				for n, id := range []string{"a", "b", "c"} {
@@ -144,7 +144,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an evacuation from before the fencing that a destination has just claimed is under way, whatever the task is",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				claimed := evacuation(1, "a", "pre-migrating", "d1")
 				claimed.Created, claimed.Updated = t0.Add(-2*time.Minute), s.Now.Add(-time.Second)
 				s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{claimed}
@@ -153,7 +153,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an evacuation from before the fencing that its named destination has not taken yet is under way, too",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				queued := evacuation(1, "a", "accepted", "d1")
 				queued.Created, queued.Updated = t0.Add(-2*time.Minute), t0.Add(-2*time.Minute)
 				s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{server("a")}, []nova.Migration{queued}
@@ -162,7 +162,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "nothing is sent before the host is known to be down",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown = false
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -170,7 +170,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a nova-compute that runs too early is named as the danger that it is, and what was not sent is held",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceRuns
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -178,7 +178,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that runs again before any instance was sent keeps them",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -186,7 +186,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "but not where one was sent when it died before",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source, s.Heartbeat = true, SourceRuns, history.Alive
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 				before := evacuation(1, "b", "failed", "d1")
@@ -197,7 +197,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "nor where the host may never have been off",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source, s.Heartbeat, s.NeverOff = true, SourceRuns, history.Alive, true
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -205,7 +205,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "while its nova-compute does not run, it is said that they stay",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceOn
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -213,7 +213,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that is on with nothing before its nova-compute is sent nothing from, and what is on its way goes on",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceOn
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
@@ -222,7 +222,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that is on behind a gate is evacuated",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceGated
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -230,7 +230,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "after a sign of life nothing is sent until it is known",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceUnknown
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -238,7 +238,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that runs and that everything has left, or is leaving, is no danger to be held for",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Source = true, SourceRuns
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
@@ -247,7 +247,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that Nova has heard from since its fencing, and that nobody has forced down, is left alone",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up, s.Snapshot.Services[0].Updated = false, true, t0.Add(20*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a"), inError("b")}
 			}),
@@ -255,7 +255,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "nor is it forced down when it has fallen silent again: its guests may run",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Updated = false, t0.Add(20*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -263,7 +263,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a heartbeat from before the fencing is none since",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up, s.Snapshot.Services[0].Updated = false, true, t0.Add(2*time.Second)
 				s.Snapshot.Servers = []nova.Server{server("a")}
 			}),
@@ -271,7 +271,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host that was evacuated in this generation and is up was let in: it is not forced down again",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Up = false, true
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "completed", "d1")}
@@ -280,7 +280,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a host whose forced_down was cleared meanwhile is not evacuated any more",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[0].ForcedDown = false
 				s.ForcedDownConfirmed = true
 				s.Snapshot.Servers = []nova.Server{server("a")}
@@ -289,21 +289,21 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an empty host is settled",
-			s:    at(nil), settled: true,
+			s:    newScene(nil), settled: true,
 		},
 		{
 			name: "an empty host that is not forced down is not settled",
-			s:    at(func(s *scene) { s.Snapshot.Services[0].ForcedDown = false }),
+			s:    newScene(func(s *scene) { s.Snapshot.Services[0].ForcedDown = false }),
 			wait: "src is being forced down in Nova.",
 		},
 		{
 			name: "as many are sent as there are slots, in the order of their ids",
-			s:    at(func(s *scene) { s.Snapshot.Servers = []nova.Server{server("c"), server("a"), server("b")} }),
+			s:    newScene(func(s *scene) { s.Snapshot.Servers = []nova.Server{server("c"), server("a"), server("b")} }),
 			want: "a:waiting b:waiting c:waiting", send: "a b", wait: "Instances: 2 starting on other hosts, 1 queued (2 at a time).",
 		},
 		{
 			name: "an instance being rebuilt keeps its slot",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b"), server("c")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
@@ -311,7 +311,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "no task is not completion while the record is open",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
@@ -319,7 +319,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a record that is done does not count while Nova has the instance on the host",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "done", "d1")}
 			}),
@@ -327,7 +327,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a request without an answer keeps its slot, also when its instance is not listed",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 				s.Attempts["a"] = Attempt{Pending: true}
 				s.Attempts["z"] = Attempt{Pending: true}
@@ -336,7 +336,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a request answered after the look began is not sent again",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Attempts["a"] = Attempt{Answered: s.Snapshot.Began}
 			}),
@@ -344,7 +344,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "after a lost answer the instance is left alone for the API's time, and keeps its slot",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}}
 			}),
@@ -352,7 +352,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a lost answer whose record shows up is a request that Nova took",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "accepted", "")}
 				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
@@ -361,7 +361,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a lost answer whose record has failed needs no more waiting",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: answered.Add(time.Minute)}, LastRecord: 7}
@@ -370,7 +370,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "what has failed everywhere is the scheduler's choice again",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "failed", "d1"), evacuation(9, "a", "error", "d2")}
 			}),
@@ -378,7 +378,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a lost answer that never shows is sent again when its time is over",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Attempts["a"] = Attempt{Answered: answered, Finished: true}
 			}),
@@ -386,7 +386,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a failed instance waits for its pause to end, and says why it failed",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				a := server("a")
 				a.VMState, a.Fault = "error", "No valid host was found."
 				s.Snapshot.Servers = []nova.Server{a}
@@ -397,7 +397,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "the pause over, it is sent again",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "error", "")}
 				s.Attempts["a"] = Attempt{Answered: answered, Finished: true, Failures: 1, NotBefore: s.Now}
@@ -406,8 +406,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an evacuation whose destination died is sent again",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "pre-migrating", "d2")}
 			}),
@@ -415,7 +415,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a rebuild that its operator has reset is sent again, to the same host",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				a := server("a")
 				a.VMState = "error"
@@ -426,7 +426,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a rebuild that takes long is named, with what to do if it is stuck",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Hour)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "pre-migrating", "d2")}
@@ -437,8 +437,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a destination that took it after it was fenced is alive again, and works on it",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Services[1].DisabledReason = "nova-evac gen=1 since=2026-03-01T03:00:20Z at=2026-03-01T03:00:20Z: fenced, being evacuated"
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "pre-migrating", "d1")}
@@ -448,7 +448,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "one that merely does not answer is waited for",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Services[1].Up = false
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
@@ -457,8 +457,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "sent again after a death, the new record is the one that counts",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "a", "accepted", "")}
 			}),
@@ -466,8 +466,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "accepted without a destination, placement knows that it was headed for a dead host",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Now = t0.Add(4 * time.Minute)
 				s.Snapshot.Services[0].Updated = s.Now // Nova still hears others
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
@@ -479,9 +479,9 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "the destination's time begins when the conductor has sent it, which may be late",
-			s: at(func(s *scene) {
-				died(s, "d1")
-				died(s, "d2")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
+				markDead(s, "d2")
 				s.Now = t0.Add(4 * time.Minute)
 				s.Snapshot.Services[0].Updated = s.Now // Nova still hears others
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b"), rebuilding("c"), rebuilding("d")}
@@ -493,8 +493,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "room on a host that was dead long before is left over from an earlier evacuation",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Now = t0.Add(time.Hour)
 				s.Snapshot.Services[1].Updated = t0.Add(-time.Hour)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
@@ -506,8 +506,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "room on a dead host alone says nothing as long as that may come back and take it",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
 				s.Snapshot.Evacuations[0].Created = t0.Add(40 * time.Second)
@@ -517,8 +517,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "accepted with nothing set aside but on the source is not scheduled yet",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
 				s.Snapshot.Allocations = map[string][]string{"a": {"src"}}
@@ -527,12 +527,12 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "what an operator says is stuck on a host goes there again, where its guest may be",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				stuck, exists, dead := server("a"), server("b"), server("c")
 				stuck.VMState, exists.VMState, dead.VMState = "error", "error", "error"
 				exists.Fault = "Instance vm-b already exists."
-				died(s, "d2")
+				markDead(s, "d2")
 				s.Snapshot.Servers = []nova.Server{stuck, exists, dead}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "failed", "d1"), evacuation(3, "c", "pre-migrating", "d2")}
 			}),
@@ -540,11 +540,11 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "where its guest may run on a host that cannot be used, it waits for that host",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				tookLate, silent, dead := server("a"), server("b"), server("c")
 				tookLate.VMState, silent.VMState, dead.VMState = "error", "error", "error"
-				died(s, "d1") // d1 was on again when it took this evacuation
+				markDead(s, "d1") // d1 was on again when it took this evacuation
 				s.Snapshot.Services[1].DisabledReason = "nova-evac gen=1 since=2026-03-01T03:00:20Z at=2026-03-01T03:00:20Z: fenced, being evacuated"
 				s.Snapshot.Services[2].Up = false
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "pre-migrating", "d2"), evacuation(3, "c", "pre-migrating", "d1")}
@@ -557,7 +557,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a record that its source's start has completed is over only where its events say so",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				for n, id := range []string{"a", "b"} {
 					one := server(id)
 					one.VMState = "error"
@@ -572,7 +572,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "its source's start hides when an instance came, the events do not",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 				for n, id := range []string{"a", "b", "c"} {
 					m := evacuation(n+1, id, "completed", "src")
@@ -585,7 +585,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "where the host was seen on again, an instance whose coming nobody can date is taken to have come since",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Source = SourceGated
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				m := evacuation(1, "a", "completed", "src")
@@ -596,7 +596,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an evacuation from before the fencing ends in a moment without a task",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 				s.Snapshot.Servers[0].Updated, s.Snapshot.Servers[1].Updated = t0.Add(55*time.Second), t0.Add(-time.Hour)
 				for n, id := range []string{"a", "b"} {
@@ -609,7 +609,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "what Nova gave up without a word to anybody is sent again",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "b", "accepted", "")}
@@ -619,7 +619,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "what was given up before something else was sent counts no more",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", ""), evacuation(2, "a", "accepted", "")}
@@ -629,7 +629,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a destination that has taken later ones has lost one that it has not",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(4 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b"), rebuilding("c"), rebuilding("d")}
 				later := evacuation(4, "d", "pre-migrating", "d1")
@@ -643,8 +643,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "it has not while it is away, or has begun, or nothing shows what came first",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Services[1].ForcedDown = false
 				s.Now = t0.Add(4 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b"), rebuilding("c"), rebuilding("d"), rebuilding("e")}
@@ -657,7 +657,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a record left open by an earlier generation does not hold the instance back",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				old := evacuation(1, "a", "pre-migrating", "d1")
 				old.Created = t0.Add(-time.Hour)
 				s.Snapshot.Servers = []nova.Server{server("a")}
@@ -667,7 +667,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a record that the source's return has completed is still under way while its instance rebuilds",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 			}),
@@ -675,7 +675,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "nor is it over in the moment when the task has gone and the host has not changed",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 			}),
@@ -683,8 +683,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a completed record whose destination has died is sent again, for nothing was completed",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second), Started: t0.Add(11 * time.Second)}}
@@ -693,8 +693,8 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "nor was one completed that still waits for its destination or the conductor",
-			s: at(func(s *scene) {
-				died(s, "d1")
+			s: newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), rebuilding("b")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1"), evacuation(2, "b", "completed", "d1")}
 				s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(10 * time.Second)}}
@@ -703,7 +703,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "of what was sent only now nobody can say that it is stuck",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.Now = t0.Add(2 * time.Minute)
 				s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 				for n := range s.Snapshot.Servers {
@@ -718,7 +718,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an evacuation begun by hand before the fencing is waited for while it rebuilds",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				old := evacuation(1, "a", "pre-migrating", "d1")
 				old.Created = t0.Add(-30 * time.Second)
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
@@ -728,12 +728,12 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a rebuild by its user that the host took with it is no evacuation",
-			s:    at(func(s *scene) { s.Snapshot.Servers = []nova.Server{rebuilding("a")} }),
+			s:    newScene(func(s *scene) { s.Snapshot.Servers = []nova.Server{rebuilding("a")} }),
 			want: "a:waiting", send: "a",
 		},
 		{
 			name: "an evacuation to this host from elsewhere is not this host's",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				m := evacuation(1, "a", "done", "src")
 				m.Source = "d2"
 				s.Snapshot.Servers = []nova.Server{server("a")}
@@ -743,7 +743,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "what Nova cannot evacuate is left, with its reason, and holds nothing up",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				a, b := server("a"), server("b")
 				a.VMState, b.TaskState = "paused", "deleting"
 				s.Snapshot.Servers = []nova.Server{a, b}
@@ -752,12 +752,12 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "an instance of a cell that is down is waited for",
-			s:    at(func(s *scene) { s.Snapshot.Servers = []nova.Server{{ID: "a", Partial: true}} }),
+			s:    newScene(func(s *scene) { s.Snapshot.Servers = []nova.Server{{ID: "a", Partial: true}} }),
 			want: "a:failed", wait: "its cell is unreachable",
 		},
 		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
-			s: at(func(s *scene) {
+			s: newScene(func(s *scene) {
 				s.InFlight = history.InFlightWindow{Since: t0, Until: s.Now.Add(time.Second)}
 				paused := server("d")
 				paused.VMState = "paused" // the dead owner may have had another policy
@@ -770,7 +770,7 @@ func TestDecide(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			plan := c.s.decide(policy)
 			nameless := func(i Verdict) Verdict { i.Name = ""; return i }
-			if diff := cmp.Diff(plan, c.s.blank().decide(policy), cmp.Transformer("nameless", nameless), cmp.AllowUnexported(history.Time{})); diff != "" {
+			if diff := cmp.Diff(plan, c.s.withoutTexts().decide(policy), cmp.Transformer("nameless", nameless), cmp.AllowUnexported(history.Time{})); diff != "" {
 				t.Errorf("with every sentence blank: %s", diff)
 			}
 			var got []string
@@ -791,7 +791,7 @@ func TestDecide(t *testing.T) {
 				t.Errorf("settled: %v", plan.Finished)
 			}
 			words := Messages(plan, c.s.situation())
-			checkWords(t, words)
+			checkMessages(t, words)
 			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
 			}
@@ -800,7 +800,7 @@ func TestDecide(t *testing.T) {
 }
 
 func TestDoneIsCountedFromNovaAlone(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.Snapshot.Servers = []nova.Server{server("c")}
 		old := evacuation(1, "x", "completed", "d1")
 		old.Created = t0.Add(-time.Hour)
@@ -814,7 +814,7 @@ func TestDoneIsCountedFromNovaAlone(t *testing.T) {
 
 func TestNovasClockMayBeAheadOrBehind(t *testing.T) {
 	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
-		s := at(func(s *scene) {
+		s := newScene(func(s *scene) {
 			s.Skew = skew
 			m := evacuation(1, "a", "pre-migrating", "d1")
 			m.Created = t0.Add(skew + time.Second)
@@ -835,29 +835,29 @@ func TestLearn(t *testing.T) {
 		want Attempt
 	}{
 		{"an instance that is still there with nothing under way has failed",
-			at(func(s *scene) {
+			newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered, Failures: 1}
 			}),
 			Attempt{Answered: answered, Finished: true, Failures: 2, NotBefore: t0.Add(70 * time.Second)}},
 		{"one whose destination died has not failed",
-			at(func(s *scene) {
-				died(s, "d1")
+			newScene(func(s *scene) {
+				markDead(s, "d1")
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered}
 			}),
 			Attempt{Answered: answered, Finished: true}},
 		{"one under way is not over",
-			at(func(s *scene) {
+			newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "accepted", "")}
 				s.Attempts["a"] = Attempt{Answered: answered}
 			}),
 			Attempt{Answered: answered}},
 		{"one whose answer was lost is not over before its time",
-			at(func(s *scene) {
+			newScene(func(s *scene) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Attempts["a"] = Attempt{Answered: answered, Lost: history.InFlightWindow{Since: answered, Until: s.Now.Add(time.Second)}}
 			}),
@@ -869,7 +869,7 @@ func TestLearn(t *testing.T) {
 			}
 		})
 	}
-	s := at(func(s *scene) { s.Attempts["a"] = Attempt{Answered: answered} })
+	s := newScene(func(s *scene) { s.Attempts["a"] = Attempt{Answered: answered} })
 	if got := UpdateAttempts(s.situation(), policy); len(got) != 0 {
 		t.Errorf("an instance that has left is still remembered: %v", got)
 	}
@@ -892,9 +892,9 @@ func dead(host string, services map[string]nova.Service) bool { return services[
 func TestDecideNeverSendsWhatMayBeUnderWay(t *testing.T) {
 	hosts := []string{"", "d1", "d2", "src"}
 	rapid.Check(t, func(t *rapid.T) {
-		s := at(nil)
+		s := newScene(nil)
 		if rapid.Bool().Draw(t, "d1 died") {
-			died(&s, "d1")
+			markDead(&s, "d1")
 		}
 		s.Snapshot.Services[0].ForcedDown = rapid.Bool().Draw(t, "down")
 		for n := range rapid.IntRange(0, 6).Draw(t, "servers") {
@@ -947,7 +947,7 @@ func TestDecideNeverSendsWhatMayBeUnderWay(t *testing.T) {
 
 func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 	with := func(state string, records ...nova.Migration) scene {
-		return at(func(s *scene) {
+		return newScene(func(s *scene) {
 			one := server("a")
 			one.VMState = state
 			s.ForcedDownConfirmed, s.Snapshot.Servers, s.Snapshot.Evacuations = true, []nova.Server{one}, records
@@ -982,8 +982,8 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 	}
 }
 
-// traced returns the instances about whose evacuations Nova is asked for the events.
-func (s scene) traced(p Policy) (ids []string) {
+// eventsQueriedFor returns the instances about whose evacuations Nova is asked for the events.
+func (s scene) eventsQueriedFor(p Policy) (ids []string) {
 	for _, m := range PendingQueries(s.situation(), p).Events {
 		ids = append(ids, m.Instance)
 	}
@@ -991,7 +991,7 @@ func (s scene) traced(p Policy) (ids []string) {
 }
 
 func TestOfThoseInErrorThoseAreTracedWhoseTurnIsNextAndThoseThatWaitForAHost(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		for n, id := range []string{"a", "b", "c", "d"} {
 			one := server(id)
 			one.VMState = "error"
@@ -1007,21 +1007,21 @@ func TestOfThoseInErrorThoseAreTracedWhoseTurnIsNextAndThoseThatWaitForAHost(t *
 		s.Snapshot.Services[2].Up = false
 		s.Now = t0.Add(2 * time.Minute)
 	})
-	if diff := cmp.Diff([]string{"a", "c", "e"}, s.traced(Policy{MaxInFlight: 3})); diff != "" {
+	if diff := cmp.Diff([]string{"a", "c", "e"}, s.eventsQueriedFor(Policy{MaxInFlight: 3})); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// An answer may hold up the first instance. Then the second one is sent in the same look.
+// An answer may hold up the first instance. Then the second one is sent in the same poll.
 func TestWhyARebuildHasFailedIsAskedWhateverTheTurnOfItsInstance(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.Snapshot.Servers = []nova.Server{inError("a"), inError("b"), inError("c")}
 		s.Snapshot.Evacuations = []nova.Migration{
 			evacuation(1, "a", "failed", "d1"), evacuation(2, "b", "failed", "d1"), evacuation(3, "c", "error", ""),
 		}
 		s.Now = t0.Add(2 * time.Minute)
 	})
-	if diff := cmp.Diff([]string{"a", "b"}, s.traced(Policy{MaxInFlight: 1})); diff != "" {
+	if diff := cmp.Diff([]string{"a", "b"}, s.eventsQueriedFor(Policy{MaxInFlight: 1})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -1037,7 +1037,7 @@ func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 		{"what does not fit is not shown", [2]string{"nova", "nova"}, 38},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(nil)
+			s := newScene(nil)
 			s.ForcedDownConfirmed = true
 			service := func(host, zone string) nova.Service {
 				return nova.Service{Host: host, Zone: zone, Up: true, Enabled: true}
@@ -1090,11 +1090,11 @@ func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
 // Nova starts the guest of a stopped instance, shows it as
 // active, and stops it then. The destination died in between.
 func TestWhatItsDestinationMayHaveStartedOnlyIsLookedInto(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b")}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
-		died(s, "d1")
+		markDead(s, "d1")
 	})
 	plan := s.decide(policy)
 	if len(plan.Send) != 2 || !plan.Send[0].CheckStopped || plan.Send[1].CheckStopped {
@@ -1113,7 +1113,7 @@ func TestWhatFailedBeforeASecondFencingIsNotForgotten(t *testing.T) {
 		{"it failed yesterday", 23 * time.Hour, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed = true
 				one := server("a")
 				one.VMState, one.Fault = "error", "No space left on device"
@@ -1148,7 +1148,7 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 		{"its host was fenced", nova.Service{Host: "d1", ForcedDown: true}, "", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed = true
 				one := server("a")
 				one.VMState, one.Fault = "error", "Instance a already exists."
@@ -1175,7 +1175,7 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 // An operator has destroyed the guest that a live migration had brought to d1. The next rebuild on
 // d1 fails for want of space. Records cross: its end stands in the record of the earlier evacuation.
 func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
 		s.Snapshot.Servers = []nova.Server{inError("a")}
 		s.Snapshot.Servers[0].Fault, s.Snapshot.Servers[0].Updated = "No space left on device", t0.Add(70*time.Second)
@@ -1202,7 +1202,7 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 		"nobody knows why it has failed": {"", "d1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed = true
 				s.Snapshot.Servers = []nova.Server{inError("a")}
 				s.Snapshot.Servers[0].Fault = c.fault
@@ -1229,9 +1229,9 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	p := policy
 	p.Rules.LocalDisks = rules.Leave
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true}
-		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b")}
+		s.Snapshot.Servers = []nova.Server{withLocalDisk("a"), withLocalDisk("b")}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 		s.Snapshot.Evacuations[0].Created, s.Snapshot.Evacuations[0].Updated = t0.Add(-time.Minute), t0.Add(-50*time.Second)
 	})
@@ -1250,8 +1250,8 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 // sharedDisks is a host of an aggregate whose hosts share their disks.
 var sharedDisks = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}}
 
-// onDisk is an instance that was booted from an image.
-func onDisk(id string) nova.Server {
+// withLocalDisk is an instance that was booted from an image.
+func withLocalDisk(id string) nova.Server {
 	s := server(id)
 	s.FromImage = true
 	return s
@@ -1281,9 +1281,9 @@ func TestAnInstanceWhoseDiskIsOnTheHostIsLeft(t *testing.T) {
 		{"one that did arrive has come back since, with its disk", local, earlier("d1"), "a:skipped b:waiting"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Facts = true, c.on
-				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{onDisk("a"), server("b")}, c.records
+				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{withLocalDisk("a"), server("b")}, c.records
 				s.Snapshot.Services = append(s.Snapshot.Services, nova.Service{Host: "dead", ForcedDown: true, Updated: t0.Add(20 * time.Second)})
 			})
 			var got []string
@@ -1314,7 +1314,7 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 		{"where only its being in error tells what became of that, it is stopped when it has arrived", "error", []nova.Migration{evacuation(1, "a", "accepted", "")}, Send{Stop: true, CheckStopped: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, CanEvacuateStopped: true}
 				one := server("a")
 				one.VMState, one.Updated = c.vmState, t0.Add(history.MaxOverdue+time.Minute) // an operator did it
@@ -1332,10 +1332,10 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	p := policy
 	p.Rules.Instances = rules.List{{Action: rules.Leave, What: "image", Name: "gold"}}
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
 		s.QueryErrors = map[string]error{imageKey("gold"): &nova.Error{Message: "no answer within 1m15s"}}
-		s.Snapshot.Servers = []nova.Server{onDisk("a"), onDisk("b"), server("c")}
+		s.Snapshot.Servers = []nova.Server{withLocalDisk("a"), withLocalDisk("b"), server("c")}
 		s.Snapshot.Servers[0].Image, s.Snapshot.Servers[1].Image = "gold", "silver"
 	})
 	plan := s.decide(p)
@@ -1348,10 +1348,10 @@ func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 }
 
 func TestALiveMigrationFromAHostThatIsBackIsLeftAlone(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.Source, s.Facts = SourceRuns, rules.HostFacts{HasAggregates: true}
 		s.Snapshot.Services[0] = nova.Service{Host: "src", Up: true, Enabled: true, Updated: s.Now}
-		s.Snapshot.Servers = []nova.Server{onDisk("a")}
+		s.Snapshot.Servers = []nova.Server{withLocalDisk("a")}
 		s.Snapshot.LiveMigrations = map[string]string{"a": "d1"}
 	})
 	p := DefaultPolicy
@@ -1376,9 +1376,9 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 		{"nobody has looked at the host yet", true, SourceOff, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.NeverOff, s.Source, s.Facts = true, c.neverOff, c.source, rules.HostFacts{HasAggregates: true}
-				s.Snapshot.Servers = []nova.Server{onDisk("a")}
+				s.Snapshot.Servers = []nova.Server{withLocalDisk("a")}
 				s.Snapshot.LiveMigrations = map[string]string{"a": "compute-2"}
 			})
 			p := DefaultPolicy

@@ -34,14 +34,14 @@ type world struct {
 	api   *api.Server
 	nova  *nova.Client
 	log   *logtest.Hook
-	// last is the last report, and most is the highest number of instances in flight at once.
-	last evacuate.Progress
-	most int
-	// mayBeInFlight is what unharmed allows for most, if that is more than the four slots.
-	mayBeInFlight int
-	mu            sync.Mutex
-	may           error // why nothing may be sent
-	evac          *evacuate.Engine
+	// lastReport is the last report, and peakInFlight is the highest number of instances in flight.
+	lastReport   evacuate.Progress
+	peakInFlight int
+	// maxInFlight is what requireAllEvacuated allows for peakInFlight, if that is more than the four slots.
+	maxInFlight int
+	mu          sync.Mutex
+	quorumErr   error // why nothing may be sent
+	engine      *evacuate.Engine
 }
 
 // simulate brings a cloud up with n instances on a host that has just lost its power.
@@ -77,23 +77,23 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 		logger.SetOutput(io.Discard)
 		policy := evacuate.DefaultPolicy
 		policy.MaxInFlight = 4
-		w.evac = &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
+		w.engine = &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
 			Nova: w.nova, Policy: policy, PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
-			CheckQuorum: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.may }, Log: logrus.NewEntry(logger),
+			CheckQuorum: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.quorumErr }, Log: logrus.NewEntry(logger),
 			OnProgress: func(p evacuate.Progress) {
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				w.last, w.most = p, max(w.most, p.InFlight)
+				w.lastReport, w.peakInFlight = p, max(w.peakInFlight, p.InFlight)
 			}}
 		test(w)
 	})
 }
 
-// listen returns the last report that had the text in it.
-func (w *world) listen(text string) *string {
-	seen, report := new(string), w.evac.OnProgress
-	w.evac.OnProgress = func(p evacuate.Progress) {
-		if says := said(p); strings.Contains(says, text) {
+// captureReport returns the last report that had the text in it.
+func (w *world) captureReport(text string) *string {
+	seen, report := new(string), w.engine.OnProgress
+	w.engine.OnProgress = func(p evacuate.Progress) {
+		if says := statusText(p); strings.Contains(says, text) {
 			*seen = says
 		}
 		report(p)
@@ -101,14 +101,14 @@ func (w *world) listen(text string) *string {
 	return seen
 }
 
-// said returns the line that a record has of a report.
-func said(p evacuate.Progress) string { return record.Join(p.Messages...).String() }
+// statusText returns the line that a record has of a report.
+func statusText(p evacuate.Progress) string { return record.Join(p.Messages...).String() }
 
-// reported returns the last report, while the evacuation runs.
-func (w *world) reported() evacuate.Progress {
+// latestReport returns the last report, while the evacuation runs.
+func (w *world) latestReport() evacuate.Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.last
+	return w.lastReport
 }
 
 func (w *world) must(err error) {
@@ -118,13 +118,13 @@ func (w *world) must(err error) {
 	}
 }
 
-func (w *world) fault(f api.Fault) {
+func (w *world) addFault(f api.Fault) {
 	w.Helper()
 	_, err := w.api.AddFault(f)
 	w.must(err)
 }
 
-func (w *world) change(host string, change novasim.HostChange) {
+func (w *world) changeHost(host string, change novasim.HostChange) {
 	w.Helper()
 	w.must(w.cloud.ChangeHost(host, change))
 }
@@ -141,14 +141,15 @@ func (w *world) run(meanwhile func()) time.Duration {
 		go func() { defer close(harm); meanwhile() }()
 		defer func() { <-harm }()
 	}
-	if err := w.evac.Run(ctx); err != nil {
-		w.Fatalf("%v; last: %+v", err, w.last)
+	if err := w.engine.Run(ctx); err != nil {
+		w.Fatalf("%v; last: %+v", err, w.lastReport)
 	}
 	return time.Since(began)
 }
 
-// unharmed fails unless the cloud says that all n instances run elsewhere, after at most so many evacuations each.
-func (w *world) unharmed(n, evacuations int) {
+// requireAllEvacuated fails unless the cloud says that all n instances run elsewhere, after at most so many evacuations
+// each.
+func (w *world) requireAllEvacuated(n, evacuations int) {
 	w.Helper()
 	r := w.cloud.Report()
 	for _, b := range r.Breaches {
@@ -157,12 +158,12 @@ func (w *world) unharmed(n, evacuations int) {
 	if r.Running != n || r.OnHost[dead] != 0 || r.MostAccepted > evacuations {
 		w.Errorf("of %d instances: %+v", n, r)
 	}
-	if w.last.Done != n || w.last.Total != n || w.most > cmp.Or(w.mayBeInFlight, 4) {
-		w.Errorf("reported %+v, at most %d in flight", w.last, w.most)
+	if w.lastReport.Done != n || w.lastReport.Total != n || w.peakInFlight > cmp.Or(w.maxInFlight, 4) {
+		w.Errorf("reported %+v, at most %d in flight", w.lastReport, w.peakInFlight)
 	}
 }
 
-func (w *world) said(text string) int {
+func (w *world) countLogged(text string) int {
 	n := 0
 	for _, e := range w.log.AllEntries() {
 		if strings.Contains(e.Message, text) {
@@ -180,9 +181,9 @@ func (w *world) accepted(id string) bool {
 func TestAllInstancesLeaveOnceAndTheSlotsStayFull(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		took := w.run(nil)
-		w.unharmed(20, 1)
-		if w.most != 4 || took > time.Minute {
-			w.Errorf("%d in flight at most, it took %v", w.most, took)
+		w.requireAllEvacuated(20, 1)
+		if w.peakInFlight != 4 || took > time.Minute {
+			w.Errorf("%d in flight at most, it took %v", w.peakInFlight, took)
 		}
 	})
 }
@@ -190,9 +191,9 @@ func TestAllInstancesLeaveOnceAndTheSlotsStayFull(t *testing.T) {
 func TestWhatWasSentIsNotReportedAsWaiting(t *testing.T) {
 	simulate(t, 12, func(w *world) {
 		glances := 0
-		w.evac.Nova = glancing{w.nova, func() {
+		w.engine.Nova = pollObserver{w.nova, func() {
 			glances++
-			for _, i := range w.reported().Instances {
+			for _, i := range w.latestReport().Instances {
 				if i.State == evacuate.Waiting && w.accepted(i.ID) {
 					w.Errorf("%s was sent, and is reported as waiting", i.Name)
 				}
@@ -205,40 +206,40 @@ func TestWhatWasSentIsNotReportedAsWaiting(t *testing.T) {
 	})
 }
 
-// glancing is a Nova that calls asked whenever it is asked between two looks.
-type glancing struct {
+// pollObserver is a Nova that calls onQuery for each query between two polls.
+type pollObserver struct {
 	evacuate.Nova
-	asked func()
+	onQuery func()
 }
 
-func (g glancing) Rebuilding(ctx context.Context, host string) ([]string, error) {
-	g.asked()
+func (g pollObserver) Rebuilding(ctx context.Context, host string) ([]string, error) {
+	g.onQuery()
 	return g.Nova.Rebuilding(ctx, host)
 }
 
 func TestAnAnswerThatIsLostIsNotSentTwice(t *testing.T) {
 	simulate(t, 12, func(w *world) {
-		w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "after", Count: 5})
+		w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "after", Count: 5})
 		w.run(nil)
-		w.unharmed(12, 1)
+		w.requireAllEvacuated(12, 1)
 	})
 }
 
 func TestARequestThatIsLostIsSentAgainAfterTheAPIsTime(t *testing.T) {
 	simulate(t, 4, func(w *world) {
-		w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "before", Count: 2})
+		w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "before", Count: 2})
 		if took := w.run(nil); took < evacuate.DefaultPolicy.APITimeout {
 			w.Errorf("done after %v, before anybody could know", took)
 		}
-		w.unharmed(4, 1)
+		w.requireAllEvacuated(4, 1)
 	})
 }
 
 func TestAnAnswerAfterAMinuteIsWaitedFor(t *testing.T) {
 	simulate(t, 3, func(w *world) {
-		w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Latency: "90s", Count: 1}) // longer than the client waits
+		w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Latency: "90s", Count: 1}) // longer than the client waits
 		w.run(nil)
-		w.unharmed(3, 1)
+		w.requireAllEvacuated(3, 1)
 	})
 }
 
@@ -260,9 +261,9 @@ func TestWhateverTheAPIAnswersItEnds(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s %d %s hang=%v", f.Match.Kind, f.Status, f.Cut, f.Hang), func(t *testing.T) {
 			simulate(t, 10, func(w *world) {
-				w.fault(f)
+				w.addFault(f)
 				w.run(nil)
-				w.unharmed(10, 1)
+				w.requireAllEvacuated(10, 1)
 			})
 		})
 	}
@@ -272,11 +273,11 @@ func TestKeystoneIsAwayAndNoTokenIsValid(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.run(func() {
 			time.Sleep(8 * time.Second)
-			w.fault(api.Fault{Match: api.Match{Kind: "keystone"}, Status: 503, For: "10m"})
+			w.addFault(api.Fault{Match: api.Match{Kind: "keystone"}, Status: 503, For: "10m"})
 			w.api.RevokeTokens()
 		})
-		w.unharmed(20, 1)
-		if n := w.said("nova-evac keeps retrying"); n == 0 || n > 3 {
+		w.requireAllEvacuated(20, 1)
+		if n := w.countLogged("nova-evac keeps retrying"); n == 0 || n > 3 {
 			w.Errorf("complained %d times about one trouble", n)
 		}
 	})
@@ -285,19 +286,19 @@ func TestKeystoneIsAwayAndNoTokenIsValid(t *testing.T) {
 func TestNoValidHostUntilAHostIsEnabled(t *testing.T) {
 	simulate(t, 3, func(w *world) {
 		for _, host := range []string{"d1", "d2", "d3"} {
-			w.change(host, novasim.HostChange{Power: "off"})
+			w.changeHost(host, novasim.HostChange{Power: "off"})
 			w.must(w.nova.ForceDown(w.Context(), w.service(host), "broken"))
 		}
 		var back time.Time
 		w.run(func() {
 			time.Sleep(10 * time.Minute)
-			if last := w.reported(); last.Failed != 3 || !strings.Contains(said(last), "No valid host") {
+			if last := w.latestReport(); last.Failed != 3 || !strings.Contains(statusText(last), "No valid host") {
 				w.Errorf("ten minutes without a host: %+v", last)
 			}
 			w.must(w.cloud.AddHost("new"))
 			back = time.Now()
 		})
-		w.unharmed(3, 100)
+		w.requireAllEvacuated(3, 100)
 		if took := time.Since(back); took > 20*time.Second {
 			w.Errorf("a host came, and the instances %v later", took)
 		}
@@ -309,16 +310,16 @@ func TestADestinationDiesDuringTheRebuild(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 9, func(w *world) {
 				if first != "" {
-					w.change("d1", novasim.HostChange{Compute: first}) // the scheduler still chooses d1
+					w.changeHost("d1", novasim.HostChange{Compute: first}) // the scheduler still chooses d1
 				}
 				w.run(func() {
 					time.Sleep(3 * time.Second)
-					w.change("d1", novasim.HostChange{Power: "off"})
+					w.changeHost("d1", novasim.HostChange{Power: "off"})
 					time.Sleep(40 * time.Second)
 					// d1 is being evacuated by now, and so Nova is told that it is dead.
 					w.must(w.nova.ForceDown(w.Context(), w.service("d1"), "nova-evac gen=1: fenced"))
 				})
-				w.unharmed(9, 2)
+				w.requireAllEvacuated(9, 2)
 			})
 		})
 	}
@@ -327,10 +328,10 @@ func TestADestinationDiesDuringTheRebuild(t *testing.T) {
 func TestARebuildThatFailsOnOneDestinationWorksOnAnother(t *testing.T) {
 	simulate(t, 6, func(w *world) {
 		broken := "Build of instance aborted: no space left on device"
-		w.change("d2", novasim.HostChange{Fail: &broken})
-		seen := w.listen(broken)
+		w.changeHost("d2", novasim.HostChange{Fail: &broken})
+		seen := w.captureReport(broken)
 		w.run(nil)
-		w.unharmed(6, 20)
+		w.requireAllEvacuated(6, 20)
 		if !strings.Contains(*seen, "could not be started on d2") {
 			w.Errorf("nobody was told why, and where: %q", *seen)
 		}
@@ -340,8 +341,8 @@ func TestARebuildThatFailsOnOneDestinationWorksOnAnother(t *testing.T) {
 // The scheduler's refusal replaces the fault that told of the guest.
 func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.change("d1", novasim.HostChange{CutOff: new(true)})
-		seen := w.listen("Free capacity on d1")
+		w.changeHost("d1", novasim.HostChange{CutOff: new(true)})
+		seen := w.captureReport("Free capacity on d1")
 		w.run(func() {
 			for began := time.Now(); w.cloud.State().Instances[0].VMState != "error"; time.Sleep(100 * time.Millisecond) {
 				if time.Since(began) > 10*time.Minute {
@@ -351,10 +352,10 @@ func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *test
 			}
 			_, err := w.cloud.AddInstances(novasim.Batch{Count: 1, Host: "d1"})
 			w.must(err)
-			w.change("d1", novasim.HostChange{CutOff: new(false), Capacity: new(1)})
+			w.changeHost("d1", novasim.HostChange{CutOff: new(false), Capacity: new(1)})
 			time.Sleep(10 * time.Minute) // of the simulated clock: so long the host is full, and the tries are counted
 			w.cloud.DestroyGuest(w.cloud.State().Instances[0].Name, "d1")
-			w.change("d1", novasim.HostChange{Capacity: new(0)})
+			w.changeHost("d1", novasim.HostChange{Capacity: new(0)})
 		})
 		if r := w.cloud.Report(); len(r.Breaches) > 0 || r.OnHost["d1"] != 2 || r.MostAccepted > 20 || *seen == "" {
 			w.Errorf("%+v; nova-evac said %q", r, *seen)
@@ -365,12 +366,12 @@ func TestAnInstanceWhoseFailedRebuildHasLeftAGuestWaitsForRoomOnThatHost(t *test
 func TestWhatAFrozenSchedulerNeverAnsweredIsSentAgain(t *testing.T) {
 	simulate(t, 6, func(w *world) {
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "freeze"}))
-		seen := w.listen("MessagingTimeout")
+		seen := w.captureReport("MessagingTimeout")
 		w.run(func() {
 			time.Sleep(90 * time.Second)
 			w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "thaw"}))
 		})
-		w.unharmed(6, 3)
+		w.requireAllEvacuated(6, 3)
 		if !strings.Contains(*seen, "Nova aborted the evacuation of vm-") {
 			w.Errorf("nobody was told why: %q", *seen)
 		}
@@ -384,17 +385,17 @@ func TestWhatAFrozenConductorHasNotReadIsNotSentTwice(t *testing.T) {
 			time.Sleep(15 * time.Minute)
 			w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Conductor: "thaw"}))
 		})
-		w.mayBeInFlight = 6 // the first four are overdue
-		w.unharmed(6, 1)
+		w.maxInFlight = 6 // the first four are overdue
+		w.requireAllEvacuated(6, 1)
 	})
 }
 
-// While a backup locks the database, Nova answers every look. The requests take effect when the lock is gone.
+// While a backup locks the database, Nova answers every poll. The requests take effect when the lock is gone.
 func TestWhatHangsBehindABackupsLockIsNotSentTwice(t *testing.T) {
 	for name, sent := range map[string]bool{"the evacuations hang": true, "Nova cannot be told that the host is down": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 6, func(w *world) {
-				seen := w.listen("Check for a backup that locks it")
+				seen := w.captureReport("Check for a backup that locks it")
 				w.run(func() {
 					for sent && !slices.ContainsFunc(w.cloud.Services(), func(s novasim.Service) bool { return s.ForcedDown }) {
 						time.Sleep(10 * time.Millisecond)
@@ -403,7 +404,7 @@ func TestWhatHangsBehindABackupsLockIsNotSentTwice(t *testing.T) {
 					time.Sleep(10 * time.Minute)
 					w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "thaw"}))
 				})
-				w.unharmed(6, 1)
+				w.requireAllEvacuated(6, 1)
 				if *seen == "" {
 					w.Error("nobody was told why")
 				}
@@ -415,16 +416,16 @@ func TestWhatHangsBehindABackupsLockIsNotSentTwice(t *testing.T) {
 func TestWhatAStoppingDestinationLostIsSentAgain(t *testing.T) {
 	simulate(t, 12, func(w *world) {
 		slow := novasim.HostChange{RebuildTime: "2m"}
-		w.change("d1", slow)
-		w.change("d2", slow)
+		w.changeHost("d1", slow)
+		w.changeHost("d2", slow)
 		w.run(func() {
 			for _, state := range []string{"stop", "start"} { // it has rebuilds to finish, then is on again
 				time.Sleep(30 * time.Second)
-				w.change("d1", novasim.HostChange{Compute: state})
+				w.changeHost("d1", novasim.HostChange{Compute: state})
 				time.Sleep(4 * time.Minute)
 			}
 		})
-		w.unharmed(12, 2)
+		w.requireAllEvacuated(12, 2)
 	})
 }
 
@@ -433,8 +434,8 @@ func TestAStoppedInstanceStaysStoppedAlsoAfterARebuildThatFailed(t *testing.T) {
 		stopped, err := w.cloud.AddInstances(novasim.Batch{Count: 4, Host: dead, VMState: "stopped"})
 		w.must(err)
 		broken := "no space left on device"
-		w.change("d1", novasim.HostChange{Fail: &broken})
-		w.fault(api.Fault{Match: api.Match{Kind: "action"}, Status: 503, Count: 2})
+		w.changeHost("d1", novasim.HostChange{Fail: &broken})
+		w.addFault(api.Fault{Match: api.Match{Kind: "action"}, Status: 503, Count: 2})
 		w.run(nil)
 		for _, i := range w.cloud.State().Instances {
 			want := "active"
@@ -456,12 +457,12 @@ func TestTheNextOwnerStopsWhatTheOneBeforeHadStarted(t *testing.T) {
 		w.must(err)
 		broken := "no space left on device"
 		for _, host := range []string{"d1", "d2", "d3"} {
-			w.change(host, novasim.HostChange{Fail: &broken, FailCount: 2})
+			w.changeHost(host, novasim.HostChange{Fail: &broken, FailCount: 2})
 		}
-		w.evac.Nova = neverStops{w.nova}
+		w.engine.Nova = novaWithoutStop{w.nova}
 		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Minute)
 		defer cancel()
-		_ = w.evac.Run(ctx)
+		_ = w.engine.Run(ctx)
 		running := func() (n int) {
 			for _, i := range w.cloud.State().Instances {
 				if i.VMState == "active" && i.Host != dead && strings.HasPrefix(i.Name, "shut") {
@@ -473,9 +474,9 @@ func TestTheNextOwnerStopsWhatTheOneBeforeHadStarted(t *testing.T) {
 		if running() == 0 {
 			t.Fatal("none was started")
 		}
-		next := *w.evac
+		next := *w.engine
 		next.Ledger, next.Nova = nil, w.nova
-		w.evac = &next
+		w.engine = &next
 		w.run(nil)
 		if n := running(); n > 0 {
 			t.Errorf("%d run that were stopped", n)
@@ -483,31 +484,31 @@ func TestTheNextOwnerStopsWhatTheOneBeforeHadStarted(t *testing.T) {
 	})
 }
 
-// neverStops is the Nova of an owner that dies before it stops any instance.
-type neverStops struct{ evacuate.Nova }
+// novaWithoutStop is the Nova of an owner that dies before it stops any instance.
+type novaWithoutStop struct{ evacuate.Nova }
 
-func (neverStops) Stop(context.Context, string) error {
+func (novaWithoutStop) Stop(context.Context, string) error {
 	return &nova.Error{Op: "stop", Kind: nova.ErrNotSent, Message: "it is dead"}
 }
 
 func TestAPausedInstanceIsResetFirstIfThePolicySaysSo(t *testing.T) {
 	simulate(t, 3, func(w *world) {
-		w.change(dead, novasim.HostChange{Power: "on"})
+		w.changeHost(dead, novasim.HostChange{Power: "on"})
 		_, err := w.cloud.AddInstances(novasim.Batch{Count: 8, Host: dead, VMState: "paused"})
 		w.must(err)
-		w.change(dead, novasim.HostChange{Power: "off"})
-		w.evac.Policy.ResetStates = []string{"paused"}
+		w.changeHost(dead, novasim.HostChange{Power: "off"})
+		w.engine.Policy.ResetStates = []string{"paused"}
 		w.run(nil)
-		w.unharmed(11, 1)
+		w.requireAllEvacuated(11, 1)
 	})
 	simulate(t, 3, func(w *world) {
-		w.change(dead, novasim.HostChange{Power: "on"})
+		w.changeHost(dead, novasim.HostChange{Power: "on"})
 		_, err := w.cloud.AddInstances(novasim.Batch{Count: 8, Host: dead, VMState: "paused"})
 		w.must(err)
-		w.change(dead, novasim.HostChange{Power: "off"})
+		w.changeHost(dead, novasim.HostChange{Power: "off"})
 		w.run(nil)
-		if w.last.Done != 3 || w.last.Skipped != 8 {
-			w.Errorf("%+v", w.last)
+		if w.lastReport.Done != 3 || w.lastReport.Skipped != 8 {
+			w.Errorf("%+v", w.lastReport)
 		}
 	})
 }
@@ -524,7 +525,7 @@ func TestAnInstanceThatItsUserDeletesIsNotMissed(t *testing.T) {
 		if r := w.cloud.Report(); r.Running != 4 || len(r.Breaches) > 0 {
 			w.Errorf("%+v", r)
 		}
-		if says := said(w.last); !strings.Contains(says,
+		if says := statusText(w.lastReport); !strings.Contains(says,
 			"2 instances were deleted while they were being started. One of them: vm-") ||
 			!strings.Contains(says, "Its guest may remain on ") {
 			w.Errorf("the guests that may be left are not named: %q", says)
@@ -534,20 +535,20 @@ func TestAnInstanceThatItsUserDeletesIsNotMissed(t *testing.T) {
 
 func TestNothingIsSentWhileTheClusterDoesNotAllowIt(t *testing.T) {
 	simulate(t, 3, func(w *world) {
-		w.may = errors.New("this node must not act: its partition has no quorum")
+		w.quorumErr = errors.New("this node must not act: its partition has no quorum")
 		w.run(func() {
 			time.Sleep(10 * time.Minute)
 			if r := w.api.Requests(); len(r.Evacuations) > 0 || r.Counts["service"] > 0 {
 				w.Errorf("sent %v", r.Counts)
 			}
-			if last := w.reported(); !strings.Contains(said(last), "no quorum") {
-				w.Errorf("it says %q", said(last))
+			if last := w.latestReport(); !strings.Contains(statusText(last), "no quorum") {
+				w.Errorf("it says %q", statusText(last))
 			}
 			w.mu.Lock()
-			w.may = nil
+			w.quorumErr = nil
 			w.mu.Unlock()
 		})
-		w.unharmed(3, 1)
+		w.requireAllEvacuated(3, 1)
 	})
 }
 
@@ -563,11 +564,11 @@ func TestAStopWaitsForTheAnswersThatComeAndNamesThoseThatDoNot(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 20, func(w *world) {
-				w.fault(c.fault)
+				w.addFault(c.fault)
 				ctx, cancel := context.WithCancel(w.Context())
 				time.AfterFunc(2*time.Second, cancel)
 				began := time.Now()
-				err := w.evac.Run(ctx)
+				err := w.engine.Run(ctx)
 				if !errors.Is(err, context.Canceled) || errors.Is(err, evacuate.ErrUnanswered) != (c.want != nil) {
 					w.Errorf("ended with %v", err)
 				}
@@ -580,10 +581,10 @@ func TestAStopWaitsForTheAnswersThatComeAndNamesThoseThatDoNot(t *testing.T) {
 	}
 }
 
-// proxied is a Nova behind a proxy: a request takes effect even if nobody waits for its answer any more.
-type proxied struct{ evacuate.Nova }
+// proxiedNova is a Nova behind a proxy: a request takes effect even if nobody waits for its answer any more.
+type proxiedNova struct{ evacuate.Nova }
 
-func (p proxied) Evacuate(ctx context.Context, id, dest string) error {
+func (p proxiedNova) Evacuate(ctx context.Context, id, dest string) error {
 	came := make(chan error, 1)
 	go func() { came <- p.Nova.Evacuate(context.WithoutCancel(ctx), id, dest) }()
 	select {
@@ -606,15 +607,15 @@ func TestTheNextEvacuationKnowsWhatTheOneBeforeHasSent(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 6, func(w *world) {
-				w.evac.Ledger, w.evac.Nova = evacuate.NewLedger(w.evac.Policy), proxied{w.nova}
-				w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Latency: "14s", Count: 1})
+				w.engine.Ledger, w.engine.Nova = evacuate.NewLedger(w.engine.Policy), proxiedNova{w.nova}
+				w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Latency: "14s", Count: 1})
 				ctx, cancel := context.WithCancel(w.Context())
 				time.AfterFunc(2*time.Second, cancel)
-				if err := w.evac.Run(ctx); !errors.Is(err, evacuate.ErrUnanswered) || !w.evac.Ledger.Open() {
+				if err := w.engine.Run(ctx); !errors.Is(err, evacuate.ErrUnanswered) || !w.engine.Ledger.Open() {
 					w.Errorf("ended with %v", err)
 				}
-				next := *w.evac
-				if w.evac = &next; !c.shared {
+				next := *w.engine
+				if w.engine = &next; !c.shared {
 					next.Ledger = nil
 					short, cancel := context.WithTimeout(w.Context(), 2*time.Minute)
 					defer cancel()
@@ -643,7 +644,7 @@ func TestItEndsWhenNovaHasAllAsDone(t *testing.T) {
 	const settles = 20 * time.Second // the destination is busy
 	for _, c := range []struct {
 		name string
-		away bool // the database is away when the end is to be written, and so never gets it
+		away bool // the database is down when the end is to be written, and so never gets it
 		want nova.Status
 		ends time.Duration // after the last instance has left
 	}{
@@ -703,7 +704,7 @@ func (w *world) ids() []string {
 func TestABigHost(t *testing.T) {
 	const n, slots, rebuild = 400, 16, 5 * time.Second
 	simulateScheduling(t, n, 0, func(w *world) {
-		w.evac.Policy.MaxInFlight = slots
+		w.engine.Policy.MaxInFlight = slots
 		took := w.run(nil)
 		requests := 0
 		for _, count := range w.api.Requests().Counts {

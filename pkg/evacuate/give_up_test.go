@@ -47,7 +47,7 @@ func TestGiveUpOnlyIfThatPowersTheHostOnSafely(t *testing.T) {
 		}, RequestFailed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.CanReturn, s.Snapshot.Servers = true, true, []nova.Server{server("a"), server("b")}
 				for _, id := range []string{"a", "b"} {
 					s.Attempts[id] = Attempt{Finished: true, Refused: true, Failures: 8, FirstSent: s.Now.Add(-giveUpAfter),

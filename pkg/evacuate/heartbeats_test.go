@@ -11,10 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// mute loses the answers to requests that force a host down.
-type mute struct{ Nova }
+// lostForceDownNova loses the answers to requests that force a host down.
+type lostForceDownNova struct{ Nova }
 
-func (mute) ForceDown(context.Context, nova.Service, string) error {
+func (lostForceDownNova) ForceDown(context.Context, nova.Service, string) error {
 	return &nova.Error{Op: "force d1 down", Kind: nova.ErrUnknownOutcome}
 }
 
@@ -30,7 +30,7 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 		{"the answer to one was lost", true, history.StampChanged},
 	} {
 		now := began
-		e := Engine{Host: "d1", Nova: mute{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
+		e := Engine{Host: "d1", Nova: lostForceDownNova{}, Policy: DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
 			Now: func() time.Time { return now }, CheckQuorum: func() error { return nil }, heartbeats: history.Heartbeats{}, forceDownSent: true}
 		e.Log.Logger.SetLevel(logrus.ErrorLevel)
 		if c.lost && e.act(t.Context(), Plan{ForceDown: true}) == nil {
@@ -57,7 +57,7 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 
 func TestGatedHostIsForcedDownAlthoughNovaHeardItAfterTheFencing(t *testing.T) {
 	for source, want := range map[SourceState]bool{SourceGated: true, SourceOn: false} {
-		s := at(func(s *scene) {
+		s := newScene(func(s *scene) {
 			s.Source, s.Now = source, t0.Add(10*time.Minute)
 			s.Snapshot.Services[0].ForcedDown, s.Snapshot.Services[0].Updated = false, t0.Add(5*time.Minute)
 		})

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// queued are the instances that the glances may send.
+// queued are the instances that may be sent between two polls.
 func queued(l *Ledger) []string {
 	var ids []string
 	for _, send := range l.queue {
@@ -17,10 +17,10 @@ func queued(l *Ledger) []string {
 	return ids
 }
 
-// No question about an instance is asked between two looks. So
+// No query about an instance is sent between two polls. So
 // an instance that may have a guest elsewhere is not sent then.
 func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true
 		failed := server("d")
 		failed.VMState = "error"
@@ -39,7 +39,7 @@ func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 }
 
 func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c"), server("d")}
 	})
@@ -60,12 +60,12 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	if send, found := l.next(nil); found {
 		t.Errorf("%s was sent while one is rebuilt and one may be", send.ID)
 	}
-	l.refused = false // a look was taken
+	l.refused = false // Nova was polled
 	l.observeRebuilding(nil, later)
 	if send, _ := l.next([]string{"c"}); send.ID != "d" {
 		t.Errorf("%q is sent; c is sent by somebody else", send.ID)
 	}
-	again := at(func(s *scene) {
+	again := newScene(func(s *scene) {
 		s.Now, s.Snapshot.Began, s.Snapshot.Servers = s.Now.Add(time.Hour), s.Now.Add(time.Hour), []nova.Server{server("b")}
 	}).situation()
 	learn := func() {
@@ -90,9 +90,9 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 }
 
 // Nova starts the guest of a stopped instance at its destination, and stops it after that. If the
-// destination dies in between, the instance looks as if it ran. So a look has to ask for its actions.
+// destination dies in between, the instance looks as if it ran. So a poll has to query its actions.
 func TestWhatCameShortlyBeforeMayHaveBeenStopped(t *testing.T) {
-	s := at(func(s *scene) {
+	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c")}
 		came := evacuation(1, "b", "done", "src")

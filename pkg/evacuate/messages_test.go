@@ -17,8 +17,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/wording"
 )
 
-// checkWords holds messages to their form.
-func checkWords(t *testing.T, words []record.Message) {
+// checkMessages holds messages to their form.
+func checkMessages(t *testing.T, words []record.Message) {
 	t.Helper()
 	for _, m := range words {
 		if !m.IsZero() {

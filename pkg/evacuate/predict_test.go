@@ -12,14 +12,14 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// sent is a Nova that notes which evacuations it is asked for.
-type sent struct {
+// recordingNova is a Nova that notes which evacuations it is asked for.
+type recordingNova struct {
 	evacuate.Nova
 	mu  sync.Mutex
 	ids []string
 }
 
-func (s *sent) Evacuate(ctx context.Context, id, dest string) error {
+func (s *recordingNova) Evacuate(ctx context.Context, id, dest string) error {
 	s.mu.Lock()
 	s.ids = append(s.ids, id)
 	s.mu.Unlock()
@@ -44,10 +44,10 @@ func TestWhatIsForeseenIsWhatIsSent(t *testing.T) {
 					_, err := w.cloud.AddInstances(novasim.Batch{Count: 2, Host: dead, VMState: state})
 					w.must(err)
 				}
-				c.policy(&w.evac.Policy)
-				w.evac.Policy.MaxInFlight = 1
+				c.policy(&w.engine.Policy)
+				w.engine.Policy.MaxInFlight = 1
 				before := w.cloud.State()
-				foreseen, err := evacuate.Predict(context.Background(), w.nova, dead, w.evac.Policy, time.Now)
+				foreseen, err := evacuate.Predict(context.Background(), w.nova, dead, w.engine.Policy, time.Now)
 				w.must(err)
 				after := w.cloud.State()
 				after.Now = before.Now
@@ -72,11 +72,11 @@ func TestWhatIsForeseenIsWhatIsSent(t *testing.T) {
 					t.Errorf("left would be those in %v, expected %v", left, c.left)
 				}
 				w.must(w.cloud.ChangeHost(dead, novasim.HostChange{Power: "off"}))
-				noted := &sent{Nova: w.evac.Nova}
-				w.evac.Nova, w.evac.Marker.Since = noted, time.Now()
+				noted := &recordingNova{Nova: w.engine.Nova}
+				w.engine.Nova, w.engine.Marker.Since = noted, time.Now()
 				ctx, cancel := context.WithTimeout(context.Background(), time.Hour) // of simulated time
 				defer cancel()
-				w.must(w.evac.Run(ctx))
+				w.must(w.engine.Run(ctx))
 				if !slices.Equal(noted.ids, want) {
 					t.Errorf("sent were\n%v, foreseen\n%v", noted.ids, want)
 				}

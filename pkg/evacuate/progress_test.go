@@ -17,46 +17,46 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// overheard is a Nova that notes every evacuation that is sent. If it is
-// mute, it leaves out its sentences: faults, messages of errors, names.
-type overheard struct {
+// textlessNova is a Nova that notes every evacuation that is sent. If it is
+// set to stripTexts, it leaves out its sentences: faults, messages of errors, names.
+type textlessNova struct {
 	evacuate.Nova
-	mute  bool
-	began time.Time
-	mu    sync.Mutex
-	sent  []string
+	stripTexts bool
+	began      time.Time
+	mu         sync.Mutex
+	sent       []string
 }
 
-func (o *overheard) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+func (o *textlessNova) Servers(ctx context.Context, host string) ([]nova.Server, error) {
 	servers, err := o.Nova.Servers(ctx, host)
 	for n := range servers {
 		// Only the fault says that the hypervisor has a guest already.
-		if o.mute && !strings.HasSuffix(servers[n].Fault, "already exists.") {
+		if o.stripTexts && !strings.HasSuffix(servers[n].Fault, "already exists.") {
 			servers[n].Name, servers[n].Fault = "", ""
 		}
 	}
-	return servers, o.quiet(err)
+	return servers, o.withoutMessage(err)
 }
 
-func (o *overheard) Evacuate(ctx context.Context, id, dest string) error {
+func (o *textlessNova) Evacuate(ctx context.Context, id, dest string) error {
 	o.mu.Lock()
 	o.sent = append(o.sent, fmt.Sprintf("%10v %s to %q", time.Since(o.began), id, dest))
 	o.mu.Unlock()
-	return o.quiet(o.Nova.Evacuate(ctx, id, dest))
+	return o.withoutMessage(o.Nova.Evacuate(ctx, id, dest))
 }
 
-func (o *overheard) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
+func (o *textlessNova) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
 	c, err := o.Nova.RebuildEvents(ctx, id, created)
-	if o.mute && c.Err != "" {
+	if o.stripTexts && c.Err != "" {
 		c.Err = "?" // that there is an error is a fact
 	}
-	return c, o.quiet(err)
+	return c, o.withoutMessage(err)
 }
 
-// quiet returns an error of the same kind without a message.
-func (o *overheard) quiet(err error) error {
+// withoutMessage returns an error of the same kind without a message.
+func (o *textlessNova) withoutMessage(err error) error {
 	var e *nova.Error
-	if o.mute && errors.As(err, &e) {
+	if o.stripTexts && errors.As(err, &e) {
 		return &nova.Error{Kind: e.Kind, Code: e.Code}
 	}
 	return err
@@ -71,10 +71,10 @@ func TestWordsAreNotState(t *testing.T) {
 		later func(w *world)
 	}{
 		{"nothing goes wrong", nil, nil},
-		{"rebuilds fail on a destination", func(w *world) { w.change("d2", novasim.HostChange{Fail: &full}) }, nil},
+		{"rebuilds fail on a destination", func(w *world) { w.changeHost("d2", novasim.HostChange{Fail: &full}) }, nil},
 		{"a destination dies", nil, func(w *world) {
 			time.Sleep(3 * time.Second)
-			w.change("d1", novasim.HostChange{Power: "off"})
+			w.changeHost("d1", novasim.HostChange{Power: "off"})
 			time.Sleep(40 * time.Second)
 			w.must(w.nova.ForceDown(w.Context(), w.service("d1"), "nova-evac gen=1: fenced"))
 		}},
@@ -84,7 +84,7 @@ func TestWordsAreNotState(t *testing.T) {
 		}},
 		{"no host is valid for a while", func(w *world) {
 			for _, host := range []string{"d1", "d2", "d3"} {
-				w.change(host, novasim.HostChange{Power: "off"})
+				w.changeHost(host, novasim.HostChange{Power: "off"})
 				w.must(w.nova.ForceDown(w.Context(), w.service(host), "broken"))
 			}
 		}, func(w *world) {
@@ -92,23 +92,23 @@ func TestWordsAreNotState(t *testing.T) {
 			w.must(w.cloud.AddHost("new"))
 		}},
 		{"requests are refused", func(w *world) {
-			w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Status: 400, Count: 5})
+			w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Status: 400, Count: 5})
 		}, nil},
 		{"requests are turned away", func(w *world) {
-			w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Status: 429, Count: 5})
+			w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Status: 429, Count: 5})
 		}, nil},
 		{"answers are lost", func(w *world) {
-			w.fault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "after", Count: 5})
+			w.addFault(api.Fault{Match: api.Match{Kind: "evacuate"}, Cut: "after", Count: 5})
 		}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			carry := func(blank bool) (sent []string) {
 				simulate(t, 10, func(w *world) {
-					nova := &overheard{Nova: w.nova, mute: blank, began: time.Now()}
-					w.evac.Nova = nova
-					w.evac.Policy.MaxInFlight = 1 // two requests at one moment come in any order
+					nova := &textlessNova{Nova: w.nova, stripTexts: blank, began: time.Now()}
+					w.engine.Nova = nova
+					w.engine.Policy.MaxInFlight = 1 // two requests at one moment come in any order
 					if blank {
-						w.evac.Mute()
+						w.engine.Mute()
 					}
 					if c.harm != nil {
 						c.harm(w)

@@ -12,72 +12,72 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// partly is a Nova that leaves some questions unanswered, and in which others are at work.
-type partly struct {
+// flakyNova is a Nova that leaves some queries unanswered, and in which others are at work.
+type flakyNova struct {
 	evacuate.Nova
-	course, destinations, actions, stop func(id string) error
-	// listed is called when the evacuation records have been listed.
-	listed func()
+	events, destinations, actions, stop func(id string) error
+	// onListed is called when the evacuation records have been listed.
+	onListed func()
 }
 
-func (p *partly) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
-	if err := fails(p.course, id); err != nil {
+func (p *flakyNova) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
+	if err := errorFor(p.events, id); err != nil {
 		return nova.RebuildEvents{}, err
 	}
 	return p.Nova.RebuildEvents(ctx, id, created)
 }
 
-func (p *partly) AllocatedHosts(ctx context.Context, id string) ([]string, error) {
-	if err := fails(p.destinations, id); err != nil {
+func (p *flakyNova) AllocatedHosts(ctx context.Context, id string) ([]string, error) {
+	if err := errorFor(p.destinations, id); err != nil {
 		return nil, err
 	}
 	return p.Nova.AllocatedHosts(ctx, id)
 }
 
-func (p *partly) Actions(ctx context.Context, id string) ([]nova.Action, error) {
-	if err := fails(p.actions, id); err != nil {
+func (p *flakyNova) Actions(ctx context.Context, id string) ([]nova.Action, error) {
+	if err := errorFor(p.actions, id); err != nil {
 		return nil, err
 	}
 	return p.Nova.Actions(ctx, id)
 }
 
-func (p *partly) Stop(ctx context.Context, id string) error {
-	if err := fails(p.stop, id); err != nil {
+func (p *flakyNova) Stop(ctx context.Context, id string) error {
+	if err := errorFor(p.stop, id); err != nil {
 		return err
 	}
 	return p.Nova.Stop(ctx, id)
 }
 
-func (p *partly) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+func (p *flakyNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
 	list, err := p.Nova.Evacuations(ctx, host, since)
-	if p.listed != nil {
-		p.listed()
+	if p.onListed != nil {
+		p.onListed()
 	}
 	return list, err
 }
 
-func fails(how func(id string) error, id string) error {
+func errorFor(how func(id string) error, id string) error {
 	if how == nil {
 		return nil
 	}
 	return how(id)
 }
 
-// A question about one instance without an answer holds up no other instance.
+// A query about one instance without an answer holds up no other instance.
 func TestAQuestionThatIsNotAnsweredConcernsItsInstanceAlone(t *testing.T) {
 	failed := &nova.Error{Op: "list actions", Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 	denied := &nova.Error{Op: "find the hosts that placement reserved", Kind: nova.ErrRefused, Code: 403, Message: "Access was denied to this resource."}
 	for _, c := range []struct {
 		name string
-		// lame chooses the questions that p does not answer. running is how many instances have to be back.
-		lame    func(p *partly, one string)
+		// lame chooses the queries that p does not answer. running is how many instances have to be back.
+		lame    func(p *flakyNova, one string)
 		running int
 	}{
-		{"the events of one", func(p *partly, one string) { p.course = of(one, failed) }, 29},
-		// Then nothing tells that the first evacuations were given up: they stay under way, and are named.
-		{"the events of all", func(p *partly, _ string) { p.course = func(string) error { return denied } }, 0},
-		{"the room of all", func(p *partly, _ string) { p.destinations = func(string) error { return denied } }, 30},
-		{"placement is away", func(p *partly, _ string) {
+		{"the events of one", func(p *flakyNova, one string) { p.events = failFor(one, failed) }, 29},
+		// Then nothing tells that the first evacuations were given up: they stay in progress, and are named.
+		{"the events of all", func(p *flakyNova, _ string) { p.events = func(string) error { return denied } }, 0},
+		{"the room of all", func(p *flakyNova, _ string) { p.destinations = func(string) error { return denied } }, 30},
+		{"placement is away", func(p *flakyNova, _ string) {
 			p.destinations = func(string) error {
 				return &nova.Error{Op: "find the hosts", Kind: nova.ErrUnknownOutcome, Message: "no answer within 1m0s"}
 			}
@@ -85,25 +85,25 @@ func TestAQuestionThatIsNotAnsweredConcernsItsInstanceAlone(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 30, func(w *world) {
-				// An evacuation that the scheduler has forgotten raises the questions.
+				// An evacuation that the scheduler has forgotten raises the queries.
 				w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "freeze"}))
-				p := &partly{Nova: w.nova}
+				p := &flakyNova{Nova: w.nova}
 				c.lame(p, w.ids()[0])
-				w.evac.Nova = p
+				w.engine.Nova = p
 				time.AfterFunc(70*time.Second, func() { w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Scheduler: "thaw"})) })
 				ctx, cancel := context.WithTimeout(w.Context(), 15*time.Minute)
 				defer cancel()
-				err := w.evac.Run(ctx)
+				err := w.engine.Run(ctx)
 				if r := w.cloud.Report(); r.Running < c.running || len(r.Breaches) > 0 {
-					w.Errorf("after 15 minutes %d of 30 run (%v): %q", r.Running, err, w.reported().Messages)
+					w.Errorf("after 15 minutes %d of 30 run (%v): %q", r.Running, err, w.latestReport().Messages)
 				}
 			})
 		})
 	}
 }
 
-// of returns a function that fails for one instance.
-func of(one string, err error) func(string) error {
+// failFor returns a function that fails for one instance.
+func failFor(one string, err error) func(string) error {
 	return func(id string) error {
 		if id == one {
 			return err
@@ -117,11 +117,11 @@ func TestWhatIsNotKnownOfAFailedInstanceIsSaidAndAskedAgain(t *testing.T) {
 		one := w.ids()[0]
 		message, once := "No space left on device", 4 // the first ones that are rebuilt fail
 		for _, d := range []string{"d1", "d2", "d3"} {
-			w.change(d, novasim.HostChange{Fail: &message, FailCount: once})
+			w.changeHost(d, novasim.HostChange{Fail: &message, FailCount: once})
 		}
 		var mu sync.Mutex
 		silent := true
-		w.evac.Nova = &partly{Nova: w.nova, actions: func(id string) error {
+		w.engine.Nova = &flakyNova{Nova: w.nova, actions: func(id string) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if id == one && silent {
@@ -129,7 +129,7 @@ func TestWhatIsNotKnownOfAFailedInstanceIsSaidAndAskedAgain(t *testing.T) {
 			}
 			return nil
 		}}
-		said := w.listen("Nova does not report the state of the evacuation of vm-")
+		said := w.captureReport("Nova does not report the state of the evacuation of vm-")
 		w.run(func() {
 			time.Sleep(20 * time.Minute)
 			if r := w.cloud.Report(); r.Running != 5 {
@@ -139,21 +139,21 @@ func TestWhatIsNotKnownOfAFailedInstanceIsSaidAndAskedAgain(t *testing.T) {
 			silent = false
 			mu.Unlock()
 		})
-		w.unharmed(6, 5)
+		w.requireAllEvacuated(6, 5)
 		if *said == "" {
 			w.Error("it does not say what it waits for")
 		}
 	})
 }
 
-// Another process evacuates an instance after our look has listed the records, and before it lists the instances.
+// Another process evacuates an instance after our poll has listed the records, and before it lists the instances.
 func TestWhatSomebodyElseHasJustSentIsNotSentAgain(t *testing.T) {
 	simulate(t, 6, func(w *world) {
 		for _, d := range []string{"d1", "d2", "d3"} {
-			w.change(d, novasim.HostChange{RebuildTime: "40s"})
+			w.changeHost(d, novasim.HostChange{RebuildTime: "40s"})
 		}
 		sent := 0
-		w.evac.Nova = &partly{Nova: w.nova, listed: func() {
+		w.engine.Nova = &flakyNova{Nova: w.nova, onListed: func() {
 			for sent < 2 && w.nova.Evacuate(w.Context(), w.ids()[sent], "d3") == nil {
 				sent++
 			}
@@ -170,15 +170,15 @@ func TestAnArrivalThatCannotBeStoppedIsTriedAgain(t *testing.T) {
 		stopped, err := w.cloud.AddInstances(novasim.Batch{Count: 3, Host: dead, VMState: "stopped"})
 		w.must(err)
 		message := "No space left on device"
-		w.change("d1", novasim.HostChange{Fail: &message})
+		w.changeHost("d1", novasim.HostChange{Fail: &message})
 		tries := map[string]int{}
-		w.evac.Nova = &partly{Nova: w.nova, stop: func(id string) error {
+		w.engine.Nova = &flakyNova{Nova: w.nova, stop: func(id string) error {
 			if tries[id]++; tries[id] < 3 {
 				return &nova.Error{Op: "stop instance " + id, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
 			}
 			return nil
 		}}
-		said := w.listen("being stopped again, as before the host failed")
+		said := w.captureReport("being stopped again, as before the host failed")
 		w.run(nil)
 		for _, i := range w.cloud.State().Instances {
 			if slices.Contains(stopped, i.ID) && i.VMState != "stopped" {

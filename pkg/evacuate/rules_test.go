@@ -21,22 +21,22 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// noted is a Nova that notes which instances are sent.
-type noted struct {
+// tierRecorder is a Nova that notes which instances are sent.
+type tierRecorder struct {
 	novasim.Direct
-	able  bool           // it can stop what it evacuates
-	tiers map[string]int // of the instances that are to be evacuated
-	mu    sync.Mutex
-	sent  []string
-	early []string // instances that were sent before an earlier tier had left the host
+	canStop bool           // it can stop what it evacuates
+	tiers   map[string]int // of the instances that are to be evacuated
+	mu      sync.Mutex
+	sent    []string
+	early   []string // instances that were sent before an earlier tier had left the host
 }
 
-func (n *noted) Evacuate(ctx context.Context, id, dest string) error {
+func (n *tierRecorder) Evacuate(ctx context.Context, id, dest string) error {
 	n.note(id)
 	return n.Direct.Evacuate(ctx, id, dest)
 }
 
-func (n *noted) note(id string) {
+func (n *tierRecorder) note(id string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.sent = append(n.sent, id)
@@ -47,12 +47,12 @@ func (n *noted) note(id string) {
 	}
 }
 
-func (n *noted) EvacuateStopped(ctx context.Context, id, dest string) error {
+func (n *tierRecorder) EvacuateStopped(ctx context.Context, id, dest string) error {
 	n.note(id)
 	return n.Direct.EvacuateStopped(ctx, id, dest)
 }
 
-func (n *noted) CanEvacuateStopped(context.Context) (bool, error) { return n.able, nil }
+func (n *tierRecorder) CanEvacuateStopped(context.Context) (bool, error) { return n.canStop, nil }
 
 // The rules and 'nova-evac plan' say before a host dies which instances are sent
 // then, and in which order. No instance goes before all of an earlier tier are back.
@@ -110,7 +110,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		Metadata: map[string]string{some("rack", rules.SharedDisks): some("1", "true")}})
 	cloud.SetImage("w", novas.Image{Tags: []string{"windows"}})
 	cloud.SetImage("l", novas.Image{Properties: map[string]string{"os_type": "linux"}})
-	nova := &noted{Direct: novasim.Direct{Cloud: cloud}, able: r.IntN(4) > 0, tiers: map[string]int{}}
+	nova := &tierRecorder{Direct: novasim.Direct{Cloud: cloud}, canStop: r.IntN(4) > 0, tiers: map[string]int{}}
 
 	aggregates, err := nova.Aggregates(t.Context())
 	if err != nil {
@@ -126,7 +126,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	}
 	service := services[slices.IndexFunc(services, func(s novas.Service) bool { return s.Host == dead })]
 	on := rules.CloudFacts{}.WithAggregates(aggregates).Of(service)
-	on.Images, on.CanEvacuateStopped = map[string]novas.Image{}, nova.able
+	on.Images, on.CanEvacuateStopped = map[string]novas.Image{}, nova.canStop
 	for _, s := range servers {
 		if on.Images[s.Image], err = nova.Image(t.Context(), s.Image); err != nil {
 			t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// constants counts the constants of the block in states.go that begins with the given one.
-func constants(t *testing.T, first string) int {
+// countConstants counts the constants of the block in states.go that begins with the given one.
+func countConstants(t *testing.T, first string) int {
 	file, err := parser.ParseFile(token.NewFileSet(), "states.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -31,10 +31,10 @@ func constants(t *testing.T, first string) int {
 }
 
 func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
-	if n := constants(t, "Waiting"); n != len(states) {
+	if n := countConstants(t, "Waiting"); n != len(states) {
 		t.Errorf("there are %d states, and %d rows in the table states", n, len(states))
 	}
-	if n := constants(t, "NoReason") - 1; n != len(reasons) {
+	if n := countConstants(t, "NoReason") - 1; n != len(reasons) {
 		t.Errorf("there are %d reasons, and %d rows in the table reasons", n, len(reasons))
 	}
 	unknown := errors.New("no answer")
@@ -52,7 +52,7 @@ func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
 }
 
 // An instance that stays ends the evacuation of its host. So its reason must not pass
-// by itself, as a time does, a task, or a question that Nova does not answer. An
+// by itself, as a time does, a task, or a query that Nova does not answer. An
 // instance that waits keeps the evacuation open, but later tiers do not wait for ever.
 func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 	type show func(*scene, *Policy)
@@ -147,7 +147,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 			t.Errorf("%s: an instance that is %s: does it stay, or does the evacuation wait for it?", reason, state)
 		}
 		p := policy
-		s := at(func(s *scene) {
+		s := newScene(func(s *scene) {
 			s.ForcedDownConfirmed, s.Facts, s.Snapshot.Servers = true, rules.HostFacts{HasAggregates: true}, []nova.Server{server("a")}
 			change(s, &p)
 		})
@@ -193,7 +193,7 @@ func TestAnInstanceThatNoHostTakesWaitsForItsOwnOnlyIfThatHarmsNothing(t *testin
 		}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.CanReturn, s.Snapshot.Servers = true, true, []nova.Server{server("a")}
 				s.Attempts["a"] = Attempt{Finished: true, Declined: true, Failures: maxAttempts}
 				c.change(s)

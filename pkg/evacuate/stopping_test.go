@@ -12,27 +12,27 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// lateClaim is a Nova with a nova-compute that claims its instances one after the
+// lateClaimNova is a Nova with a nova-compute that claims its instances one after the
 // other. It has begun the evacuation of an instance, and not claimed the instance
 // yet. Until then only the events of the evacuation show that it has begun.
-type lateClaim struct {
+type lateClaimNova struct {
 	evacuate.Nova
 	mu     sync.Mutex
 	server nova.Server // as it was before the claim
 	until  time.Time
 }
 
-func (n *lateClaim) late(instance string) bool {
+func (n *lateClaimNova) late(instance string) bool {
 	return instance == n.server.ID && time.Now().Before(n.until)
 }
 
-func (n *lateClaim) hold(s nova.Server, d time.Duration) {
+func (n *lateClaimNova) hold(s nova.Server, d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.server, n.until = s, time.Now().Add(d)
 }
 
-func (n *lateClaim) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+func (n *lateClaimNova) Servers(ctx context.Context, host string) ([]nova.Server, error) {
 	servers, err := n.Nova.Servers(ctx, host)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -44,7 +44,7 @@ func (n *lateClaim) Servers(ctx context.Context, host string) ([]nova.Server, er
 	return servers, err
 }
 
-func (n *lateClaim) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+func (n *lateClaimNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
 	records, err := n.Nova.Evacuations(ctx, host, since)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -64,12 +64,12 @@ func TestWhatADestinationTakesAfterALongStopIsNotSentAgain(t *testing.T) {
 	for _, restart := range []time.Duration{215 * time.Second, 225 * time.Second} {
 		t.Run(fmt.Sprint("after ", restart), func(t *testing.T) {
 			simulate(t, 24, func(w *world) {
-				late := &lateClaim{Nova: w.nova}
-				w.evac.Nova, w.evac.Policy.MaxInFlight = late, 9
-				w.change("d1", novasim.HostChange{RebuildTime: "10m"})
+				late := &lateClaimNova{Nova: w.nova}
+				w.engine.Nova, w.engine.Policy.MaxInFlight = late, 9
+				w.changeHost("d1", novasim.HostChange{RebuildTime: "10m"})
 				w.run(func() {
 					time.Sleep(3 * time.Second)
-					w.change("d1", novasim.HostChange{Compute: "stop"})
+					w.changeHost("d1", novasim.HostChange{Compute: "stop"})
 					time.Sleep(restart)
 					first := ""
 					for _, m := range w.cloud.Migrations(dead) {
@@ -83,7 +83,7 @@ func TestWhatADestinationTakesAfterALongStopIsNotSentAgain(t *testing.T) {
 					server, err := w.nova.Server(w.Context(), first)
 					w.must(err)
 					late.hold(server, 10*time.Second)
-					w.change("d1", novasim.HostChange{RebuildTime: "20s", Compute: "start"})
+					w.changeHost("d1", novasim.HostChange{RebuildTime: "20s", Compute: "start"})
 				})
 				for _, b := range w.cloud.Report().Breaches {
 					w.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)

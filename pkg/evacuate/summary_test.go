@@ -24,7 +24,7 @@ func TestSummaryNamesEachCause(t *testing.T) {
 		"more causes than a record has": {many, "further causes are not shown", "vm-9"},
 	} {
 		for _, failingFor := range []time.Duration{time.Minute, time.Hour} {
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.Now = t0.Add(failingFor)
 				for n, fault := range c.faults {
 					i := inError(fmt.Sprint(n))

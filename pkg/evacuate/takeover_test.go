@@ -37,18 +37,18 @@ func TestLostClaim(t *testing.T) {
 				if c.disabled != "" {
 					w.must(w.nova.ForceDown(w.Context(), w.deadService(), c.disabled))
 				}
-				w.evac.Marker.ID = "first"
-				disable, _ := w.deadService().ForceDownUpdate(w.evac.Marker.DisabledReason())
+				w.engine.Marker.ID = "first"
+				disable, _ := w.deadService().ForceDownUpdate(w.engine.Marker.DisabledReason())
 				w.must(w.nova.ForceDown(w.Context(), w.deadService(), disable))
 
-				w.evac.Marker.Gen, w.evac.Marker.Claim = c.gen, "next/1"
-				w.evac.MarkUnconfirmed = func(context.Context) error { return nil }
+				w.engine.Marker.Gen, w.engine.Marker.Claim = c.gen, "next/1"
+				w.engine.MarkUnconfirmed = func(context.Context) error { return nil }
 				id := w.cloud.Servers(dead)[0].ID
 				w.run(func() {
 					time.Sleep(4 * time.Second)
 					w.must(w.cloud.Evacuate(id, "", false, "req-of-the-dead-owner"))
 				})
-				w.unharmed(1, 1)
+				w.requireAllEvacuated(1, 1)
 				if got := w.deadService().OperatorReason(); c.disabled != "" && got != c.disabled {
 					w.Errorf("the operator's reason is now %q", got)
 				}
@@ -62,11 +62,11 @@ func TestPowerIsCheckedAfterALogin(t *testing.T) {
 	simulateCloud(t, novasim.Config{Instances: []novasim.Batch{{Host: dead}}, ResumeGuests: true}, func(w *world) {
 		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Minute)
 		defer cancel()
-		w.evac.Nova = loginHook{w.nova, func() {
-			w.change(dead, novasim.HostChange{Power: "on"})
+		w.engine.Nova = loginHook{w.nova, func() {
+			w.changeHost(dead, novasim.HostChange{Power: "on"})
 			time.Sleep(50 * time.Second) // within api_timeout; the engine sees the host's heartbeats meanwhile
 		}}
-		_ = w.evac.Run(ctx)
+		_ = w.engine.Run(ctx)
 		if moved := 1 - len(w.cloud.Servers(dead)); moved > 0 {
 			w.Error("the instance was evacuated from a running host")
 		}

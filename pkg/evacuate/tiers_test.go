@@ -16,8 +16,8 @@ import (
 // byFlavor returns the tier that an instance's flavor names.
 var byFlavor = rules.Tiers{{By: rules.ByTier, Selector: rules.Rule{What: "flavor", Name: "tier"}}}
 
-// tiered are instances with tiers, as "a:1 b:2".
-func tiered(text string) []nova.Server {
+// tieredServers are instances with tiers, as "a:1 b:2".
+func tieredServers(text string) []nova.Server {
 	var servers []nova.Server
 	for one := range strings.FieldsSeq(text) {
 		id, tier, _ := strings.Cut(one, ":")
@@ -57,7 +57,7 @@ func TestTiersTakeTurns(t *testing.T) {
 		return func(s *scene) {
 			m := evacuation(1, "gone", nova.StatusDone, "d1")
 			m.Updated = s.Now.Add(-ago)
-			s.Snapshot.Servers, s.Snapshot.Evacuations = tiered("a:2 c:2"), []nova.Migration{m}
+			s.Snapshot.Servers, s.Snapshot.Evacuations = tieredServers("a:2 c:2"), []nova.Migration{m}
 		}
 	}
 	for _, c := range []struct {
@@ -103,9 +103,9 @@ func TestTiersTakeTurns(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := policy
 			p.Rules.Tiers, p.TierDelay = byFlavor, c.delay
-			s := at(func(s *scene) {
+			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed, s.Snapshot.Tier = true, p.Rules.Tiers.Of
-				s.Snapshot.Servers = tiered("a:2 b:1 c:2")
+				s.Snapshot.Servers = tieredServers("a:2 b:1 c:2")
 				if c.change != nil {
 					c.change(s)
 				}
@@ -120,7 +120,7 @@ func TestTiersTakeTurns(t *testing.T) {
 				t.Errorf("%q is sent, expected %q", got, c.send)
 			}
 			words := Messages(plan, situation)
-			checkWords(t, words)
+			checkMessages(t, words)
 			if says := record.Join(words...).String(); !strings.Contains(says, c.wait) {
 				t.Errorf("it says %q, expected in it %q", says, c.wait)
 			}
@@ -131,12 +131,12 @@ func TestTiersTakeTurns(t *testing.T) {
 	}
 }
 
-// Between two looks, no instance is sent whose tier has not had its turn.
+// Between two polls, no instance is sent whose tier has not had its turn.
 func TestTheGlancesKeepToTheTier(t *testing.T) {
 	p := policy
 	p.Rules.Tiers = byFlavor
-	situation := at(func(s *scene) {
-		s.ForcedDownConfirmed, s.Snapshot.Tier, s.Snapshot.Servers = true, byFlavor.Of, tiered("a:2 b:1 c:1 d:1 e:1 f:2")
+	situation := newScene(func(s *scene) {
+		s.ForcedDownConfirmed, s.Snapshot.Tier, s.Snapshot.Servers = true, byFlavor.Of, tieredServers("a:2 b:1 c:1 d:1 e:1 f:2")
 	}).situation()
 	l := NewLedger(p)
 	l.observePlan(Decide(situation, p), situation)

@@ -13,18 +13,18 @@ import (
 // later tiers until it has failed twice. It is tried again, and comes back when it can.
 func TestNobodyWaitsForEverForAnEarlierTier(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.change(dead, novasim.HostChange{Power: "on"})
+		w.changeHost(dead, novasim.HostChange{Power: "on"})
 		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead, Name: "db", RebuildFault: "libvirtError", Metadata: map[string]string{"tier": "1"}})
 		w.must(err)
-		w.change(dead, novasim.HostChange{Power: "off"})
-		w.evac.Marker.Since = time.Now()
-		w.evac.Policy.Rules.Tiers, err = rules.ParseTiers("tier metadata:tier")
+		w.changeHost(dead, novasim.HostChange{Power: "off"})
+		w.engine.Marker.Since = time.Now()
+		w.engine.Policy.Rules.Tiers, err = rules.ParseTiers("tier metadata:tier")
 		w.must(err)
-		waits := w.listen("5 instances of later tiers wait")
+		waits := w.captureReport("5 instances of later tiers wait")
 		var others time.Duration
 		w.run(func() {
 			began := time.Now()
-			for w.reported().Done < 5 {
+			for w.latestReport().Done < 5 {
 				time.Sleep(time.Second)
 			}
 			others = time.Since(began)

@@ -19,8 +19,8 @@ func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
 	batches := []novasim.Batch{{Count: 6, Host: dead}, {Count: 20, Host: dead, VMState: "soft-delete"}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
 		w.run(nil)
-		if r := w.cloud.Report(); r.Evacuated != 6 || w.last.Counts != (record.Counts{Total: 6, Done: 6}) {
-			w.Errorf("%+v, reported %+v", r, w.last.Counts)
+		if r := w.cloud.Report(); r.Evacuated != 6 || w.lastReport.Counts != (record.Counts{Total: 6, Done: 6}) {
+			w.Errorf("%+v, reported %+v", r, w.lastReport.Counts)
 		}
 	})
 }
@@ -29,13 +29,13 @@ func TestSoftDeletedInstanceIsIgnored(t *testing.T) {
 func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 	batches := []novasim.Batch{{Count: 6, Host: dead, Tags: []string{"late"}}, {Count: 5, Host: dead, VMState: "soft-delete"}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
-		w.evac.Policy.Rules.Tiers = rules.Tiers{{Tier: 2000, Selector: rules.Rule{What: "tag", Name: "late"}}}
-		w.fault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
+		w.engine.Policy.Rules.Tiers = rules.Tiers{{Tier: 2000, Selector: rules.Rule{What: "tag", Name: "late"}}}
+		w.addFault(api.Fault{Match: api.Match{Kind: "server"}, Status: 500, For: "1h"})
 		took := w.run(func() {
 			time.Sleep(time.Minute)
-			last := w.reported()
+			last := w.latestReport()
 			if n := w.cloud.Report().Evacuated; n != 6 || last.Failed != 5 || record.Join(last.Messages...).Urgency != record.ActionRequired {
-				w.Errorf("%d have arrived, and %d failed: %s", n, last.Failed, said(last))
+				w.Errorf("%d have arrived, and %d failed: %s", n, last.Failed, statusText(last))
 			}
 		})
 		if took < time.Hour {
@@ -44,29 +44,29 @@ func TestUnclearInstancesDelayNoOtherAndKeepTheEvacuationOpen(t *testing.T) {
 	})
 }
 
-// foreignProject is a Nova whose user may list the instances of other projects, and not touch them.
-type foreignProject struct {
+// foreignProjectNova is a Nova whose user may list the instances of other projects, and not touch them.
+type foreignProjectNova struct {
 	evacuate.Nova
 	requests atomic.Int32
 }
 
-func (n *foreignProject) Evacuate(_ context.Context, id, _ string) error {
+func (n *foreignProjectNova) Evacuate(_ context.Context, id, _ string) error {
 	n.requests.Add(1)
 	return &nova.Error{Kind: nova.ErrNotFound, Code: 404, Message: "Instance " + id + " could not be found."}
 }
 
 func TestNotFoundForAListedInstanceIsAFailure(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		refusing := &foreignProject{Nova: w.nova}
-		w.evac.Nova = refusing
+		refusing := &foreignProjectNova{Nova: w.nova}
+		w.engine.Nova = refusing
 		ctx, cancel := context.WithTimeout(w.Context(), 2*time.Minute)
 		defer cancel()
-		if err := w.evac.Run(ctx); err == nil {
+		if err := w.engine.Run(ctx); err == nil {
 			w.Error("the evacuation is over")
 		}
-		says := record.Join(w.last.Messages...)
-		if n := refusing.requests.Load(); n > 5 || w.last.Failed != 1 || says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "could not be found") {
-			w.Errorf("%d requests, %d failed: %s", n, w.last.Failed, says)
+		says := record.Join(w.lastReport.Messages...)
+		if n := refusing.requests.Load(); n > 5 || w.lastReport.Failed != 1 || says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "could not be found") {
+			w.Errorf("%d requests, %d failed: %s", n, w.lastReport.Failed, says)
 		}
 	})
 }
@@ -82,7 +82,7 @@ func TestOlderNovaHasTheTaskEndedFirst(t *testing.T) {
 		if took := w.run(nil); took > 20*time.Second {
 			w.Errorf("it took %v", took)
 		}
-		w.unharmed(3, 1)
+		w.requireAllEvacuated(3, 1)
 		for n, want := range []string{"active", "stopped", "active"} {
 			if i, err := w.cloud.Server(before[n].ID); err != nil || i.VMState != want {
 				w.Errorf("it was %s, and is %s: %v", before[n].VMState, i.VMState, err)
@@ -94,13 +94,13 @@ func TestOlderNovaHasTheTaskEndedFirst(t *testing.T) {
 func TestPostCopyMigrationIsSentToItsGuest(t *testing.T) {
 	cfg := novasim.Config{PostCopy: true, MoveTime: time.Second, LandTime: time.Minute}
 	simulateCloud(t, cfg, func(w *world) {
-		w.change(dead, novasim.HostChange{Power: "on"})
+		w.changeHost(dead, novasim.HostChange{Power: "on"})
 		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead})
 		w.must(err)
 		w.must(w.cloud.LiveMigrate(ids[0], "d3", "req-operator"))
 		time.Sleep(2 * time.Second)
-		w.change(dead, novasim.HostChange{Power: "off"})
-		seen := w.listen("On d3, remove the leftover guest")
+		w.changeHost(dead, novasim.HostChange{Power: "off"})
+		seen := w.captureReport("On d3, remove the leftover guest")
 		w.run(func() {
 			time.Sleep(time.Minute)
 			w.cloud.DestroyGuest("vm-1", "d3")

@@ -11,20 +11,20 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// takenOver lets the first owner work for a while, and then gives the host to another one.
-func (w *world) takenOver(after time.Duration) {
+// takeOverAfter lets the first owner work for a while, and then gives the host to another one.
+func (w *world) takeOverAfter(after time.Duration) {
 	w.Helper()
 	ctx, cancel := context.WithTimeout(w.Context(), after)
 	defer cancel()
-	if err := w.evac.Run(ctx); err == nil {
+	if err := w.engine.Run(ctx); err == nil {
 		w.Fatal("the first owner has done all")
 	}
-	w.evac = w.nextOwner()
+	w.engine = w.nextOwner()
 }
 
 // nextOwner returns the evacuation of an owner that continues for the present one.
 func (w *world) nextOwner() *evacuate.Engine {
-	before := w.evac
+	before := w.engine
 	return &evacuate.Engine{Host: dead,
 		Marker:     record.NovaMarker{Gen: 1, Since: before.Marker.Since, Claim: "next/1"},
 		PriorClaim: before.Marker.Claim, Unconfirmed: true,
@@ -39,9 +39,9 @@ func TestALostQueryHasNoInstanceForgottenAndNoneSentTwice(t *testing.T) {
 			simulate(t, 12, func(w *world) {
 				w.run(func() {
 					time.Sleep(time.Duration(second) * time.Second)
-					w.fault(api.Fault{Match: api.Match{Kind: kind}, LostQuery: true, For: "1s"})
+					w.addFault(api.Fault{Match: api.Match{Kind: kind}, LostQuery: true, For: "1s"})
 				})
-				w.unharmed(12, 1)
+				w.requireAllEvacuated(12, 1)
 				if w.Failed() {
 					w.Fatalf("%s, second %d", kind, second)
 				}
@@ -56,14 +56,14 @@ func TestALostQueryHasWhoTakesOverSendNothingAgain(t *testing.T) {
 	for _, after := range []time.Duration{0, 30 * time.Second, 2 * time.Minute} {
 		simulate(t, 4, func(w *world) {
 			for _, host := range []string{"d1", "d2", "d3"} {
-				w.change(host, novasim.HostChange{RebuildTime: "5m"})
+				w.changeHost(host, novasim.HostChange{RebuildTime: "5m"})
 			}
-			w.takenOver(20 * time.Second)
+			w.takeOverAfter(20 * time.Second)
 			w.run(func() {
 				time.Sleep(after)
-				w.fault(api.Fault{Match: api.Match{Kind: "migrations"}, LostQuery: true, For: "3s"})
+				w.addFault(api.Fault{Match: api.Match{Kind: "migrations"}, LostQuery: true, For: "3s"})
 			})
-			w.unharmed(4, 1)
+			w.requireAllEvacuated(4, 1)
 		})
 	}
 }
@@ -74,8 +74,8 @@ func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testi
 		restore := w.cloud.Backup()
 		w.run(nil)
 		restore()
-		w.evac = w.nextOwner()
-		seen := w.listen("remove the leftover guest")
+		w.engine = w.nextOwner()
+		seen := w.captureReport("remove the leftover guest")
 		w.run(func() {
 			time.Sleep(10 * time.Minute)
 			for w.cloud.Report().Running < 6 {
@@ -95,10 +95,10 @@ func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testi
 
 func TestWhoTakesOverSendsInstancesAlsoIfPlacementDoesNotAnswer(t *testing.T) {
 	simulate(t, 12, func(w *world) {
-		w.takenOver(3 * time.Second)
-		w.evac.Nova = withoutPlacement{w.nova}
+		w.takeOverAfter(3 * time.Second)
+		w.engine.Nova = withoutPlacement{w.nova}
 		w.run(nil)
-		w.unharmed(12, 1)
+		w.requireAllEvacuated(12, 1)
 	})
 }
 
