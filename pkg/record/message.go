@@ -140,3 +140,15 @@ var (
 	nameEscapes    = strings.NewReplacer("'", "_", `"`, "_", "|", "_", ":", "_", "(", "[", ")", "]")
 	foreignEscapes = strings.NewReplacer("(", "[", ")", "]", "|", "/")
 )
+
+// FormatDuration formats d without trailing zero units: 5m rather than 5m0s.
+func FormatDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -77,13 +76,4 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// maintenance returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
-// name in Nova, or "" if unknown.
-func maintenance(disarmed []record.Disarmed, r record.Record, host string) blocker {
-	if d, covered := hostname.Disarmed(disarmed, r, host); covered {
-		return duringMaintenance(d)
-	}
-	return blocker{}
 }

@@ -169,9 +169,7 @@ func (e *evacuator) neverOff() bool {
 
 // controlsPower reports whether the supervisors power a node on after its evacuation.
 func (s *Supervisor) controlsPower(node string) bool {
-	view := s.cluster.last()
-	_, member := view.Nodes[node]
-	return member && s.Power != nil && !s.KeepOff && !view.Maintenance
+	return s.isSwitchable(node) && !s.KeepOff && !s.cluster.last().Maintenance
 }
 
 // canReturn reports whether instances can expect r's host to return to service after its evacuation.

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -45,7 +46,7 @@ type guardResult struct {
 
 // blockerFor returns what prevents the evacuation of r's host from starting, if anything. host is the name in Nova.
 func (g guardResult) blockerFor(r record.Record, host string) blocker {
-	return cmp.Or(maintenance(g.disarmed, r, host), g.guard)
+	return cmp.Or(lifecycle.Maintenance(g.disarmed, r, host), g.guard)
 }
 
 // evaluateGuard reads the maintenance windows and evaluates the guard concurrently. Hosts that are down and hosts that
@@ -218,14 +219,14 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 func (e *evacuator) hold(by record.Hold, cause blocker) error {
 	e.setReleasing(true)
 	err := e.update(sameGeneration, func(r *record.Record) {
-		*r = held(*r, by, cause, e.s.Now())
+		*r = lifecycle.Held(*r, by, cause, e.s.Now())
 		r.Owner = ""
 	})
 	if err != nil && !errors.Is(err, errLost) {
 		e.setReleasing(false)
 		return err
 	}
-	e.log.Warnf("held: %s", held(e.stored().Record, by, cause, e.s.Now()).Status)
+	e.log.Warnf("held: %s", lifecycle.Held(e.stored().Record, by, cause, e.s.Now()).Status)
 	return nil
 }
 

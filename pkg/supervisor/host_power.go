@@ -298,6 +298,12 @@ func (e *evacuator) recordPowerOn(power record.PowerSeen) {
 	}
 }
 
+// isSwitchable reports whether the supervisor can power a node on and off, and query its gate.
+func (s *Supervisor) isSwitchable(node string) bool {
+	_, isNode := s.cluster.last().Nodes[node]
+	return isNode && s.Power != nil
+}
+
 // isMember reports whether a node is a full member of the cluster. Pacemaker knows whether a full member is on.
 func (s *Supervisor) isMember(node string) bool {
 	n, known := s.cluster.last().Nodes[node]

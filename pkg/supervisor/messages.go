@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -17,12 +18,7 @@ import (
 // Blockers are comparable, and no decision depends on their wording.
 type blocker = record.Message
 
-// resumable adds to the blocker of a held host the command that starts its evacuation regardless.
-func resumable(b blocker, host string) blocker {
-	return b.WithCommand("start now", "nova-evac resume "+host)
-}
-
-// Blockers of a new evacuation. A held record shows them with the command that resumable adds.
+// Blockers of a new evacuation. A held record shows them with the command that lifecycle.Resumable adds.
 
 func inMaintenance() blocker {
 	return blocker{Reason: record.ReasonMaintenance,
@@ -53,20 +49,7 @@ func tooManyDown(o outage, limit string) blocker {
 
 func stormCooldown(cooldown time.Duration) blocker {
 	return record.NoActionNeeded(record.ReasonStorm, "Too many compute hosts were down a moment ago.",
-		fmt.Sprintf("Evacuation starts %s after the storm has ended (storm_delay).", formatDuration(cooldown)))
-}
-
-// duringMaintenance reports that the host died within an operator's maintenance window.
-func duringMaintenance(d record.Disarmed) blocker {
-	died := fmt.Sprintf("The host failed during maintenance (%s).", record.Foreign(d.Reason))
-	if !d.Until.IsZero() {
-		return record.AsConfigured(record.ReasonMaintenance,
-			died,
-			fmt.Sprintf("Evacuation starts at %s.", record.FormatTime(d.Until)),
-		)
-	}
-	return blocker{Reason: record.ReasonMaintenance,
-		Problem: died, Next: "Evacuation starts when an operator ends the maintenance."}
+		fmt.Sprintf("Evacuation starts %s after the storm has ended (storm_delay).", record.FormatDuration(cooldown)))
 }
 
 // serviceMissing reports that Nova services are down without which no evacuation succeeds.
@@ -137,52 +120,7 @@ func hostEmpty(m hostname.Match) blocker {
 	}
 }
 
-// sameHost reports that the host has another record, which takes precedence.
-func sameHost(recorded, other string) blocker {
-	return record.NoActionNeeded(record.ReasonDuplicateRecord, fmt.Sprintf("%s and %s are the same host.", recorded, other),
-		fmt.Sprintf("This record waits until %s is finished.", other))
-}
-
 // Blockers of powering on an evacuated host.
-
-// manualPowerOn points to admit, because nothing has checked the host's RPC queue yet.
-func manualPowerOn(recorded, node string) blocker {
-	return blocker{
-		Reason:  record.ReasonPowerOn,
-		Problem: node + " is evacuated, and off.",
-		Next:    "nova-evac does not power hosts on (power_on=never).",
-		Action:  "When it is ready, have it checked for queued RPC messages and powered on: nova-evac admit " + recorded,
-	}
-}
-
-// wasShutDown reports that a host stays off, because it had shut down cleanly.
-func wasShutDown(r record.Record) blocker {
-	b := record.AsConfigured(record.ReasonPowerOn, r.NodeName()+" was shut down cleanly, and is evacuated.",
-		"nova-evac does not power it on, because an operator may be working on it.")
-	if r.Skipped == 0 {
-		return b.WithCommand("power it on", "nova-evac admit "+r.Host)
-	}
-	return b.Requiring(record.Steps("To power it on, and start the remaining instances there: nova-evac admit "+r.Host,
-		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
-}
-
-func fencedAtColdStart(node string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, "The cluster has fenced "+node+" at its own start, probably while it was booting.",
-		"It keeps its instances, and is powered on again.")
-}
-
-// notPoweredOn reports why a host is not powered on after a cold start. why is a clause.
-func notPoweredOn(r record.Record, why string) blocker {
-	return blocker{Reason: record.ReasonPowerOn, Problem: "The cluster has fenced " + r.NodeName() + " at its own start.",
-		Next: "It is not powered on, because " + why + ".", Action: "To power it on: nova-evac admit " + r.Host}
-}
-
-func powerInMaintenance() blocker {
-	return record.AsConfigured(record.ReasonMaintenance,
-		"The host is evacuated, and off.",
-		"It is powered on when the cluster leaves maintenance mode.",
-	)
-}
 
 // rebuildQueuedOnHost reports that a request to rebuild another host's instance may be in this host's RPC queue.
 func rebuildQueuedOnHost(instance, source, host string) blocker {
@@ -212,76 +150,6 @@ func queuedUserRequest(recorded, host, instance, action string) blocker {
 }
 
 // Blockers of a host's return to service.
-
-// notListed reports that the record matches no host in Nova, or several.
-func notListed(host string) blocker {
-	return blocker{
-		Reason:  record.ReasonHostUnknown,
-		Problem: fmt.Sprintf("Nova no longer lists %s.", host),
-		Next:    "The host returns to service when it does.",
-		Action:  "If the host was removed permanently: nova-evac forget " + host,
-	}
-}
-
-func cellDown(host string) blocker {
-	return blocker{
-		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("The cell database of %s does not respond to Nova.", host),
-		Next:    "The host returns to service when it does.",
-		Action:  "Check the cell's database.",
-	}
-}
-
-// notMember reports that the host's node is not a live member of the cluster.
-func notMember(node string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s has not returned: it is not online in the cluster.", node),
-		"It returns to service automatically when it is.",
-	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
-}
-
-// awaitsCompute is notMember and notStarted for a host that was not evacuated.
-func awaitsCompute(host string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
-		"Its guests are started when it is.").Unless(evacuate.BootTimeout, "check the host's console.")
-}
-
-// notStarted reports that the host's nova-compute does not run.
-func notStarted(host string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting,
-		fmt.Sprintf("%s has not returned: its nova-compute is not running.", host),
-		"The host returns to service automatically when it is.",
-	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
-}
-
-// evacuationsOpen reports that the evacuations of these instances are not completed in Nova.
-func evacuationsOpen(host string, power record.PowerSeen, instances []string) blocker {
-	m := blocker{
-		Reason: record.ReasonEvacuationsOpen,
-		Problem: fmt.Sprintf(
-			"%d evacuations from %s ended after its nova-compute had started; Nova closes them at its next start.",
-			len(instances),
-			host,
-		),
-		Next:   "The host returns to service after that.",
-		Action: "Restart nova-compute on the host.",
-	}
-	if power == record.ComputeRunning { // nova-compute may have started guests there before they were evacuated
-		m.Problem = fmt.Sprintf("DANGER: split brain: instances may be running both on %s and elsewhere: %s.",
-			host, hostname.Abridged(instances, hostname.MaxNamed))
-		m.Next = "nova-compute destroys the stale guests on this host when it starts."
-	}
-	return m
-}
-
-// evacuationsRepeated is evacuationsOpen for records that nova-compute passed over, because it completed a newer one of
-// the same instance (nova/compute/manager.py, _destroy_evacuated_instances).
-func evacuationsRepeated(host string, instances []string) blocker {
-	m := evacuationsOpen(host, record.PowerOn, instances)
-	m.Problem = fmt.Sprintf("Instances were evacuated from %s more than once, and each start of its nova-compute "+
-		"closes only one evacuation per instance. Still open: %d.", host, len(instances))
-	return m
-}
 
 // evacuationTargetsHost reports that an open evacuation from another host has this host as its destination.
 func evacuationTargetsHost(instance, source string) blocker {
@@ -318,52 +186,11 @@ func outboundEvacuations(count int, host string) blocker {
 	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
 }
 
-func manualAdmit(host string) blocker {
-	return blocker{
-		Reason:  record.ReasonAwaitingAdmit,
-		Problem: host + " is ready.",
-		Next:    "It returns to service when an operator admits it (manual_return).",
-	}.WithCommand(
-		"return it to service",
-		"nova-evac admit "+host,
-	)
-}
-
-// flaps reports that the host was fenced so often that an operator has to investigate.
-func flaps(host string, times int, within time.Duration) blocker {
-	return blocker{
-		Reason:  record.ReasonAwaitingAdmit,
-		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, formatDuration(within)),
-		Next:    "It is running, but receives no new instances.",
-		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
-	}
-}
-
-// healthyDelayPending reports that the host has not yet been healthy for healthy_delay.
-func healthyDelayPending(host string, delay time.Duration) blocker {
-	return record.AsConfigured(record.ReasonDelay,
-		host+" is ready.",
-		fmt.Sprintf("It returns to service when it has been healthy for %s (healthy_delay).", formatDuration(delay)),
-	)
-}
-
-// formatDuration formats d without trailing zero units: 5m rather than 5m0s.
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
-
 // Blockers of an evacuation that is claimed.
 
 // delayed reports that the evacuation is waiting for evacuate_delay.
 func delayed(delay time.Duration) blocker {
-	return record.AsConfigured(record.ReasonDelay, fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", formatDuration(delay)), "")
+	return record.AsConfigured(record.ReasonDelay, fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", record.FormatDuration(delay)), "")
 }
 
 // otherHostsUnreachable reports that hosts may have died without the cluster or Nova having detected it yet.
@@ -371,7 +198,7 @@ func otherHostsUnreachable(others undetectedFailures, until time.Time) blocker {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
 	case others.unreachable == 0:
-		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", formatDuration(settleTime)), "")
+		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", record.FormatDuration(settleTime)), "")
 	case others.storm:
 		return record.NoActionNeeded(record.ReasonStorm,
 			fmt.Sprintf("%d more hosts are unreachable; if they have failed, too many are down to start (storm_share, storm_hosts).",
@@ -467,7 +294,7 @@ func powerOnError(node string, err error) blocker {
 	return blocker{
 		Reason:  record.ReasonPowerOn,
 		Problem: fmt.Sprintf("%s is evacuated, and could not be powered on (%s).", node, record.Foreign(err.Error())),
-		Next:    fmt.Sprintf("nova-evac retries every %s.", formatDuration(powerOnRetryInterval)),
+		Next:    fmt.Sprintf("nova-evac retries every %s.", record.FormatDuration(lifecycle.PowerOnRetryInterval)),
 		Action:  "Check its fence device, or power it on manually.",
 	}
 }
@@ -479,5 +306,32 @@ func notAdmitted(host string, err error) blocker {
 		Problem: fmt.Sprintf("%s could not return to service (%s).", host, nova.MessageOf(err)),
 		Next:    "nova-evac retries automatically.",
 		Action:  "If this persists, check the host's nova-compute, and nova-api.",
+	}
+}
+
+// Messages about a host that does not boot.
+
+// notFencedForNoBoot reports why a host that has not booted is not fenced again.
+func notFencedForNoBoot(r record.Record, why, action string) blocker {
+	return blocker{Reason: record.ReasonPowerOn, Problem: r.NodeName() + " has not booted.",
+		Next: "It is not fenced again, because " + why + ".", Action: action}
+}
+
+func noBootFencingFailed(r record.Record, err error) blocker {
+	return blocker{
+		Reason:  record.ReasonPowerOn,
+		Problem: fmt.Sprintf("%s has not booted, and could not be fenced again (%s).", r.NodeName(), record.Foreign(err.Error())),
+		Next:    fmt.Sprintf("nova-evac retries every %s, and evacuates nothing until then.", record.FormatDuration(lifecycle.NoBootRetryInterval)),
+		Action:  "Check its fence device. If you have verified that the host is off: nova-evac host --i-have-powered-it-off " + r.Host,
+	}
+}
+
+// staysOff reports that instances are retried without end, because their host has not booted.
+func staysOff(r record.Record) blocker {
+	return blocker{
+		Reason:  record.ReasonInstancesFailed,
+		Problem: r.NodeName() + " did not boot, and was fenced again.",
+		Next:    "It stays off while its instances are retried.",
+		Action:  "If you have repaired it, and they cannot move: nova-evac admit " + r.Host,
 	}
 }

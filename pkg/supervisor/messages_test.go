@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/wording"
@@ -19,43 +20,28 @@ func TestMessages(t *testing.T) {
 	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
 	bmc := errors.New("the BMC does not answer")
 	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
-	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
+	resumable := func(cause blocker) blocker { return lifecycle.Resumable(cause, "compute-1") }
 	var c wording.Catalog
-	c.Add("inMaintenance", resumable(inMaintenance(), "compute-1"))
-	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50), "compute-1"))
-	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2), "compute-1"))
-	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute), "compute-1"))
-	c.Add("duringMaintenance", resumable(duringMaintenance(window), "compute-1"))
-	c.Add("duringMaintenance", resumable(duringMaintenance(record.Disarmed{Reason: "new PSU"}), "compute-1"))
+	c.Add("inMaintenance", resumable(inMaintenance()))
+	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
+	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
+	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", ""))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "the disks are looked at"))
-	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"}), "compute-1"))
+	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))
 	c.Add("hostUnknown", hostUnknown("blade-17", nil))
 	c.Add("hostUnknown", hostUnknown("blade-17", []string{"compute-1"}))
 	c.Add("hostUnknown", hostUnknown("blade-17", []string{"compute-1", "compute-2"}))
 	c.Add("ambiguous", ambiguous(several))
 	c.Add("stale", stale(several))
 	c.Add("hostEmpty", hostEmpty(several))
-	c.Add("sameHost", sameHost("compute-1", "compute-1.example.org"))
-	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
-	c.Add("powerInMaintenance", powerInMaintenance())
 	c.Add("rebuildQueuedOnHost", rebuildQueuedOnHost("web-1", "compute-2", "compute-1"))
 	c.Add("migrationToHost", migrationToHost("web-1", "compute-2", "compute-1"))
 	c.Add("queuedUserRequest", queuedUserRequest("compute-1", "compute-1", "web-1", "stop"))
-	c.Add("notListed", notListed("compute-1"))
-	c.Add("cellDown", cellDown("compute-1"))
-	c.Add("notMember", notMember("compute-1"))
-	c.Add("notStarted", notStarted("compute-1"))
-	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.PowerOn, []string{"a", "b", "c"}))
-	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"}))
-	c.Add("evacuationsRepeated", evacuationsRepeated("compute-1", []string{"a", "b"}))
 	c.Add("evacuationTargetsHost", evacuationTargetsHost("web-1", "compute-2"))
 	c.Add("stalledEvacuationTargetsHost", stalledEvacuationTargetsHost("web-1", "compute-2", "compute-1"))
 	c.Add("queryFailed", queryFailed("list evacuations", "HTTP 503"))
 	c.Add("outboundEvacuations", outboundEvacuations(2, "compute-1"))
-	c.Add("manualAdmit", manualAdmit("compute-1"))
-	c.Add("flaps", flaps("compute-1", 3, 24*time.Hour))
-	c.Add("healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute))
 	c.Add("delayed", delayed(90*time.Second))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{unreachable: 4, storm: true}, t0.Add(time.Minute)))
@@ -67,19 +53,11 @@ func TestMessages(t *testing.T) {
 	c.Add("ownerUnsure", ownerUnsure("compute-1", "ctl1", cluster.OwnerNodeUnknown))
 	c.Add("notRefenced", notRefenced("compute-1", bmc))
 	c.Add("neverOff", neverOff("compute-1"))
-	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
-	c.Add("wasShutDown", wasShutDown(burnt))
-	c.Add("fencedAtColdStart", fencedAtColdStart("compute-1"))
-	c.Add("notPoweredOn", notPoweredOn(burnt, "it is in standby"))
-	c.Add("awaitsCompute", awaitsCompute("compute-1"))
 	c.Add("wasPoweredOn", wasPoweredOn("compute-1"))
 	c.Add("powerOnError", powerOnError("compute-1", bmc))
-	c.Add("instancesWait", instancesWait(burnt))
-	c.Add("awaitsBoot", awaitsBoot(burnt))
-	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
 	c.Add("notFencedForNoBoot", notFencedForNoBoot(burnt, "the supervisors run different versions", "Finish the upgrade."))
 	c.Add("noBootFencingFailed", noBootFencingFailed(burnt, bmc))
 	c.Add("staysOff", staysOff(burnt))
 	c.Add("notAdmitted", notAdmitted("compute-1", refused))
-	c.Check(t, "resumable", "tooManyDown")
+	c.Check(t, "tooManyDown")
 }

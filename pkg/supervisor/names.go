@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -29,8 +30,8 @@ type snapshot struct {
 	view    cluster.View
 	// fresh is true if view was just queried. Only then is a host powered on or returned to service.
 	fresh bool
-	// guard is the guard's result, with the maintenance windows; zero if it was not evaluated.
-	guard guardResult
+	// guard is what blocks all new evacuations; zero if nothing does, or if it was not evaluated.
+	guard blocker
 }
 
 // snapshot queries Nova, the store and the cluster concurrently. The cluster view may be up to maxAge old.
@@ -93,7 +94,7 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 		return stale(m), nil
 	}
 	if other, first := n.precedingRecord(r, m.Service.Host); first {
-		return sameHost(r.Host, other.Host), nil
+		return lifecycle.SameHost(r.Host, other.Host), nil
 	}
 	if !m.LongDown || r.Gen > 1 {
 		return blocker{}, nil

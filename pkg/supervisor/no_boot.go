@@ -4,58 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file handles a host that was powered on for instances whose evacuation failed, and that does not boot. It is
-// fenced again, once. Only that proves that it is off, so that the instances can be retried.
+// This file has the queries and the action for a host that does not boot. Package lifecycle decides on them.
 
-const (
-	// noBootRetryInterval is the interval between attempts to fence such a host.
-	noBootRetryInterval = 5 * time.Minute
-	// strandedRecheckInterval is how long the result of queryStranded is reused.
-	strandedRecheckInterval = time.Minute
-)
-
-// showsNoLife reports whether nova-evac has powered the host on for its instances, and nothing shows that it is on. Nova
-// must hear other hosts, or its silence about this one means nothing.
-func (h *hostState) showsNoLife() bool {
-	heard := func(s nova.Service) bool { return s.Up && !s.ForcedDown && s.Host != h.match.Service.Host }
-	down := h.match.Service.ForcedDown || h.IsColdStart() && !h.match.Service.Up // at a cold start the hook rarely reaches Nova
-	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.Power == record.PowerOn && !h.unreachableSince.IsZero() &&
-		h.computeSilent && down && !h.view.Nodes[h.NodeName()].Live() && slices.ContainsFunc(h.cloud.Services, heard)
-}
-
-// mayFenceForNoBoot reports whether the host is to be fenced again once its boot time is over. Somebody may be working on
-// the machine, so each way in which an operator can say so prevents it.
-func (h *hostState) mayFenceForNoBoot() bool {
-	return h.showsNoLife() && h.options.Power != nil && !h.FailedToBoot() && h.Request == "" &&
-		!h.view.Maintenance && !h.view.Nodes[h.NodeName()].Maintenance &&
-		maintenance(h.disarmed, h.Record, h.match.Service.Host).IsZero() && h.resultOf(queryStranded).count > 0
-}
-
-// planNoBoot fences a host whose boot time is over.
-func (h *hostState) planNoBoot() step {
-	switch {
-	case h.NoBoot == h.Gen && h.now.Sub(h.Updated) < noBootRetryInterval, !h.resultOf(queryTurn).ok:
-		return step{}
-	case !h.fresh:
-		return step{query: queryCluster}
-	case !h.resultOf(queryNoBootBlocker).blocker.IsZero():
-		s := h.wait(h.resultOf(queryNoBootBlocker).blocker)
-		s.turn = nil // it is our turn already
-		return s
-	}
-	next := h.WithOwner(h.options.Owner, h.now)
-	next.NoBoot, next.Status = h.Gen, record.Join(fencingForNoBoot(h.NodeName()), h.resultOf(queryStranded).blocker)
-	return step{next: next, do: fenceAgain, warn: true,
-		log: "the host has not booted, and instances wait for it: it is fenced again, so that they can be evacuated"}
-}
+// strandedRecheckInterval is how long the result of QueryStranded is reused.
+const strandedRecheckInterval = time.Minute
 
 // noBootBlocker makes the last checks before a host is fenced again, with fresh data. host is its name in Nova.
 func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host string, view cluster.View) (blocker, error) {
@@ -72,7 +31,7 @@ func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host st
 	}
 	if s.Disarmings != nil {
 		disarmed, err := s.Disarmings.Disarmed(ctx)
-		if err != nil || !maintenance(disarmed, r, host).IsZero() {
+		if err != nil || !lifecycle.Maintenance(disarmed, r, host).IsZero() {
 			return notFencedForNoBoot(r, "it is disarmed", "Check its console."), err
 		}
 	}
@@ -103,23 +62,23 @@ func (c *claim) fenceAgain() {
 		if r.Gen == fenced.Gen && !r.OnHold() {
 			err = cmp.Or(err, errors.New("the fence hook has not recorded it"))
 			c.log.Warnf("fence the host again: %v", err)
-			r.Status = record.Join(noBootFencingFailed(*r, err), instancesWait(*r))
+			r.Status = record.Join(noBootFencingFailed(*r, err), lifecycle.InstancesWait(*r))
 		}
 	})
 }
 
 // stranded returns the number of instances on an evacuated host that could move, and a message about them.
-func (w *watch) stranded(ctx context.Context, h *hostState) (result, error) {
+func (w *watch) stranded(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.strandedCheckedAt) >= strandedRecheckInterval || m.strandedClaim != h.Claim {
-		count, message, err := w.s.observation(h.Record, h.match.Service.Host).Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
+		count, message, err := w.s.observation(h.Record, h.Match.Service.Host).Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
 		if err != nil {
-			return result{}, err
+			return lifecycle.Result{}, err
 		}
 		if h.IsColdStart() { // no evacuation has failed
 			message = blocker{}
 		}
-		m.stranded, m.strandedCheckedAt, m.strandedClaim = result{count: count, blocker: message}, w.s.Now(), h.Claim
+		m.stranded, m.strandedCheckedAt, m.strandedClaim = lifecycle.Result{Count: count, Blocker: message}, w.s.Now(), h.Claim
 	}
 	return m.stranded, nil
 }

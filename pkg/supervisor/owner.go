@@ -3,62 +3,43 @@ package supervisor
 import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file decides ownership: whether a supervisor may claim a record, and whether its claim is still valid.
 
-// ownership describes whether a supervisor may claim a record on which it has no claim.
-type ownership struct {
-	state claimState
-	// unconfirmed is true if the previous owner may have submitted requests that Nova does not show yet.
-	unconfirmed bool
-	// owner is the state of the record's owner according to the cluster.
-	owner cluster.OwnerState
-	// why explains, for the log, why the previous owner counts as gone.
-	why string
-}
-
-type claimState int
-
-const (
-	busy      claimState = iota // the record's owner is alive, or may be
-	onHold                      // the evacuation is held
-	orphaned                    // its evacuation is held, and the record still names an owner that is dead
-	claimable                   // the record has no live owner
-)
-
 // ownership classifies a record on which this supervisor has no claim. Two concurrent owners would request the same
 // evacuations twice. So an owner counts as dead only if it was an earlier process on this node, or if the cluster is
 // certain of its death.
-func (s *Supervisor) ownership(r record.Record, view cluster.View) ownership {
+func (s *Supervisor) ownership(r record.Record, view cluster.View) lifecycle.Ownership {
 	o := s.ownerOf(r, view)
 	if r.OnHold() && r.Unfinished() {
-		if o.state == claimable && r.Owner != "" {
-			o.state = orphaned
+		if o.State == lifecycle.Claimable && r.Owner != "" {
+			o.State = lifecycle.Orphaned
 			return o
 		}
-		return ownership{state: onHold}
+		return lifecycle.Ownership{State: lifecycle.OnHold}
 	}
 	return o
 }
 
-func (s *Supervisor) ownerOf(r record.Record, view cluster.View) ownership {
+func (s *Supervisor) ownerOf(r record.Record, view cluster.View) lifecycle.Ownership {
 	node, shell := record.OwnerNode(r.Owner)
 	here, _ := record.OwnerNode(s.Owner)
 	switch {
 	case r.Owner == "":
-		return ownership{state: claimable, why: "no controller is evacuating it"}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Why: "no controller is evacuating it"}
 	case r.Owner == s.Owner:
-		return ownership{state: claimable, unconfirmed: true, why: "the supervisor on this controller was restarted"}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true, Why: "the supervisor on this controller was restarted"}
 	case shell && node == here && s.ShellGone != nil && s.ShellGone():
-		return ownership{state: claimable, unconfirmed: true, why: "the nova-evac command on this controller has ended"}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true, Why: "the nova-evac command on this controller has ended"}
 	}
 	owner := view.Owner(r.Owner)
 	if owner.Gone() {
-		return ownership{state: claimable, unconfirmed: true, owner: owner, why: owner.Explain(r.Owner)}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true, Owner: owner, Why: owner.Explain(r.Owner)}
 	}
-	return ownership{owner: owner}
+	return lifecycle.Ownership{Owner: owner}
 }
 
 // claimSnapshot is the state of one of this supervisor's claims that is needed to compare it with the stored record.

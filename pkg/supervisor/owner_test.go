@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -142,29 +143,29 @@ func TestWhoMayClaimARecord(t *testing.T) {
 		phase     record.Phase
 		hold      record.Hold
 		ctl2      cluster.OwnerState
-		want      claimState
+		want      lifecycle.ClaimState
 		doubt     bool
 	}{
-		{"no controller evacuates it", false, "", fenced, "", runs, claimable, false},
-		{"its source holds it", false, "", evacuating, bySource, runs, claimable, false},
-		{"an operator holds it", false, "", evacuating, byHuman, runs, onHold, false},
-		{"the guard holds it, and its owner is dead", false, "ctl2", fenced, byGuard, gone, orphaned, true},
-		{"it is held, and its owner is letting go", false, "ctl2", evacuating, byHuman, runs, onHold, false},
-		{"it was held, and is evacuated", false, "", evacuated, byHuman, runs, claimable, false},
-		{"it is our own from before", false, "ctl1", evacuating, "", runs, claimable, true},
-		{"it is that of a dead shell here", true, "shell@ctl1", evacuating, "", runs, claimable, true},
-		{"it is that of a shell here that may live", false, "shell@ctl1", evacuating, "", runs, busy, false},
-		{"it is that of a shell elsewhere", true, "shell@ctl2", evacuating, "", runs, busy, false},
-		{"its owner's node is fenced", false, "ctl2", evacuating, "", gone, claimable, true},
-		{"its owner's node has no supervisor", false, "ctl2", evacuating, "", stopped, claimable, true},
-		{"its owner's node is not fenced", false, "ctl2", evacuating, "", cluster.OwnerNodeUnfenced, busy, false},
-		{"its owner's node is joining", false, "ctl2", evacuating, "", cluster.OwnerNodeUnsure, busy, false},
-		{"its owner's node is unknown", false, "ctl2", evacuating, "", cluster.OwnerNodeUnknown, busy, false},
-		{"its owner runs", false, "ctl2", evacuating, "", runs, busy, false},
+		{"no controller evacuates it", false, "", fenced, "", runs, lifecycle.Claimable, false},
+		{"its source holds it", false, "", evacuating, bySource, runs, lifecycle.Claimable, false},
+		{"an operator holds it", false, "", evacuating, byHuman, runs, lifecycle.OnHold, false},
+		{"the guard holds it, and its owner is dead", false, "ctl2", fenced, byGuard, gone, lifecycle.Orphaned, true},
+		{"it is held, and its owner is letting go", false, "ctl2", evacuating, byHuman, runs, lifecycle.OnHold, false},
+		{"it was held, and is evacuated", false, "", evacuated, byHuman, runs, lifecycle.Claimable, false},
+		{"it is our own from before", false, "ctl1", evacuating, "", runs, lifecycle.Claimable, true},
+		{"it is that of a dead shell here", true, "shell@ctl1", evacuating, "", runs, lifecycle.Claimable, true},
+		{"it is that of a shell here that may live", false, "shell@ctl1", evacuating, "", runs, lifecycle.Busy, false},
+		{"it is that of a shell elsewhere", true, "shell@ctl2", evacuating, "", runs, lifecycle.Busy, false},
+		{"its owner's node is fenced", false, "ctl2", evacuating, "", gone, lifecycle.Claimable, true},
+		{"its owner's node has no supervisor", false, "ctl2", evacuating, "", stopped, lifecycle.Claimable, true},
+		{"its owner's node is not fenced", false, "ctl2", evacuating, "", cluster.OwnerNodeUnfenced, lifecycle.Busy, false},
+		{"its owner's node is joining", false, "ctl2", evacuating, "", cluster.OwnerNodeUnsure, lifecycle.Busy, false},
+		{"its owner's node is unknown", false, "ctl2", evacuating, "", cluster.OwnerNodeUnknown, lifecycle.Busy, false},
+		{"its owner runs", false, "ctl2", evacuating, "", runs, lifecycle.Busy, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := inStore(gen(1, ""), c.owner, c.phase, c.hold).Record
-			if o := supervisor(c.shellGone).ownership(r, views[c.ctl2]); o.state != c.want || o.unconfirmed != c.doubt {
+			if o := supervisor(c.shellGone).ownership(r, views[c.ctl2]); o.State != c.want || o.Unconfirmed != c.doubt {
 				t.Errorf("%+v", o)
 			}
 		})
@@ -178,7 +179,7 @@ func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
 		for _, phase := range []record.Phase{fenced, evacuating, evacuated, record.Returning} {
 			for _, hold := range []record.Hold{"", byGuard, byHuman, bySource, record.Resumed} {
 				o := s.ownership(inStore(gen(1, "ctl2/a"), "ctl2", phase, hold).Record, view)
-				if o.state == claimable && (!state.Gone() || !o.unconfirmed) {
+				if o.State == lifecycle.Claimable && (!state.Gone() || !o.Unconfirmed) {
 					t.Errorf("%s hold=%s, the owner's state is %d: %+v", phase, hold, state, o)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -24,72 +25,72 @@ const inboundEvacuationTimeout = 10 * time.Minute
 const retriedRebuildTimeout = 2 * time.Minute
 
 // runQuery runs q for a host and returns its result. Some queries also update the host's memory.
-func (w *watch) runQuery(ctx context.Context, h *hostState, q query) (res result, err error) {
-	name, memory := h.match.Service.Host, w.memoryOf(h.Host)
+func (w *watch) runQuery(ctx context.Context, h *lifecycle.State, now snapshot, q lifecycle.Query) (res lifecycle.Result, err error) {
+	name, memory := h.Match.Service.Host, w.memoryOf(h.Host)
 	switch q {
-	case queryTurn:
-		res.ok = w.turns.IsOurTurn(h.Host, q, w.s.Now())
-	case queryNameConflict:
-		res.blocker, err = w.s.nameConflict(ctx, h.Record, h.snapshot)
-	case queryMovableInstances:
-		memory.movableCheckedAt = w.s.Now()
-		res.ok, err = w.s.hasMovableInstances(ctx, h.Record, name)
-	case queryGate:
-		res.ok, err = w.s.gateWaits(ctx, h.Record)
-	case queryQueuedRebuilds:
-		res.blocker, _, err = w.s.queuedRebuild(ctx, name, h.cloud)
-	case queryRetriedRebuilds:
+	case lifecycle.QueryTurn:
+		res.OK = w.turns.IsOurTurn(h.Host, q, w.s.Now())
+	case lifecycle.QueryNameConflict:
+		res.Blocker, err = w.s.nameConflict(ctx, h.Record, now)
+	case lifecycle.QueryMovableInstances:
+		memory.tried.MovableCheck = w.s.Now()
+		res.OK, err = w.s.hasMovableInstances(ctx, h.Record, name)
+	case lifecycle.QueryGate:
+		res.OK, err = w.s.gateWaits(ctx, h.Record)
+	case lifecycle.QueryQueuedRebuilds:
+		res.Blocker, _, err = w.s.queuedRebuild(ctx, name, now.cloud)
+	case lifecycle.QueryRetriedRebuilds:
 		var retried bool
-		if res.blocker, retried, err = w.s.queuedRebuild(ctx, name, h.cloud); !retried || memory.pendingFor(q, w.s.Now()) >= retriedRebuildTimeout {
-			res = result{}
+		if res.Blocker, retried, err = w.s.queuedRebuild(ctx, name, now.cloud); !retried || memory.pendingFor(q, w.s.Now()) >= retriedRebuildTimeout {
+			res = lifecycle.Result{}
 		}
-	case queryForeignEvacuations:
+	case lifecycle.QueryForeignEvacuations:
 		// If the host's nova-compute started, it would destroy the disks of these instances, and no owner would retry
 		// their evacuation if their destination died.
 		var open []nova.Migration
 		open, err = w.s.evacuationsInProgress(ctx, name)
 		for _, m := range open {
-			res.newestID = max(res.newestID, m.ID)
+			res.NewestID = max(res.NewestID, m.ID)
 		}
-		res.ok = res.newestID > memory.followed
-	case queryLateArrivals: // a live migration to the host can end there up to a minute after its death
+		res.OK = res.NewestID > memory.followed
+	case lifecycle.QueryLateArrivals: // a live migration to the host can end there up to a minute after its death
 		var servers []nova.Server
 		servers, err = w.s.Nova.Servers(ctx, name)
-		res.ok = len(servers) > h.Skipped || slices.ContainsFunc(servers, func(i nova.Server) bool { return i.Partial })
-	case queryInboundMigrations:
-		res.blocker, err = w.s.inboundMigration(ctx, name)
-	case queryQueuedRPCs:
-		res.blocker, err = w.s.queuedRPC(ctx, h.Record, h.match.Service, &memory.queueEmptyAt)
-	case queryEvacuations:
-		res.evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
-	case queryInboundEvacuations:
-		res.blocker, res.ok, err = w.s.inboundEvacuation(ctx, name, h.cloud)
+		res.OK = len(servers) > h.Skipped || slices.ContainsFunc(servers, func(i nova.Server) bool { return i.Partial })
+	case lifecycle.QueryInboundMigrations:
+		res.Blocker, err = w.s.inboundMigration(ctx, name)
+	case lifecycle.QueryQueuedRPCs:
+		res.Blocker, err = w.s.queuedRPC(ctx, h.Record, h.Match.Service, &memory.queueEmptyAt)
+	case lifecycle.QueryEvacuations:
+		res.Evacuations, err = w.s.Nova.Evacuations(ctx, name, time.Time{})
+	case lifecycle.QueryInboundEvacuations:
+		res.Blocker, res.OK, err = w.s.inboundEvacuation(ctx, name, now.cloud)
 		if memory.pendingFor(q, w.s.Now()) >= inboundEvacuationTimeout { // its owner may wait for this host in turn
-			res = result{}
+			res = lifecycle.Result{}
 		}
-	case queryHealthyDelay:
-		res.ok = memory.pendingFor(q, w.s.Now()) < w.s.HealthyDelay
-	case queryOutboundEvacuations:
+	case lifecycle.QueryHealthyDelay:
+		res.OK = memory.pendingFor(q, w.s.Now()) < w.s.HealthyDelay
+	case lifecycle.QueryOutboundEvacuations:
 		var open []nova.Migration
 		if open, err = w.s.evacuationsInProgress(ctx, name); len(open) > 0 {
-			res.blocker = outboundEvacuations(len(open), name)
+			res.Blocker = outboundEvacuations(len(open), name)
 		}
-	case queryDownInstances:
+	case lifecycle.QueryDownInstances:
 		res, err = w.downInstances(ctx, h)
-	case queryComputeSilent:
-		if res.ok = memory.pendingFor(q, w.s.Now()) >= history.HeartbeatTimeout; res.ok {
+	case lifecycle.QueryComputeSilent:
+		if res.OK = memory.pendingFor(q, w.s.Now()) >= history.HeartbeatTimeout; res.OK {
 			delete(memory.since, q) // a repeated admit restarts the timeout
 		}
-	case queryComputeOverdue:
-		res.ok = memory.pendingFor(q, w.s.Now()) >= computeStartTime
-	case queryStranded:
+	case lifecycle.QueryComputeOverdue:
+		res.OK = memory.pendingFor(q, w.s.Now()) >= lifecycle.ComputeStartTime
+	case lifecycle.QueryStranded:
 		res, err = w.stranded(ctx, h)
-	case queryBootOverdue:
-		res.ok = memory.pendingFor(q, w.s.Now()) >= evacuate.BootTimeout
-	case queryColdStart:
-		res, err = w.s.coldStart(ctx, h.Record, h.match.Service)
-	case queryNoBootBlocker:
-		res.blocker, err = w.s.noBootBlocker(ctx, h.Record, name, h.view)
+	case lifecycle.QueryBootOverdue:
+		res.OK = memory.pendingFor(q, w.s.Now()) >= evacuate.BootTimeout
+	case lifecycle.QueryColdStart:
+		res, err = w.s.coldStart(ctx, h.Record, h.Match.Service)
+	case lifecycle.QueryNoBootBlocker:
+		res.Blocker, err = w.s.noBootBlocker(ctx, h.Record, name, h.View)
 	default:
 		err = fmt.Errorf("no handler for the query %q", q)
 	}

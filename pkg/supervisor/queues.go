@@ -27,12 +27,8 @@ type Broker interface {
 	DeleteQueues(ctx context.Context, host, known string) (broker string, err error)
 }
 
-const (
-	// deletionTimeout limits a deletion. With the age of the probe that found the host off, it is less than minBootTime.
-	deletionTimeout = 10 * time.Second
-	// deletionRetryInterval is the interval between attempts to delete the queue of a host that waits for that.
-	deletionRetryInterval = time.Minute
-)
+// deletionTimeout limits a deletion. With the age of the probe that found the host off, it is less than minBootTime.
+const deletionTimeout = 10 * time.Second
 
 var errComputeMayRun = errors.New("its nova-compute may be running")
 
@@ -53,7 +49,7 @@ func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host strin
 // isComputeStopped reports whether a fenced host has been off since its fencing, or its gate holds nova-compute.
 func (s *Supervisor) isComputeStopped(ctx context.Context, r record.Record) bool {
 	node := r.NodeName()
-	if _, isNode := s.cluster.last().Nodes[node]; s.Power == nil || !isNode || r.Power == record.ComputeRunning {
+	if !s.isSwitchable(node) || r.Power == record.ComputeRunning {
 		return false
 	}
 	if r.Power == record.PowerOn {
@@ -181,7 +177,7 @@ func (c *claim) deleteBlockingQueues(host string) { c.release(sameGeneration, c.
 // stale: their messages are then requests that users still wait for.
 func (c *claim) deleteStaleQueues(host string) (note func(*record.Record)) {
 	r := c.stored().Record
-	if _, isNode := c.s.cluster.last().Nodes[r.NodeName()]; c.s.Broker == nil || c.s.Power == nil || !isNode {
+	if c.s.Broker == nil || !c.s.isSwitchable(r.NodeName()) {
 		return func(*record.Record) {}
 	}
 	if r.Broker == "" && r.Done == 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -102,17 +103,17 @@ func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nov
 	return s.inspect(r, service.Host, s.serviceFencingTime(r, service), false).Down(ctx, map[string]bool{})
 }
 
-// downInstances runs queryDownInstances, and caches the result for downPoll. Its ok is true if a supervisor can start
+// downInstances runs QueryDownInstances, and caches the result for downPoll. Its OK is true if a supervisor can start
 // an instance now, for example after an operator has bound its ports, and this supervisor has not already tried the
 // same instances.
-func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error) {
+func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.downCheckedAt) < downPoll {
 		return m.down, nil
 	}
-	down, err := w.s.stillDown(ctx, h.Record, h.match.Service)
+	down, err := w.s.stillDown(ctx, h.Record, h.Match.Service)
 	if err != nil {
-		return result{}, err
+		return lifecycle.Result{}, err
 	}
 	startable := ""
 	for _, i := range down {
@@ -120,9 +121,9 @@ func (w *watch) downInstances(ctx context.Context, h *hostState) (result, error)
 			startable += i.ID + i.Updated.String()
 		}
 	}
-	m.down = result{blocker: remaining.Summary(h.Host, down), ok: startable != m.restarted && startable != "", count: len(down)}
-	if startable != "" && !m.down.ok {
-		m.down.blocker = blocker{} // the record has Nova's refusal, which only another request would show
+	m.down = lifecycle.Result{Blocker: remaining.Summary(h.Host, down), OK: startable != m.restarted && startable != "", Count: len(down)}
+	if startable != "" && !m.down.OK {
+		m.down.Blocker = blocker{} // the record has Nova's refusal, which only another request would show
 	}
 	m.startable, m.downCheckedAt = startable, w.s.Now()
 	return m.down, nil

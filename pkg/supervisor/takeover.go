@@ -13,6 +13,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -43,7 +44,7 @@ type takeover struct {
 // supervisor first found the record free.
 type freeRecord struct {
 	record cib.Stored
-	step   step
+	step   lifecycle.Step
 	since  time.Time
 }
 
@@ -58,8 +59,8 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 		if err != nil {
 			return retryTick
 		}
-		if o.state == busy || o.state == onHold {
-			if o.state == busy {
+		if o.State == lifecycle.Busy || o.State == lifecycle.OnHold {
+			if o.State == lifecycle.Busy {
 				t.note(ctx, r, o)
 			}
 			if r.Owner != "" {
@@ -67,18 +68,18 @@ func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Dura
 			}
 			continue
 		}
-		s := decide(hostState{Record: r.Record, options: &t.s.Options, owner: o, now: t.s.Now()})
-		if s.isZero() {
+		s := lifecycle.Decide(lifecycle.State{Record: r.Record, Self: t.s.Owner, Ownership: o, Now: t.s.Now()})
+		if s.IsZero() {
 			continue // the watch has to query Nova first
 		}
-		if s.do != write {
+		if s.Action != lifecycle.Write {
 			free[r.Host] = freeRecord{r, s, cmp.Or(t.free[r.Host].since, t.s.Now())}
 			continue
 		}
 		delay = min(delay, retryTick)
 		log := t.s.Log.WithField("host", r.Host)
-		log.Info(s.log)
-		if err := t.s.change(ctx, r, s.next); err != nil {
+		log.Info(s.Log)
+		if err := t.s.change(ctx, r, s.Next); err != nil {
 			log.Warn(err)
 		}
 	}
@@ -144,15 +145,15 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
 	read, _ := s.cache.lastRead()
-	probes := s.startProbes(ctx, f.step.next)
-	c, err := s.claim(ctx, r, f.step.next)
+	probes := s.startProbes(ctx, f.step.Next)
+	c, err := s.claim(ctx, r, f.step.Next)
 	if c == nil {
 		return err
 	}
-	s.Log.WithField("host", r.Host).Info(f.step.log)
+	s.Log.WithField("host", r.Host).Info(f.step.Log)
 	t.compareClocks(r)
 	e := newEvacuator(c, newLatency(read, f.since, s.Now()))
-	e.fresh, e.firstProbes = f.step.do == begin, probes
+	e.fresh, e.firstProbes = f.step.Action == lifecycle.Begin, probes
 	go c.perform(e.run) // Supervisor.stop ends the work, and not ctx: the work waits for answers, and releases its claim
 	return nil
 }
@@ -174,16 +175,16 @@ func (t *takeover) compareClocks(r cib.Stored) {
 
 // judge decides whether a record may be claimed. The cached cluster view may be older than the record: a supervisor
 // that has started since may have claimed the host. So the cluster is queried again before an owner counts as dead.
-func (t *takeover) judge(ctx context.Context, r cib.Stored) (ownership, error) {
+func (t *takeover) judge(ctx context.Context, r cib.Stored) (lifecycle.Ownership, error) {
 	o := t.s.ownership(r.Record, cluster.View{})
-	if r.Owner == "" || o.state == claimable || o.state == orphaned {
+	if r.Owner == "" || o.State == lifecycle.Claimable || o.State == lifecycle.Orphaned {
 		return o, nil // the result does not depend on the cluster
 	}
 	view, err := t.s.view(ctx, busyPollInterval)
 	if err != nil {
 		return o, err
 	}
-	if o = t.s.ownership(r.Record, view); o.state == busy || o.state == onHold || t.viewFresh {
+	if o = t.s.ownership(r.Record, view); o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
 		return o, nil
 	}
 	view, err = t.s.viewNow(ctx)
@@ -198,12 +199,12 @@ func (t *takeover) judge(ctx context.Context, r cib.Stored) (ownership, error) {
 }
 
 // note reports once, in the log and in the record, why a record whose owner may be dead is not taken over.
-func (t *takeover) note(ctx context.Context, r cib.Stored, o ownership) {
-	if o.owner.Runs() {
+func (t *takeover) note(ctx context.Context, r cib.Stored, o lifecycle.Ownership) {
+	if o.Owner.Runs() {
 		delete(t.noted, r.Host)
 		return
 	}
-	why := record.Join(ownerUnsure(r.Host, r.Owner, o.owner))
+	why := record.Join(ownerUnsure(r.Host, r.Owner, o.Owner))
 	if t.noted[r.Host] == why {
 		return
 	}

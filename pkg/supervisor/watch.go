@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -32,7 +33,7 @@ type watch struct {
 
 func (w *watch) memoryOf(host string) *hostMemory {
 	if w.memories[host] == nil {
-		w.memories[host] = &hostMemory{since: map[query]time.Time{}}
+		w.memories[host] = &hostMemory{since: map[lifecycle.Query]time.Time{}}
 	}
 	return w.memories[host]
 }
@@ -146,7 +147,7 @@ func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapsho
 			if err != nil {
 				return err
 			}
-			now.guard = guardResult{disarmed: w.configuration.disarmed, guard: guard}
+			now.guard = guard
 		}
 		for _, r := range records {
 			if guarded(r) != last {
@@ -164,9 +165,9 @@ func (w *watch) decideAll(ctx context.Context, records []cib.Stored, now snapsho
 // written to the host's record, and the watch continues with the other hosts.
 func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 	h := w.stateOf(r, now)
-	s := decide(h)
-	for s.query != "" {
-		if s.query == queryCluster {
+	s := lifecycle.Decide(h)
+	for s.Query != "" {
+		if s.Query == lifecycle.QueryCluster {
 			var err error
 			now.view, err = w.s.viewNow(ctx)
 			now.fresh = true
@@ -175,104 +176,112 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 			}
 			return w.decide(ctx, r, now)
 		}
-		res, err := w.runQuery(ctx, &h, s.query)
-		h.results[s.query], h.now = res, w.s.Now()
+		res, err := w.runQuery(ctx, &h, now, s.Query)
+		h.Results[s.Query], h.Now = res, w.s.Now()
 		var unanswered *nova.Error
 		switch {
 		case errors.As(err, &unanswered):
-			h.computeAlive = false
-			return w.apply(ctx, r, h.match.Service.Host, h.wait(queryFailed(unanswered.Op, unanswered.Message)))
+			s = lifecycle.AfterFailedQuery(h, queryFailed(unanswered.Op, unanswered.Message))
+			return w.apply(ctx, r, h.Match.Service.Host, s)
 		case err != nil:
 			return err
 		}
-		s = decide(h)
+		s = lifecycle.Decide(h)
 	}
-	if h.owner.state == claimable && !h.claimed {
-		maps.DeleteFunc(h.since, func(q query, _ time.Time) bool { _, ran := h.results[q]; return !ran })
+	if h.Ownership.State == lifecycle.Claimable && !h.HasClaim {
+		maps.DeleteFunc(w.memoryOf(r.Host).since, func(q lifecycle.Query, _ time.Time) bool { _, ran := h.Results[q]; return !ran })
 	}
-	return w.apply(ctx, r, h.match.Service.Host, s)
+	return w.apply(ctx, r, h.Match.Service.Host, s)
 }
 
-func (w *watch) stateOf(r cib.Stored, now snapshot) hostState {
-	h := hostState{
+func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
+	h := lifecycle.State{
 		Record:           r.Record,
-		options:          &w.s.Options,
-		snapshot:         now,
-		match:            now.cloud.Of(r.Record),
-		hostMemory:       *w.memoryOf(r.Host),
-		now:              w.s.Now(),
-		claimed:          w.s.claims.of(r.Host) != nil,
-		unreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
-		owner:            w.s.ownership(r.Record, now.view),
-		fenced:           w.s.fencedAt(r.Record),
-		disarmed:         w.configuration.disarmed,
-		results:          map[query]result{},
+		Self:             w.s.Owner,
+		Settings:         w.s.Settings,
+		HasPower:         w.s.Power != nil,
+		HasBroker:        w.s.Broker != nil,
+		View:             now.view,
+		Fresh:            now.fresh,
+		Guard:            now.guard,
+		Services:         now.cloud.Services,
+		Match:            now.cloud.Of(r.Record),
+		Tried:            w.memoryOf(r.Host).tried,
+		PoweredOnAgain:   w.memoryOf(r.Host).retried == fencingOf(r.Record),
+		Now:              w.s.Now(),
+		HasClaim:         w.s.claims.of(r.Host) != nil,
+		UnreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
+		Ownership:        w.s.ownership(r.Record, now.view),
+		FencedAt:         w.s.fencedAt(r.Record),
+		Disarmed:         w.configuration.disarmed,
+		Results:          map[lifecycle.Query]lifecycle.Result{},
 	}
 	account := w.s.account()
-	h.fencedAtColdStart, h.leftAlone = account.FencedAtColdStart[r.NodeName()], account.LeftAlone[r.NodeName()]
-	other, waits := now.precedingRecord(r.Record, h.match.Service.Host)
+	h.FencedAtColdStart, h.LeftAlone = account.FencedAtColdStart[r.NodeName()], account.LeftAlone[r.NodeName()]
+	other, waits := now.precedingRecord(r.Record, h.Match.Service.Host)
 	if waits {
-		h.duplicateOf = other.Host
+		h.DuplicateOf = other.Host
 	}
-	free := h.owner.state == claimable || h.owner.state == onHold && r.Hold == record.HeldByGuard
-	if !waits && !h.claimed && free && h.match.State == hostname.Unique {
-		liveness := w.heartbeats.Observe(h.match.Service, r.Since, w.s.Now())
-		h.computeAlive = liveness == history.Alive || liveness == history.StampChanged && h.admitRequested()
-		h.computeAlive = h.computeAlive || r.IsReboot() && h.match.Service.Up // it was never forced down
-		h.computeProven, h.computeSilent = liveness == history.Alive, liveness == history.Silent
+	free := h.Ownership.State == lifecycle.Claimable || h.Ownership.State == lifecycle.OnHold && r.Hold == record.HeldByGuard
+	if !waits && !h.HasClaim && free && h.Match.State == hostname.Unique {
+		liveness := w.heartbeats.Observe(h.Match.Service, r.Since, w.s.Now())
+		h.ComputeAlive = liveness == history.Alive || liveness == history.StampChanged && r.Request == record.RequestAdmit
+		h.ComputeAlive = h.ComputeAlive || r.IsReboot() && h.Match.Service.Up // it was never forced down
+		h.ComputeProven, h.ComputeSilent = liveness == history.Alive, liveness == history.Silent
 	}
 	return h
 }
 
 // apply carries out a step, unless the step changes nothing, or it is another supervisor's turn. host is the name
 // of r's host in Nova.
-func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s step) error {
+func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s lifecycle.Step) error {
 	unchanged := r.Record
-	unchanged.Updated = s.next.Updated
+	unchanged.Updated = s.Next.Updated
 	switch {
-	case s.isZero(), s.do == write && s.next == unchanged, s.turn != nil && !w.turns.IsOurTurn(r.Host, s.turn, w.s.Now()):
+	case s.IsZero(), s.Action == lifecycle.Write && s.Next == unchanged, s.Turn != nil && !w.turns.IsOurTurn(r.Host, s.Turn, w.s.Now()):
 		return nil
-	case s.warn:
-		w.s.Log.WithField("host", r.Host).Warn(s.log)
-	case s.log != "":
-		w.s.Log.WithField("host", r.Host).Info(s.log)
+	case s.Warn:
+		w.s.Log.WithField("host", r.Host).Warn(s.Log)
+	case s.Log != "":
+		w.s.Log.WithField("host", r.Host).Info(s.Log)
 	}
-	if s.follows > 0 { // if the write fails, the next poll must find the evacuation again, and not power the host on
-		_, err := w.s.Records.Replace(ctx, r, s.next)
+	if s.Follows > 0 { // if the write fails, the next poll must find the evacuation again, and not power the host on
+		_, err := w.s.Records.Replace(ctx, r, s.Next)
 		if err == nil {
-			w.memoryOf(r.Host).followed = s.follows
+			w.memoryOf(r.Host).followed = s.Follows
 		}
 		return err
 	}
-	if s.do == write {
-		return w.s.change(ctx, r, s.next)
+	if s.Action == lifecycle.Write {
+		return w.s.change(ctx, r, s.Next)
 	}
-	if s.do == powerOn {
+	if s.Action == lifecycle.PowerOn {
 		m := w.memoryOf(r.Host)
-		if m.powerOnTried = w.s.Now(); r.Power != record.PowerOff {
+		m.tried.PowerOn = w.s.Now()
+		if r.Power != record.PowerOff {
 			m.retried = fencingOf(r.Record)
 		}
 	}
-	c, err := w.s.claim(ctx, r, s.next)
+	c, err := w.s.claim(ctx, r, s.Next)
 	switch {
 	case c == nil:
-	case s.do == powerOn:
+	case s.Action == lifecycle.PowerOn:
 		go c.perform(func() { c.powerOn(host) })
-	case s.do == releaseGate:
+	case s.Action == lifecycle.ReleaseGate:
 		go c.perform(func() { c.releaseGate(host) })
-	case s.do == deleteQueues:
-		w.memoryOf(r.Host).deletionTried = w.s.Now()
+	case s.Action == lifecycle.DeleteQueues:
+		w.memoryOf(r.Host).tried.Deletion = w.s.Now()
 		go c.perform(func() { c.deleteBlockingQueues(host) })
-	case s.do == returnToService:
+	case s.Action == lifecycle.ReturnToService:
 		m := w.memoryOf(r.Host)
 		m.restarted, m.downCheckedAt = m.startable, time.Time{}
 		go c.perform(c.admit)
-	case s.do == fenceAgain:
+	case s.Action == lifecycle.FenceAgain:
 		go c.perform(c.fenceAgain)
-	case s.do == forget:
+	case s.Action == lifecycle.Forget:
 		go c.perform(c.forget)
-	case s.do == clearForcedDown:
-		w.memoryOf(r.Host).forcedUp = w.s.Now()
+	case s.Action == lifecycle.ClearForcedDown:
+		w.memoryOf(r.Host).tried.ForceUp = w.s.Now()
 		go c.perform(c.clearForcedDown)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -25,7 +26,7 @@ func TestForeignEvacuationCountsAsFollowedOnlyOnceTheRecordIsReopened(t *testing
 	if err != nil {
 		t.Fatal(err)
 	}
-	reopen := step{next: current.Reopened(t0), follows: 7}
+	reopen := lifecycle.Step{Next: current.Reopened(t0), Follows: 7}
 	if err := w.apply(ctx, outdated, "compute-1", reopen); err == nil || w.memoryOf("compute-1").followed != 0 {
 		t.Errorf("after a conflict: %v, %+v", err, w.memoryOf("compute-1"))
 	}

@@ -1,4 +1,4 @@
-package supervisor
+package lifecycle
 
 import (
 	"slices"
@@ -38,12 +38,12 @@ func fencings(evacuations []nova.Migration, host string, within time.Duration) i
 }
 
 // flapping returns a blocker if the host was fenced too often to return to service without an operator.
-func (h *hostState) flapping() blocker {
-	limit, evacuations := h.options.Flapping, h.resultOf(queryEvacuations).evacuations
+func (h *State) flapping() blocker {
+	limit, evacuations := h.Settings.Flapping, h.evacuations()
 	if limit.Fencings == 0 {
 		return blocker{}
 	}
-	if n := fencings(evacuations, h.match.Service.Host, limit.Within); n >= limit.Fencings {
+	if n := fencings(evacuations, h.Match.Service.Host, limit.Within); n >= limit.Fencings {
 		return flaps(h.Host, n, limit.Within)
 	}
 	return blocker{}

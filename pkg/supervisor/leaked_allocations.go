@@ -7,25 +7,9 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file reports what remains when a destination dies during an evacuation, and the instance goes elsewhere: a second
-// evacuation record on the source, and an allocation on the destination.
-
-// restartRequest returns the blocker of a host that has open evacuations, with the reason why they are open.
-func (h *hostState) restartRequest() blocker {
-	host, all := h.match.Service.Host, h.resultOf(queryEvacuations).evacuations
-	passedOver := func(open nova.Migration) bool {
-		return open.Source == host && open.AwaitsSource() && slices.ContainsFunc(all, func(m nova.Migration) bool {
-			return m.Instance == open.Instance && m.Source == host && m.ID > open.ID && m.Status == nova.StatusCompleted
-		})
-	}
-	if h.Power != record.ComputeRunning && slices.ContainsFunc(all, passedOver) {
-		return evacuationsRepeated(host, h.openEvacuations())
-	}
-	return evacuationsOpen(host, h.Power, h.openEvacuations())
-}
+// This file reports the allocations that remain on a destination which died during an evacuation.
 
 // leakQueryTimeout limits how long the search for leaked allocations delays the deletion of a record.
 const leakQueryTimeout = 10 * time.Second

@@ -1,0 +1,124 @@
+// Package lifecycle decides the next step for a host, from its fencing until its return to service: the evacuation is
+// held or starts, the host is powered on, and it returns to service.
+//
+// Decide does no I/O, reads no clock and changes nothing. It returns one step or one query. The supervisor carries out
+// the step, or runs the query and calls Decide again.
+package lifecycle
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// skippedRecheckInterval is the interval at which the skipped instances of a powered-off host are checked again.
+// Capacity may have been freed, or a user may have changed their state.
+const skippedRecheckInterval = 10 * time.Minute
+
+// Decide returns the next step for a host, or a step with only the query whose result is needed first.
+func Decide(h State) Step {
+	if s := h.next(); h.pendingQuery == "" {
+		return s
+	}
+	return Step{Query: h.pendingQuery}
+}
+
+// AfterFailedQuery returns the step for a host about which Nova has not answered a query. It only reports cause.
+func AfterFailedQuery(h State, cause record.Message) Step {
+	h.ComputeAlive = false // otherwise the host would count as returning
+	return h.wait(cause)
+}
+
+func (h *State) next() Step {
+	evacuated := h.Phase == record.Evacuated || h.admitRequested() || h.IsColdStart()
+	guarded := h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == ""
+	off := evacuated && h.Power == record.PowerOff && !h.ComputeAlive
+	switch {
+	case h.HasClaim, h.Ownership.State == Busy:
+		return Step{}
+	case h.Ownership.State == Orphaned:
+		gone := "the evacuation is held, and its owner is gone: "
+		return Step{Next: h.Disowned(h.Now), Log: gone + h.Ownership.Why}
+	case h.mayForget():
+		return h.planForget()
+	case h.Unfinished() && h.Hold == record.HeldByName:
+		return h.holdOrRelease(record.HeldByName, h.nameConflict())
+	case guarded && h.ComputeAlive && h.Gen == 1:
+		return h.planReturn() // the host is up with its instances; no evacuation was ever requested
+	case guarded:
+		return h.planHeld()
+	case h.Unfinished():
+		return h.planEvacuation()
+	case h.Match.State != hostname.Unique:
+		return withoutRequest(h.wait(notListed(h.Host)))
+	case h.awaitsRelease(): // each of the host's records holds its gate
+		return h.planRelease()
+	case h.DuplicateOf != "":
+		return h.wait(SameHost(h.Host, h.DuplicateOf))
+	case h.Hold == record.HeldByOperator && h.Request == "" && !h.ComputeAlive: // somebody works on the machine
+		return Step{}
+	case off && !h.admitRequested() && !h.IsColdStart() && h.recheckIsDue() && h.hasMovableInstances():
+		return Step{Next: h.Reopened(h.Now)}
+	case off && h.isSwitchable():
+		return h.planPowerOn()
+	case h.mayFenceForNoBoot() && h.isBootOverdue():
+		return h.planNoBoot()
+	case h.powerOnFailed():
+		return h.planSecondPowerOn()
+	case h.mayFenceForNoBoot():
+		return h.wait(awaitsBoot(h.Record))
+	}
+	return h.planReturn()
+}
+
+// recheckIsDue reports whether the instances that remain on a host that is off have to be checked again. Each failed
+// attempt to power it on, or to delete its queue, updates the record.
+func (h *State) recheckIsDue() bool {
+	idle := h.Now.Sub(h.Updated)
+	if h.Status.Reason == record.ReasonPowerOn || h.Status.Reason == record.ReasonQueuedRPC {
+		idle = h.Now.Sub(h.FencedAt)
+	}
+	return min(idle, h.Now.Sub(h.Tried.MovableCheck)) >= skippedRecheckInterval
+}
+
+// planEvacuation claims the host for its evacuation. If no owner has polled Nova yet, the action is Begin, which
+// consults the guard first.
+func (h *State) planEvacuation() Step {
+	s := Step{Action: Resume, Log: fmt.Sprintf("%s evacuates the host (fencing no. %d)", h.Self, h.Gen)}
+	if h.Owner != "" {
+		s.Log += fmt.Sprintf(", and takes over from %s: %s", h.Owner, h.Ownership.Why)
+	}
+	if (h.Phase == record.Fenced || h.Total == 0) && h.Hold != record.Resumed && h.Request == "" {
+		s.Action = Begin
+	}
+	s.Next = h.Claimed(h.Self, h.Ownership.Unconfirmed, h.Now)
+	return s
+}
+
+// mayForget reports whether an operator has requested forget, and no owner is needed to carry it out.
+func (h *State) mayForget() bool {
+	if h.Request != record.RequestForget {
+		return false
+	}
+	return !h.Unfinished() || h.Hold == record.HeldByName && !h.mayHaveRequestsInFlight()
+}
+
+// planForget deletes the record of a host that is not being evacuated. During an evacuation, the owner does that.
+func (h *State) planForget() Step {
+	if !h.isOurTurn() {
+		return Step{}
+	}
+	return h.claimFor(Forget)
+}
+
+// mayHaveRequestsInFlight reports whether a record that is held for its name has unconfirmed requests that an owner can
+// wait for, once no other record of the host precedes it. Deleting the record would lose the only trace of them.
+func (h *State) mayHaveRequestsInFlight() bool {
+	if !h.Unconfirmed {
+		return false
+	}
+	conflict := h.nameConflict()
+	return conflict.IsZero() || conflict.Reason == record.ReasonDuplicateRecord
+}

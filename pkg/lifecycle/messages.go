@@ -1,0 +1,198 @@
+package lifecycle
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// blocker explains to an operator why a step for a host cannot be taken. The zero value means that nothing blocks it.
+// Blockers are comparable, and no decision depends on their wording.
+type blocker = record.Message
+
+// Resumable adds to the blocker of a held host the command that starts its evacuation regardless.
+func Resumable(b record.Message, host string) record.Message {
+	return b.WithCommand("start now", "nova-evac resume "+host)
+}
+
+// duringMaintenance reports that the host died within an operator's maintenance window.
+func duringMaintenance(d record.Disarmed) blocker {
+	died := fmt.Sprintf("The host failed during maintenance (%s).", record.Foreign(d.Reason))
+	if !d.Until.IsZero() {
+		return record.AsConfigured(record.ReasonMaintenance,
+			died,
+			fmt.Sprintf("Evacuation starts at %s.", record.FormatTime(d.Until)),
+		)
+	}
+	return blocker{Reason: record.ReasonMaintenance,
+		Problem: died, Next: "Evacuation starts when an operator ends the maintenance."}
+}
+
+// manualPowerOn points to admit, because nothing has checked the host's RPC queue yet.
+func manualPowerOn(recorded, node string) blocker {
+	return blocker{
+		Reason:  record.ReasonPowerOn,
+		Problem: node + " is evacuated, and off.",
+		Next:    "nova-evac does not power hosts on (power_on=never).",
+		Action:  "When it is ready, have it checked for queued RPC messages and powered on: nova-evac admit " + recorded,
+	}
+}
+
+// wasShutDown reports that a host stays off, because it had shut down cleanly.
+func wasShutDown(r record.Record) blocker {
+	b := record.AsConfigured(record.ReasonPowerOn, r.NodeName()+" was shut down cleanly, and is evacuated.",
+		"nova-evac does not power it on, because an operator may be working on it.")
+	if r.Skipped == 0 {
+		return b.WithCommand("power it on", "nova-evac admit "+r.Host)
+	}
+	return b.Requiring(record.Steps("To power it on, and start the remaining instances there: nova-evac admit "+r.Host,
+		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
+}
+
+func fencedAtColdStart(node string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, "The cluster has fenced "+node+" at its own start, probably while it was booting.",
+		"It keeps its instances, and is powered on again.")
+}
+
+// notPoweredOn reports why a host is not powered on after a cold start. why is a clause.
+func notPoweredOn(r record.Record, why string) blocker {
+	return blocker{Reason: record.ReasonPowerOn, Problem: "The cluster has fenced " + r.NodeName() + " at its own start.",
+		Next: "It is not powered on, because " + why + ".", Action: "To power it on: nova-evac admit " + r.Host}
+}
+
+func powerInMaintenance() blocker {
+	return record.AsConfigured(record.ReasonMaintenance,
+		"The host is evacuated, and off.",
+		"It is powered on when the cluster leaves maintenance mode.",
+	)
+}
+
+// notListed reports that the record matches no host in Nova, or several.
+func notListed(host string) blocker {
+	return blocker{
+		Reason:  record.ReasonHostUnknown,
+		Problem: fmt.Sprintf("Nova no longer lists %s.", host),
+		Next:    "The host returns to service when it does.",
+		Action:  "If the host was removed permanently: nova-evac forget " + host,
+	}
+}
+
+func cellDown(host string) blocker {
+	return blocker{
+		Reason:  record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("The cell database of %s does not respond to Nova.", host),
+		Next:    "The host returns to service when it does.",
+		Action:  "Check the cell's database.",
+	}
+}
+
+// notMember reports that the host's node is not a live member of the cluster.
+func notMember(node string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting,
+		fmt.Sprintf("%s has not returned: it is not online in the cluster.", node),
+		"It returns to service automatically when it is.",
+	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
+}
+
+// awaitsCompute is notMember and NotStarted for a host that was not evacuated.
+func awaitsCompute(host string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
+		"Its guests are started when it is.").Unless(evacuate.BootTimeout, "check the host's console.")
+}
+
+// NotStarted reports that the host's nova-compute does not run.
+func NotStarted(host string) record.Message {
+	return record.NoActionNeeded(record.ReasonBooting,
+		fmt.Sprintf("%s has not returned: its nova-compute is not running.", host),
+		"The host returns to service automatically when it is.",
+	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
+}
+
+// evacuationsOpen reports that the evacuations of these instances are not completed in Nova.
+func evacuationsOpen(host string, power record.PowerSeen, instances []string) blocker {
+	m := blocker{
+		Reason: record.ReasonEvacuationsOpen,
+		Problem: fmt.Sprintf(
+			"%d evacuations from %s ended after its nova-compute had started; Nova closes them at its next start.",
+			len(instances),
+			host,
+		),
+		Next:   "The host returns to service after that.",
+		Action: "Restart nova-compute on the host.",
+	}
+	if power == record.ComputeRunning { // nova-compute may have started guests there before they were evacuated
+		m.Problem = fmt.Sprintf("DANGER: split brain: instances may be running both on %s and elsewhere: %s.",
+			host, hostname.Abridged(instances, hostname.MaxNamed))
+		m.Next = "nova-compute destroys the stale guests on this host when it starts."
+	}
+	return m
+}
+
+// evacuationsRepeated is evacuationsOpen for records that nova-compute passed over, because it completed a newer one of
+// the same instance (nova/compute/manager.py, _destroy_evacuated_instances).
+func evacuationsRepeated(host string, instances []string) blocker {
+	m := evacuationsOpen(host, record.PowerOn, instances)
+	m.Problem = fmt.Sprintf("Instances were evacuated from %s more than once, and each start of its nova-compute "+
+		"closes only one evacuation per instance. Still open: %d.", host, len(instances))
+	return m
+}
+
+func manualAdmit(host string) blocker {
+	return blocker{
+		Reason:  record.ReasonAwaitingAdmit,
+		Problem: host + " is ready.",
+		Next:    "It returns to service when an operator admits it (manual_return).",
+	}.WithCommand(
+		"return it to service",
+		"nova-evac admit "+host,
+	)
+}
+
+// flaps reports that the host was fenced so often that an operator has to investigate.
+func flaps(host string, times int, within time.Duration) blocker {
+	return blocker{
+		Reason:  record.ReasonAwaitingAdmit,
+		Problem: fmt.Sprintf("%s was fenced %d times within %s (flapping).", host, times, record.FormatDuration(within)),
+		Next:    "It is running, but receives no new instances.",
+		Action:  "Find out why it fails. Then return it to service: nova-evac admit " + host,
+	}
+}
+
+// healthyDelayPending reports that the host has not yet been healthy for healthy_delay.
+func healthyDelayPending(host string, delay time.Duration) blocker {
+	return record.AsConfigured(record.ReasonDelay,
+		host+" is ready.",
+		fmt.Sprintf("It returns to service when it has been healthy for %s (healthy_delay).", record.FormatDuration(delay)),
+	)
+}
+
+// SameHost reports that the host has another record, which takes precedence.
+func SameHost(recorded, other string) record.Message {
+	return record.NoActionNeeded(record.ReasonDuplicateRecord, fmt.Sprintf("%s and %s are the same host.", recorded, other),
+		fmt.Sprintf("This record waits until %s is finished.", other))
+}
+
+// InstancesWait reports the instances that remain on an evacuated host, if nothing more is known about them. It returns
+// the zero blocker if there are none.
+func InstancesWait(r record.Record) record.Message {
+	if !r.InstancesWait() {
+		return blocker{}
+	}
+	return record.NoActionNeeded(record.ReasonInstancesSkipped,
+		fmt.Sprintf("Instances that are down until %s returns: %d.", r.Host, r.Skipped), "",
+	).WithCommand("see them", fmt.Sprintf("nova-evac status %s --instances", r.Host))
+}
+
+// awaitsBoot announces the fencing.
+func awaitsBoot(r record.Record) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s was powered on, and does not respond yet.", r.NodeName()),
+		fmt.Sprintf("After %s it is fenced again, and its instances are retried; 'nova-evac hold %s' prevents that.",
+			record.FormatDuration(evacuate.BootTimeout), r.Host))
+}
+
+func fencingForNoBoot(node string) blocker {
+	return record.NoActionNeeded(record.ReasonBooting, node+" has not booted.", "It is being fenced again, and its instances are then retried.")
+}

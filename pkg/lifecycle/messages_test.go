@@ -1,0 +1,40 @@
+package lifecycle
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/wording"
+)
+
+// Each message tells an operator what is wrong, what happens next, and what to do.
+func TestMessages(t *testing.T) {
+	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
+	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
+	var c wording.Catalog
+	c.Add("duringMaintenance", Resumable(duringMaintenance(window), "compute-1"))
+	c.Add("duringMaintenance", Resumable(duringMaintenance(record.Disarmed{Reason: "new PSU"}), "compute-1"))
+	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
+	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
+	c.Add("powerInMaintenance", powerInMaintenance())
+	c.Add("notListed", notListed("compute-1"))
+	c.Add("cellDown", cellDown("compute-1"))
+	c.Add("notMember", notMember("compute-1"))
+	c.Add("NotStarted", NotStarted("compute-1"))
+	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.PowerOn, []string{"a", "b", "c"}))
+	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"}))
+	c.Add("evacuationsRepeated", evacuationsRepeated("compute-1", []string{"a", "b"}))
+	c.Add("manualAdmit", manualAdmit("compute-1"))
+	c.Add("flaps", flaps("compute-1", 3, 24*time.Hour))
+	c.Add("healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute))
+	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
+	c.Add("wasShutDown", wasShutDown(burnt))
+	c.Add("fencedAtColdStart", fencedAtColdStart("compute-1"))
+	c.Add("notPoweredOn", notPoweredOn(burnt, "it is in standby"))
+	c.Add("awaitsCompute", awaitsCompute("compute-1"))
+	c.Add("InstancesWait", InstancesWait(burnt))
+	c.Add("awaitsBoot", awaitsBoot(burnt))
+	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
+	c.Check(t, "Resumable")
+}

@@ -1,0 +1,85 @@
+package lifecycle
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Query names an input that Decide requests only when it needs it, because the result costs a request or starts a
+// timer. The caller answers QueryCluster with a new State, and any other by adding to State.Results.
+type Query string
+
+// The queries.
+const (
+	QueryTurn                Query = "turn"                 // whether it is this supervisor's turn to act
+	QueryCluster             Query = "cluster"              // a fresh view of the cluster
+	QueryNameConflict        Query = "name conflict"        // why the record matches no single host in Nova
+	QueryMovableInstances    Query = "movable instances"    // whether a skipped instance can be evacuated now
+	QueryGate                Query = "gate"                 // whether the host's gate waits for its release
+	QueryQueuedRebuilds      Query = "queued rebuilds"      // another host's evacuation in the host's RPC queue
+	QueryRetriedRebuilds     Query = "retried rebuilds"     // the same, while its instance is being rebuilt elsewhere
+	QueryForeignEvacuations  Query = "foreign evacuations"  // whether a third party evacuates skipped instances
+	QueryLateArrivals        Query = "late arrivals"        // whether instances have arrived since the host's evacuation
+	QueryInboundMigrations   Query = "inbound migrations"   // a migration to the host that its death interrupted
+	QueryQueuedRPCs          Query = "queued RPCs"          // a user's request in the host's RPC queue
+	QueryEvacuations         Query = "evacuations"          // all evacuations from and to the host
+	QueryInboundEvacuations  Query = "inbound evacuations"  // another host's open evacuation that targets the host
+	QueryHealthyDelay        Query = "healthy delay"        // whether the host has been ready for less than healthy_delay
+	QueryOutboundEvacuations Query = "outbound evacuations" // the evacuations from the host that are in progress
+	QueryDownInstances       Query = "down instances"       // the instances that do not run although the host is in service
+	QueryComputeSilent       Query = "compute silent"       // whether nova-compute has no heartbeats long after admit
+	QueryComputeOverdue      Query = "compute overdue"      // the same, long after the host has joined the cluster
+	QueryStranded            Query = "stranded"             // the instances that wait for the host although they could move
+	QueryBootOverdue         Query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
+	QueryColdStart           Query = "cold start"           // whether a held host can be powered on with all its instances
+	QueryNoBootBlocker       Query = "no-boot blocker"      // why such a host must not be fenced again
+)
+
+// Result is the result of a query. Each query sets only some of the fields; see its accessor in this file.
+type Result struct {
+	// Blocker is what the query has found in the host's way; zero if nothing.
+	Blocker record.Message
+	// OK is the answer to a query that asks whether something holds.
+	OK bool
+	// Count is a number of instances, and NewestID the ID of an evacuation.
+	Count, NewestID int
+	Evacuations     []nova.Migration
+}
+
+// resultOf returns the result of q. If q has not run yet, it returns the zero result and marks q as pending, so that
+// Decide returns the query instead of a step.
+func (h *State) resultOf(q Query) Result {
+	res, known := h.Results[q]
+	if !known && h.pendingQuery == "" {
+		h.pendingQuery = q
+	}
+	return res
+}
+
+// The accessors of the results. A query runs only if a decision reaches its accessor, so their order in a condition
+// matters.
+
+func (h *State) isOurTurn() bool             { return h.resultOf(QueryTurn).OK }
+func (h *State) hasMovableInstances() bool   { return h.resultOf(QueryMovableInstances).OK }
+func (h *State) gateWaits() bool             { return h.resultOf(QueryGate).OK }
+func (h *State) hasForeignEvacuations() bool { return h.resultOf(QueryForeignEvacuations).OK }
+func (h *State) hasLateArrivals() bool       { return h.resultOf(QueryLateArrivals).OK }
+func (h *State) healthyDelayPending() bool   { return h.resultOf(QueryHealthyDelay).OK }
+func (h *State) isSilentAfterAdmit() bool    { return h.resultOf(QueryComputeSilent).OK }
+func (h *State) isComputeOverdue() bool      { return h.resultOf(QueryComputeOverdue).OK }
+func (h *State) isBootOverdue() bool         { return h.resultOf(QueryBootOverdue).OK }
+func (h *State) canKeepInstances() bool      { return h.resultOf(QueryColdStart).OK }
+
+func (h *State) nameConflict() blocker       { return h.resultOf(QueryNameConflict).Blocker }
+func (h *State) queuedRebuild() blocker      { return h.resultOf(QueryQueuedRebuilds).Blocker }
+func (h *State) retriedRebuild() blocker     { return h.resultOf(QueryRetriedRebuilds).Blocker }
+func (h *State) queuedRPC() blocker          { return h.resultOf(QueryQueuedRPCs).Blocker }
+func (h *State) inboundEvacuation() blocker  { return h.resultOf(QueryInboundEvacuations).Blocker }
+func (h *State) outboundEvacuation() blocker { return h.resultOf(QueryOutboundEvacuations).Blocker }
+func (h *State) noBootBlocker() blocker      { return h.resultOf(QueryNoBootBlocker).Blocker }
+func (h *State) strandedMessage() blocker    { return h.resultOf(QueryStranded).Blocker }
+
+func (h *State) strandedCount() int            { return h.resultOf(QueryStranded).Count }
+func (h *State) keptCount() int                { return h.resultOf(QueryColdStart).Count }
+func (h *State) newestForeignID() int          { return h.resultOf(QueryForeignEvacuations).NewestID }
+func (h *State) evacuations() []nova.Migration { return h.resultOf(QueryEvacuations).Evacuations }

@@ -1,0 +1,198 @@
+package lifecycle
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file decides when the nova-compute of an evacuated host may start. A start executes every message in the host's
+// RPC queue, even outdated ones, and destroys the guests and disks of all evacuations from the host that Nova has not
+// failed. A supervisor allows it in one of two ways, under the same conditions: it powers the host on, or it releases the
+// gate of a host that is on already.
+
+const (
+	// PowerOnRetryInterval is the interval between attempts to power a host on.
+	PowerOnRetryInterval = 30 * time.Second
+	// powerOnTimeout is how long a host that is recorded as powered on may be unreachable before it is powered on once
+	// more. When Pacemaker reboots a host, it ignores a fence device's failure to power the host on and proceeds to the
+	// hook, which records the host as on (seen on 2.1.5).
+	powerOnTimeout = 5 * time.Minute
+	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after rpc_response_timeout,
+	// which is a minute by default.
+	migrationTimeout = 5 * time.Minute
+	// blockingQueueRetryInterval is the interval between attempts to delete the queue of a host that waits for that.
+	blockingQueueRetryInterval = time.Minute
+)
+
+// planPowerOn powers on an evacuated host, if the operator's policy allows that.
+func (h *State) planPowerOn() Step {
+	switch {
+	case h.admitRequested(): // the operator overrules the policy
+	case h.ShutDown:
+		return h.wait(wasShutDown(h.Record))
+	case h.Settings.KeepOff:
+		return h.wait(manualPowerOn(h.Host, h.NodeName()))
+	case h.View.Maintenance:
+		return h.waitQuietly(powerInMaintenance())
+	case h.IsColdStart() && h.LeftAlone != "":
+		return h.wait(notPoweredOn(h.Record, h.LeftAlone))
+	}
+	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
+		return wait
+	}
+	if h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval {
+		return Step{}
+	}
+	if wait, blocked := h.awaitSafeStart(); blocked {
+		return wait
+	}
+	next := h.WithOwner(h.Self, h.Now)
+	if h.InstancesWait() {
+		next.PoweredOnIn = h.Gen
+	}
+	return Step{Next: next, Action: PowerOn}
+}
+
+// awaitsRelease reports whether the host's gate may be waiting for a supervisor. The conditions of a start are checked
+// as late as possible: when the gate reports that it holds. Without a cluster node it cannot report.
+func (h *State) awaitsRelease() bool {
+	switch {
+	case !h.Unreleased, h.ComputeProven:
+		return false
+	case !h.isSwitchable():
+		return true
+	case h.DuplicateOf != "": // only the other record tracks the host's power and heartbeats
+		return h.gateWaits()
+	case h.Power == record.PowerOff:
+		return false
+	case h.gateWaits():
+		return true
+	case h.ComputeAlive, !h.UnreachableSince.IsZero():
+		return false
+	}
+	// A gate does not report if it has opened before in this boot, and may be unable to.
+	return h.admitRequested() || h.isLive() && h.isComputeOverdue()
+}
+
+// planRelease opens the gate of an evacuated host that nova-evac has not powered on. No policy applies: somebody wants
+// the host on.
+func (h *State) planRelease() Step {
+	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
+		return wait
+	}
+	if wait, blocked := h.awaitSafeStart(); blocked {
+		return wait
+	}
+	return h.claimFor(ReleaseGate)
+}
+
+// awaitQueuedRebuilds blocks a start while the host's queue may hold a rebuild of an instance that has yet to move. An
+// operator's admit waits only while that instance is being rebuilt elsewhere.
+func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
+	switch {
+	case !h.admitRequested():
+		cause := h.queuedRebuild()
+		if cause.IsZero() {
+			return Step{}, false
+		}
+		return h.waitQuietly(cause), true
+	case h.retriedRebuild().IsZero():
+		return Step{}, false
+	case h.requiresPurge():
+		return Step{}, true // another status would undo the operator's confirmation of the purge
+	}
+	return h.wait(h.retriedRebuild()), true
+}
+
+// awaitSafeStart checks the remaining conditions of a start, once it is this supervisor's turn, with a fresh view.
+func (h *State) awaitSafeStart() (wait Step, blocked bool) {
+	switch {
+	case !h.isOurTurn():
+		return Step{}, true
+	case !h.Fresh:
+		return Step{Query: QueryCluster}, true
+	case h.Phase == record.Returning && h.Power == record.PowerOff: // an operator admits a host that was never evacuated
+		if outbound := h.outboundEvacuation(); !outbound.IsZero() {
+			return h.wait(outbound), true
+		}
+	case h.hasForeignEvacuations():
+		return h.reopenForOthers(), true
+	case h.hasLateArrivals():
+		return Step{Next: h.Reopened(h.Now), Warn: true,
+			Log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}, true
+	}
+	switch {
+	case !h.inboundMigration().IsZero():
+		return h.wait(h.inboundMigration()), true
+	case !h.mayHaveQueuedRPCs() || h.queuedRPC().IsZero():
+		return Step{}, false
+	case h.deletionIsDue():
+		return h.claimFor(DeleteQueues), true
+	}
+	return withoutRequest(h.wait(h.queuedRPC())), true
+}
+
+// deletionIsDue reports whether this supervisor can try to delete the host's queue, and has not just done so.
+func (h *State) deletionIsDue() bool {
+	return h.HasBroker && h.isSwitchable() &&
+		h.Now.Sub(h.Tried.Deletion) >= blockingQueueRetryInterval
+}
+
+// mayHaveQueuedRPCs reports whether a user's RPC message may be queued for the host. The queue counts as empty if it was
+// deleted or purged under the last claim, or if an operator admits the host after the record required a purge.
+func (h *State) mayHaveQueuedRPCs() bool {
+	return !h.QueuePurged() && !(h.admitRequested() && h.requiresPurge())
+}
+
+// requiresPurge reports whether the record instructs an operator to purge the host's RPC queue. The record keeps that
+// status until nova-compute may start, whatever else blocks the host.
+func (h *State) requiresPurge() bool {
+	stopped := h.Power == record.PowerOff || h.Unreleased
+	return stopped && h.Status.Reason == record.ReasonQueuedRPC && !h.QueuePurged()
+}
+
+// inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
+// interrupted. Nova then has the instance on this host, and its guest is gone.
+func (h *State) inboundMigration() blocker {
+	if h.Now.Sub(h.FencedAt) > migrationTimeout {
+		return blocker{}
+	}
+	return h.resultOf(QueryInboundMigrations).Blocker
+}
+
+// reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party
+// requested them, or Nova's database was restored. Starting the host's nova-compute would destroy those instances.
+func (h *State) reopenForOthers() Step {
+	return Step{Next: h.Reopened(h.Now), Follows: h.newestForeignID(), Warn: true,
+		Log: "another client is evacuating instances that remained on the host: nova-evac follows them before it powers the host on"}
+}
+
+// powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
+// that was recorded or while an operator requests admit. Each supervisor powers such a host on once. Any other
+// unreachable host is not touched, because somebody may be working on the machine.
+func (h *State) powerOnFailed() bool {
+	neverResponded := h.UnreachableSince.Before(h.Updated)
+	policyAllows := !h.Settings.KeepOff && !h.ShutDown && !h.IsColdStart()
+	wanted := h.admitRequested() || neverResponded && policyAllows
+	return h.longUnreachable() && wanted && !h.View.Maintenance && h.Now.Sub(h.Updated) >= powerOnTimeout &&
+		!h.PoweredOnAgain
+}
+
+// longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
+func (h *State) longUnreachable() bool {
+	return h.Power == record.PowerOn && !h.ComputeAlive && !h.UnreachableSince.IsZero() && h.Now.Sub(h.UnreachableSince) >= powerOnTimeout
+}
+
+// planSecondPowerOn powers on a host for which powerOnFailed is true.
+func (h *State) planSecondPowerOn() Step {
+	switch {
+	case !h.Fresh:
+		return Step{Query: QueryCluster}
+	case h.hasForeignEvacuations():
+		return h.reopenForOthers()
+	}
+	s := h.claimFor(PowerOn)
+	s.Log = "the host is recorded as on, but is unreachable: powering it on again"
+	return s
+}

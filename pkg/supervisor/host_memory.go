@@ -1,0 +1,39 @@
+package supervisor
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.
+type hostMemory struct {
+	tried lifecycle.Attempts
+	// retried is the fencing after which this supervisor powered the host on although it was already recorded as on.
+	retried fencing
+	// stranded is the result of QueryStranded as of strandedCheckedAt, after the evacuation under strandedClaim.
+	stranded          lifecycle.Result
+	strandedCheckedAt time.Time
+	strandedClaim     string
+	// since is when each query first ran, provided that every poll since has run it too; see pendingFor.
+	since map[lifecycle.Query]time.Time
+	// down is the result of QueryDownInstances as of downCheckedAt. startable identifies the instances that a
+	// supervisor could start then, and restarted those for which this supervisor last repeated the return to service.
+	down                 lifecycle.Result
+	downCheckedAt        time.Time
+	startable, restarted string
+	// followed is the ID of the newest third-party evacuation for which the record was reopened.
+	followed int
+	// queueEmptyAt is the host's newest evacuation at the time its queue was last found free of users' RPC messages.
+	queueEmptyAt nova.Migration
+}
+
+// pendingFor returns for how long every poll has run q. Decide issues some queries only while a condition holds, so for
+// these it is how long the condition has held continuously.
+func (m *hostMemory) pendingFor(q lifecycle.Query, now time.Time) time.Duration {
+	if m.since[q].IsZero() {
+		m.since[q] = now
+	}
+	return now.Sub(m.since[q])
+}
