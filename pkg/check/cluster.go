@@ -9,6 +9,7 @@ import (
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // checkCluster runs all checks of Pacemaker's configuration and state.
@@ -153,9 +154,6 @@ func (ck *checker) checkIgnoredFailure(c Cluster, topic Topic, device cibconfig.
 // as in the examples, it takes about 11 seconds.
 const maxDetectionTime = 30 * time.Second
 
-// defaultTimeout is the timeout of an operation if the configuration has none (Pacemaker, CRM_DEFAULT_OP_TIMEOUT_S).
-const defaultTimeout = "20s"
-
 // checkConnection checks how the cluster detects the failure of a remote node.
 func (ck *checker) checkConnection(c cibconfig.Config, name string) {
 	connection, _ := c.Primitive(name)
@@ -176,7 +174,7 @@ func (ck *checker) checkConnection(c cibconfig.Config, name string) {
 		return
 	}
 	interval, _ := cibconfig.Duration(monitor.Interval)
-	timeout, _ := cibconfig.Duration(cmp.Or(monitor.Timeout, c.OpDefaults["timeout"], defaultTimeout))
+	timeout, _ := cibconfig.Duration(cmp.Or(monitor.Timeout, c.OpDefaults["timeout"], timing.OperationTimeout.String()))
 	if detection := interval + timeout; detection > maxDetectionTime {
 		ck.add(Hint, Timeout, name,
 			fmt.Sprintf("The cluster needs up to %v to detect its failure (monitor interval %v, timeout %v)",

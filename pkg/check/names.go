@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // computeHosts are the compute hosts, as far as they are known.
@@ -168,10 +169,6 @@ func (ck *checker) checkServices(f Facts) {
 	}
 }
 
-// staleServiceAge is the age of the last heartbeat at which a service may be a leftover of a removed host, as in
-// package hostname.
-const staleServiceAge = time.Hour
-
 // checkService checks one nova-compute service. heartbeatAge is the time since its last heartbeat.
 func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, heartbeatAge time.Duration) {
 	lastHeartbeat := "Its last heartbeat in Nova was at " + s.Updated.UTC().Format(time.RFC3339)
@@ -197,7 +194,7 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, h
 		ck.add(Warning, Down, s.Host,
 			"It was disabled when it failed, but nova-evac has no record of it: it accepts no instances",
 			"if it is running: 'openstack compute service set --enable "+s.Host+" nova-compute'")
-	case !s.Up && heartbeatAge > staleServiceAge:
+	case !s.Up && heartbeatAge > timing.StaleService:
 		ck.add(Warning, Heartbeats, s.Host, lastHeartbeat,
 			"if the host was decommissioned: 'openstack compute service delete "+s.ID+"'; otherwise start nova-compute")
 	case !s.Up:

@@ -3,12 +3,14 @@ package cibconfig
 import (
 	"cmp"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 const (
 	// StartTimeout is the longest that the start of a remote node's connection should take. Pacemaker begins no other
 	// recovery meanwhile. It is Pacemaker's default; pcs writes 60 s.
-	StartTimeout = 20 * time.Second
+	StartTimeout = timing.OperationTimeout
 	// startGap allows for the stop and the transition that follow a failed start, on a busy cluster.
 	startGap = 10 * time.Second
 )

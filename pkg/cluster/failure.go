@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Failure is when a remote node failed, as far as the monitor of its connection shows. The times are by the clock of
@@ -25,8 +26,6 @@ type Failure struct {
 func (f Failure) IsZero() bool { return f.Detected.IsZero() }
 
 const (
-	// defaultOperationTimeout applies if neither an operation nor op_defaults has a timeout (Pacemaker Explained).
-	defaultOperationTimeout = 20 * time.Second
 	// maxFencingTime is how long before a fencing its cause may have been detected. It allows for a grace period and
 	// for the retries of a fence device. An older failure may belong to another outage.
 	maxFencingTime = 15 * time.Minute
@@ -119,5 +118,5 @@ func (h FailureHistory) monitorTimeout(p cibconfig.Primitive, interval time.Dura
 		}
 	}
 	timeout, _ := cibconfig.Duration(configured)
-	return cmp.Or(timeout, defaultOperationTimeout)
+	return cmp.Or(timeout, timing.OperationTimeout)
 }

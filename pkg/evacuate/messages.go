@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Messages returns the operator's status messages for a plan, the most important first. Nothing parses them.
@@ -59,9 +60,6 @@ func forceDown(host string) string {
 	return "openstack compute service set --down " + host + " nova-compute"
 }
 
-// BootTimeout is an upper bound on the time that a host needs to boot and start its services.
-const BootTimeout = 15 * time.Minute
-
 // splitBrainMessage describes the risk from a host that is powered on while instances still have to move off it. It
 // returns the zero Message if there is no such risk.
 func splitBrainMessage(plan Plan, s Situation) record.Message {
@@ -85,10 +83,10 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute is running.",
 		)
-		if s.History.SinceFencing() > BootTimeout { // each write of the record restarts the timeout of a message
+		if s.History.SinceFencing() > timing.MaxBoot { // each write of the record restarts the timeout of a message
 			return m.Requiring("Check its console. If it is not booting: nova-evac host --fence " + host)
 		}
-		return m.Unless(BootTimeout, "nova-evac host --fence "+host)
+		return m.Unless(timing.MaxBoot, "nova-evac host --fence "+host)
 	}
 	if plan.Held == 0 {
 		return record.Message{
@@ -312,7 +310,8 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case StaleRequest:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
 			fmt.Sprintf("%s is booting, and may still have an old request to rebuild %s.", inst.StaleRequestOn, name),
-			"To avoid split brain, the instance waits until that host is in service, for at most 15 minutes.",
+			fmt.Sprintf("To avoid split brain, the instance waits until that host is in service, for at most %.0f minutes.",
+				timing.MaxBoot.Minutes()),
 		)
 	}
 	return failureMessage(i, inst, s)

@@ -1,13 +1,13 @@
 package history
 
-import "time"
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
+)
 
 // All time limits on which the interpretation of Nova's records depends.
 const (
-	// clockMargin covers the truncation to whole seconds in Nova's created_at, in the Date header that gives the skew,
-	// and in the since key of nova-evac's record.
-	clockMargin = 3 * time.Second
-
 	// arrivalsMargin is how long before the fencing an evacuation may be dated and still be verified. A process that has
 	// just started may know only the clock of one nova-api, and that may be ahead of the one that dates the record. An
 	// evacuation that really began so shortly before the fencing is worth verifying too.
@@ -22,9 +22,8 @@ const (
 	unlistedTaskMaxAge = 30 * time.Second
 
 	// schedulerTimeout is the age at which the events of an evacuation are fetched if no destination has started it.
-	// The conductor waits that long for the scheduler (rpc_response_timeout, by default a minute). Then it gives up,
-	// which only an event shows.
-	schedulerTimeout = time.Minute
+	// The conductor waits that long for the scheduler, and then gives up, which only an event shows.
+	schedulerTimeout = timing.RPCResponseTimeout
 
 	// redeliveryTimeout is how long to wait for a forced-down destination that has not started an evacuation. The RPC
 	// message remains in the destination's queue. A cluster may power a fenced host on immediately, and its
@@ -32,14 +31,12 @@ const (
 	// both hosts rebuild it.
 	//
 	// At first the message may be in no queue: it was delivered just after the host lost power, or while its
-	// nova-compute was stopping. RabbitMQ redelivers it once that connection has been idle for at most three one-minute
-	// intervals (rabbit_heartbeat.erl; oslo.messaging, heartbeat_timeout_threshold). Another half minute lets
+	// nova-compute was stopping. RabbitMQ redelivers it once it has closed that connection. Another half minute lets
 	// nova-compute consume it.
-	redeliveryTimeout = 210 * time.Second
-
-	// bootTimeout replaces redeliveryTimeout if the destination has been powered on by then. It consumes the message as
-	// soon as it has booted and its nova-compute starts.
-	bootTimeout = 15 * time.Minute
+	//
+	// timing.MaxBoot replaces this limit if the destination has been powered on by then. It consumes the message as soon
+	// as it has booted and its nova-compute starts.
+	redeliveryTimeout = timing.BrokerDisconnect + 30*time.Second
 
 	// conductorTimeout is how long to wait for the conductor to process an evacuation whose destination is dead. A
 	// frozen conductor executes its requests when it resumes (seen on Nova 26.2).
@@ -55,10 +52,6 @@ const (
 	// hostUpdateTimeout is how long Nova may take from the end of a rebuild's task to the change of
 	// the instance's host (nova/compute/manager.py, rebuild_instance).
 	hostUpdateTimeout = 30 * time.Second
-
-	// serviceDownTime is how long the scheduler may still choose a host whose heartbeats have stopped: Nova's
-	// service_down_time, by default a minute, plus a margin.
-	serviceDownTime = 90 * time.Second
 
 	// refencingWindow is how long before a fencing an evacuation may have begun and still explain the state of an
 	// instance. A host that is fenced a second time was evacuated, or was being evacuated, not long before.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Time is a point in time on Nova's clock, like every timestamp in Nova's API. A controller's time is converted by a
@@ -163,23 +164,23 @@ func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
 func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-refencingWindow)) }
 
 // Earliest returns the earliest timestamp that a Nova record created after the fencing can have.
-func (f FencingTime) Earliest() Time { return f.from.Add(-clockMargin) }
+func (f FencingTime) Earliest() Time { return f.from.Add(-timing.ClockMargin) }
 
 // FirstPossiblyBefore reports whether the record's first fencing may precede t. The host may have booted between its
 // first and its last fencing. It is false for the zero FencingTime.
 func (f FencingTime) FirstPossiblyBefore(t Time) bool {
-	return !f.first.IsZero() && !t.Before(f.first.Add(-clockMargin))
+	return !f.first.IsZero() && !t.Before(f.first.Add(-timing.ClockMargin))
 }
 
 // CertainlyBefore reports whether the fencing certainly precedes t.
 func (f FencingTime) CertainlyBefore(t Time) bool { return f.CertainlyBeforeBy(0, t) }
 
 // PossiblyBefore reports whether the fencing may precede t.
-func (f FencingTime) PossiblyBefore(t Time) bool { return t.After(f.from.Add(clockMargin)) }
+func (f FencingTime) PossiblyBefore(t Time) bool { return t.After(f.from.Add(timing.ClockMargin)) }
 
 // CertainlyBeforeBy reports whether the fencing certainly precedes t by more than d.
 func (f FencingTime) CertainlyBeforeBy(d time.Duration, t Time) bool {
-	return t.After(f.to.Add(d + clockMargin))
+	return t.After(f.to.Add(d + timing.ClockMargin))
 }
 
 // RecordsSince returns the time, on Nova's clock, from which the host's evacuation records must be listed. It precedes

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 const (
-	// HeartbeatTimeout is how long a heartbeat counts as recent if the heartbeat interval is unknown. Nova's
-	// report_interval is 10 seconds by default.
-	HeartbeatTimeout = time.Minute
+	// HeartbeatTimeout is how long a heartbeat counts as recent if the heartbeat interval is unknown.
+	HeartbeatTimeout = timing.ServiceDownTime
 	// longestInterval is the longest report_interval that Heartbeats supports. Large clouds use a minute.
 	longestInterval = 5 * time.Minute
 	// aliveSpan is the minimum time that heartbeats must span to prove a nova-compute alive.

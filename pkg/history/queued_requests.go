@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file has the rules for a rebuild request in the RPC queue of a dead destination. That host's nova-compute
@@ -17,7 +18,7 @@ import (
 //	has had its queue deleted since         nothing
 //	is kept off, or held by its gate        keptOffTimeout after the request was sent
 //	may boot by itself                      redeliveryTimeout after the request was sent
-//	is on, and nothing holds nova-compute   bootTimeout, or the host's return to service
+//	is on, and nothing holds nova-compute   timing.MaxBoot, or the host's return to service
 
 // QueuedRebuild is the request of an evacuation in the RPC queue of a host.
 type QueuedRebuild struct {
@@ -104,9 +105,9 @@ func (r *reader) queueTimeout(host string) time.Duration {
 	case r.KeptOff[host] && r.dead(host):
 		return keptOffTimeout
 	case r.PoweredOn[host]:
-		return bootTimeout
+		return timing.MaxBoot
 	case r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host):
-		return bootTimeout // for a host of another cluster, only its heartbeats show whether it is powered on
+		return timing.MaxBoot // for a host of another cluster, only its heartbeats show whether it is powered on
 	}
 	return redeliveryTimeout
 }
@@ -117,7 +118,7 @@ func (r *reader) bootingTarget(i Instance) string {
 	for _, e := range i.Evacuations {
 		since, on := r.PoweredOnSince[e.Target]
 		queued := e.Source == r.Host && e.Status == nova.StatusAccepted && !e.begun() && !r.dropped(e)
-		if queued && on && r.Now.Sub(since) < bootTimeout && r.services[e.Target].OutOfService() {
+		if queued && on && r.Now.Sub(since) < timing.MaxBoot && r.services[e.Target].OutOfService() {
 			return e.Target
 		}
 	}
@@ -136,13 +137,13 @@ func (r *reader) staleRequestOn(i Instance) string {
 	}
 	// The wait counts from the first request. If each retry renewed it, an instance that keeps failing would wait for as
 	// long as any host stays out of service, and its failures would never reach an operator.
-	repeated := requests > 1 && oldest < bootTimeout
+	repeated := requests > 1 && oldest < timing.MaxBoot
 	pending, recent, source := false, false, ""
 	for _, e := range i.Evacuations {
 		if e.Source == r.Host && !repeated {
 			continue
 		}
-		recent = recent || r.age(e) < bootTimeout
+		recent = recent || r.age(e) < timing.MaxBoot
 		if r.fenced.recent(e) && (e.Status == nova.StatusAccepted || e.unclaimed() && e.Dest == "" || r.justClaimed(e)) {
 			pending, source = true, e.Source
 		}

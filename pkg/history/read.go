@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // reader is an indexed Snapshot, with all times converted to Nova's clock.
@@ -128,7 +129,7 @@ func (r *reader) sinceFencing(e Evacuation) bool { return e.Source == r.Host && 
 // startedSince reports whether an evacuation from the host began after both the fencing and t. t is on the controller's
 // clock, and may be zero.
 func (r *reader) startedSince(e Evacuation, t time.Time) bool {
-	return r.sinceFencing(e) && (t.IsZero() || !e.Created.Before(r.Clock.Time(t).Add(-clockMargin)))
+	return r.sinceFencing(e) && (t.IsZero() || !e.Created.Before(r.Clock.Time(t).Add(-timing.ClockMargin)))
 }
 
 // needsInspection reports whether an instance is in error or busy, may be so, or may be off.
@@ -285,7 +286,7 @@ func (r *reader) messageLost(e Evacuation) bool {
 // startedBetween reports whether e was created after sent, and was started on host before fetched.
 func startedBetween(e Evacuation, host string, sent, fetched Time) bool {
 	started := e.Status == nova.StatusPreMigrating || e.Status == nova.StatusDone
-	return e.Dest == host && started && e.Created.After(sent.Add(clockMargin)) && fetched.Sub(e.Updated) > clockMargin
+	return e.Dest == host && started && e.Created.After(sent.Add(timing.ClockMargin)) && fetched.Sub(e.Updated) > timing.ClockMargin
 }
 
 // endedInError reports whether the instance itself shows that its evacuation is over. When a rebuild fails, Nova clears
@@ -379,11 +380,11 @@ func (r *reader) startedAfterFencing(e Evacuation) bool {
 }
 
 // recentlyHeard reports whether a host's nova-compute may still be running: no other service's last heartbeat is more
-// than serviceDownTime newer than its own. Heartbeats advance updated_at even while a service is forced down.
+// than timing.DownDetection newer than its own. Heartbeats advance updated_at even while a service is forced down.
 func (r *reader) recentlyHeard(host string) bool {
 	last := Stamp(r.services[host].Updated)
 	for _, other := range r.Services {
-		if Stamp(other.Updated).Sub(last) > serviceDownTime {
+		if Stamp(other.Updated).Sub(last) > timing.DownDetection {
 			return false
 		}
 	}
@@ -422,7 +423,7 @@ func (r *reader) allocatedOnDeadHosts(e Evacuation) bool {
 // given time. An instance keeps its allocation on its previous host until nova-compute runs there again, and a host
 // that was already dead cannot be the destination.
 func (r *reader) staleAllocation(host string, accepted Time) bool {
-	return r.dead(host) && Stamp(r.services[host].Updated).Before(accepted.Add(-serviceDownTime))
+	return r.dead(host) && Stamp(r.services[host].Updated).Before(accepted.Add(-timing.DownDetection))
 }
 
 // dead reports whether a host is forced down and not known to be possibly running. Nova then assumes that the host is

@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // matchRank is how closely two names match; lower is better.
@@ -63,10 +64,6 @@ func Short(name string) string {
 	short, _, _ := strings.Cut(name, ".")
 	return short
 }
-
-// staleAfter is how long before a fencing a nova-compute must have sent its last heartbeat for its service to count
-// as stale. A failed host is fenced within minutes.
-const staleAfter = time.Hour
 
 // MatchState is the outcome of resolving a name to a Nova host.
 type MatchState int
@@ -174,14 +171,14 @@ func (c Directory) Fenced(name string, at time.Time) Match {
 	return m
 }
 
-// longDown reports whether a nova-compute stopped sending heartbeats more than staleAfter before a fencing. It is
+// longDown reports whether a nova-compute stopped sending heartbeats more than timing.StaleService before a fencing. It is
 // false for a service that nova-evac disabled: nova-evac has handled the host under this name, and that request set
 // updated_at.
 func (c Directory) longDown(s nova.Service, fenced time.Time) bool {
 	if fenced.IsZero() || s.Partial || s.Up || s.DisabledByUs() || s.Updated.IsZero() {
 		return false
 	}
-	return c.Clock.Time(fenced).Sub(history.Stamp(s.Updated)) > staleAfter
+	return c.Clock.Time(fenced).Sub(history.Stamp(s.Updated)) > timing.StaleService
 }
 
 // Distinct returns one service per host name, preferring the most recently updated. Duplicates arise when a host is

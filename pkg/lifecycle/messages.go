@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // blocker explains to an operator why a step for a host cannot be taken. The zero value means that nothing blocks it.
@@ -94,13 +94,13 @@ func notMember(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s has not returned: it is not online in the cluster.", node),
 		"It returns to service automatically when it is.",
-	).Unless(evacuate.BootTimeout, "check its power and its pacemaker_remote.")
+	).Unless(timing.MaxBoot, "check its power and its pacemaker_remote.")
 }
 
 // awaitsCompute is notMember and NotStarted for a host that was not evacuated.
 func awaitsCompute(host string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
-		"Its guests are started when it is.").Unless(evacuate.BootTimeout, "check the host's console.")
+		"Its guests are started when it is.").Unless(timing.MaxBoot, "check the host's console.")
 }
 
 // NotStarted reports that the host's nova-compute does not run.
@@ -108,7 +108,7 @@ func NotStarted(host string) record.Message {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s has not returned: its nova-compute is not running.", host),
 		"The host returns to service automatically when it is.",
-	).Unless(evacuate.BootTimeout, "start nova-compute on the host.")
+	).Unless(timing.MaxBoot, "start nova-compute on the host.")
 }
 
 // evacuationsOpen reports that the evacuations of these instances are not completed in Nova.
@@ -190,7 +190,7 @@ func InstancesWait(r record.Record) record.Message {
 func awaitsBoot(r record.Record) blocker {
 	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s was powered on, and does not respond yet.", r.NodeName()),
 		fmt.Sprintf("After %s it is fenced again, and its instances are retried; 'nova-evac hold %s' prevents that.",
-			record.FormatDuration(evacuate.BootTimeout), r.Host))
+			record.FormatDuration(timing.MaxBoot), r.Host))
 }
 
 func fencingForNoBoot(node string) blocker {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file decides when the nova-compute of an evacuated host may start. A start executes every message in the host's
@@ -18,9 +19,8 @@ const (
 	// more. When Pacemaker reboots a host, it ignores a fence device's failure to power the host on and proceeds to the
 	// hook, which records the host as on (seen on 2.1.5).
 	powerOnTimeout = 5 * time.Minute
-	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after rpc_response_timeout,
-	// which is a minute by default.
-	migrationTimeout = 5 * time.Minute
+	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after one RPC timeout.
+	migrationTimeout = 5 * timing.RPCResponseTimeout
 	// blockingQueueRetryInterval is the interval between attempts to delete the queue of a host that waits for that.
 	blockingQueueRetryInterval = time.Minute
 )

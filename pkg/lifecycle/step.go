@@ -3,9 +3,9 @@ package lifecycle
 import (
 	"cmp"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Step is the output of Decide: a query to run first, or the next record and the action to take for the host. The zero
@@ -80,7 +80,7 @@ func (h *State) instancesDown() blocker {
 	}
 	// Each attempt to power the host on updates the record, and so restarts the timeout of its status.
 	stalled := h.Now.Sub(h.Updated) >= powerOnTimeout || h.Status.Urgency == record.ActionRequired && !h.Status.IsZero()
-	if stalled && h.longUnreachable() && h.Now.Sub(h.FencedAt) >= evacuate.BootTimeout && !down.NeedsOperator() {
+	if stalled && h.longUnreachable() && h.Now.Sub(h.FencedAt) >= timing.MaxBoot && !down.NeedsOperator() {
 		return down.Requiring("Check the console of " + h.Host + ", which does not respond.")
 	}
 	return down

@@ -6,8 +6,8 @@ import "time"
 // first one may be cut off from Nova without knowing it.
 const TurnDelay = 30 * time.Second
 
-// maxTurnGap is how long a task may go unseen before it counts as a new one: three rounds of the loops that take turns.
-const maxTurnGap = 15 * time.Second
+// MaxTurnGap is how long a task may go unseen before it counts as a new one: three rounds of the loops that take turns.
+const MaxTurnGap = 15 * time.Second
 
 // Turns staggers the tasks that any supervisor could do, so that normally only one does them. The zero value is the first
 // supervisor's. It is not safe for concurrent use.
@@ -28,7 +28,7 @@ type pendingTask struct {
 // and each other one if the task is still pending when its turn comes.
 func (t *Turns) IsOurTurn(host string, task any, now time.Time) bool {
 	d := t.due[host]
-	if d.task != task || now.Sub(d.seen) > maxTurnGap {
+	if d.task != task || now.Sub(d.seen) > MaxTurnGap {
 		d = pendingTask{task: task, since: now}
 	}
 	d.seen = now

@@ -10,13 +10,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file turns the facts of one poll into what later polls can no longer see. It does no I/O.
 
-// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off. Nova's
-// report_interval is 10 seconds by default.
-const missedBeats = 25 * time.Second
+// missedBeats is the age of a heartbeat at which its host's machine is probed while fencing is off.
+const missedBeats = 5 * timing.ReportInterval / 2
 
 // maxProbeGap is the longest time between two failed probes of one series. A machine may be on for that long, unseen.
 const maxProbeGap = 2 * time.Minute

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // State is what a Monitor shares with its supervisor.
@@ -96,9 +97,9 @@ type Options struct {
 
 // The intervals between polls. A change of the cluster or of Nova's services also starts one.
 const (
-	// minInterval applies however many alerts arrive, and for the time settling after the end of a fencing, which the
+	// minInterval applies however many alerts arrive, and for timing.AlertSettling after the end of a fencing, which the
 	// cluster may not show yet.
-	minInterval, settling = 500 * time.Millisecond, 3 * time.Second
+	minInterval = 500 * time.Millisecond
 	// urgentInterval applies while instances may be down, or evidence is awaited.
 	urgentInterval = 5 * time.Second
 	// busyInterval applies after a change, and if this node may get no alert of one. It is also the maximum age of the
@@ -225,14 +226,14 @@ func (m *Monitor) Run(ctx context.Context) {
 		if m.fencingEnded.Swap(false) {
 			lastAlert = began
 		}
-		err := m.poll(ctx, woken || began.Sub(lastAlert) < settling+minInterval)
+		err := m.poll(ctx, woken || began.Sub(lastAlert) < timing.AlertSettling+minInterval)
 		if err != nil && !failing && ctx.Err() == nil {
 			m.Log.Warnf("check the hosts that have no record: %v; retrying", err)
 		}
 		failing = err != nil
 		delay := m.nextDelay()
 		switch {
-		case m.Now().Sub(lastAlert) < settling:
+		case m.Now().Sub(lastAlert) < timing.AlertSettling:
 			delay = minInterval
 		case failing:
 			delay = urgentInterval

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Secret is a password or similar value. It is printed, logged and marshalled as "***", or as "" if empty. Only
@@ -34,7 +36,7 @@ func (s Secret) stars() string {
 const (
 	// DefaultTimeout limits each HTTP request. It exceeds the 60 s that nova-api itself waits for another service or
 	// for a cell that is down; Nova 26.2 then responds after 60.0 to 60.5 s.
-	DefaultTimeout = 75 * time.Second
+	DefaultTimeout = timing.RPCResponseTimeout + 15*time.Second
 	// DefaultDomain is the Keystone domain of user and project if none is named. fence_compute has the same default.
 	DefaultDomain = "Default"
 )

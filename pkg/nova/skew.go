@@ -3,6 +3,8 @@ package nova
 import (
 	"sync"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Skew is how far Nova's clocks are ahead of the local clock; it is negative if they are behind. It is a range, from
@@ -30,9 +32,6 @@ func (s *Skew) add(sample time.Duration) { s.Min, s.Max = min(s.Min, sample), ma
 // skewWindow is the minimum time for which a sample is kept. Samples expire after at most twice that, because a
 // clock may be adjusted.
 const skewWindow = 5 * time.Minute
-
-// heartbeatInterval is nova-compute's default heartbeat interval (nova/conf/service.py, report_interval).
-const heartbeatInterval = 10 * time.Second
 
 // skewTracker keeps the skew samples of the last few minutes. Samples come from the Date header of Nova's responses.
 // uwsgi without a proxy sends no such header; then the nova-computes' heartbeats are used, since Nova's clock cannot
@@ -89,7 +88,7 @@ func (s *skewTracker) now() Skew {
 		all.add(s.older.Max)
 	}
 	if !s.dated {
-		return Skew{all.Max, all.Max + heartbeatInterval, true}
+		return Skew{all.Max, all.Max + timing.ReportInterval, true}
 	}
 	return all
 }

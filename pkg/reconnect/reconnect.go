@@ -21,6 +21,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 const (
@@ -31,9 +32,9 @@ const (
 	// It has to be well below the 5 s after which the start of a connection fails.
 	blockedAfter = time.Second
 
-	// urgentTick is the poll interval while a connection may have to be paused, and for settling after an
+	// urgentTick is the poll interval while a connection may have to be paused, and for timing.AlertSettling after an
 	// alert: corosync may show a loss a moment later. pausedTick is the interval while one is paused.
-	urgentTick, settling, pausedTick = 250 * time.Millisecond, 3 * time.Second, 2 * time.Second
+	urgentTick, pausedTick = 250 * time.Millisecond, 2 * time.Second
 	// idleTick is the poll interval of the membership where alerts arrive, noAlertsTick where none do.
 	idleTick, noAlertsTick = 5 * time.Minute, time.Second
 )
@@ -132,7 +133,7 @@ func (w *Watcher) poll(ctx context.Context) (time.Duration, error) {
 		return noAlertsTick, err
 	}
 	alerted := w.alerted.Load()
-	recent := alerted != nil && w.now().Sub(*alerted) < settling
+	recent := alerted != nil && w.now().Sub(*alerted) < timing.AlertSettling
 	if slices.ContainsFunc(w.members, func(id string) bool { return !slices.Contains(m.IDs, id) }) {
 		w.active = true
 		w.forget(func(h *watched) bool { return h.state() != unanswered })

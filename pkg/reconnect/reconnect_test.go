@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Results of compute-1's connection on a controller, as Pacemaker 2.1.5 records them.
@@ -227,7 +229,7 @@ func TestPollIsRareWhileAlertsArrive(t *testing.T) {
 	next(noAlertsTick)
 	s.watcher.Alerted()
 	next(urgentTick)
-	s.now = s.now.Add(settling)
+	s.now = s.now.Add(timing.AlertSettling)
 	next(idleTick)
 	s.found = answered
 	s.loseController() // without an alert

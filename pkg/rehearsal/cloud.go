@@ -8,12 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-)
-
-// Nova's defaults of report_interval and service_down_time.
-const (
-	reportInterval  = 10 * time.Second
-	serviceDownTime = time.Minute
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // cloud is an in-memory copy of the real cloud. Each evacuation takes Facts.Rebuild, and fails only for lack of
@@ -102,11 +97,11 @@ func (c *cloud) service(h *host) nova.Service {
 	if !h.died.IsZero() && h.died.Before(heartbeat) {
 		heartbeat = h.died
 	}
-	heartbeat = heartbeat.Truncate(reportInterval)
+	heartbeat = heartbeat.Truncate(timing.ReportInterval)
 	if heartbeat.After(s.Updated) {
 		s.Updated = heartbeat
 	}
-	s.Up = !s.ForcedDown && c.now().Sub(heartbeat) <= serviceDownTime
+	s.Up = !s.ForcedDown && c.now().Sub(heartbeat) <= timing.ServiceDownTime
 	return s
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Nova is the part of nova.Client that a report uses.
@@ -27,9 +28,6 @@ type Nova interface {
 }
 
 const (
-	// clockMargin is how long before the fencing Nova may date something that happened after it. Timestamps are whole
-	// seconds, and synchronized clocks differ by a second or two.
-	clockMargin = 3 * time.Second
 	// maxEvacuationGap separates fencings that only Nova's records show: two evacuations that are further apart belong
 	// to different fencings.
 	maxEvacuationGap = time.Hour
@@ -63,7 +61,7 @@ func Gather(ctx context.Context, n Nova, service nova.Service, f Fencing, now fu
 func (f Facts) window() (since, until time.Time) {
 	if !f.Fencing.Since.IsZero() || len(f.Migrations) > 0 {
 		at, _ := f.fencedAt()
-		since = at.Add(-clockMargin)
+		since = at.Add(-timing.ClockMargin)
 	}
 	if f.Fencing.Superseded {
 		until = f.toNovaClock(f.Fencing.Until)
@@ -118,7 +116,7 @@ func (f *Facts) correctStaleJournal(all []nova.Migration) {
 	}
 	switch {
 	case stale && old.ByNumber:
-		f.Fencing.Superseded, f.Fencing.Until = true, cmp.Or(old.Until, next.Add(-clockMargin))
+		f.Fencing.Superseded, f.Fencing.Until = true, cmp.Or(old.Until, next.Add(-timing.ClockMargin))
 	case stale:
 		f.Fencing = Fencing{Here: old.Here, History: old.History, Verifications: old.Verifications}
 	}
@@ -163,7 +161,7 @@ func endedBefore(m nova.Migration, at time.Time) bool {
 func (f *Facts) useFencingHistory() {
 	for _, at := range f.Fencing.History {
 		if n := len(f.Migrations); n > 0 {
-			if before := f.Migrations[n-1].Created.Add(clockMargin).Sub(at); before < 0 || before >= maxEvacuationGap {
+			if before := f.Migrations[n-1].Created.Add(timing.ClockMargin).Sub(at); before < 0 || before >= maxEvacuationGap {
 				continue
 			}
 		}
@@ -251,7 +249,7 @@ func (c *candidate) fetch(ctx context.Context, n Nova, f Facts) error {
 	}
 	if f.mayHaveNewInstances() && c.firstAttempt.IsZero() {
 		fenced, _ := f.fencedAt()
-		c.arrivedLater = c.arrivedAfter(fenced.Add(clockMargin))
+		c.arrivedLater = c.arrivedAfter(fenced.Add(timing.ClockMargin))
 	}
 	// Until its first power sync, Nova shows a guest as active that the fencing has powered off. The record is kept until
 	// those guests run. Without an answer from the hypervisor, Nova's state counts.
@@ -269,7 +267,7 @@ func (c *candidate) fetchActions(ctx context.Context, n Nova, f Facts) error {
 	if attempted || !f.mayHaveNewInstances() {
 		since, until := f.window()
 		if attempted && c.firstAttempt.Before(since) {
-			since = c.firstAttempt.Add(-clockMargin) // it was in progress when the host was fenced again
+			since = c.firstAttempt.Add(-timing.ClockMargin) // it was in progress when the host was fenced again
 		}
 		err := withRetries(func() (err error) { c.evacuations, err = n.EvacuateActions(ctx, c.id, since); return err })
 		if err != nil {
@@ -296,7 +294,7 @@ func (c *candidate) arrivedAfter(at time.Time) bool {
 		return c.onHost && c.server.Launched.After(at)
 	}
 	return slices.ContainsFunc(c.log, func(a nova.Action) bool {
-		afterDeparture := !c.laterAttempt.IsZero() && a.Started.After(c.laterAttempt.Add(-clockMargin))
+		afterDeparture := !c.laterAttempt.IsZero() && a.Started.After(c.laterAttempt.Add(-timing.ClockMargin))
 		return slices.Contains(placingActions, a.Name) && a.Started.After(at) && !afterDeparture
 	})
 }

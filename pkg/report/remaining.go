@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file determines the state of the instances that were not evacuated, and waited for their host.
@@ -76,7 +77,7 @@ func (b *builder) recoveryOf(server nova.Server) recovery {
 	restarted, stoppedByCrash := false, false
 	for _, a := range slices.Backward(sinceFencing) { // oldest first
 		switch {
-		case restarted, a.Started.Before(started.Add(-clockMargin)): // a request to a dead host has no effect
+		case restarted, a.Started.Before(started.Add(-timing.ClockMargin)): // a request to a dead host has no effect
 		case a.Name == "reboot", a.Name == "start":
 			if restarted = true; !started.IsZero() && soon(a) {
 				r.restarted = a.Started.Add(halfSecond)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/fence"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // maxDetectionTime is the longest that Pacemaker should take to detect a dead remote node. Only the monitor of its
@@ -113,7 +114,7 @@ func (b *builder) planMonitor(p cibconfig.Primitive) {
 				"Enable the monitor", p.ID)
 			return
 		}
-		const defaultTimeout = "20s" // Pacemaker's default
+		defaultTimeout := timing.OperationTimeout.String()
 		interval, intervalOK := cibconfig.Duration(op.Interval)
 		timeout, timeoutOK := cibconfig.Duration(cmp.Or(op.Timeout, b.cfg.OpDefaults["timeout"], defaultTimeout))
 		s.Done = intervalOK && timeoutOK && interval > 0 && interval+timeout <= maxDetectionTime

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // reconnect bans the remote nodes that are off, and unbans them as soon as their pacemaker_remote accepts connections.
@@ -80,7 +81,7 @@ func (w *watch) mayBeFencedManually(node string) bool {
 // mayBeRefenced reports whether a node will or may be fenced again; see record.Record.Refencing.
 func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
 	return w.s.Refence && slices.ContainsFunc(records, func(r cib.Stored) bool {
-		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.fencedBy(r.Record)) < minBootTime
+		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.fencedBy(r.Record)) < timing.MinBoot
 		return r.Err == nil && r.NodeName() == node && r.Unfinished() && (booting || r.Refenced == r.Gen)
 	})
 }

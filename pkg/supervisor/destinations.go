@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file tells an evacuation what the cluster knows about other compute hosts, and Nova does not.
@@ -21,9 +22,9 @@ const (
 	// destinationViewMaxAge how old its view of the cluster may be then. Only the controller that has a remote node's
 	// connection gets an alert of its loss.
 	destinationPollInterval, destinationViewMaxAge = time.Second, 2 * time.Second
-	// lostHostTimeout limits the wait for Nova to notice a lost host. It is more than Nova's default service_down_time.
-	// A host that is still up after it sends heartbeats, and can rebuild instances.
-	lostHostTimeout = 90 * time.Second
+	// lostHostTimeout limits the wait for Nova to notice a lost host. A host that is still up after it sends
+	// heartbeats, and can rebuild instances.
+	lostHostTimeout = timing.DownDetection
 )
 
 // watchDestinations keeps the view of the cluster and the probes of fenced hosts current while this supervisor has

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Power controls and probes the power state of compute hosts. *cluster.Power implements it.
@@ -34,11 +35,9 @@ const (
 	// probeInterval is the interval between probes of a host that is being evacuated. A booting machine is reachable
 	// long before its nova-compute starts.
 	probeInterval = time.Second
-	// minBootTime is the minimum time from powering a compute host on until its nova-compute starts guests.
-	minBootTime = 30 * time.Second
 	// gateReportTime is how long a host that has come on may take to report its gate: the cluster must connect to it
 	// first (five seconds, seen on Pacemaker 3.0.0). It is short because it delays the warning where there is no gate.
-	gateReportTime = minBootTime / 2
+	gateReportTime = timing.MinBoot / 2
 	// refenceMin and refenceMax limit the exponential backoff between attempts to fence a host again. The first
 	// attempts are urgent, because the host may still be booting.
 	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
@@ -199,7 +198,7 @@ func (e *evacuator) watchSource(ctx context.Context, probed chan<- struct{}) {
 // tooEarlyToBoot reports whether a host that is recorded as off was fenced too recently to have booted since. If its
 // machine is reachable anyway, it is still going down, or the fence device powered off another machine or none.
 func (s *Supervisor) tooEarlyToBoot(r record.Record) bool {
-	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < minBootTime/2
+	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < timing.MinBoot/2
 }
 
 // probeFirst takes the evacuation's first result from the probes that were sent while the claim was written. It sends new
@@ -326,7 +325,7 @@ func (e *evacuator) mayRefence() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
-	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < minBootTime
+	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < timing.MinBoot
 	progress := e.progress
 	// The guard or Nova may delay the first poll for longer than a boot takes, and a dead owner's requests do not wait
 	// for that poll.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // blocker explains to an operator why an action for a host cannot proceed. The zero value means that nothing blocks it.
@@ -183,7 +183,7 @@ func outboundEvacuations(count int, host string) blocker {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%d of its instances are being evacuated from %s to other hosts.", count, host),
 		"It returns to service when they have arrived.",
-	).Unless(evacuate.BootTimeout, "nova-evac host --fence "+host)
+	).Unless(timing.MaxBoot, "nova-evac host --fence "+host)
 }
 
 // Blockers of an evacuation that is claimed.
@@ -287,7 +287,7 @@ func wasPoweredOn(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s is evacuated, and was powered on.", node),
 		"It returns to service when it has booted and joined the cluster.",
-	).Unless(evacuate.BootTimeout, "check its console.")
+	).Unless(timing.MaxBoot, "check its console.")
 }
 
 func powerOnError(node string, err error) blocker {

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // probeHistory remembers the results of power probes. It is safe for concurrent use.
@@ -154,7 +155,7 @@ func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now tim
 	switch gap := now.Sub(before.last); {
 	case gap.Abs() < probeSpacing:
 		return
-	case gap >= minBootTime/2:
+	case gap >= timing.MinBoot/2:
 		before = probeFailures{since: now}
 	}
 	m.failures[node] = probeFailures{before.probes + 1, before.since, now}
@@ -166,13 +167,16 @@ func (m *probeHistory) isOff(node string, now time.Time) bool {
 	return !m.unreachableSince(node, now).IsZero()
 }
 
+// probeMaxAge is how long a failed probe shows that a machine is off.
+const probeMaxAge = timing.MinBoot / 2
+
 // unreachableSince returns since when all probes of a node have failed. It returns the zero time if the machine is on,
-// fewer than cluster.MinProbes have failed, or it was not probed in the last seconds.
+// fewer than cluster.MinProbes have failed, or it was not probed within probeMaxAge.
 func (m *probeHistory) unreachableSince(node string, now time.Time) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	series := m.failures[node]
-	if series.probes < cluster.MinProbes || now.Sub(series.last) >= minBootTime/2 {
+	if series.probes < cluster.MinProbes || now.Sub(series.last) >= probeMaxAge {
 		return time.Time{}
 	}
 	return series.since
@@ -210,12 +214,12 @@ func (m *probeHistory) wasOff(r record.Record) bool {
 	return !m.off[fencingOf(r)].IsZero()
 }
 
-// justOff reports whether the machine of a fenced host was off less than minBootTime ago, so that its nova-compute
+// justOff reports whether the machine of a fenced host was off less than timing.MinBoot ago, so that its nova-compute
 // cannot be running yet.
 func (m *probeHistory) justOff(r record.Record, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return now.Sub(m.off[fencingOf(r)]) < minBootTime
+	return now.Sub(m.off[fencingOf(r)]) < timing.MinBoot
 }
 
 // neverOff reports whether a fenced host appears to have kept running: it has been reachable ever since, or has not

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // inboundEvacuationTimeout is the longest that a host's return to service waits for an instance whose evacuation
@@ -86,7 +86,7 @@ func (w *watch) runQuery(ctx context.Context, h *lifecycle.State, now snapshot, 
 	case lifecycle.QueryStranded:
 		res, err = w.stranded(ctx, h)
 	case lifecycle.QueryBootOverdue:
-		res.OK = memory.pendingFor(q, w.s.Now()) >= evacuate.BootTimeout
+		res.OK = memory.pendingFor(q, w.s.Now()) >= timing.MaxBoot
 	case lifecycle.QueryColdStart:
 		res, err = w.s.coldStart(ctx, h.Record, h.Match.Service)
 	case lifecycle.QueryNoBootBlocker:

@@ -27,7 +27,7 @@ type Broker interface {
 	DeleteQueues(ctx context.Context, host, known string) (broker string, err error)
 }
 
-// deletionTimeout limits a deletion. With the age of the probe that found the host off, it is less than minBootTime.
+// deletionTimeout limits a deletion. With the age of the probe that found the host off, it is less than timing.MinBoot.
 const deletionTimeout = 10 * time.Second
 
 var errComputeMayRun = errors.New("its nova-compute may be running")

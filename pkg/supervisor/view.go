@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Maximum ages of a cached cluster view. An event invalidates every earlier view.
 const (
-	// For the period settling after an event, the cluster may not show its full effect yet, and is polled every
-	// settlingTick. On a busy machine it showed a fencing 0.7 s after the alert (seen on Pacemaker 2.1.5).
-	settling, settlingTick = 3 * time.Second, 100 * time.Millisecond
+	// settlingTick applies for timing.AlertSettling after an event.
+	settlingTick = 100 * time.Millisecond
 	// busyPollInterval applies while waiting for events of which this node gets no alert: another node's supervisor was
 	// stopped, or a remote node came online.
 	busyPollInterval = 10 * time.Second
@@ -47,7 +47,7 @@ func (v *viewCache) validFor(maxAge time.Duration, now time.Time) time.Duration 
 	switch {
 	case v.queriedAt.IsZero(), v.queriedAt.Before(v.event):
 		return 0
-	case v.queriedAt.Sub(v.event) < settling:
+	case v.queriedAt.Sub(v.event) < timing.AlertSettling:
 		maxAge = min(maxAge, max(settlingTick, viewLoadFactor*v.took))
 	case !v.alertsWork, fencesMember(v.view):
 		maxAge = min(maxAge, max(noAlertsPollInterval, viewLoadFactor*v.took))
@@ -104,7 +104,7 @@ func (v *viewCache) invalidate(alert bool, now time.Time) {
 func (v *viewCache) update(view cluster.View, queriedAt, now time.Time) (lost bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.alertsWork && !v.queriedAt.Before(v.event) && v.queriedAt.Sub(v.event) >= settling {
+	if v.alertsWork && !v.queriedAt.Before(v.event) && v.queriedAt.Sub(v.event) >= timing.AlertSettling {
 		for name, n := range view.Nodes {
 			before, known := v.view.Nodes[name]
 			lost = lost || known && !n.Remote && n.Online != before.Online

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -227,7 +227,7 @@ func (w *world) hungSince(began time.Time, host string) bool {
 	if hung.Before(began) {
 		return false
 	}
-	if time.Since(hung) > evacuate.BootTimeout {
+	if time.Since(hung) > timing.MaxBoot {
 		w.violate("%s was powered on in vain, and nobody has tried that again", host)
 		return false
 	}

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -77,8 +77,8 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 		return h.Skipped == len(ids) && strings.Contains(h.WaitingFor, "it is fenced again")
 	})
 	reached("to ask for an operator", 6*time.Minute, func(h status.Host) bool { return h.Urgency == record.ActionRequired })
-	reached("to be fenced again", evacuate.BootTimeout, func(h status.Host) bool { return h.Gen == 2 })
-	if after := time.Since(died); after < evacuate.BootTimeout {
+	reached("to be fenced again", timing.MaxBoot, func(h status.Host) bool { return h.Gen == 2 })
+	if after := time.Since(died); after < timing.MaxBoot {
 		c.Errorf("it was fenced again after %v, within its boot time", after)
 	}
 	reached("to stay off", 3*time.Minute, func(h status.Host) bool { return strings.Contains(h.WaitingFor, "It stays off") })

@@ -1,0 +1,29 @@
+package supervisor
+
+import (
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/test/inequality"
+)
+
+func TestTiming(t *testing.T) {
+	inequality.Less(t, probeMaxAge+deletionTimeout, timing.MinBoot,
+		"a host could boot between the probe and the deletion, and lose the queue of its running nova-compute")
+	inequality.Less(t, probeInterval+disconnectTime+refenceMin, timing.MinBoot,
+		"a host that is powered on early would start its guests before it can be fenced again")
+	inequality.Less(t, gateReportTime, timing.MinBoot,
+		"a host without a gate would start its guests before anybody is warned")
+	inequality.Less(t, 2*leaseRenewInterval, leaseDuration,
+		"one slow query of quorum would stop all evacuations")
+	inequality.Less(t, 2*destinationPollInterval, gateEvidenceMaxAge,
+		"a closed gate would count as open between two polls")
+	inequality.Less(t, 2*pacemaker.Timeout, stuckAfter,
+		"Pacemaker would restart a supervisor that only waits for its tools")
+	inequality.Less(t, beatTick, stuckAfter,
+		"Pacemaker would restart an idle supervisor")
+	inequality.Less(t, 2*watchInterval, loop.MaxTurnGap,
+		"after one slow poll, the turn of a later supervisor would start over")
+}

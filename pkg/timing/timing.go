@@ -1,0 +1,54 @@
+// Package timing holds the durations that nova-evac assumes of Nova, RabbitMQ, Pacemaker, machines and clocks, each with
+// its source. Limits that depend on one are derived from it beside their code, and each package's timing_test.go tests
+// the inequalities that safety needs. Poll intervals stay beside their loops.
+package timing
+
+import "time"
+
+// The defaults of Nova's and RabbitMQ's settings. nova-evac cannot read a cloud's own values.
+const (
+	// ReportInterval is the interval between the heartbeats of nova-compute (nova/conf/service.py, report_interval).
+	ReportInterval = 10 * time.Second
+	// ServiceDownTime is how long after its last heartbeat Nova has a service as up (nova/conf/service.py,
+	// service_down_time).
+	ServiceDownTime = time.Minute
+	// RPCResponseTimeout is how long one of Nova's services waits for the response of another (oslo.messaging,
+	// rpc_response_timeout).
+	RPCResponseTimeout = time.Minute
+	// BrokerHeartbeat is the heartbeat interval of Nova's connections to RabbitMQ (oslo.messaging,
+	// heartbeat_timeout_threshold; RabbitMQ, heartbeat).
+	BrokerHeartbeat = time.Minute
+)
+
+// Limits that follow from those settings.
+const (
+	// DownDetection is how long the scheduler may still choose a host whose heartbeats have stopped, with a margin.
+	DownDetection = ServiceDownTime + 30*time.Second
+	// BrokerDisconnect is how long RabbitMQ may keep the connection of a dead host, and with it the messages that it has
+	// delivered there. It closes a connection that has been idle for three intervals at most (rabbit_heartbeat.erl).
+	BrokerDisconnect = 3 * BrokerHeartbeat
+)
+
+// Pacemaker.
+const (
+	// OperationTimeout applies if neither an operation nor op_defaults has a timeout (CRM_DEFAULT_OP_TIMEOUT_S).
+	OperationTimeout = 20 * time.Second
+	// AlertSettling is how long after an alert the cluster may not show the event's full effect yet. On a busy machine,
+	// Pacemaker 2.1.5 showed a fencing 0.7 s after its alert.
+	AlertSettling = 3 * time.Second
+)
+
+// Machines. These are assumptions about a site's hardware.
+const (
+	// MinBoot is the minimum time from powering a compute host on until its nova-compute starts guests.
+	MinBoot = 30 * time.Second
+	// MaxBoot is the maximum time that a host needs to boot and start its services.
+	MaxBoot = 15 * time.Minute
+	// StaleService is how long before a fencing a nova-compute must have sent its last heartbeat for its service to count
+	// as the leftover of a removed or renamed host. A failed host is fenced within minutes.
+	StaleService = time.Hour
+)
+
+// ClockMargin is how long before a fencing Nova may date something that happened after it. Nova's timestamps, the Date
+// header that gives its clock's skew, and the times in a record are all truncated to whole seconds.
+const ClockMargin = 3 * time.Second
