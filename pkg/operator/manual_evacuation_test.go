@@ -72,6 +72,11 @@ func TestManualEvacuationNeedsProofOfPowerOff(t *testing.T) {
 			m.PoweredOff, m.Probe = true, probes(cluster.Unreachable, cluster.Unreachable, cluster.Reachable)
 		}, refusedAsUp},
 
+		{"reachable, but forced down as the refusal advises", func(f *fixture, m *ManualEvacuation) {
+			f.forceDown()
+			m.PoweredOff, m.Probe = true, probes(cluster.Reachable)
+		}, recorded},
+
 		{"a finished record of a host that is up", func(f *fixture, _ *ManualEvacuation) {
 			f.put(host, "phase=evacuated")
 		}, refusedAsUp},

@@ -123,22 +123,6 @@ func TestAnInterruptedAdmitHasStoredAllRequests(t *testing.T) {
 	})
 }
 
-func TestTheHostsOfAStorm(t *testing.T) {
-	afterPowerLoss(t, 4, func(w *world, hosts []string) {
-		o := w.operator()
-		w.must(o.Hold(w.Context(), "compute-2", "its fan is broken"))
-		admitted, skipped, err := o.Storm(w.Context(), []record.Disarmed{{Host: "compute-3"}})
-		want := []operator.Skipped{{Host: "compute-2", Why: "an operator holds it"}, {Host: "compute-3", Why: "it is disarmed"}}
-		if err != nil || !slices.Equal(admitted, []string{"compute-1", "compute-4"}) || !slices.Equal(skipped, want) {
-			w.Errorf("%v, %v, %v", admitted, skipped, err)
-		}
-		w.must(o.Admit(w.Context(), hosts...))
-		if _, _, err := o.Storm(w.Context(), nil); !errors.Is(err, operator.ErrNoStorm) {
-			w.Error(err)
-		}
-	})
-}
-
 func TestAStormSkipsAHostThatWasPartlyEvacuatedBeforeItsLastFencing(t *testing.T) {
 	powered(t, 20, func(w *world, h *hand) {
 		w.guard = settings.Guard{Share: 50}

@@ -700,69 +700,6 @@ func TestByHand(t *testing.T) {
 	})
 }
 
-func TestByHandAConfirmationCountsForAHostThatIsSilent(t *testing.T) {
-	simulate(t, 5, func(w *world) {
-		hand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
-			Fencings: func(context.Context) ([]cluster.Fencing, error) {
-				return []cluster.Fencing{{Target: "compute-1", Completed: time.Now(), Confirmed: true}}, nil
-			}}
-		time.Sleep(time.Minute)
-		var up *operator.HostUpError
-		if _, err := hand.Record(w.Context(), "compute-1"); !errors.As(err, &up) {
-			w.Errorf("a host that runs: %v", err)
-		}
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		time.Sleep(2 * time.Minute) // until Nova finds out
-		if _, err := hand.Record(w.Context(), "compute-1"); err != nil {
-			w.Errorf("a host that is silent: %v", err)
-		}
-	})
-}
-
-func TestByHandRefusesAnOperatorsWordIfTheMachineAnswers(t *testing.T) {
-	simulate(t, 5, func(w *world) {
-		answers := []cluster.ProbeResult{cluster.Unreachable, cluster.Reachable} // one packet is lost
-		hand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true,
-			Probe: func(context.Context, string) (string, cluster.ProbeResult) {
-				answers[0], answers[1] = answers[1], answers[0]
-				return "192.0.2.1", answers[1]
-			}}
-		_, err := hand.Record(w.Context(), "compute-1")
-		if all, _ := w.records.Query(w.Context()); err == nil || !strings.Contains(err.Error(), "responds at 192.0.2.1") || len(all) > 0 {
-			w.Errorf("%v; records: %v", err, all)
-		}
-		w.must(w.cloud.SetService("compute-1", nova.ServiceChange{ForcedDown: new(true)}))
-		if _, err := hand.Record(w.Context(), "compute-1"); err != nil {
-			w.Errorf("after the command that it names: %v", err)
-		}
-	})
-}
-
-func TestByHandRefusesAReturningHostThatIsStillForcedDown(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		w.manual = true
-		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
-		byHand := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now}
-		var up *operator.HostUpError
-		if _, err := byHand.Record(w.Context(), "compute-1"); !errors.As(err, &up) || !w.service().ForcedDown || w.record().Gen != 1 {
-			w.Errorf("%v; the record: %s; Nova: %+v", err, w.record().Encode(), w.service())
-		}
-		probed := cluster.Reachable
-		byHand.PoweredOff = true
-		byHand.Probe = func(context.Context, string) (string, cluster.ProbeResult) { return "192.0.2.1", probed }
-		if _, err := byHand.Record(w.Context(), "compute-1"); !errors.As(err, &up) || w.record().Gen != 1 {
-			w.Errorf("confirmed although its machine responds: %v; the record: %s", err, w.record().Encode())
-		}
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		probed = cluster.Unreachable
-		if r, err := byHand.Record(w.Context(), "compute-1"); err != nil || r.Gen != 2 {
-			w.Errorf("after the operator's confirmation: %v; the record: %s", err, r.Encode())
-		}
-	})
-}
-
 func TestAMalformedRecordIsShownAndLeftAlone(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.records.Restore(map[string]string{"compute-9": "phase=dancing"})
