@@ -16,7 +16,7 @@ func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	note := fence.GracePeriod{Hosts: 5, Since: now.Add(-10 * time.Second), Until: now.Add(80 * time.Second)}.String()
 	hosts := fence.GracePeriodHosts(map[string]string{fence.GracePeriodKey("compute-2"): note,
 		fence.GracePeriodKey("compute-1"): note,
-		"compute-3": "", "compute-4": "5/1/2"}, now)
+		"compute-3":                       "", "compute-4": "5/1/2"}, now)
 	if len(hosts) != 2 || hosts[0].Host != "compute-1" || hosts[0].Phase != status.Asked {
 		t.Fatalf("%+v", hosts)
 	}
