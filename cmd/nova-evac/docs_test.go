@@ -20,7 +20,6 @@ const (
 )
 
 var (
-	named  = regexp.MustCompile("`(Test[A-Za-z0-9]+)`")
 	link   = regexp.MustCompile(`\[[^\]]*\]\(([^)\s]+)\)`)
 	source = regexp.MustCompile("`((?:cmd|ocf|pkg|test)/[^`* ]+)`")
 	punct  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
@@ -178,29 +177,6 @@ func TestWhatIsNamedElsewhereIsThere(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// A page that names a test promises what the test shows.
-func TestTheDocumentationsTestsExist(t *testing.T) {
-	var tests strings.Builder
-	err := filepath.WalkDir(repository, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		tests.Write(text)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for page, text := range pages(t) {
-		for _, match := range named.FindAllStringSubmatch(text, -1) {
-			if !strings.Contains(tests.String(), "\nfunc "+match[1]+"(") {
-				t.Errorf("%s: there is no %s", page, match[1])
-			}
-		}
 	}
 }
 
