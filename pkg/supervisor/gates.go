@@ -62,20 +62,6 @@ func (s *Supervisor) observeGates(ctx context.Context) {
 	s.probes.gates = gates
 }
 
-// versionsAgree reports whether all supervisors are known to run this one's version.
-func (s *Supervisor) versionsAgree(ctx context.Context) bool {
-	if s.Versions == nil {
-		return true
-	}
-	versions, err := s.Versions(ctx)
-	for node, runs := range s.cluster.last().Supervisors {
-		if runs && versions[node] != versions[s.Owner] {
-			return false
-		}
-	}
-	return err == nil
-}
-
 // gateOf returns the evidence about the gate of r's host.
 func (m *probeHistory) gateOf(r record.Record, now time.Time) gateEvidence {
 	m.mu.Lock()

@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -38,12 +37,6 @@ const (
 	// gateReportTime is how long a host that has come on may take to report its gate: the cluster must connect to it
 	// first (five seconds, seen on Pacemaker 3.0.0). It is short because it delays the warning where there is no gate.
 	gateReportTime = timing.MinBoot / 2
-	// refenceMin and refenceMax limit the exponential backoff between attempts to fence a host again. The first
-	// attempts are urgent, because the host may still be booting.
-	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
-	// disconnectTime is the timeout for the cluster to close its connection to a host before the host is fenced again.
-	// That takes a second or two, or longer if a resource on the host is slow to stop.
-	disconnectTime, disconnectPollInterval = 15 * time.Second, 500 * time.Millisecond
 )
 
 // sourcePower is what an evacuation has observed of its host's power, in addition to the record.
@@ -318,95 +311,6 @@ func (s *Supervisor) memberOnline(ctx context.Context, node string) bool {
 	view, err := s.view(ctx, busyPollInterval)
 	n, known := view.Nodes[node]
 	return err == nil && known && !n.Remote && n.Online
-}
-
-// mayRefence reports whether this supervisor should have the host fenced again.
-func (e *evacuator) mayRefence() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	r, now := e.record.Record, e.s.Now()
-	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < timing.MinBoot
-	progress := e.progress
-	// The guard or Nova may delay the first poll for longer than a boot takes, and a dead owner's requests do not wait
-	// for that poll.
-	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*cluster.MinProbes && !e.s.cluster.last().Maintenance {
-		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
-	}
-	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick)
-}
-
-// shouldRefence reports whether a host must be fenced again before its nova-compute runs. booting is true if its
-// machine was off moments ago. quick is true if it came on shortly after its fencing, and after its evacuation started.
-func (p sourcePower) shouldRefence(r record.Record, now evacuate.Progress, booting, quick bool) bool {
-	_, may := r.Refencing(record.PowerOn, r.Updated)
-	switch {
-	case !may: // the host was fenced again once already, in an earlier generation
-		return false
-	case !p.gateQueried, p.gate != cluster.NoGate, now.Source != evacuate.SourceOn:
-		return false
-	case now.Held+now.Unanswered == 0: // no instance may run there, and no request is unanswered
-		return false
-	case r.Refenced == r.Gen: // it was decided in this generation, and has not happened yet
-		return p.seenDown // otherwise an earlier owner has decided it, perhaps long ago
-	case now.Unanswered+now.Unconfirmed > 0:
-		// A request may take effect once the guests run again. After a failover, no supervisor may have seen the host
-		// off.
-		return booting || p.starting
-	}
-	// If nothing was submitted, a host that was off for longer returns to service with its instances.
-	return booting && (now.Begun || quick)
-}
-
-// refence has the host fenced again. The decision is recorded first, so that it happens once even if this supervisor
-// dies meanwhile, and a failed attempt can be retried. The hook then starts a new generation of the record.
-func (e *evacuator) refence(ctx context.Context) {
-	decided := false
-	decide := func(r *record.Record) {
-		e.mu.Lock()
-		seen := e.power.power
-		e.mu.Unlock()
-		*r, decided = r.Refencing(seen, e.s.Now())
-	}
-	for e.update(sameGeneration, decide) != nil { // no backoff, because the host is booting
-		if !loop.Sleep(ctx, retryTick) || !e.mayRefence() {
-			return
-		}
-	}
-	if !decided {
-		return
-	}
-	e.log.Warn("the host is on before its instances have moved: it is fenced again")
-	// The decision is recorded, so the fencing continues even if the evacuation ends.
-	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Power, e.s.viewNow, e.node())
-	if !disconnected {
-		e.log.Warn("the cluster is still connected to the host, and may power it on again")
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.power.refenceErr = err
-}
-
-// Fence has a node fenced, and returns when the node is off and recorded. disconnected is false if the cluster did not
-// close its connection to the node in time; the node is fenced regardless.
-//
-// The node is banned first, because a broken connection counts as a failure of the host. The cluster would then fence
-// the host once more, and with stonith-action=reboot power it on (seen on Pacemaker 2.1.5).
-func Fence(ctx context.Context, power Power, view func(context.Context) (cluster.View, error),
-	node string) (disconnected bool, err error) {
-	waiting, cancel := context.WithTimeout(ctx, disconnectTime)
-	defer cancel()
-	for range loop.Every(waiting, disconnectPollInterval, loop.Immediately) {
-		// Ban each time: another supervisor may just have unbanned the node.
-		if power.BanRemote(waiting, node) != nil {
-			continue
-		}
-		now, err := view(waiting)
-		if n := now.Nodes[node]; err == nil && (!n.Remote || !n.Online) {
-			disconnected = true
-			break
-		}
-	}
-	return disconnected, power.Off(ctx, node)
 }
 
 // poweredOn returns the fenced hosts that are recorded as powered on, by their names in Nova. It omits those whose

@@ -18,16 +18,11 @@ const strandedRecheckInterval = time.Minute
 
 // noBootBlocker makes the last checks before a host is fenced again, with fresh data. host is its name in Nova.
 func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host string, view cluster.View) (blocker, error) {
-	if s.Versions != nil {
-		versions, err := s.Versions(ctx)
-		if err != nil {
-			return blocker{}, err
-		}
-		for node, runs := range view.Supervisors {
-			if runs && versions[node] != versions[s.Owner] { // an older one would power the host on again
-				return notFencedForNoBoot(r, "the supervisors run different versions", "Finish the upgrade."), nil
-			}
-		}
+	switch mixed, err := s.hasOtherVersion(ctx, view); {
+	case err != nil:
+		return blocker{}, err
+	case mixed: // an older one would power the host on again
+		return notFencedForNoBoot(r, "the supervisors run different versions", "Finish the upgrade."), nil
 	}
 	if s.Disarmings != nil {
 		disarmed, err := s.Disarmings.Disarmed(ctx)
