@@ -57,7 +57,7 @@ func runPatience(ctx context.Context, args []string) int {
 	agent := fence.Patience{
 		Protocol: fenceProtocol(agents.Patience),
 		CIB:      cluster.ReadCIB, Records: cib.Pacemaker{}.Query,
-		Probe: cluster.NewPower(time.Now).Probe, FencingRequester: cluster.Pacemaker{}.Wanted,
+		Probe: cluster.NewPower(time.Now).Probe, FencingRequester: cluster.Pacemaker{}.FencingRequester,
 		Publish: func(ctx context.Context, node, text string) error {
 			return cluster.Attribute(fence.GracePeriodAttribute).Set(ctx, fence.GracePeriodKey(node), text)
 		},
