@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -17,13 +18,15 @@ func (w *world) hasWatchdogs() bool { return w.hasOrdinaryFault("watchdogs") && 
 func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.config.gate }
 
 // Coverage returns how the cluster's configuration has the nodes recorded.
-func (p *process) Coverage(context.Context) (cluster.Coverage, error) {
+func (p *process) Coverage(ctx context.Context) (cluster.Coverage, error) {
+	banned, err := p.BannedRemotes(ctx)
 	nodes := map[string]cluster.Cover{}
 	for _, of := range p.w.names {
 		nodes[of.node] = cluster.Cover{Plug: of.plugs[0], Hooked: true, Watchdog: p.w.hasWatchdogs(),
-			StaysOff: p.w.staysOff() || p.w.guards.noStaysOff}
+			StaysOff:   p.w.staysOff() || p.w.guards.noStaysOff,
+			Connection: cluster.Connection{Banned: slices.Contains(banned, of.node)}}
 	}
-	return cluster.Coverage{Nodes: nodes}, p.awaitRunnable()
+	return cluster.Coverage{Nodes: nodes}, err
 }
 
 // watchdogsFence has the cluster lose hosts whose BMC does not answer. It waits for the watchdog's time, reports
