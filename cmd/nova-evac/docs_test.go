@@ -183,10 +183,10 @@ func TestWhatIsNamedElsewhereIsThere(t *testing.T) {
 // detail matches the lines about single instances.
 var detail = regexp.MustCompile(`(?m)^  (?:queued|starting|failed|stays) [^\n]*\n(?: {4,}[^\n]*\n)*`)
 
-// TestTheManualShowsTheNights: the supervisors' tests keep what status prints in bad nights.
+// TestTheManualShowsTheNights: the supervisors' tests keep what status prints in each scenario.
 func TestTheManualShowsTheNights(t *testing.T) {
 	for _, night := range []string{"dead-bmc", "unknown-name"} {
-		text, err := os.ReadFile(filepath.Join(repository, "pkg/supervisor/testdata/nights", night+".golden"))
+		text, err := os.ReadFile(filepath.Join(repository, "pkg/supervisor/testdata/status", night+".golden"))
 		if err != nil {
 			t.Fatal(err)
 		}

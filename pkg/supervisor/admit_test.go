@@ -25,16 +25,16 @@ func afterPowerLoss(t *testing.T, n int, test func(w *world, hosts []string)) {
 	for i := range n {
 		hosts = append(hosts, fmt.Sprint("compute-", i+1))
 	}
-	powered(t, 0, func(w *world, h *hand) {
-		w.guard, h.takes = settings.Guard{Share: 50}, time.Minute
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		w.guard, h.switchTime = settings.Guard{Share: 50}, time.Minute
 		for _, host := range hosts {
 			w.members.set(func(v *cluster.View) { v.Nodes[host] = cluster.Node{Remote: true} })
-			w.must(h.cut(host))
+			w.must(h.fenceHost(host))
 		}
 		w.start("ctl1")
 		w.start("ctl2")
 		time.Sleep(5 * time.Minute)
-		if all := w.all(); len(all) != n || slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Hold != record.HeldByGuard }) {
+		if all := w.allRecords(); len(all) != n || slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Hold != record.HeldByGuard }) {
 			w.Fatalf("not all hosts are held: %v", all)
 		}
 		test(w, hosts)
@@ -46,12 +46,12 @@ func afterPowerLoss(t *testing.T, n int, test func(w *world, hosts []string)) {
 	})
 }
 
-// allAtHome fails unless all hosts are in service, and nothing was evacuated.
-func (w *world) allAtHome(instances int) {
+// requireAllReturned fails unless all hosts are in service, and nothing was evacuated.
+func (w *world) requireAllReturned(instances int) {
 	w.Helper()
 	time.Sleep(time.Hour)
-	if report := w.cloud.Report(); w.accepted() > 0 || report.Running != instances || len(w.all()) > 0 {
-		w.Errorf("%d evacuations; %+v; records: %v", w.accepted(), report, w.all())
+	if report := w.cloud.Report(); w.accepted() > 0 || report.Running != instances || len(w.allRecords()) > 0 {
+		w.Errorf("%d evacuations; %+v; records: %v", w.accepted(), report, w.allRecords())
 	}
 }
 
@@ -65,7 +65,7 @@ func TestHostsThatAreAdmittedTogetherKeepTheirInstances(t *testing.T) {
 			if took := time.Since(began); took > 3*time.Minute || len(returned) != n {
 				w.Errorf("%d of %d hosts returned in %v", len(returned), n, took)
 			}
-			w.allAtHome(2 * n)
+			w.requireAllReturned(2 * n)
 		})
 	}
 }
@@ -91,19 +91,19 @@ func TestNoRequestIsStoredIfOneHostIsRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "cmopute-3") || !strings.Contains(err.Error(), "Nothing was changed") {
 			w.Error(err)
 		}
-		if all := w.all(); slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Request != "" }) {
+		if all := w.allRecords(); slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Request != "" }) {
 			w.Error(all)
 		}
 	})
 }
 
-// interrupting cancels a command at its first write, and fails from then on as the CIB's tools do.
-type interrupting struct {
+// interruptingRecords cancels a command at its first write, and fails from then on as the CIB's tools do.
+type interruptingRecords struct {
 	cib.Records
 	cancel func()
 }
 
-func (i interrupting) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+func (i interruptingRecords) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
 	if err := ctx.Err(); err != nil {
 		return cib.Stored{}, err
 	}
@@ -115,27 +115,27 @@ func TestAnInterruptedAdmitHasStoredAllRequests(t *testing.T) {
 	afterPowerLoss(t, 3, func(w *world, hosts []string) {
 		ctx, cancel := context.WithCancel(w.Context())
 		o := w.operator()
-		o.Records = interrupting{o.Records, cancel}
+		o.Records = interruptingRecords{o.Records, cancel}
 		if err := o.Admit(ctx, hosts...); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), strings.Join(hosts, ", ")) {
 			w.Error(err)
 		}
-		w.allAtHome(6)
+		w.requireAllReturned(6)
 	})
 }
 
 func TestAStormSkipsAHostThatWasPartlyEvacuatedBeforeItsLastFencing(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("begun", func(r record.Record) bool { return r.Done > 0 })
-		w.must(h.cut("compute-2"))
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("begun", func(r record.Record) bool { return r.Done > 0 })
+		w.must(h.fenceHost("compute-2"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(5 * time.Minute)
 		admitted, skipped, err := w.operator().Storm(w.Context(), nil)
 		if want := (operator.Skipped{Host: "compute-1", Why: "it is partly evacuated"}); err != nil ||
 			!slices.Equal(admitted, []string{"compute-2"}) || !slices.Equal(skipped, []operator.Skipped{want}) {
-			w.Errorf("%v, %v, %v; records: %v", admitted, skipped, err, w.all())
+			w.Errorf("%v, %v, %v; records: %v", admitted, skipped, err, w.allRecords())
 		}
 	})
 }

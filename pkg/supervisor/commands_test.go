@@ -14,29 +14,29 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
-// noted notes each call of an operator's command. A call takes a second, and ends as do says.
-type noted struct {
-	w      *world
-	calls  []string
-	prints []string
-	do     func() error
+// commandLog notes each call of an operator's command. A call takes a second, and ends as do says.
+type commandLog struct {
+	w       *world
+	calls   []string
+	outputs []string
+	do      func() error
 }
 
-func (n *noted) command(name string) supervisor.Command {
+func (n *commandLog) command(name string) supervisor.Command {
 	return func(ctx context.Context, about supervisor.CommandHost) ([]string, error) {
 		n.calls = append(n.calls, fmt.Sprintf("%s %s/%s again=%v with %d sent", name, about.Host, about.Node, about.Again, n.w.accepted()))
 		time.Sleep(time.Second)
-		return n.prints, n.do()
+		return n.outputs, n.do()
 	}
 }
 
-func withCommands(w *world) *noted {
-	n := &noted{w: w, do: func() error { return nil }}
+func withCommands(w *world) *commandLog {
+	n := &commandLog{w: w, do: func() error { return nil }}
 	w.commands = supervisor.Commands{Before: n.command("before"), After: n.command("after")}
 	return n
 }
 
-func (n *noted) were(want ...string) {
+func (n *commandLog) expectCalls(want ...string) {
 	n.w.Helper()
 	if !slices.Equal(n.calls, want) {
 		n.w.Errorf("the commands ran so:\n%s\nwant:\n%s", strings.Join(n.calls, "\n"), strings.Join(want, "\n"))
@@ -48,8 +48,8 @@ func TestAnOperatorsCommandsRunAroundAnEvacuation(t *testing.T) {
 		commands := withCommands(w)
 		w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
-		commands.were("before compute-1/compute-1 again=false with 0 sent", "after compute-1/compute-1 again=false with 5 sent")
+		w.awaitEvacuated(5)
+		commands.expectCalls("before compute-1/compute-1 again=false with 0 sent", "after compute-1/compute-1 again=false with 5 sent")
 	})
 }
 
@@ -65,7 +65,7 @@ func TestNothingIsSentBeforeTheOperatorsCommandHasSucceeded(t *testing.T) {
 		}
 		w.start("ctl1")
 		w.fence()
-		w.until("told why", func(r record.Record) bool {
+		w.awaitRecord("told why", func(r record.Record) bool {
 			return strings.HasPrefix(r.Status.String(), "The before_evacuation command failed (exit status 1: no monitor answers).")
 		})
 		time.Sleep(time.Hour)
@@ -76,7 +76,7 @@ func TestNothingIsSentBeforeTheOperatorsCommandHasSucceeded(t *testing.T) {
 			w.Errorf("it was tried %d times in an hour", n)
 		}
 		broken = false
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 		if last := commands.calls[len(commands.calls)-2]; last != "before compute-1/compute-1 again=true with 0 sent" {
 			w.Error(last)
 		}
@@ -88,9 +88,9 @@ func TestAHostIsEvacuatedWhenTheOperatorsLastCommandHasSucceeded(t *testing.T) {
 		commands := withCommands(w)
 		w.start("ctl1")
 		w.fence()
-		w.until("begun", func(record.Record) bool { return w.accepted() > 0 })
+		w.awaitRecord("begun", func(record.Record) bool { return w.accepted() > 0 })
 		commands.do = func() error { return errors.New("exit status 1") }
-		w.until("told why", func(r record.Record) bool {
+		w.awaitRecord("told why", func(r record.Record) bool {
 			return strings.HasPrefix(r.Status.String(), "The after_evacuation command failed") && r.Done == 5
 		})
 		time.Sleep(time.Hour)
@@ -98,7 +98,7 @@ func TestAHostIsEvacuatedWhenTheOperatorsLastCommandHasSucceeded(t *testing.T) {
 			w.Errorf("%s", r.Encode())
 		}
 		commands.do = func() error { return nil }
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 		if wait := w.record().Status.String(); wait != "" {
 			w.Errorf("evacuated, and waiting for %s", wait)
 		}
@@ -111,9 +111,9 @@ func TestTheNextOwnerRunsTheOperatorsCommandsAgain(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		w.fence()
-		r := w.until("half done", func(r record.Record) bool { return r.Done > 0 })
-		w.dies(r.Owner)
-		w.evacuated(12)
+		r := w.awaitRecord("half done", func(r record.Record) bool { return r.Done > 0 })
+		w.killController(r.Owner)
+		w.awaitEvacuated(12)
 		if n := len(commands.calls); n != 3 || !strings.HasPrefix(commands.calls[1], "before compute-1/compute-1 again=true") {
 			w.Errorf("the commands ran so:\n%s", strings.Join(commands.calls, "\n"))
 		}
@@ -127,7 +127,7 @@ func TestNoCommandOfAnOperatorsBeginsWithoutQuorum(t *testing.T) {
 		commands.do = func() error { return errors.New("exit status 1") }
 		w.start("ctl1")
 		w.fence()
-		w.until("told why", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(exit status 1)") })
+		w.awaitRecord("told why", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(exit status 1)") })
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		time.Sleep(time.Minute)
 		before := len(commands.calls)
@@ -144,9 +144,9 @@ func TestTheOperatorsLastCommandRunsForAHostThatCameBackBeforeAnythingWasSent(t 
 		commands := withCommands(w)
 		w.start("ctl1")
 		w.fence()
-		w.power()
-		w.letIn()
-		commands.were("after compute-1/compute-1 again=false with 0 sent")
+		w.bootHost()
+		w.awaitReturn()
+		commands.expectCalls("after compute-1/compute-1 again=false with 0 sent")
 		if s := w.service(); !s.Up || !s.Enabled {
 			w.Errorf("%+v", s)
 		}

@@ -25,14 +25,14 @@ func TestStatusInstancesAreTheSameOnEveryController(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2, func(w *world) {
 				c.batch.Host = "compute-1"
-				id := w.add(c.batch)
+				id := w.addInstance(c.batch)
 				if c.refuse {
 					w.refusedID = id
 				}
 				w.start("ctl1")
 				w.start("ctl2")
 				w.fence()
-				w.until("failed", func(r record.Record) bool { return r.Done == 2 && r.Failed == 1 })
+				w.awaitRecord("failed", func(r record.Record) bool { return r.Done == 2 && r.Failed == 1 })
 				time.Sleep(10 * time.Minute) // a long backoff has begun
 				on := func(node string) []status.Instance {
 					return w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts[0].Instances

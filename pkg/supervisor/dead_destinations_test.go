@@ -27,8 +27,8 @@ func (w *world) evacuateTwice(id, source, dest string) {
 	w.must(err)
 	w.guard.Share = 100
 	w.start("ctl1")
-	w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-	w.power()
+	w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	w.bootHost()
 }
 
 func TestDeadDestinationReturnsAndItsAllocationIsLogged(t *testing.T) {
@@ -36,7 +36,7 @@ func TestDeadDestinationReturnsAndItsAllocationIsLogged(t *testing.T) {
 		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
 		w.must(err)
 		w.evacuateTwice(ids[0], "compute-2", "compute-1")
-		w.until("deleted", func(r record.Record) bool { return r.Host == "" })
+		w.awaitRecord("deleted", func(r record.Record) bool { return r.Host == "" })
 		var logged []string
 		for _, e := range w.log.AllEntries() {
 			if _, command, found := strings.Cut(e.Message, "allocation unset "); found {
@@ -51,8 +51,8 @@ func TestDeadDestinationReturnsAndItsAllocationIsLogged(t *testing.T) {
 
 func TestDeadDestinationIsWhyTheSourceNeedsARestart(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		w.evacuateTwice(w.add(novasim.Batch{}), "compute-1", "compute-2")
-		r := w.until("asking for a restart", func(r record.Record) bool {
+		w.evacuateTwice(w.addInstance(novasim.Batch{}), "compute-1", "compute-2")
+		r := w.awaitRecord("asking for a restart", func(r record.Record) bool {
 			return r.Status.Reason == record.ReasonEvacuationsOpen
 		})
 		if !strings.Contains(r.Status.String(), "more than once") {

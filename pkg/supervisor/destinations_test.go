@@ -27,20 +27,20 @@ func (w *world) sentTo(host string) (n int) {
 func TestDestinationIsLostDuringAnEvacuation(t *testing.T) {
 	for name, node := range map[string]cluster.Node{"it is to be fenced": {Remote: true, Unclean: true}, "fencing is off": {Remote: true}} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 40, func(w *world, h *hand) {
+			simulateWithPower(t, 40, func(w *world, h *fakePower) {
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.until("begun", func(r record.Record) bool { return r.Done > 0 })
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("begun", func(r record.Record) bool { return r.Done > 0 })
 				// The host runs on, so that its requests end, and free their slots.
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = node })
 				time.Sleep(3 * time.Second) // no alert tells of it
 				before := w.accepted()
-				w.until("paused", func(r record.Record) bool { return r.Status.Reason == record.ReasonDestinationLost })
+				w.awaitRecord("paused", func(r record.Record) bool { return r.Status.Reason == record.ReasonDestinationLost })
 				time.Sleep(time.Minute)
 				if sent := w.accepted() - before; sent != 0 {
 					w.Errorf("%d requests while Nova had the lost host up", sent)
 				}
-				w.arrived(40) // a host that keeps sending heartbeats does not hold the evacuation up for ever
+				w.awaitAllArrived(40) // a host that keeps sending heartbeats does not hold the evacuation up for ever
 			})
 		})
 	}
@@ -62,7 +62,7 @@ func TestDestinationDiesWithQueuedRequests(t *testing.T) {
 		"fence_nova_patience may have spared it": {staysOff: true, fencing: cluster.Fencing{MayRun: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 12, func(w *world, h *hand) {
+			simulateWithPower(t, 12, func(w *world, h *fakePower) {
 				w.keepOff = c.keepOff
 				w.coverage = func(context.Context) (cluster.Coverage, error) {
 					cover := func(plug string) cluster.Cover { return cluster.Cover{Plug: plug, Hooked: true, StaysOff: c.staysOff} }
@@ -70,16 +70,16 @@ func TestDestinationDiesWithQueuedRequests(t *testing.T) {
 				}
 				w.start("ctl1")
 				w.start("ctl2")
-				w.must(h.cut("compute-1"))
-				owner := w.owned()
+				w.must(h.fenceHost("compute-1"))
+				owner := w.awaitOwner()
 				w.firstRequest()
 				w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-				w.until("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
+				w.awaitRecord("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
 				time.Sleep(10 * time.Second)
 
-				w.must(h.cut("compute-2"))
+				w.must(h.fenceHost("compute-2"))
 				c.fencing.Target, c.fencing.Completed = "compute-2", time.Now()
-				w.failures.set(c.fencing)
+				w.history.set(c.fencing)
 				for _, p := range w.running {
 					p.OnFencingEnded()
 				}
@@ -104,7 +104,7 @@ func TestDestinationDiesWithQueuedRequests(t *testing.T) {
 				if c.keepOff {
 					return
 				}
-				w.letIn() // both hosts, without an operator
+				w.awaitReturn() // both hosts, without an operator
 				if report := w.cloud.Report(); report.Running != 12 {
 					w.Errorf("%+v", report)
 				}
@@ -115,12 +115,12 @@ func TestDestinationDiesWithQueuedRequests(t *testing.T) {
 
 func TestProgressWritesLeaveTimeToTheScheduler(t *testing.T) {
 	const hosts = 12
-	powered(t, 0, func(w *world, h *hand) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		w.start("ctl2")
 		for n := range hosts {
 			host := fmt.Sprint("dead-", n)
-			w.must(h.cut(host))
+			w.must(h.fenceHost(host))
 			w.must(w.cloud.SetService(host, nova.Down("")))
 			time.Sleep(300 * time.Millisecond)
 		}
@@ -131,7 +131,7 @@ func TestProgressWritesLeaveTimeToTheScheduler(t *testing.T) {
 		if writes := w.records.Writes() - before; writes > 25 || writes < hosts {
 			w.Errorf("%d writes in a minute", writes)
 		}
-		for _, r := range w.all() {
+		for _, r := range w.allRecords() {
 			if r.Done == 0 {
 				w.Errorf("no progress was written: %s", r.Encode())
 			}
@@ -162,7 +162,7 @@ func TestRetryDoesNotReadTheAttemptsOfFailedInstances(t *testing.T) {
 		}
 		w.start("ctl1")
 		w.fence()
-		w.until("failed", func(r record.Record) bool { return w.accepted() >= 6 })
+		w.awaitRecord("failed", func(r record.Record) bool { return w.accepted() >= 6 })
 		w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
 		time.Sleep(time.Minute) // the last rebuilds fail
 		commands, counter := w.operator(), eventCounter{novasim.Direct{Cloud: w.cloud}, map[string]int{}}
@@ -183,7 +183,7 @@ func TestOverdueRebuilds(t *testing.T) {
 		if _, err := w.operator().Overdue(w.Context(), "compute-1", nil); err == nil {
 			w.Error("a rebuild is overdue at once")
 		}
-		r := w.until("overdue", func(r record.Record) bool { return r.Status.Reason == record.ReasonRebuildOverdue })
+		r := w.awaitRecord("overdue", func(r record.Record) bool { return r.Status.Reason == record.ReasonRebuildOverdue })
 		if took := time.Since(began); took > 5*time.Minute || r.Status.Urgency != record.ActionRequired {
 			w.Errorf("after %v: %s", took, r.Encode())
 		}

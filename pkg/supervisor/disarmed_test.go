@@ -8,8 +8,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// disarms has an operator disarm a host, or all hosts, for some time.
-func (w *world) disarms(host string, lasts time.Duration) record.Disarmed {
+// disarm has an operator disarm a host, or all hosts, for some time.
+func (w *world) disarm(host string, lasts time.Duration) record.Disarmed {
 	w.Helper()
 	d := record.Disarmed{Host: host, At: time.Now(), Until: time.Now().Add(lasts), Reason: "a new switch"}
 	w.must(w.records.Disarm(w.Context(), d))
@@ -31,14 +31,14 @@ func TestAHostThatDiesWhileItIsDisarmedWaits(t *testing.T) {
 			simulate(t, 5, func(w *world) {
 				w.start("ctl1")
 				time.Sleep(6 * time.Second) // it has looked once, and sees the maintenance begin
-				d := w.disarms(c.host, 20*time.Minute)
+				d := w.disarm(c.host, 20*time.Minute)
 				time.Sleep(time.Minute)
 				w.fence()
-				r := w.until("held", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
+				r := w.awaitRecord("held", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 				if !strings.Contains(r.Status.String(), d.Reason) || !strings.Contains(r.Status.String(), "Evacuation starts at "+record.FormatTime(d.Until)) {
 					w.Errorf("it waits for %s", r.Status)
 				}
-				w.dies("ctl1")
+				w.killController("ctl1")
 				w.start("ctl2")
 				w.start("ctl3")
 				time.Sleep(10 * time.Minute)
@@ -49,7 +49,7 @@ func TestAHostThatDiesWhileItIsDisarmedWaits(t *testing.T) {
 				if c.name == "until the time is over" { // ctl2 and ctl3 have not seen it begin
 					time.Sleep(record.MaxClockSkew)
 				}
-				w.evacuated(5)
+				w.awaitEvacuated(5)
 			})
 		})
 	}
@@ -59,7 +59,7 @@ func TestWhatIsDisarmedEndsOnTimeWhereSomebodyHasSeenItBegin(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		w.start("ctl1")
 		time.Sleep(6 * time.Second)
-		d := w.disarms("compute-3", time.Hour)
+		d := w.disarm("compute-3", time.Hour)
 		for _, c := range []struct {
 			at   time.Duration
 			left int
@@ -76,10 +76,10 @@ func TestWhatHasBegunGoesOnAlthoughTheHostIsDisarmed(t *testing.T) {
 	simulate(t, 12, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
-		w.disarms(record.AllHosts, time.Hour)
-		w.dies("ctl1")
+		w.awaitOwner()
+		w.disarm(record.AllHosts, time.Hour)
+		w.killController("ctl1")
 		w.start("ctl2")
-		w.evacuated(12)
+		w.awaitEvacuated(12)
 	})
 }

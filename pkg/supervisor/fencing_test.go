@@ -15,20 +15,20 @@ import (
 // The power device says that it has switched the host off, but the host answers: the device has switched off another
 // machine, or none. Nothing is sent. Nor is the host fenced again, which would hit the other machine once more.
 func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.slots = 16
 		w.start("ctl1")
 		w.start("ctl2")
 		time.Sleep(time.Minute)
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
-		r := w.held()
+		r := w.awaitHeldBySource()
 		if !strings.Contains(r.Status.String(), "switched off the wrong machine, or none") {
 			w.Errorf("it says: %s", r.Status)
 		}
 		time.Sleep(10 * time.Minute)
-		w.unharmed(20)
-		w.fencedAgain(0)
+		w.requireRunningUnharmed(20)
+		w.requireFencedAgain(0)
 		if w.accepted() > 0 {
 			w.Errorf("%d were sent", w.accepted())
 		}
@@ -37,14 +37,14 @@ func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
 
 // A power device may report success a moment before the host is off.
 func TestAHostThatIsGoingOffIsEvacuatedWhenItIsSilent(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		time.Sleep(8 * time.Second)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		r := w.arrived(5)
-		w.fencedAgain(0)
+		r := w.awaitAllArrived(5)
+		w.requireFencedAgain(0)
 		if r.Gen != 1 || r.Updated.Sub(r.Since) > time.Minute {
 			w.Errorf("%s", r.Encode())
 		}
@@ -53,15 +53,15 @@ func TestAHostThatIsGoingOffIsEvacuatedWhenItIsSilent(t *testing.T) {
 
 // An operator has mistaken the name, and says that a running host is off.
 func TestAnOperatorsWordDoesNotCountAgainstTheHostsOwn(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		time.Sleep(time.Minute)
 		_, err := operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now,
 			PoweredOff: true}.Record(w.Context(), "compute-1")
 		w.must(err)
-		w.held()
+		w.awaitHeldBySource()
 		time.Sleep(10 * time.Minute)
-		w.unharmed(20)
+		w.requireRunningUnharmed(20)
 	})
 }
 
@@ -74,10 +74,10 @@ func TestARecordOfAnotherDayHasNoLivingHostFenced(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 	}
-	alive := func(w *world, h *hand) {
+	alive := func(w *world, h *fakePower) {
 		w.Helper()
 		time.Sleep(10 * time.Minute)
-		if _, offs, _ := h.seen(); len(offs) > 0 {
+		if _, offs, _ := h.calls(); len(offs) > 0 {
 			w.Errorf("fenced: %v", offs)
 		}
 		for _, b := range w.cloud.Report().Breaches {
@@ -85,7 +85,7 @@ func TestARecordOfAnotherDayHasNoLivingHostFenced(t *testing.T) {
 		}
 	}
 	t.Run("Nova's database was restored", func(t *testing.T) {
-		powered(t, 8, func(w *world, h *hand) {
+		simulateWithPower(t, 8, func(w *world, h *fakePower) {
 			begin(w)
 			time.Sleep(time.Hour)
 			down, status, at := true, "disabled", time.Now().Add(-30*time.Hour)
@@ -95,14 +95,14 @@ func TestARecordOfAnotherDayHasNoLivingHostFenced(t *testing.T) {
 		})
 	})
 	t.Run("the cluster's configuration is an older one", func(t *testing.T) {
-		powered(t, 20, func(w *world, h *hand) {
+		simulateWithPower(t, 20, func(w *world, h *fakePower) {
 			begin(w)
-			w.must(h.cut("compute-1"))
-			w.until("some under way", func(r record.Record) bool { return w.accepted() > 2 })
+			w.must(h.fenceHost("compute-1"))
+			w.awaitRecord("some under way", func(r record.Record) bool { return w.accepted() > 2 })
 			w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
-			w.until("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
+			w.awaitRecord("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 			time.Sleep(time.Minute)
-			w.backOn() // the other instances are to stay there
+			w.powerOnManually() // the other instances are to stay there
 			time.Sleep(10 * time.Minute)
 			w.records.Restore(nil)
 			alive(w, h)
@@ -115,18 +115,18 @@ func TestAnEvacuationGoesOnAlthoughTheRecordOfAnEarlierOneIsThereAgain(t *testin
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		past := w.records.Copy()
-		w.evacuated(20)
-		w.power()
-		w.letIn()
+		w.awaitEvacuated(20)
+		w.bootHost()
+		w.awaitReturn()
 		_, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", Count: 20})
 		w.must(err)
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		now := w.record()
 		w.records.Restore(past)
-		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		if r.ID != now.ID || r.Claim != now.Claim || r.Done != 20 {
 			w.Errorf("%s\nbefore: %s", r.Encode(), now.Encode())
 		}

@@ -127,13 +127,15 @@ func TestTheBoundsOfTheGuard(t *testing.T) {
 	}
 }
 
-// lacking is a Nova in which some services do not run.
-type lacking struct {
+// novaLackingServices is a Nova in which some services do not run.
+type novaLackingServices struct {
 	Nova
 	services []string
 }
 
-func (n lacking) MissingServices(context.Context) ([]string, error) { return n.services, nil }
+func (n novaLackingServices) MissingServices(context.Context) ([]string, error) {
+	return n.services, nil
+}
 
 func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	for _, c := range []struct {
@@ -151,11 +153,11 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 			s.Guard.Cooldown = time.Minute
 			s.lastStorm.Store(t0.Add(-time.Second).UnixNano())
 		}, stormCooldown(time.Minute)},
-		{"no conductor runs", func(s *Supervisor, _ *snapshot) { s.Nova = lacking{services: []string{"nova-conductor"}} },
+		{"no conductor runs", func(s *Supervisor, _ *snapshot) { s.Nova = novaLackingServices{services: []string{"nova-conductor"}} },
 			serviceMissing([]string{"nova-conductor"})},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, now := &Supervisor{Options: Options{Nova: lacking{}, Now: func() time.Time { return t0 }}}, snapshot{}
+			s, now := &Supervisor{Options: Options{Nova: novaLackingServices{}, Now: func() time.Time { return t0 }}}, snapshot{}
 			s.aliveComputes.Store(&map[string]bool{})
 			c.known(s, &now)
 			if got, err := s.guardBlocker(t.Context(), now); got != c.waits || err != nil {

@@ -56,7 +56,7 @@ func (w *world) recordRunning() {
 	w.Helper()
 	_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 	w.must(err)
-	w.tellNova("compute-1", w.record())
+	w.markInNova("compute-1", w.record())
 }
 
 func TestWithoutAClusterTheHostIsProbedAtItsAddressInNova(t *testing.T) {
@@ -65,18 +65,18 @@ func TestWithoutAClusterTheHostIsProbedAtItsAddressInNova(t *testing.T) {
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"})) // only the probe can tell
 			w.recordRunning()
 			time.Sleep(10 * time.Minute)
-			if r := w.held(); w.accepted() > 0 || !strings.Contains(r.Status.String(), "reachable ever since it was fenced") {
+			if r := w.awaitHeldBySource(); w.accepted() > 0 || !strings.Contains(r.Status.String(), "reachable ever since it was fenced") {
 				w.Errorf("%d evacuations; %s", w.accepted(), r.Encode())
 			}
 			w.fence()
-			w.arrived(5)
+			w.awaitAllArrived(5)
 		})
 	})
 	t.Run("a host that sends heartbeats keeps its instances", func(t *testing.T) {
 		withRecordsFile(t, 5, func(w *world, _ *atomic.Pointer[nova.Error]) {
 			w.recordRunning()
 			time.Sleep(10 * time.Minute)
-			if w.unharmed(5); w.accepted() > 0 {
+			if w.requireRunningUnharmed(5); w.accepted() > 0 {
 				w.Errorf("%d evacuations", w.accepted())
 			}
 		})
@@ -87,7 +87,7 @@ func TestWithoutAClusterTheHostIsProbedAtItsAddressInNova(t *testing.T) {
 			if took := w.firstRequest(); took > time.Second {
 				w.Errorf("the first request took %v", took)
 			}
-			w.evacuated(5)
+			w.awaitEvacuated(5)
 		})
 	})
 	t.Run("a failed query for the address proves nothing", func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestWithoutAClusterTheHostIsProbedAtItsAddressInNova(t *testing.T) {
 		withRecordsFile(t, 5, func(w *world, fails *atomic.Pointer[nova.Error]) {
 			fails.Store(&nova.Error{Op: "find the hypervisor", Kind: nova.ErrRefused, Code: 403})
 			w.fence()
-			w.evacuated(5)
+			w.awaitEvacuated(5)
 		})
 	})
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// unfenceable is powered, with three supervisors. The BMC of compute-1 is dead.
-func unfenceable(t *testing.T, n int, test func(w *world)) {
+// simulateUnfenceable is simulateWithPower, with three supervisors. The BMC of compute-1 is dead.
+func simulateUnfenceable(t *testing.T, n int, test func(w *world)) {
 	t.Helper()
-	powered(t, n, func(w *world, _ *hand) {
+	simulateWithPower(t, n, func(w *world, _ *fakePower) {
 		w.coverage = func(context.Context) (cluster.Coverage, error) {
 			return cluster.Coverage{Nodes: map[string]cluster.Cover{"compute-1": {Plug: "compute-1", Hooked: true}}}, nil
 		}
@@ -30,18 +30,18 @@ func unfenceable(t *testing.T, n int, test func(w *world)) {
 	})
 }
 
-// failures is a fencing history to which a test adds.
-type failures struct {
+// fencingHistory is a fencing history to which a test adds.
+type fencingHistory struct {
 	mu    sync.Mutex
 	all   []cluster.Fencing // the latest fencing first
-	asked int
+	reads int
 }
 
-// or returns the history, or other if no fencing was added.
-func (f *failures) or(other []cluster.Fencing) []cluster.Fencing {
+// orElse returns the history, or other if no fencing was added.
+func (f *fencingHistory) orElse(other []cluster.Fencing) []cluster.Fencing {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asked++
+	f.reads++
 	if f.all == nil {
 		return other
 	}
@@ -49,7 +49,7 @@ func (f *failures) or(other []cluster.Fencing) []cluster.Fencing {
 }
 
 // add has a fencing of compute-1 end now.
-func (f *failures) add(one cluster.Fencing) {
+func (f *fencingHistory) add(one cluster.Fencing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	one.Target, one.Completed = "compute-1", time.Now()
@@ -57,24 +57,24 @@ func (f *failures) add(one cluster.Fencing) {
 }
 
 // set replaces the history.
-func (f *failures) set(all ...cluster.Fencing) {
+func (f *fencingHistory) set(all ...cluster.Fencing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.all = all
 }
 
-// questions returns how often the history was read since the last call.
-func (f *failures) questions() int {
+// takeReads returns how often the history was read since the last call.
+func (f *fencingHistory) takeReads() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	n := f.asked
-	f.asked = 0
+	n := f.reads
+	f.reads = 0
 	return n
 }
 
-// ends has a fencing of compute-1 end, and an alert of Pacemaker tell each supervisor.
-func (w *world) ends(f cluster.Fencing) {
-	w.failures.add(f)
+// endFencing has a fencing of compute-1 end, and an alert of Pacemaker tell each supervisor.
+func (w *world) endFencing(f cluster.Fencing) {
+	w.history.add(f)
 	for _, p := range w.running {
 		p.OnClusterEvent(true)
 		p.OnFencingEnded()
@@ -83,15 +83,15 @@ func (w *world) ends(f cluster.Fencing) {
 	time.Sleep(time.Second)
 }
 
-// loses has compute-1 lose its power, and the cluster its connection to it.
-func (w *world) loses() {
+// loseHost has compute-1 lose its power, and the cluster its connection to it.
+func (w *world) loseHost() {
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 	w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
 	time.Sleep(30 * time.Second)
 }
 
-// shown returns compute-1 as all supervisors show it, or an empty host if they show none.
-func (w *world) shown() status.Host {
+// shownHost returns compute-1 as all supervisors show it, or an empty host if they show none.
+func (w *world) shownHost() status.Host {
 	w.Helper()
 	var shown []status.Host
 	for _, p := range w.running {
@@ -107,39 +107,39 @@ func (w *world) shown() status.Host {
 }
 
 func TestAHostThatCannotBeFencedIsNamedAndEvacuatedWhenAHumanHasConfirmed(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
-		w.loses()
-		w.ends(cluster.Fencing{Failed: true})
-		if h := w.shown(); h.Phase != status.Unfenced || h.Total != 12 || !strings.HasSuffix(h.WaitingFor, "stonith_admin --confirm=compute-1") {
+	simulateUnfenceable(t, 12, func(w *world) {
+		w.loseHost()
+		w.endFencing(cluster.Fencing{Failed: true})
+		if h := w.shownHost(); h.Phase != status.Unfenced || h.Total != 12 || !strings.HasSuffix(h.WaitingFor, "stonith_admin --confirm=compute-1") {
 			w.Errorf("a second after its fencing has failed: %+v", h)
 		}
 		time.Sleep(5 * time.Minute)
 		if r := w.record(); r.Phase != "" {
 			w.Errorf("nobody has confirmed: %+v", r)
 		}
-		w.ends(cluster.Fencing{Confirmed: true})
-		w.ends(cluster.Fencing{Failed: true}) // Pacemaker has tried again
-		if r := w.evacuated(12); r.Gen != 1 {
+		w.endFencing(cluster.Fencing{Confirmed: true})
+		w.endFencing(cluster.Fencing{Failed: true}) // Pacemaker has tried again
+		if r := w.awaitEvacuated(12); r.Gen != 1 {
 			w.Errorf("%+v", r)
 		}
 		time.Sleep(10 * time.Second)
-		if h := w.shown(); h.Phase == status.Unfenced || h.Done != 12 {
+		if h := w.shownHost(); h.Phase == status.Unfenced || h.Done != 12 {
 			w.Errorf("afterwards: %+v", h)
 		}
 	})
 }
 
 func TestProbesFromBeforeAFencingDoNotProveThatTheHostIsOff(t *testing.T) {
-	unfenceable(t, 3, func(w *world) {
-		w.hand.set(func() { w.hand.says = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
+	simulateUnfenceable(t, 3, func(w *world) {
+		w.fakePower.set(func() { w.fakePower.probeResults = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
-		w.ends(cluster.Fencing{Failed: true})
+		w.endFencing(cluster.Fencing{Failed: true})
 		time.Sleep(time.Minute)
 		// Its network is back. The fence device reports success, and cuts nothing.
-		w.hand.set(func() { w.hand.says = nil })
+		w.fakePower.set(func() { w.fakePower.probeResults = nil })
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
-		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		w.awaitRecord("on", func(r record.Record) bool { return r.Power != record.PowerOff })
 		if n := w.accepted(); n > 0 {
 			w.Errorf("%d instances are evacuated from a running host", n)
 		}
@@ -147,62 +147,62 @@ func TestProbesFromBeforeAFencingDoNotProveThatTheHostIsOff(t *testing.T) {
 }
 
 func TestAHostThatIsConfirmedAtOnceIsEvacuatedWhenNovaMissesIt(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
-		w.loses()
-		w.ends(cluster.Fencing{Failed: true})
-		w.ends(cluster.Fencing{Confirmed: true})
+	simulateUnfenceable(t, 12, func(w *world) {
+		w.loseHost()
+		w.endFencing(cluster.Fencing{Failed: true})
+		w.endFencing(cluster.Fencing{Confirmed: true})
 		if r := w.record(); r.Phase != "" {
 			w.Errorf("Nova has it up still: %+v", r)
 		}
-		w.evacuated(12)
+		w.awaitEvacuated(12)
 	})
 }
 
 func TestAHostThatAnswersIsLeftAloneWhateverAHumanHasConfirmed(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
+	simulateUnfenceable(t, 12, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
-		w.ends(cluster.Fencing{Failed: true})
-		w.ends(cluster.Fencing{Confirmed: true})
+		w.endFencing(cluster.Fencing{Failed: true})
+		w.endFencing(cluster.Fencing{Confirmed: true})
 		time.Sleep(10 * time.Minute)
-		if h := w.shown(); h.Phase != status.Unfenced || !strings.Contains(h.WaitingFor, "but it still responds") {
+		if h := w.shownHost(); h.Phase != status.Unfenced || !strings.Contains(h.WaitingFor, "but it still responds") {
 			w.Errorf("%+v", h)
 		}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Online: true} })
 		time.Sleep(20 * time.Second)
-		if h := w.shown(); h.Host != "" {
+		if h := w.shownHost(); h.Host != "" {
 			w.Errorf("it is back, and is still shown: %+v", h)
 		}
 		// The host dies again. The old confirmation does not count.
-		w.loses()
+		w.loseHost()
 		time.Sleep(10 * time.Minute)
-		if h := w.shown(); h.Cause != status.Lost || w.record().Phase != "" || w.cloud.Report().MostAccepted > 0 {
+		if h := w.shownHost(); h.Cause != status.Lost || w.record().Phase != "" || w.cloud.Report().MostAccepted > 0 {
 			w.Errorf("its old confirmation counts: %+v, %+v", h, w.record())
 		}
 	})
 }
 
 func TestWithoutQuorumNobodyRecordsAHostThatAHumanHasConfirmed(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
-		w.loses()
-		w.ends(cluster.Fencing{Failed: true})
+	simulateUnfenceable(t, 12, func(w *world) {
+		w.loseHost()
+		w.endFencing(cluster.Fencing{Failed: true})
 		time.Sleep(2 * time.Minute)
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
-		w.ends(cluster.Fencing{Confirmed: true})
+		w.endFencing(cluster.Fencing{Confirmed: true})
 		time.Sleep(5 * time.Minute)
-		if h := w.shown(); h.Phase != status.Unfenced || w.record().Phase != "" {
+		if h := w.shownHost(); h.Phase != status.Unfenced || w.record().Phase != "" {
 			w.Errorf("%+v, %+v", h, w.record())
 		}
 		w.members.set(func(v *cluster.View) { v.Quorum = true })
-		w.evacuated(12)
+		w.awaitEvacuated(12)
 	})
 }
 
 func TestASecondTryThatSucceedsClearsTheWarning(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
-		w.loses()
-		w.ends(cluster.Fencing{Failed: true})
-		w.ends(cluster.Fencing{})
-		if h := w.shown(); h.Host != "" {
+	simulateUnfenceable(t, 12, func(w *world) {
+		w.loseHost()
+		w.endFencing(cluster.Fencing{Failed: true})
+		w.endFencing(cluster.Fencing{})
+		if h := w.shownHost(); h.Host != "" {
 			w.Errorf("%+v", h)
 		}
 		if r := w.record(); r.Phase != "" {
@@ -212,26 +212,26 @@ func TestASecondTryThatSucceedsClearsTheWarning(t *testing.T) {
 }
 
 func TestFencingsThatAreRefusedWithoutAPauseAreNoLoad(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
-		w.loses()
-		w.failures.questions()
+	simulateUnfenceable(t, 12, func(w *world) {
+		w.loseHost()
+		w.history.takeReads()
 		for range 200 {
-			w.failures.add(cluster.Fencing{Failed: true})
+			w.history.add(cluster.Fencing{Failed: true})
 			for _, p := range w.running {
 				p.OnFencingEnded()
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		if n := w.failures.questions() / len(w.running); n < 10 || n > 21 {
+		if n := w.history.takeReads() / len(w.running); n < 10 || n > 21 {
 			w.Errorf("each supervisor has read the history %d times in 10 s", n)
 		}
 	})
 }
 
-// withoutFencing is unfenceable after an operator has switched fencing off.
+// withoutFencing is simulateUnfenceable after an operator has switched fencing off.
 func withoutFencing(t *testing.T, test func(w *world)) {
 	t.Helper()
-	powered(t, 12, func(w *world, _ *hand) {
+	simulateWithPower(t, 12, func(w *world, _ *fakePower) {
 		w.coverage = func(context.Context) (cluster.Coverage, error) {
 			return cluster.Coverage{FencingOff: true, Option: "stonith-enabled",
 				Nodes: map[string]cluster.Cover{"compute-1": {Plug: "compute-1", Hooked: true}}}, nil
@@ -253,7 +253,7 @@ func TestLostWithoutFencing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withoutFencing(t, func(w *world) {
-				if h := w.shown(); h.Host != "*" || h.Phase != status.Unprotected {
+				if h := w.shownHost(); h.Host != "*" || h.Phase != status.Unprotected {
 					w.Errorf("before a host dies: %+v", h)
 				}
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
@@ -268,26 +268,26 @@ func TestLostWithoutFencing(t *testing.T) {
 }
 
 func TestLostHostsCostAnIdleClusterLittle(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
+	simulateUnfenceable(t, 12, func(w *world) {
 		for _, p := range w.running {
 			p.OnClusterEvent(true)
 		}
 		time.Sleep(10 * time.Minute)
 		views := w.members.count()
-		w.failures.questions()
+		w.history.takeReads()
 		time.Sleep(time.Hour)
-		if views, histories := (w.members.count()-views)/3, w.failures.questions()/3; views > 12 || histories > 12 {
+		if views, histories := (w.members.count()-views)/3, w.history.takeReads()/3; views > 12 || histories > 12 {
 			w.Errorf("in an hour each supervisor asked for %d views, and %d times for the history", views, histories)
 		}
 	})
 }
 
 func TestLostHostThatWasSparedDoesNotPage(t *testing.T) {
-	unfenceable(t, 12, func(w *world) {
+	simulateUnfenceable(t, 12, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
-		w.ends(cluster.Fencing{MayRun: true})
+		w.endFencing(cluster.Fencing{MayRun: true})
 		time.Sleep(2 * time.Minute)
-		if h := w.shown(); h.Phase != status.Unprotected || h.Cause != status.NotMonitored {
+		if h := w.shownHost(); h.Phase != status.Unprotected || h.Cause != status.NotMonitored {
 			w.Errorf("%+v", h)
 		}
 	})

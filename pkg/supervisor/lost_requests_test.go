@@ -17,15 +17,15 @@ type userRequest func(c *novasim.Cloud, id, request string) error
 // loseRequest has compute-1 fail, loses a user's request to it, and powers it on. Local disks remain on the host.
 func (w *world) loseRequest(id string, ask userRequest) {
 	w.Helper()
-	w.choice = rules.Set{LocalDisks: rules.Leave}
+	w.rules = rules.Set{LocalDisks: rules.Leave}
 	w.start("ctl1")
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 	w.must(ask(w.cloud, id, "req-user"))
 	time.Sleep(30 * time.Second)
 	w.fence()
-	w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
-	w.power()
+	w.bootHost()
 }
 
 func TestLostRequestIsRepaired(t *testing.T) {
@@ -47,9 +47,9 @@ func TestLostRequestIsRepaired(t *testing.T) {
 		for _, resumes := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/%s/resume_guests=%t", c.name, c.before, resumes), func(t *testing.T) {
 				simulate(t, 0, func(w *world) {
-					id := w.add(novasim.Batch{FromImage: true, VMState: c.before})
+					id := w.addInstance(novasim.Batch{FromImage: true, VMState: c.before})
 					w.loseRequest(id, c.ask)
-					w.until("deleted", func(r record.Record) bool {
+					w.awaitRecord("deleted", func(r record.Record) bool {
 						if r.Failed > 0 && !r.Status.IsZero() && r.Status.Urgency == record.ActionRequired {
 							w.Fatalf("an operator is paged: %s", r.Encode())
 						}
@@ -59,7 +59,7 @@ func TestLostRequestIsRepaired(t *testing.T) {
 						w.Errorf("%+v", i)
 					}
 					if c.after == "active" {
-						w.runsAtHome(id)
+						w.requireRunningOnSource(id)
 					}
 					if ran := resumes && c.before == "active"; ran && w.reboots(id) > strings.Count(c.name, "reboot") {
 						w.Error("a running guest was rebooted")
@@ -82,15 +82,15 @@ func TestLostRequestIsNamed(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 0, func(w *world) {
-				id := w.add(novasim.Batch{FromImage: true, VMState: c.before})
+				id := w.addInstance(novasim.Batch{FromImage: true, VMState: c.before})
 				w.loseRequest(id, c.ask)
-				r := w.named(fmt.Sprintf("openstack server set --state active %s; openstack server reboot --hard %[1]s", id))
+				r := w.awaitDownInstanceText(fmt.Sprintf("openstack server set --state active %s; openstack server reboot --hard %[1]s", id))
 				if i := w.instance(id); i.VMState != c.before || r.Status.Urgency != record.ActionRequired {
 					w.Errorf("%+v; the record: %s", i, r.Encode())
 				}
 				w.must(w.cloud.ResetState(id, "active", ""))
 				w.must(w.cloud.Reboot(id, "req-operator"))
-				w.letIn()
+				w.awaitReturn()
 			})
 		})
 	}
@@ -99,7 +99,7 @@ func TestLostRequestIsNamed(t *testing.T) {
 // The host's old connection may hold the message for three minutes.
 func TestLostRequestIsNotAssumedWhileInTransit(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		id, sent := w.add(novasim.Batch{FromImage: true}), time.Now()
+		id, sent := w.addInstance(novasim.Batch{FromImage: true}), time.Now()
 		w.loseRequest(id, (*novasim.Cloud).Shelve)
 		time.Sleep(time.Until(sent.Add(200 * time.Second)))
 		if i := w.instance(id); i.TaskState != "shelving" || !w.service().Enabled {
@@ -110,16 +110,16 @@ func TestLostRequestIsNotAssumedWhileInTransit(t *testing.T) {
 
 func TestLostRequestIsNotAssumedOfASlowTask(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
-		id := w.add(novasim.Batch{FromImage: true})
+		w.rules = rules.Set{LocalDisks: rules.Leave}
+		id := w.addInstance(novasim.Batch{FromImage: true})
 		w.start("ctl1")
 		w.fence()
 		w.must(w.cloud.Reboot(id, "req-user"))
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		w.power()
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.bootHost()
 		time.Sleep(25 * time.Minute)
-		w.letIn()
-		if w.runsAtHome(id); w.reboots(id) != 1 {
+		w.awaitReturn()
+		if w.requireRunningOnSource(id); w.reboots(id) != 1 {
 			w.Errorf("%d reboots", w.reboots(id))
 		}
 	}, func(c *novasim.Config) { c.RebootTime = 20 * time.Minute })
@@ -145,13 +145,13 @@ func TestLostDecisionOnAResizeIsNamed(t *testing.T) {
 				w.must(w.cloud.Resize(id, c.to, "req-resize"))
 				time.Sleep(48 * time.Hour)
 				w.loseRequest(id, c.ask)
-				r := w.named("openstack server resize " + c.command + " " + id)
+				r := w.awaitDownInstanceText("openstack server resize " + c.command + " " + id)
 				if r.Status.Urgency != c.urgency || !strings.Contains(r.Status.String(), "status='finished' WHERE id=1;") {
 					w.Errorf("%s", r.Encode())
 				}
 				w.must(w.cloud.ReopenResize(id))
 				w.must(c.ask(w.cloud, id, "req-operator"))
-				w.letIn()
+				w.awaitReturn()
 				if i := w.instance(id); i.VMState != "active" || i.Condition != "running" || i.Host != c.endsOn {
 					w.Errorf("%+v", i)
 				}
@@ -164,12 +164,12 @@ func TestLostDecisionOnAResizeIsNamed(t *testing.T) {
 func TestInterruptedLiveMigrationIsReportedUntilForgotten(t *testing.T) {
 	for name, resumes := range map[string]bool{"started by Nova": true, "started by its user": false} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 1, func(w *world, h *hand) {
+			simulateWithPower(t, 1, func(w *world, h *fakePower) {
 				id := w.cloud.State().Instances[0].ID
 				w.must(w.cloud.LiveMigrate(id, "compute-2", "req-operator"))
 				time.Sleep(10500 * time.Millisecond)
-				w.must(h.cut("compute-1"))
-				h.press("compute-1")
+				w.must(h.fenceHost("compute-1"))
+				h.pressButton("compute-1")
 				time.Sleep(time.Minute)
 				w.start("ctl1")
 				w.must(w.operator().Admit(w.Context(), "compute-1"))
@@ -180,11 +180,11 @@ func TestInterruptedLiveMigrationIsReportedUntilForgotten(t *testing.T) {
 				if on := w.guests(id); len(on) != 2 {
 					w.Fatalf("its guests are on %v", on)
 				}
-				if r := w.named("On compute-2: virsh destroy " + id); r.Status.Urgency != record.ActionRequired {
+				if r := w.awaitDownInstanceText("On compute-2: virsh destroy " + id); r.Status.Urgency != record.ActionRequired {
 					w.Errorf("%s", r.Encode())
 				}
 				w.must(w.operator().Forget(w.Context(), "compute-1"))
-				w.until("deleted", func(r record.Record) bool { return r.Host == "" })
+				w.awaitRecord("deleted", func(r record.Record) bool { return r.Host == "" })
 			}, func(c *novasim.Config) { c.ResumeGuests = resumes })
 		})
 	}
@@ -194,7 +194,7 @@ func TestInterruptedLiveMigrationIsReportedUntilForgotten(t *testing.T) {
 func TestQueuedColdMigrationKeepsTheHostOff(t *testing.T) {
 	for name, queued := range map[string]bool{"queued": true, "finished before the failure": false} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 1, func(w *world, h *hand) {
+			simulateWithPower(t, 1, func(w *world, h *fakePower) {
 				id := w.cloud.State().Instances[0].ID
 				w.start("ctl1")
 				w.must(w.cloud.Migrate(id, "compute-2", "req-first"))
@@ -205,7 +205,7 @@ func TestQueuedColdMigrationKeepsTheHostOff(t *testing.T) {
 					w.must(w.cloud.Migrate(id, "compute-2", "req-user"))
 				}
 				time.Sleep(15 * time.Second)
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(time.Hour)
 				r := w.record()
 				if strings.Contains(r.Status.String(), "purge_queue compute-alt.compute-1") != queued {
@@ -222,9 +222,9 @@ func TestQueuedColdMigrationKeepsTheHostOff(t *testing.T) {
 // The CIB loses the record just as its owner returns the host to service, and the owner writes it again.
 func TestRecordOfDownInstancesIsKeptWhenItReappears(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		id := w.add(novasim.Batch{FromImage: true, VMState: "suspended"})
+		id := w.addInstance(novasim.Batch{FromImage: true, VMState: "suspended"})
 		w.loseRequest(id, (*novasim.Cloud).Resume)
-		w.until("kept", func(r record.Record) bool { return r.Failed > 0 && r.Owner == "" })
+		w.awaitRecord("kept", func(r record.Record) bool { return r.Failed > 0 && r.Owner == "" })
 		kept := w.records.Copy()
 		w.records.Restore(nil)
 		time.Sleep(time.Minute)

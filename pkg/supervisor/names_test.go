@@ -15,8 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// named makes a world in which Nova has hosts of these names, and n instances on the first.
-func named(t *testing.T, n int, hosts string, test func(w *world)) {
+// simulateWithNames makes a world in which Nova has hosts of these names, and n instances on the first.
+func simulateWithNames(t *testing.T, n int, hosts string, test func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		names := strings.Fields(hosts)
@@ -37,20 +37,20 @@ func named(t *testing.T, n int, hosts string, test func(w *world)) {
 	})
 }
 
-// off cuts the power of a host.
-func (w *world) off(host string) {
+// cutPower cuts the power of a host.
+func (w *world) cutPower(host string) {
 	w.Helper()
 	w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"}))
 }
 
-// hook records the fencing of a host under a plug, as the fence hook does.
-func (w *world) hook(plug, node string) {
+// runHook records the fencing of a host under a plug, as the fence hook does.
+func (w *world) runHook(plug, node string) {
 	w.Helper()
 	_, _, err := cib.NoteFenced(w.Context(), w.records, plug, node, record.Stamp{At: time.Now()})
 	w.must(err)
 }
 
-func (w *world) tellNova(host string, r record.Record) {
+func (w *world) markInNova(host string, r record.Record) {
 	w.Helper()
 	cloud := novasim.Direct{Cloud: w.cloud}
 	services, err := cloud.Services(w.Context())
@@ -63,50 +63,50 @@ func (w *world) tellNova(host string, r record.Record) {
 	}
 }
 
-func (w *world) byHand(host string) (cib.Stored, error) {
+func (w *world) recordManually(host string) (cib.Stored, error) {
 	return operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true}.Record(w.Context(), host)
 }
 
-func (w *world) all() []cib.Stored {
+func (w *world) allRecords() []cib.Stored {
 	w.Helper()
 	all, err := w.records.Query(w.Context())
 	w.must(err)
 	return all
 }
 
-// one waits until there is only one record, and is returns true for it.
-func (w *world) one(what string, is func(record.Record) bool) record.Record {
+// awaitOnlyRecord waits until there is only one record, and is returns true for it.
+func (w *world) awaitOnlyRecord(what string, is func(record.Record) bool) record.Record {
 	w.Helper()
 	for range 10 * 60 * 20 {
-		if all := w.all(); len(all) == 1 && is(all[0].Record) {
+		if all := w.allRecords(); len(all) == 1 && is(all[0].Record) {
 			return all[0].Record
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	for _, r := range w.all() {
+	for _, r := range w.allRecords() {
 		w.Errorf("%s: %s", r.Host, r.Encode())
 	}
 	w.Fatalf("waited for one record that is %s", what)
 	return record.Record{}
 }
 
-// allEvacuated waits until every record is evacuated and has no owner.
-func (w *world) allEvacuated() {
+// awaitAllEvacuated waits until every record is evacuated and has no owner.
+func (w *world) awaitAllEvacuated() {
 	w.Helper()
 	for range 10 * 60 {
-		if !slices.ContainsFunc(w.all(), func(r cib.Stored) bool { return !isEvacuated(r.Record) }) {
+		if !slices.ContainsFunc(w.allRecords(), func(r cib.Stored) bool { return !isEvacuated(r.Record) }) {
 			return
 		}
 		time.Sleep(time.Second)
 	}
-	for _, r := range w.all() {
+	for _, r := range w.allRecords() {
 		w.Errorf("%s: %s", r.Host, r.Encode())
 	}
 	w.Fatal("waited for all records to be evacuated")
 }
 
-// onceEach fails the test unless n instances were evacuated, each once.
-func (w *world) onceEach(n int) {
+// requireOneEvacuationEach fails the test unless n instances were evacuated, each once.
+func (w *world) requireOneEvacuationEach(n int) {
 	w.Helper()
 	report := w.cloud.Report()
 	for _, b := range report.Breaches {
@@ -119,44 +119,44 @@ func (w *world) onceEach(n int) {
 
 func isEvacuated(r record.Record) bool { return r.Phase == record.Evacuated && r.Owner == "" }
 
-const full = "compute-1.x.org compute-2.x.org compute-3.x.org"
+const fullNames = "compute-1.x.org compute-2.x.org compute-3.x.org"
 
 func TestByHandUnderNovasNameFindsTheRecordOfThePlug(t *testing.T) {
-	named(t, 60, full, func(w *world) {
+	simulateWithNames(t, 60, fullNames, func(w *world) {
 		w.start("ctl1")
 		w.start("ctl2")
-		w.off("compute-1.x.org")
-		w.hook("compute-1", "")
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1", "")
 		time.Sleep(5 * time.Second)
-		if r, err := w.byHand("compute-1.x.org"); err != nil || r.Host != "compute-1" {
+		if r, err := w.recordManually("compute-1.x.org"); err != nil || r.Host != "compute-1" {
 			w.Errorf("%s, %v", r.Host, err)
 		}
-		if r, err := w.byHand("COMPUTE-1.X.ORG"); err != nil || r.Host != "compute-1" {
+		if r, err := w.recordManually("COMPUTE-1.X.ORG"); err != nil || r.Host != "compute-1" {
 			w.Errorf("%s, %v", r.Host, err)
 		}
-		w.one("evacuated", isEvacuated)
-		w.onceEach(60)
+		w.awaitOnlyRecord("evacuated", isEvacuated)
+		w.requireOneEvacuationEach(60)
 	})
 }
 
-// hookOfBefore records a fencing as the hook of an older version does: it looks for no other record of the host.
-func (w *world) hookOfBefore(plug, node string) {
+// runOlderHook records a fencing as the hook of an older version does: it looks for no other record of the host.
+func (w *world) runOlderHook(plug, node string) {
 	w.Helper()
 	_, err := w.records.Create(w.Context(), record.NewlyFenced(plug, node, record.Stamp{At: time.Now()}))
 	w.must(err)
 }
 
 func TestAFencingIsNotedOnTheRecordThatTheNodeHas(t *testing.T) {
-	named(t, 60, full, func(w *world) {
+	simulateWithNames(t, 60, fullNames, func(w *world) {
 		w.start("ctl1")
-		w.off("compute-1.x.org")
-		w.hook("compute-1", "node-1")
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1", "node-1")
 		time.Sleep(2 * time.Minute)
-		w.hook("compute-1.x.org", "node-1") // an operator has changed the host map
-		if r := w.one("evacuated", isEvacuated); r.Host != "compute-1" || r.Gen != 2 {
+		w.runHook("compute-1.x.org", "node-1") // an operator has changed the host map
+		if r := w.awaitOnlyRecord("evacuated", isEvacuated); r.Host != "compute-1" || r.Gen != 2 {
 			w.Errorf("%s: %s", r.Host, r.Encode())
 		}
-		w.onceEach(60)
+		w.requireOneEvacuationEach(60)
 	})
 }
 
@@ -174,29 +174,29 @@ func TestAHostThatIsRecordedTwiceIsEvacuatedOnce(t *testing.T) {
 		{"after the first one was evacuated, and Nova was not told", 10 * time.Minute, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			named(t, 60, full, func(w *world) {
+			simulateWithNames(t, 60, fullNames, func(w *world) {
 				w.start("ctl1")
 				w.start("ctl2")
 				w.start("ctl3")
-				w.off("compute-1.x.org")
-				_, err := w.byHand("compute-1.x.org")
+				w.cutPower("compute-1.x.org")
+				_, err := w.recordManually("compute-1.x.org")
 				w.must(err)
 				time.Sleep(c.pause)
-				w.hookOfBefore("compute-1", "")
+				w.runOlderHook("compute-1", "")
 				if c.told {
-					r, _ := cib.Find(w.all(), "compute-1")
-					w.tellNova("compute-1.x.org", r.Record)
+					r, _ := cib.Find(w.allRecords(), "compute-1")
+					w.markInNova("compute-1.x.org", r.Record)
 				}
 				writes := w.records.Writes()
 				time.Sleep(10 * time.Second)
-				w.allEvacuated()
-				w.onceEach(60)
+				w.awaitAllEvacuated()
+				w.requireOneEvacuationEach(60)
 				if n := w.records.Writes() - writes; n > 80 {
 					w.Errorf("%d writes", n)
 				}
 				w.must(w.cloud.ChangeHost("compute-1.x.org", novasim.HostChange{Power: "on"}))
 				time.Sleep(5 * time.Minute)
-				if all := w.all(); len(all) > 0 {
+				if all := w.allRecords(); len(all) > 0 {
 					w.Errorf("the host is back, and has a record: %s", all[0].Encode())
 				}
 			})
@@ -207,9 +207,9 @@ func TestAHostThatIsRecordedTwiceIsEvacuatedOnce(t *testing.T) {
 // The host is fenced again under its other name while ctl1 evacuates it under the first, and is on again after that.
 // Only the second record says so, and ctl2 has claimed that one.
 func TestWhatAnotherRecordSaysOfTheHostCountsWhileTheHostIsEvacuated(t *testing.T) {
-	named(t, 100, full, func(w *world) {
-		w.off("compute-1.x.org")
-		_, err := w.byHand("compute-1.x.org")
+	simulateWithNames(t, 100, fullNames, func(w *world) {
+		w.cutPower("compute-1.x.org")
+		_, err := w.recordManually("compute-1.x.org")
 		w.must(err)
 		w.start("ctl1")
 		w.members.set(func(v *cluster.View) { v.Supervisors["ctl2"] = true })
@@ -229,20 +229,20 @@ func TestWhatAnotherRecordSaysOfTheHostCountsWhileTheHostIsEvacuated(t *testing.
 
 // An older version has left two records of one host. One of them says that instances may have been sent unseen.
 func TestTheDoubtOfAnotherRecordCounts(t *testing.T) {
-	named(t, 3, full, func(w *world) {
-		w.off("compute-1.x.org")
+	simulateWithNames(t, 3, fullNames, func(w *world) {
+		w.cutPower("compute-1.x.org")
 		doubtful := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: time.Now()})
 		doubtful.Unconfirmed = true
 		_, err := w.records.Create(w.Context(), doubtful)
 		w.must(err)
-		w.hookOfBefore("compute-1", "")
+		w.runOlderHook("compute-1", "")
 		w.start("ctl1")
 		time.Sleep(20 * time.Second)
 		if sent := w.accepted(); sent > 0 {
 			w.Errorf("%d were sent at once", sent)
 		}
-		w.allEvacuated()
-		w.onceEach(3)
+		w.awaitAllEvacuated()
+		w.requireOneEvacuationEach(3)
 	})
 }
 
@@ -250,23 +250,23 @@ func TestTheDoubtOfAnotherRecordCounts(t *testing.T) {
 // ctl1 claimed a moment ago.
 func TestTheDoubtThatAnOlderVersionMergesIntoARecordCounts(t *testing.T) {
 	for after := time.Duration(0); after < 200*time.Millisecond; after += 10 * time.Millisecond {
-		named(t, 3, full, func(w *world) {
-			w.deaf, w.members.takes = true, 30*time.Millisecond
-			w.off("compute-1.x.org")
+		simulateWithNames(t, 3, fullNames, func(w *world) {
+			w.noNotifications, w.members.latency = true, 30*time.Millisecond
+			w.cutPower("compute-1.x.org")
 			w.members.set(func(v *cluster.View) { v.Supervisors["ctl2"] = true })
 			other := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: time.Now()})
 			other = other.Claimed("ctl2", true, time.Now())
 			merged, err := w.records.Create(w.Context(), other)
 			w.must(err)
-			w.hook("compute-1", "")
+			w.runHook("compute-1", "")
 			w.start("ctl1")
-			mine, _ := cib.Find(w.all(), "compute-1")
+			mine, _ := cib.Find(w.allRecords(), "compute-1")
 			for mine.Owner == "" {
 				time.Sleep(time.Millisecond)
-				mine, _ = cib.Find(w.all(), "compute-1")
+				mine, _ = cib.Find(w.allRecords(), "compute-1")
 			}
 			time.Sleep(after)
-			mine, _ = cib.Find(w.all(), "compute-1")
+			mine, _ = cib.Find(w.allRecords(), "compute-1")
 			next := mine.NextGeneration("", record.Stamp{At: time.Now()})
 			next.Unconfirmed = true
 			_, err = w.records.Replace(w.Context(), mine, next)
@@ -285,10 +285,10 @@ func TestAnOperatorsWordCountsForBothRecordsOfAHost(t *testing.T) {
 	for _, name := range []string{"compute-1", "compute-1.x.org"} {
 		both := func(t *testing.T, test func(w *world)) {
 			t.Run(name, func(t *testing.T) {
-				named(t, 5, full, func(w *world) {
-					w.off("compute-1.x.org")
-					w.hookOfBefore("compute-1", "")
-					w.hookOfBefore("compute-1.x.org", "node-1")
+				simulateWithNames(t, 5, fullNames, func(w *world) {
+					w.cutPower("compute-1.x.org")
+					w.runOlderHook("compute-1", "")
+					w.runOlderHook("compute-1.x.org", "node-1")
 					test(w)
 				})
 			})
@@ -297,19 +297,19 @@ func TestAnOperatorsWordCountsForBothRecordsOfAHost(t *testing.T) {
 			w.must(w.operator().Hold(w.Context(), name, ""))
 			w.start("ctl1")
 			time.Sleep(time.Hour)
-			w.onceEach(0)
+			w.requireOneEvacuationEach(0)
 			w.must(w.operator().Resume(w.Context(), name))
 			time.Sleep(10 * time.Second)
-			w.allEvacuated()
-			w.onceEach(5)
+			w.awaitAllEvacuated()
+			w.requireOneEvacuationEach(5)
 		})
 		both(t, func(w *world) {
 			o := w.operator()
 			o.StartSupervisor = func() error { w.start("ctl1"); return nil }
 			w.must(o.Forget(w.Context(), name))
 			time.Sleep(time.Hour)
-			w.onceEach(0)
-			if all := w.all(); len(all) > 0 {
+			w.requireOneEvacuationEach(0)
+			if all := w.allRecords(); len(all) > 0 {
 				w.Errorf("%d records are left", len(all))
 			}
 		})
@@ -317,18 +317,18 @@ func TestAnOperatorsWordCountsForBothRecordsOfAHost(t *testing.T) {
 }
 
 func TestALaterFencingUnderAnotherNameIsEvacuatedToo(t *testing.T) {
-	named(t, 5, full, func(w *world) {
-		w.off("compute-1.x.org")
-		w.hook("compute-1.x.org", "node-1")
+	simulateWithNames(t, 5, fullNames, func(w *world) {
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1.x.org", "node-1")
 		w.start("ctl1")
-		w.allEvacuated()
+		w.awaitAllEvacuated()
 		w.must(w.cloud.ChangeHost("compute-1.x.org", novasim.HostChange{Power: "on"}))
 		_, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1.x.org", Count: 3})
 		w.must(err)
-		w.off("compute-1.x.org")
-		w.hookOfBefore("compute-1", "node-1")
-		w.allEvacuated()
-		w.onceEach(8)
+		w.cutPower("compute-1.x.org")
+		w.runOlderHook("compute-1", "node-1")
+		w.awaitAllEvacuated()
+		w.requireOneEvacuationEach(8)
 	})
 }
 
@@ -348,16 +348,16 @@ func TestTheOwnerOfAFinishedRecordHasDied(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			named(t, 5, full, func(w *world) {
-				w.off("compute-1.x.org")
+			simulateWithNames(t, 5, fullNames, func(w *world) {
+				w.cutPower("compute-1.x.org")
 				now := time.Now()
 				finished := record.NewlyFenced("compute-1.x.org", "", record.Stamp{At: now, By: "ctl2"}).Finished(now)
 				finished.Owner = "ctl3"
 				w.records.Restore(map[string]string{"compute-1": c.other(now).Encode(), "compute-1.x.org": finished.Encode()})
 				w.members.set(func(v *cluster.View) { v.Nodes["ctl2"], v.Nodes["ctl3"] = cluster.Node{}, cluster.Node{} })
 				w.start("ctl1")
-				w.allEvacuated()
-				w.onceEach(5)
+				w.awaitAllEvacuated()
+				w.requireOneEvacuationEach(5)
 			})
 		})
 	}
@@ -366,23 +366,23 @@ func TestTheOwnerOfAFinishedRecordHasDied(t *testing.T) {
 func TestAnOperatorSaysAnyNameOfAHost(t *testing.T) {
 	for _, name := range []string{"compute-1", "compute-1.x.org", "COMPUTE-1", "node-1"} {
 		t.Run(name, func(t *testing.T) {
-			named(t, 60, full, func(w *world) {
+			simulateWithNames(t, 60, fullNames, func(w *world) {
 				w.start("ctl1")
-				w.off("compute-1.x.org")
-				w.hook("compute-1", "node-1")
+				w.cutPower("compute-1.x.org")
+				w.runHook("compute-1", "node-1")
 				time.Sleep(7 * time.Second)
 				o := w.operator()
 				w.must(o.Hold(w.Context(), name, "an operator"))
-				w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByOperator && r.Owner == "" })
+				w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByOperator && r.Owner == "" })
 				w.must(o.Resume(w.Context(), name))
-				w.one("carried on", func(r record.Record) bool { return r.Owner == "ctl1" })
+				w.awaitOnlyRecord("carried on", func(r record.Record) bool { return r.Owner == "ctl1" })
 				w.must(o.Forget(w.Context(), name))
-				if all := w.all(); len(all) > 0 {
+				if all := w.allRecords(); len(all) > 0 {
 					w.Errorf("it is still there: %s", all[0].Encode())
 				}
 				accepted := w.accepted()
 				time.Sleep(2 * time.Minute)
-				if all := w.all(); len(all) > 0 || w.accepted() != accepted {
+				if all := w.allRecords(); len(all) > 0 || w.accepted() != accepted {
 					w.Errorf("somebody has gone on: %v", all)
 				}
 			})
@@ -391,14 +391,14 @@ func TestAnOperatorSaysAnyNameOfAHost(t *testing.T) {
 }
 
 func TestAServiceOfBeforeARenamingIsNotTakenForTheHost(t *testing.T) {
-	named(t, 9, "compute-1.x.org compute-2.x.org compute-1", func(w *world) {
-		w.off("compute-1") // nobody has deleted its service
+	simulateWithNames(t, 9, "compute-1.x.org compute-2.x.org compute-1", func(w *world) {
+		w.cutPower("compute-1") // nobody has deleted its service
 		time.Sleep(48 * time.Hour)
 		w.start("ctl1")
 		w.start("ctl2")
-		w.off("compute-1.x.org")
-		w.hook("compute-1", "")
-		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1", "")
+		r := w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
 		for _, part := range []string{"matches two hosts in Nova: compute-1, without a heartbeat since 2000-01-01T00:00",
 			"and compute-1.x.org", ": nova-evac host compute-1.x.org |", "openstack compute service delete"} {
 			if !strings.Contains(r.Status.String(), part) {
@@ -410,31 +410,31 @@ func TestAServiceOfBeforeARenamingIsNotTakenForTheHost(t *testing.T) {
 		if n := w.records.Writes() - writes; n > 0 {
 			w.Errorf("%d writes while it is held", n)
 		}
-		w.onceEach(0)
-		_, err := w.byHand("compute-1.x.org")
+		w.requireOneEvacuationEach(0)
+		_, err := w.recordManually("compute-1.x.org")
 		w.must(err)
-		if r := w.one("evacuated", isEvacuated); r.Host != "compute-1.x.org" || r.NodeName() != "compute-1" || r.Done != 9 {
+		if r := w.awaitOnlyRecord("evacuated", isEvacuated); r.Host != "compute-1.x.org" || r.NodeName() != "compute-1" || r.Done != 9 {
 			w.Errorf("%s: %s", r.Host, r.Encode())
 		}
-		w.onceEach(9)
+		w.requireOneEvacuationEach(9)
 	})
 }
 
 // While the record is held, the host boots, Nova's power sync stops its instances, and the host fails again.
 func TestTheRecordThatReplacesAHeldOneCoversItsFencings(t *testing.T) {
-	named(t, 3, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
+	simulateWithNames(t, 3, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
 		w.start("ctl1")
-		w.off("compute-1.a.org")
-		w.hook("compute-1", "")
-		w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
+		w.cutPower("compute-1.a.org")
+		w.runHook("compute-1", "")
+		w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
 		w.must(w.cloud.ChangeHost("compute-1.a.org", novasim.HostChange{Power: "on"}))
 		time.Sleep(time.Hour)
-		w.off("compute-1.a.org")
-		w.hook("compute-1", "")
+		w.cutPower("compute-1.a.org")
+		w.runHook("compute-1", "")
 		time.Sleep(2 * time.Minute)
-		_, err := w.byHand("compute-1.a.org")
+		_, err := w.recordManually("compute-1.a.org")
 		w.must(err)
-		w.one("evacuated", isEvacuated)
+		w.awaitOnlyRecord("evacuated", isEvacuated)
 		time.Sleep(time.Minute)
 		for _, i := range w.cloud.State().Instances {
 			if i.VMState != "active" {
@@ -452,60 +452,60 @@ func TestNothingOfNothingIsNoSuccessWhereTheServiceWasSilentForLong(t *testing.T
 	}{
 		{"the host has another name", func(w *world) {
 			w.must(w.operator().Forget(w.Context(), "compute-1"))
-			_, err := w.byHand("hv-1")
+			_, err := w.recordManually("hv-1")
 			w.must(err)
 		}, func(r record.Record) bool { return isEvacuated(r) && r.Host == "hv-1" && r.Done == 4 }},
 		{"it is the host, and it is empty", func(w *world) { w.must(w.operator().Resume(w.Context(), "compute-1")) },
 			func(r record.Record) bool { return isEvacuated(r) && r.Host == "compute-1" && r.Total == 0 }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			named(t, 4, "hv-1 hv-2 compute-1", func(w *world) {
-				w.off("compute-1")
+			simulateWithNames(t, 4, "hv-1 hv-2 compute-1", func(w *world) {
+				w.cutPower("compute-1")
 				time.Sleep(48 * time.Hour)
 				w.start("ctl1")
-				w.off("hv-1")
-				w.hook("compute-1", "")
-				r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
+				w.cutPower("hv-1")
+				w.runHook("compute-1", "")
+				r := w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
 				if !strings.Contains(r.Status.String(), "compute-1 sent its last heartbeat long before it was fenced") {
 					w.Error(r.Status)
 				}
 				c.do(w)
-				w.one("at its end", c.is)
+				w.awaitOnlyRecord("at its end", c.is)
 			})
 		})
 	}
 }
 
 func TestANameThatFitsTwoHostsWaitsForTheRightOne(t *testing.T) {
-	named(t, 4, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
+	simulateWithNames(t, 4, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
 		w.start("ctl1")
-		w.off("compute-1.a.org")
-		w.hook("compute-1", "")
-		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
+		w.cutPower("compute-1.a.org")
+		w.runHook("compute-1", "")
+		r := w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
 		if !strings.Contains(r.Status.String(), "matches compute-1.a.org and compute-1.b.org in Nova") {
 			w.Error(r.Status)
 		}
 		time.Sleep(time.Minute)
-		if _, err := w.byHand("compute-1"); err == nil {
+		if _, err := w.recordManually("compute-1"); err == nil {
 			w.Error("by hand, it guesses")
 		}
 		if err := w.operator().Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "matches no unique host in Nova") {
 			w.Errorf("admit: %v", err)
 		}
-		_, err := w.byHand("compute-1.a.org")
+		_, err := w.recordManually("compute-1.a.org")
 		w.must(err)
-		if r := w.one("evacuated", isEvacuated); r.Host != "compute-1.a.org" || r.Done != 4 {
+		if r := w.awaitOnlyRecord("evacuated", isEvacuated); r.Host != "compute-1.a.org" || r.Done != 4 {
 			w.Errorf("%s: %s", r.Host, r.Encode())
 		}
-		w.onceEach(4)
+		w.requireOneEvacuationEach(4)
 	})
 }
 
 func TestARecordOfAHostThatNovaDoesNotKnowCostsLittleAndCanBeDropped(t *testing.T) {
-	named(t, 1, full, func(w *world) {
+	simulateWithNames(t, 1, fullNames, func(w *world) {
 		w.start("ctl1")
-		w.hook("compute-9", "node-9")
-		r := w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
+		w.runHook("compute-9", "node-9")
+		r := w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
 		if !strings.Contains(r.Status.String(), "compute-9 was fenced, but Nova has no host of that name") ||
 			!strings.Contains(r.Status.String(), "nova-evac forget compute-9") {
 			w.Error(r.Status)
@@ -514,7 +514,7 @@ func TestARecordOfAHostThatNovaDoesNotKnowCostsLittleAndCanBeDropped(t *testing.
 		asked := func() int {
 			w.members.mu.Lock()
 			defer w.members.mu.Unlock()
-			return w.members.asked
+			return w.members.queries
 		}
 		before := asked()
 		writes := w.records.Writes()
@@ -527,30 +527,30 @@ func TestARecordOfAHostThatNovaDoesNotKnowCostsLittleAndCanBeDropped(t *testing.
 		}
 		// Nova lists the host now: the database of its cell was away, or the host is new.
 		w.must(w.cloud.AddHost("compute-9"))
-		w.one("carried", func(r record.Record) bool { return r.Owner == "ctl1" })
+		w.awaitOnlyRecord("carried", func(r record.Record) bool { return r.Owner == "ctl1" })
 
-		w.hook("compute-8", "node-8")
+		w.runHook("compute-8", "node-8")
 		time.Sleep(10 * time.Second)
 		w.must(w.operator().Forget(w.Context(), "compute-8"))
-		w.one("the other one", func(r record.Record) bool { return r.Host == "compute-9" })
+		w.awaitOnlyRecord("the other one", func(r record.Record) bool { return r.Host == "compute-9" })
 	})
 }
 
 func TestAHostWithCapitalsComesBackAsAnyOther(t *testing.T) {
-	named(t, 3, "COMPUTE-1 COMPUTE-2", func(w *world) {
+	simulateWithNames(t, 3, "COMPUTE-1 COMPUTE-2", func(w *world) {
 		w.start("ctl1")
-		w.off("COMPUTE-1")
-		w.hook("compute-1", "")
-		w.one("evacuated", isEvacuated)
+		w.cutPower("COMPUTE-1")
+		w.runHook("compute-1", "")
+		w.awaitOnlyRecord("evacuated", isEvacuated)
 		w.must(w.cloud.ChangeHost("COMPUTE-1", novasim.HostChange{Power: "on"}))
 		for range 60 {
-			if len(w.all()) == 0 {
-				w.onceEach(3)
+			if len(w.allRecords()) == 0 {
+				w.requireOneEvacuationEach(3)
 				return
 			}
 			time.Sleep(5 * time.Second)
 		}
-		w.Errorf("not let in: %s", w.all()[0].Encode())
+		w.Errorf("not let in: %s", w.allRecords()[0].Encode())
 	})
 }
 
@@ -563,83 +563,83 @@ func TestTheGuardCountsNodesWhoseNamesOnlyTheHostMapKnows(t *testing.T) {
 			}
 		})
 		w.start("ctl1")
-		w.off("compute-1")
-		w.hook("compute-1", "node-1")
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
-		w.onceEach(0)
+		w.cutPower("compute-1")
+		w.runHook("compute-1", "node-1")
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.requireOneEvacuationEach(0)
 	})
 }
 
 func TestARecordOfAnUnknownHostStopsNoOther(t *testing.T) {
-	named(t, 20, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
+	simulateWithNames(t, 20, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
 		w.start("ctl1")
 		w.start("ctl2")
-		w.off("compute-1.a.org")
-		_, err := w.byHand("compute-1.a.org")
+		w.cutPower("compute-1.a.org")
+		_, err := w.recordManually("compute-1.a.org")
 		w.must(err)
-		w.hook("compute-1", "node-1")
+		w.runHook("compute-1", "node-1")
 		time.Sleep(5 * time.Minute)
-		w.onceEach(20)
-		if r, _ := cib.Find(w.all(), "compute-1"); r.Hold != record.HeldByName {
+		w.requireOneEvacuationEach(20)
+		if r, _ := cib.Find(w.allRecords(), "compute-1"); r.Hold != record.HeldByName {
 			w.Error(r.Encode())
 		}
-		_, err = w.byHand("compute-1.a.org") // the operator says that both records are about this host
+		_, err = w.recordManually("compute-1.a.org") // the operator says that both records are about this host
 		w.must(err)
-		if r := w.one("evacuated", isEvacuated); r.Host != "compute-1.a.org" {
+		if r := w.awaitOnlyRecord("evacuated", isEvacuated); r.Host != "compute-1.a.org" {
 			w.Errorf("%s: %s", r.Host, r.Encode())
 		}
 	})
 }
 
 func TestOnlyAWordAboutTheNameEndsTheDoubtAboutIt(t *testing.T) {
-	named(t, 9, "compute-1.x.org compute-2.x.org compute-1", func(w *world) {
-		w.off("compute-1") // nobody has deleted its service
+	simulateWithNames(t, 9, "compute-1.x.org compute-2.x.org compute-1", func(w *world) {
+		w.cutPower("compute-1") // nobody has deleted its service
 		time.Sleep(48 * time.Hour)
-		w.off("compute-1.x.org")
-		w.hook("compute-1", "")
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1", "")
 		o := w.operator()
 		w.must(o.Hold(w.Context(), "compute-1", "")) // before a supervisor has looked at the name
 		w.must(o.Resume(w.Context(), "compute-1"))
 		w.start("ctl1")
 		byName := func(r record.Record) bool { return r.Hold == record.HeldByName }
-		w.one("held", byName)
+		w.awaitOnlyRecord("held", byName)
 		if err := o.Resume(w.Context(), "compute-1.x.org"); err == nil {
 			w.Error("it is resumed by a name that may be another host's")
 		}
-		w.one("still held", byName)
+		w.awaitOnlyRecord("still held", byName)
 		w.must(o.Resume(w.Context(), "compute-1"))
-		w.one("evacuated", isEvacuated)
+		w.awaitOnlyRecord("evacuated", isEvacuated)
 	})
 }
 
 func TestTwoNodesAreTwoHostsWhateverTheirNamesAre(t *testing.T) {
-	named(t, 5, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
+	simulateWithNames(t, 5, "compute-1.a.org compute-1.b.org compute-2.a.org", func(w *world) {
 		w.members.set(func(v *cluster.View) {
 			v.Nodes["node-a"], v.Nodes["node-b"] = cluster.Node{Remote: true}, cluster.Node{Remote: true}
 		})
 		w.start("ctl1")
-		w.hook("compute-1", "node-b")
-		w.off("compute-1.a.org")
-		w.hook("compute-1.a.org", "node-a")
+		w.runHook("compute-1", "node-b")
+		w.cutPower("compute-1.a.org")
+		w.runHook("compute-1.a.org", "node-a")
 		for range 600 {
-			if r, _ := cib.Find(w.all(), "compute-1.a.org"); isEvacuated(r.Record) {
-				w.onceEach(5)
+			if r, _ := cib.Find(w.allRecords(), "compute-1.a.org"); isEvacuated(r.Record) {
+				w.requireOneEvacuationEach(5)
 				return
 			}
 			time.Sleep(time.Second)
 		}
-		w.Errorf("it waits for a record of another node: %v", w.all())
+		w.Errorf("it waits for a record of another node: %v", w.allRecords())
 	})
 }
 
 func TestARecordThatHasLostItsNodeHasItFromNova(t *testing.T) {
-	named(t, 2, full, func(w *world) {
-		w.off("compute-1.x.org")
-		w.hook("compute-1", "node-1")
+	simulateWithNames(t, 2, fullNames, func(w *world) {
+		w.cutPower("compute-1.x.org")
+		w.runHook("compute-1", "node-1")
 		w.start("ctl1")
-		r := w.one("evacuated", isEvacuated)
+		r := w.awaitOnlyRecord("evacuated", isEvacuated)
 		r.Node = ""
 		w.records.Restore(map[string]string{"compute-1": r.Encode()})
-		w.one("of its node again", func(r record.Record) bool { return r.Node == "node-1" })
+		w.awaitOnlyRecord("of its node again", func(r record.Record) bool { return r.Node == "node-1" })
 	})
 }

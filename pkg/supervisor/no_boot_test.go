@@ -17,10 +17,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// burnt is powered, with a compute-1 that never boots again.
-func burnt(t *testing.T, n int, test func(w *world, h *hand)) {
+// simulateNoBoot is simulateWithPower, with a compute-1 that never boots again.
+func simulateNoBoot(t *testing.T, n int, test func(w *world, h *fakePower)) {
 	t.Helper()
-	powered(t, n, func(w *world, h *hand) {
+	simulateWithPower(t, n, func(w *world, h *fakePower) {
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Burnt: new(true)}))
 		test(w, h)
 	})
@@ -31,14 +31,14 @@ func (w *world) setCapacity(n int) {
 	w.Helper()
 	for _, host := range []string{"compute-2", "compute-3"} {
 		if len(w.cloud.Servers(host)) == 0 {
-			w.add(novasim.Batch{Host: host})
+			w.addInstance(novasim.Batch{Host: host})
 		}
 		w.must(w.cloud.ChangeHost(host, novasim.HostChange{Capacity: &n}))
 	}
 }
 
-// moveWithin fails unless all instances leave compute-1 within limit.
-func (w *world) moveWithin(limit time.Duration) {
+// requireMovedWithin fails unless all instances leave compute-1 within limit.
+func (w *world) requireMovedWithin(limit time.Duration) {
 	w.Helper()
 	for end := time.Now().Add(limit); len(w.cloud.Servers("compute-1")) > 0; time.Sleep(time.Second) {
 		if time.Now().After(end) {
@@ -50,8 +50,9 @@ func (w *world) moveWithin(limit time.Duration) {
 	}
 }
 
-// pagesThroughout lets d pass, and fails unless status asks for an operator all the time, and names the cause.
-func (w *world) pagesThroughout(d time.Duration, cause string) {
+// requireOperatorThroughout lets d pass, and fails unless status asks for an operator all the time, and names the
+// cause.
+func (w *world) requireOperatorThroughout(d time.Duration, cause string) {
 	w.Helper()
 	silent := 0
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Second) {
@@ -66,7 +67,7 @@ func (w *world) pagesThroughout(d time.Duration, cause string) {
 }
 
 func (w *world) timesFenced() int {
-	_, offs, _ := w.hand.seen()
+	_, offs, _ := w.fakePower.calls()
 	return len(offs)
 }
 
@@ -85,22 +86,22 @@ func TestAnOutageStrandsNoInstance(t *testing.T) {
 	} {
 		for _, lasts := range []time.Duration{2 * time.Minute, time.Hour} {
 			t.Run(fmt.Sprint(c.name, " for ", lasts), func(t *testing.T) {
-				burnt(t, 6, func(w *world, h *hand) {
+				simulateNoBoot(t, 6, func(w *world, h *fakePower) {
 					w.cloud.SetOutage(c.outage)
 					w.start("ctl1")
 					w.start("ctl2")
-					w.must(h.cut("compute-1"))
+					w.must(h.fenceHost("compute-1"))
 					time.Sleep(2 * time.Minute)
-					// Without Neutron, Nova lists no instances, and an error of Nova pages at once.
+					// Without Neutron, Nova lists no instances, and an error of Nova pages immediately.
 					if r := w.record(); r.Phase != record.Evacuating || status.OfRecord(r, nil).NeedsOperator(time.Now()) != c.outage.Neutron {
 						w.Errorf("after two minutes: %s", r.Encode())
 					}
 					if lasts == time.Hour {
 						time.Sleep(3*time.Minute + 30*time.Second)
-						w.pagesThroughout(lasts-5*time.Minute, c.cause)
+						w.requireOperatorThroughout(lasts-5*time.Minute, c.cause)
 					}
 					w.cloud.SetOutage(novasim.Outage{})
-					w.moveWithin(c.resumes)
+					w.requireMovedWithin(c.resumes)
 					// Only after "No valid host" can an instance start on its own host.
 					if most, tried := w.cloud.Report().MostAccepted, lasts == time.Hour && c.outage.Placement; most > c.requests || (w.timesFenced() == 1) != tried {
 						w.Errorf("%d requests for one instance, %d fencings", most, w.timesFenced())
@@ -123,42 +124,42 @@ func (n refusingPlacement) CheckPlacement(ctx context.Context) error {
 }
 
 func TestAnOutageOfPlacementIsNoLackOfCapacity(t *testing.T) {
-	burnt(t, 3, func(w *world, h *hand) {
+	simulateNoBoot(t, 3, func(w *world, h *fakePower) {
 		w.options = func(o *supervisor.Options) { o.Nova = refusingPlacement{o.Nova} }
 		w.cloud.SetOutage(novasim.Outage{Placement: true})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(6 * time.Minute)
-		w.poweredOn(0)
+		w.requirePoweredOn(0)
 		w.cloud.SetOutage(novasim.Outage{})
-		w.moveWithin(30 * time.Second)
+		w.requireMovedWithin(30 * time.Second)
 	})
 }
 
 func TestAnInstanceWaitsForItsVolume(t *testing.T) {
 	t.Run("the backup ends", func(t *testing.T) {
-		burnt(t, 0, func(w *world, h *hand) {
-			id := w.add(novasim.Batch{})
+		simulateNoBoot(t, 0, func(w *world, h *fakePower) {
+			id := w.addInstance(novasim.Batch{})
 			w.must(w.cloud.SetVolume(id, "backing-up"))
 			w.start("ctl1")
-			w.must(h.cut("compute-1"))
+			w.must(h.fenceHost("compute-1"))
 			time.Sleep(5*time.Minute + 30*time.Second)
-			w.pagesThroughout(3*time.Minute, "is backing-up")
+			w.requireOperatorThroughout(3*time.Minute, "is backing-up")
 			w.must(w.cloud.SetVolume(id, "in-use"))
-			if w.moveWithin(30 * time.Second); w.accepted() != 1 {
+			if w.requireMovedWithin(30 * time.Second); w.accepted() != 1 {
 				w.Errorf("%d requests", w.accepted())
 			}
 		})
 	})
 	t.Run("a new owner does not take a rebuild's own attachment for an obstacle", func(t *testing.T) {
-		powered(t, 0, func(w *world, h *hand) {
-			id := w.add(novasim.Batch{})
+		simulateWithPower(t, 0, func(w *world, h *fakePower) {
+			id := w.addInstance(novasim.Batch{})
 			w.start("ctl1")
-			w.must(h.cut("compute-1"))
+			w.must(h.fenceHost("compute-1"))
 			w.firstRequest()
 			time.Sleep(10 * time.Second)
 			w.must(w.cloud.SetVolume(id, "attaching"))
-			w.dies("ctl1")
+			w.killController("ctl1")
 			w.start("ctl2")
 			time.Sleep(3 * time.Minute)
 			w.must(w.cloud.SetVolume(id, "in-use"))
@@ -171,11 +172,11 @@ func TestAnInstanceWaitsForItsVolume(t *testing.T) {
 	})
 	for volume, limit := range map[string]time.Duration{"backing-up": 12 * time.Minute, "error_extending": 2 * time.Minute} {
 		t.Run("it starts on its own host while the volume is "+volume, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
-				id := w.add(novasim.Batch{})
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
+				id := w.addInstance(novasim.Batch{})
 				w.must(w.cloud.SetVolume(id, volume))
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(limit)
 				if i := w.instance(id); i.Condition != "running" || i.Host != "compute-1" || w.accepted() > 0 {
 					w.Errorf("%+v; %s", i, w.record().Encode())
@@ -188,17 +189,17 @@ func TestAnInstanceWaitsForItsVolume(t *testing.T) {
 func TestTheHostIsPoweredOnOnlyIfAnInstanceCanStartThere(t *testing.T) {
 	for _, paused := range []int{0, 1} {
 		t.Run(fmt.Sprint(paused, " can"), func(t *testing.T) {
-			powered(t, 2, func(w *world, h *hand) {
+			simulateWithPower(t, 2, func(w *world, h *fakePower) {
 				for range paused {
-					w.add(novasim.Batch{VMState: "paused"})
+					w.addInstance(novasim.Batch{VMState: "paused"})
 				}
 				w.cloud.SetOutage(novasim.Outage{Binding: true})
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(9 * time.Minute)
-				w.poweredOn(0)
+				w.requirePoweredOn(0)
 				time.Sleep(time.Hour)
-				w.poweredOn(paused)
+				w.requirePoweredOn(paused)
 				if r := w.record(); w.timesFenced() > 0 || !status.OfRecord(r, nil).NeedsOperator(time.Now()) {
 					w.Errorf("%d fencings; %s", w.timesFenced(), r.Encode())
 				}
@@ -208,18 +209,18 @@ func TestTheHostIsPoweredOnOnlyIfAnInstanceCanStartThere(t *testing.T) {
 }
 
 // withoutCapacity runs a test from the moment at which compute-1 was powered on in vain, because the cloud is full.
-func withoutCapacity(t *testing.T, prepare func(w *world), test func(w *world, h *hand)) {
+func withoutCapacity(t *testing.T, prepare func(w *world), test func(w *world, h *fakePower)) {
 	t.Helper()
-	burnt(t, 3, func(w *world, h *hand) {
+	simulateNoBoot(t, 3, func(w *world, h *fakePower) {
 		w.setCapacity(1)
 		if prepare != nil {
 			prepare(w)
 		}
 		w.start("ctl1")
 		w.start("ctl2")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		began := time.Now()
-		if w.until("powered on", func(r record.Record) bool { return r.Power == record.PowerOn }); time.Since(began) > 90*time.Second {
+		if w.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn }); time.Since(began) > 90*time.Second {
 			w.Errorf("a full cloud sent the instances to their host only after %v", time.Since(began))
 		}
 		test(w, h)
@@ -228,24 +229,24 @@ func withoutCapacity(t *testing.T, prepare func(w *world), test func(w *world, h
 
 func TestAHostThatDoesNotBootIsFencedOnce(t *testing.T) {
 	for _, refence := range []bool{true, false} {
-		withoutCapacity(t, func(w *world) { w.refence = refence }, func(w *world, _ *hand) {
-			w.waits("it is fenced again, and its instances are retried; 'nova-evac hold compute-1' prevents that")
+		withoutCapacity(t, func(w *world) { w.refence = refence }, func(w *world, _ *fakePower) {
+			w.awaitText("it is fenced again, and its instances are retried; 'nova-evac hold compute-1' prevents that")
 			time.Sleep(6 * time.Minute)
-			w.pagesThroughout(7*time.Minute, "No valid host")
+			w.requireOperatorThroughout(7*time.Minute, "No valid host")
 			if w.timesFenced() > 0 {
 				w.Fatal("it was fenced within its boot time")
 			}
-			w.pagesThroughout(time.Hour, "No valid host")
-			ons, _, _ := w.hand.seen()
-			w.waits("did not boot, and was fenced again")
+			w.requireOperatorThroughout(time.Hour, "No valid host")
+			ons, _, _ := w.fakePower.calls()
+			w.awaitText("did not boot, and was fenced again")
 			w.setCapacity(0)
-			w.moveWithin(6 * time.Minute)
+			w.requireMovedWithin(6 * time.Minute)
 			if most := w.cloud.Report().MostAccepted; most > 25 || len(ons) > 3 {
 				w.Errorf("%d requests for one instance; powered on %d times", most, len(ons))
 			}
 			time.Sleep(time.Hour)
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Burnt: new(false), Power: "on"}))
-			if w.letIn(); w.timesFenced() != 1 {
+			if w.awaitReturn(); w.timesFenced() != 1 {
 				w.Errorf("%d fencings", w.timesFenced())
 			}
 		})
@@ -253,7 +254,7 @@ func TestAHostThatDoesNotBootIsFencedOnce(t *testing.T) {
 }
 
 func TestAdmitPowersOnAHostThatDidNotBoot(t *testing.T) {
-	withoutCapacity(t, nil, func(w *world, _ *hand) {
+	withoutCapacity(t, nil, func(w *world, _ *fakePower) {
 		time.Sleep(time.Hour)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Burnt: new(false)}))
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
@@ -264,7 +265,7 @@ func TestAdmitPowersOnAHostThatDidNotBoot(t *testing.T) {
 }
 
 func TestRepeatingAdmitDoesNotHideThatAHostIsOverdue(t *testing.T) {
-	withoutCapacity(t, nil, func(w *world, _ *hand) {
+	withoutCapacity(t, nil, func(w *world, _ *fakePower) {
 		for began := time.Now(); time.Since(began) < 40*time.Minute; {
 			if w.operator().Admit(w.Context(), "compute-1") == nil {
 				w.Fatal("a host that does not boot has returned")
@@ -279,14 +280,14 @@ func TestRepeatingAdmitDoesNotHideThatAHostIsOverdue(t *testing.T) {
 func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 	answers := func(result cluster.ProbeResult) func(w *world, on bool) {
 		return func(w *world, on bool) {
-			w.hand.set(func() {
-				if w.hand.says = nil; on {
-					w.hand.says = map[string]cluster.ProbeResult{"compute-1": result}
+			w.fakePower.set(func() {
+				if w.fakePower.probeResults = nil; on {
+					w.fakePower.probeResults = map[string]cluster.ProbeResult{"compute-1": result}
 				}
 			})
 		}
 	}
-	var older bool // guarded by the hand's mutex
+	var older bool // guarded by the mutex of fakePower
 	for name, set := range map[string]func(w *world, on bool){
 		"hold": func(w *world, on bool) {
 			if on {
@@ -297,7 +298,7 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 		},
 		"disarm": func(w *world, on bool) {
 			if on {
-				w.disarms("compute-1", 2*time.Hour+time.Minute)
+				w.disarm("compute-1", 2*time.Hour+time.Minute)
 			}
 		},
 		"maintenance mode": func(w *world, on bool) { w.members.set(func(v *cluster.View) { v.Maintenance = on }) },
@@ -306,9 +307,9 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 		},
 		"the machine responds": answers(cluster.Reachable),
 		"it cannot be probed":  answers(cluster.NotProbed),
-		"an older supervisor":  func(w *world, on bool) { w.hand.set(func() { older = on }) },
+		"an older supervisor":  func(w *world, on bool) { w.fakePower.set(func() { older = on }) },
 		"its fence device fails": func(w *world, on bool) {
-			w.hand.set(func() { w.hand.fails = map[bool]error{true: errors.New("no route")}[on] })
+			w.fakePower.set(func() { w.fakePower.switchErr = map[bool]error{true: errors.New("no route")}[on] })
 		},
 		"Nova hears no host": func(w *world, on bool) {
 			for _, host := range []string{"compute-2", "compute-3"} {
@@ -320,33 +321,33 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 			versions := func(w *world) {
 				w.options = func(o *supervisor.Options) {
 					o.Versions = func(context.Context) (v map[string]string, _ error) {
-						w.hand.set(func() {
+						w.fakePower.set(func() {
 							v = map[string]string{"ctl1": "0.3.0", "ctl2": map[bool]string{true: "0.2.0", false: "0.3.0"}[older]}
 						})
 						return v, nil
 					}
 				}
 			}
-			withoutCapacity(t, versions, func(w *world, _ *hand) {
+			withoutCapacity(t, versions, func(w *world, _ *fakePower) {
 				time.Sleep(time.Minute)
 				set(w, true)
 				w.setCapacity(0)
 				accepted := w.accepted()
 				time.Sleep(10 * time.Minute)
-				w.pagesThroughout(110*time.Minute, "down")
+				w.requireOperatorThroughout(110*time.Minute, "down")
 				if w.timesFenced() > 0 || w.accepted() > accepted {
 					w.Fatalf("%d fencings, %d more requests", w.timesFenced(), w.accepted()-accepted)
 				}
 				set(w, false)
-				w.moveWithin(20 * time.Minute)
+				w.requireMovedWithin(20 * time.Minute)
 			})
 		})
 	}
 }
 
 func TestAHostIsNotFencedForWhatItsHeartbeatsContradict(t *testing.T) {
-	withoutCapacity(t, nil, func(w *world, h *hand) {
-		h.set(func() { h.says = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} }) // only its cluster network is down
+	withoutCapacity(t, nil, func(w *world, h *fakePower) {
+		h.set(func() { h.probeResults = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} }) // only its cluster network is down
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Burnt: new(false), Power: "on"}))
 		if time.Sleep(2 * time.Hour); w.timesFenced() > 0 {
 			w.Error("a live host was fenced")
@@ -355,10 +356,10 @@ func TestAHostIsNotFencedForWhatItsHeartbeatsContradict(t *testing.T) {
 }
 
 func TestAHostIsNotFencedForInstancesThatMayNotMove(t *testing.T) {
-	burnt(t, 2, func(w *world, h *hand) {
-		w.add(novasim.Batch{VMState: "paused"})
+	simulateNoBoot(t, 2, func(w *world, h *fakePower) {
+		w.addInstance(novasim.Batch{VMState: "paused"})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(2 * time.Hour)
 		if r := w.record(); w.timesFenced() > 0 || !strings.Contains(r.Status.String(), "down until compute-1 returns: 1") {
 			w.Errorf("%d fencings; %s", w.timesFenced(), r.Encode())
@@ -367,22 +368,22 @@ func TestAHostIsNotFencedForInstancesThatMayNotMove(t *testing.T) {
 }
 
 func TestInstancesAreRetriedWhileTheirHostCannotBePoweredOn(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		w.setCapacity(1)
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		h.set(func() { h.fails = errors.New("the BMC is dead") })
+		w.must(h.fenceHost("compute-1"))
+		h.set(func() { h.switchErr = errors.New("the BMC is dead") })
 		time.Sleep(time.Hour)
 		w.setCapacity(0)
-		w.moveWithin(12 * time.Minute)
+		w.requireMovedWithin(12 * time.Minute)
 	})
 }
 
 // The cluster reboots the host, which stays off. Nothing may be evacuated from a host that is recorded as on.
 func TestHostThatIsRecordedAsOnPagesAfterItsBootTime(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		w.refence = false
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 		w.must(err)
 		w.start("ctl1")
@@ -390,6 +391,6 @@ func TestHostThatIsRecordedAsOnPagesAfterItsBootTime(t *testing.T) {
 		if r := w.record(); isAlarm(r) {
 			w.Errorf("too early: %s", r.Encode())
 		}
-		w.until("an alarm", isAlarm)
+		w.awaitRecord("an alarm", isAlarm)
 	})
 }

@@ -18,44 +18,44 @@ import (
 // states are those in which an operator finds compute-1.
 var states = []struct {
 	name  string
-	begin func(w *world, h *hand)
+	begin func(w *world, h *fakePower)
 }{
-	{"healthy", func(w *world, h *hand) { w.start("ctl1") }},
-	{"fenced", func(w *world, h *hand) {
+	{"healthy", func(w *world, h *fakePower) { w.start("ctl1") }},
+	{"fenced", func(w *world, h *fakePower) {
 		w.delay = 2 * time.Minute
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 	}},
-	{"held", func(w *world, h *hand) {
+	{"held", func(w *world, h *fakePower) {
 		w.guard = settings.Guard{Hosts: 1}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		time.AfterFunc(20*time.Minute, func() {
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
 		})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 	}},
-	{"evacuating", func(w *world, h *hand) {
+	{"evacuating", func(w *world, h *fakePower) {
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("under way", func(r record.Record) bool { return w.accepted() > 2 })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("under way", func(r record.Record) bool { return w.accepted() > 2 })
 	}},
-	{"evacuated", func(w *world, h *hand) {
+	{"evacuated", func(w *world, h *fakePower) {
 		w.keepOff = true
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 	}},
-	{"back", func(w *world, h *hand) {
-		w.manual = true
+	{"back", func(w *world, h *fakePower) {
+		w.manualReturn = true
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
 	}},
 }
 
-// commands are what an operator may say of compute-1.
+// commands are what an operator may run for compute-1.
 var commands = []struct {
 	name string
 	say  func(w *world) error
@@ -80,7 +80,7 @@ func TestNoOrderOfCommandsLosesAnInstance(t *testing.T) {
 		state := states[seed%uint64(len(states))]
 		var said []string
 		t.Run(fmt.Sprint(seed, " ", state.name), func(t *testing.T) {
-			powered(t, 6, func(w *world, h *hand) {
+			simulateWithPower(t, 6, func(w *world, h *fakePower) {
 				resume := chance.IntN(2) == 0
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume}))
 				state.begin(w, h)

@@ -11,14 +11,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// gen is the witness of a generation under a claim. Generations are a minute apart.
-func gen(n int, claim string) record.NovaMarker {
+// marker is Nova's marker of a generation under a claim. Generations are a minute apart.
+func marker(n int, claim string) record.NovaMarker {
 	return record.NovaMarker{Gen: n, ID: "a", Since: t0.Add(time.Duration(n) * time.Minute), Claim: claim}
 }
 
-// otherLife is the witness of a generation of another record of the host.
-func otherLife(n int, claim string) record.NovaMarker {
-	w := gen(n, claim)
+// otherRecordMarker is Nova's marker of a generation of another record of the host.
+func otherRecordMarker(n int, claim string) record.NovaMarker {
+	w := marker(n, claim)
 	w.ID = "b"
 	return w
 }
@@ -47,7 +47,7 @@ var malformed = cib.Stored{Err: record.ErrMalformed}
 
 // ctl1 has the claim ctl1/b of generation 2.
 func TestAClaimAndTheRecordInTheStore(t *testing.T) {
-	ours := claimSnapshot{owner: "ctl1", claimed: gen(2, "ctl1/b")}
+	ours := claimSnapshot{owner: "ctl1", claimed: marker(2, "ctl1/b")}
 	deleting, releasing := ours, ours
 	deleting.deleting, releasing.releasing = true, true
 	for _, c := range []struct {
@@ -57,32 +57,32 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 		lost   bool
 		ended  error
 	}{
-		{"it stands as it was claimed", ours, inStore(gen(2, "ctl1/b"), "ctl1"), false, nil},
+		{"it stands as it was claimed", ours, inStore(marker(2, "ctl1/b"), "ctl1"), false, nil},
 		{"it is no record", ours, malformed, false, nil},
 		{"it is gone", ours, cib.Stored{}, true, nil},
 		{"it is gone, and was to be", deleting, cib.Stored{}, false, nil},
-		{"it went back a generation", ours, inStore(gen(1, "ctl1/a"), "ctl1"), true, nil},
-		{"it went back a generation, of another owner", ours, inStore(gen(1, "ctl2/a"), "ctl2"), true, nil},
-		{"it went back a generation, which was evacuated", ours, inStore(gen(1, "ctl2/a"), "", evacuated), true, nil},
-		{"it has lost its owner", ours, inStore(gen(2, "ctl3/a"), ""), true, nil},
-		{"it has lost its owner, and is fenced", ours, inStore(gen(2, ""), "", fenced), true, nil},
-		{"its owner has just given it back", releasing, inStore(gen(2, "ctl1/b"), "", fenced, byGuard), false, errLost},
-		{"its owner is about to give it back", releasing, inStore(gen(2, "ctl1/b"), "ctl1"), false, nil},
-		{"it went back to an earlier claim of the same owner", ours, inStore(gen(2, "ctl1/a"), "ctl1"), true, nil},
-		{"it has another owner", ours, inStore(gen(2, "ctl2/c"), "ctl2"), false, errLost},
-		{"it has another owner, and is held", ours, inStore(gen(2, "ctl2/c"), "ctl2", byHuman), false, errLost},
-		{"somebody else has finished it", ours, inStore(gen(2, "ctl2/c"), "", evacuated), false, errLost},
-		{"the host was fenced again", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced), false, errRefenced},
-		{"it was fenced again, and is held", ours, inStore(gen(3, "ctl1/b"), "ctl1", fenced, byHuman), false, errRefenced},
-		{"the host was fenced again, and claimed by another", ours, inStore(gen(3, "ctl2/c"), "ctl2"), false, errLost},
-		{"the host was fenced again, and has no owner", ours, inStore(gen(3, ""), "", fenced), false, errLost},
-		{"it was let in and fenced, and has no owner", ours, inStore(otherLife(1, ""), "", fenced), false, errLost},
-		{"it was let in and fenced, and is ours", ours, inStore(otherLife(1, "ctl1/c"), "ctl1"), false, errRefenced},
-		{"an operator holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byHuman), false, errHeld},
-		{"it went back to an earlier claim, and is held", ours, inStore(gen(2, "ctl1/a"), "ctl1", byHuman), false, errLost},
-		{"the guard holds it", ours, inStore(gen(2, "ctl1/b"), "ctl1", byGuard), false, errHeld},
-		{"its source holds it, and it is followed", ours, inStore(gen(2, "ctl1/b"), "ctl1", bySource), false, nil},
-		{"an operator has resumed it", ours, inStore(gen(2, "ctl1/b"), "ctl1", record.Resumed), false, nil},
+		{"it went back a generation", ours, inStore(marker(1, "ctl1/a"), "ctl1"), true, nil},
+		{"it went back a generation, of another owner", ours, inStore(marker(1, "ctl2/a"), "ctl2"), true, nil},
+		{"it went back a generation, which was evacuated", ours, inStore(marker(1, "ctl2/a"), "", evacuated), true, nil},
+		{"it has lost its owner", ours, inStore(marker(2, "ctl3/a"), ""), true, nil},
+		{"it has lost its owner, and is fenced", ours, inStore(marker(2, ""), "", fenced), true, nil},
+		{"its owner has just given it back", releasing, inStore(marker(2, "ctl1/b"), "", fenced, byGuard), false, errLost},
+		{"its owner is about to give it back", releasing, inStore(marker(2, "ctl1/b"), "ctl1"), false, nil},
+		{"it went back to an earlier claim of the same owner", ours, inStore(marker(2, "ctl1/a"), "ctl1"), true, nil},
+		{"it has another owner", ours, inStore(marker(2, "ctl2/c"), "ctl2"), false, errLost},
+		{"it has another owner, and is held", ours, inStore(marker(2, "ctl2/c"), "ctl2", byHuman), false, errLost},
+		{"somebody else has finished it", ours, inStore(marker(2, "ctl2/c"), "", evacuated), false, errLost},
+		{"the host was fenced again", ours, inStore(marker(3, "ctl1/b"), "ctl1", fenced), false, errRefenced},
+		{"it was fenced again, and is held", ours, inStore(marker(3, "ctl1/b"), "ctl1", fenced, byHuman), false, errRefenced},
+		{"the host was fenced again, and claimed by another", ours, inStore(marker(3, "ctl2/c"), "ctl2"), false, errLost},
+		{"the host was fenced again, and has no owner", ours, inStore(marker(3, ""), "", fenced), false, errLost},
+		{"it was let in and fenced, and has no owner", ours, inStore(otherRecordMarker(1, ""), "", fenced), false, errLost},
+		{"it was let in and fenced, and is ours", ours, inStore(otherRecordMarker(1, "ctl1/c"), "ctl1"), false, errRefenced},
+		{"an operator holds it", ours, inStore(marker(2, "ctl1/b"), "ctl1", byHuman), false, errHeld},
+		{"it went back to an earlier claim, and is held", ours, inStore(marker(2, "ctl1/a"), "ctl1", byHuman), false, errLost},
+		{"the guard holds it", ours, inStore(marker(2, "ctl1/b"), "ctl1", byGuard), false, errHeld},
+		{"its source holds it, and it is followed", ours, inStore(marker(2, "ctl1/b"), "ctl1", bySource), false, nil},
+		{"an operator has resumed it", ours, inStore(marker(2, "ctl1/b"), "ctl1", record.Resumed), false, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			lost, ended := c.mine.compare(c.stored, c.stored.Host != "" || c.stored.Err != nil)
@@ -94,21 +94,21 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 }
 
 func TestTheLastWordIsTheOwners(t *testing.T) {
-	ours := claimSnapshot{owner: "ctl1", claimed: gen(2, "ctl1/b")}
+	ours := claimSnapshot{owner: "ctl1", claimed: marker(2, "ctl1/b")}
 	for _, c := range []struct {
 		name   string
 		stored cib.Stored
 		which  generation
 		may    bool
 	}{
-		{"as it was claimed", inStore(gen(2, "ctl1/b"), "ctl1"), sameGeneration, true},
-		{"it went back to an earlier claim of this controller", inStore(gen(1, "ctl1/a"), "ctl1"), sameGeneration, false},
-		{"it went back to another record of this controller", inStore(otherLife(1, "ctl1/a"), "ctl1"), anyGeneration, false},
-		{"it is held", inStore(gen(2, "ctl1/b"), "ctl1", byHuman), sameGeneration, true},
-		{"fenced again", inStore(gen(3, "ctl1/b"), "ctl1", fenced), sameGeneration, false},
-		{"fenced again, and that is known", inStore(gen(3, "ctl1/b"), "ctl1", fenced), anyGeneration, true},
-		{"another owner", inStore(gen(2, "ctl2/c"), "ctl2"), anyGeneration, false},
-		{"no owner", inStore(gen(2, "ctl1/b"), ""), anyGeneration, false},
+		{"as it was claimed", inStore(marker(2, "ctl1/b"), "ctl1"), sameGeneration, true},
+		{"it went back to an earlier claim of this controller", inStore(marker(1, "ctl1/a"), "ctl1"), sameGeneration, false},
+		{"it went back to another record of this controller", inStore(otherRecordMarker(1, "ctl1/a"), "ctl1"), anyGeneration, false},
+		{"it is held", inStore(marker(2, "ctl1/b"), "ctl1", byHuman), sameGeneration, true},
+		{"fenced again", inStore(marker(3, "ctl1/b"), "ctl1", fenced), sameGeneration, false},
+		{"fenced again, and that is known", inStore(marker(3, "ctl1/b"), "ctl1", fenced), anyGeneration, true},
+		{"another owner", inStore(marker(2, "ctl2/c"), "ctl2"), anyGeneration, false},
+		{"no owner", inStore(marker(2, "ctl1/b"), ""), anyGeneration, false},
 		{"gone", cib.Stored{}, anyGeneration, false},
 		{"no record", malformed, anyGeneration, false},
 	} {
@@ -164,7 +164,7 @@ func TestWhoMayClaimARecord(t *testing.T) {
 		{"its owner runs", false, "ctl2", evacuating, "", runs, lifecycle.Busy, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := inStore(gen(1, ""), c.owner, c.phase, c.hold).Record
+			r := inStore(marker(1, ""), c.owner, c.phase, c.hold).Record
 			if o := supervisor(c.shellGone).ownership(r, views[c.ctl2]); o.State != c.want || o.Unconfirmed != c.doubt {
 				t.Errorf("%+v", o)
 			}
@@ -178,7 +178,7 @@ func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
 	for state, view := range views {
 		for _, phase := range []record.Phase{fenced, evacuating, evacuated, record.Returning} {
 			for _, hold := range []record.Hold{"", byGuard, byHuman, bySource, record.Resumed} {
-				o := s.ownership(inStore(gen(1, "ctl2/a"), "ctl2", phase, hold).Record, view)
+				o := s.ownership(inStore(marker(1, "ctl2/a"), "ctl2", phase, hold).Record, view)
 				if o.State == lifecycle.Claimable && (!state.Gone() || !o.Unconfirmed) {
 					t.Errorf("%s hold=%s, the owner's state is %d: %+v", phase, hold, state, o)
 				}
@@ -194,12 +194,12 @@ func TestWhetherNovaKnowsBetterThanARecord(t *testing.T) {
 		witness record.NovaMarker
 		later   bool
 	}{
-		{"it went back a generation", inStore(gen(1, "ctl2/a"), "ctl2"), gen(2, "ctl3/a"), true},
-		{"it went back a generation, which was evacuated", inStore(gen(1, "ctl2/a"), "", evacuated), gen(2, ""), true},
-		{"it is of the same fencing", inStore(gen(2, "ctl2/a"), "ctl2"), gen(2, "ctl3/a"), false},
-		{"it is another record, which is at work", inStore(gen(2, "ctl2/a"), "ctl2"), otherLife(3, "ctl3/a"), false},
-		{"it is another one, and finished", inStore(gen(2, "ctl2/a"), "", evacuated), otherLife(1, "ctl3/a"), true},
-		{"it is of a later fencing", inStore(gen(3, ""), "", fenced), gen(2, "ctl3/a"), false},
+		{"it went back a generation", inStore(marker(1, "ctl2/a"), "ctl2"), marker(2, "ctl3/a"), true},
+		{"it went back a generation, which was evacuated", inStore(marker(1, "ctl2/a"), "", evacuated), marker(2, ""), true},
+		{"it is of the same fencing", inStore(marker(2, "ctl2/a"), "ctl2"), marker(2, "ctl3/a"), false},
+		{"it is another record, which is at work", inStore(marker(2, "ctl2/a"), "ctl2"), otherRecordMarker(3, "ctl3/a"), false},
+		{"it is another one, and finished", inStore(marker(2, "ctl2/a"), "", evacuated), otherRecordMarker(1, "ctl3/a"), true},
+		{"it is of a later fencing", inStore(marker(3, ""), "", fenced), marker(2, "ctl3/a"), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if later := laterInNova(c.witness, c.stored.Record); later != c.later {

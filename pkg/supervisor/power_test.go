@@ -19,98 +19,98 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// hand is the cluster's hand on the power of the simulated hosts. The hook stands in their fencing levels. No call
+// fakePower switches the power of the simulated hosts. The hook stands in their fencing levels. No call
 // holds the mutex while it sleeps.
-type hand struct {
+type fakePower struct {
 	w *world
 
-	mu      sync.Mutex
-	takes   time.Duration     // how long On and Off take
-	late    time.Duration     // how long after the end of a fencing Off returns, as stonith_admin does
-	asking  time.Duration     // how long Answer takes
-	silence time.Duration     // how much longer Answer takes if the machine does not answer
-	fails   error             // the error that On and Off return
-	compute string            // the state of nova-compute when its host was powered on
-	booting bool              // no host's pacemaker_remote runs
-	gate    cluster.GateState // on each host
-	apart   map[string]bool
-	leaving time.Duration // how long the cluster takes to end a connection
-	broken  int           // how often a host was fenced while the cluster was connected to it
-	tried   []time.Time   // when On or Off was begun
-	ons     []string      // the hosts that were powered on
-	offs    []string      // and those that were fenced
-	during  int           // evacuations that Nova accepted while a host was being fenced
-	changed int           // how often KeepApart or Rejoin was called
+	mu                   sync.Mutex
+	switchTime           time.Duration     // how long On and Off take
+	offReturnDelay       time.Duration     // how long after the end of a fencing Off returns, as stonith_admin does
+	probeTime            time.Duration     // how long Probe takes
+	probeTimeout         time.Duration     // how much longer Probe takes if the machine does not answer
+	switchErr            error             // the error that On and Off return
+	computeAtPowerOn     string            // the state of nova-compute when its host was powered on
+	booting              bool              // no host's pacemaker_remote runs
+	gate                 cluster.GateState // on each host
+	banned               map[string]bool
+	disconnectTime       time.Duration // how long the cluster takes to end a connection
+	fencedWhileConnected int           // how often a host was fenced while the cluster was connected to it
+	calledAt             []time.Time   // when On or Off was begun
+	ons                  []string      // the hosts that were powered on
+	offs                 []string      // and those that were fenced
+	acceptedWhileFencing int           // evacuations that Nova accepted while a host was being fenced
+	banChanges           int           // how often BanRemote or UnbanRemote was called
 
-	// says is what machines answer, whatever their power is.
-	says map[string]cluster.ProbeResult
+	// probeResults is what machines answer, whatever their power is.
+	probeResults map[string]cluster.ProbeResult
 	// burst is for how long all probes of compute-1 are lost, from the first one. lostUntil is when that ends.
 	burst     time.Duration
 	lostUntil time.Time
 }
 
-func (h *hand) set(change func()) {
+func (h *fakePower) set(change func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	change()
 }
 
 // begin waits for as long as a device takes, and returns the error that it ends with.
-func (h *hand) begin() error {
+func (h *fakePower) begin() error {
 	h.mu.Lock()
-	h.tried = append(h.tried, time.Now())
-	takes := h.takes
+	h.calledAt = append(h.calledAt, time.Now())
+	takes := h.switchTime
 	h.mu.Unlock()
 	time.Sleep(takes)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.fails
+	return h.switchErr
 }
 
-func (h *hand) On(_ context.Context, node string) error { return h.on(node, nil) }
+func (h *fakePower) On(_ context.Context, node string) error { return h.on(node, nil) }
 
-func (h *hand) on(node string, p *process) error {
-	if err := errors.Join(h.begin(), p.lives()); err != nil {
+func (h *fakePower) on(node string, p *process) error {
+	if err := errors.Join(h.begin(), p.aliveOrNil()); err != nil {
 		return err
 	}
 	h.set(func() { h.ons = append(h.ons, node) })
-	h.press(node)
+	h.pressButton(node)
 	_, _, err := cib.NotePowerOn(context.Background(), h.w.records, node, "", time.Now())
 	return err
 }
 
-func (h *hand) Off(_ context.Context, node string) error { return h.off(node, nil) }
+func (h *fakePower) Off(_ context.Context, node string) error { return h.off(node, nil) }
 
-func (h *hand) off(node string, p *process) error {
+func (h *fakePower) off(node string, p *process) error {
 	before := h.w.accepted()
-	if err := errors.Join(h.begin(), p.lives()); err != nil {
+	if err := errors.Join(h.begin(), p.aliveOrNil()); err != nil {
 		return err
 	}
 	sent := h.w.accepted() - before
 	view, _ := h.w.members.View(context.Background())
 	h.set(func() {
-		h.offs, h.during = append(h.offs, node), h.during+sent
+		h.offs, h.acceptedWhileFencing = append(h.offs, node), h.acceptedWhileFencing+sent
 		if view.Nodes[node].Online {
-			h.broken++
+			h.fencedWhileConnected++
 		}
 	})
 	h.mu.Lock()
-	late := h.late
+	late := h.offReturnDelay
 	h.mu.Unlock()
 	defer time.Sleep(late)
-	return h.cut(node)
+	return h.fenceHost(node)
 }
 
-// press powers a host on as its button does: nobody notes it.
-func (h *hand) press(node string) {
+// pressButton powers a host on as its button does: nobody notes it.
+func (h *fakePower) pressButton(node string) {
 	h.mu.Lock()
-	compute := h.compute
+	compute := h.computeAtPowerOn
 	h.mu.Unlock()
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "on", Compute: compute}))
 }
 
-// cut fences a host: the host loses its power, and the hook records it and keeps it apart.
-func (h *hand) cut(node string) error {
+// fenceHost fences a host: the host loses its power, and the hook records it and bans it.
+func (h *fakePower) fenceHost(node string) error {
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "off"}))
 	if _, _, err := cib.NoteFenced(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}); err != nil {
 		return err
@@ -118,10 +118,10 @@ func (h *hand) cut(node string) error {
 	return h.BanRemote(context.Background(), node)
 }
 
-func (h *hand) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
+func (h *fakePower) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
 	h.mu.Lock()
-	asking, silence := h.asking, h.silence
-	says, told := h.says[node]
+	asking, silence := h.probeTime, h.probeTimeout
+	says, told := h.probeResults[node]
 	if node == "compute-1" && h.burst > 0 {
 		if h.lostUntil.IsZero() {
 			h.lostUntil = time.Now().Add(h.burst)
@@ -149,56 +149,56 @@ func (h *hand) Probe(_ context.Context, node string) (cluster.ProbeResult, error
 	return cluster.Unreachable, nil
 }
 
-func (h *hand) Gate(context.Context, string) (cluster.GateState, error) {
+func (h *fakePower) Gate(context.Context, string) (cluster.GateState, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.gate, nil
 }
 
-func (h *hand) BanRemote(_ context.Context, node string) error {
-	h.set(func() { h.apart[node] = true; h.changed++ })
+func (h *fakePower) BanRemote(_ context.Context, node string) error {
+	h.set(func() { h.banned[node] = true; h.banChanges++ })
 	end := func() {
 		if nodes, _ := h.BannedRemotes(context.Background()); slices.Contains(nodes, node) {
 			h.w.members.set(func(v *cluster.View) { v.Nodes[node] = cluster.Node{Remote: v.Nodes[node].Remote} })
 		}
 	}
-	if h.leaving == 0 {
+	if h.disconnectTime == 0 {
 		end()
 		return nil
 	}
-	time.AfterFunc(h.leaving, end)
+	time.AfterFunc(h.disconnectTime, end)
 	return nil
 }
 
-func (h *hand) UnbanRemote(_ context.Context, node string) error {
-	h.set(func() { delete(h.apart, node); h.changed++ })
+func (h *fakePower) UnbanRemote(_ context.Context, node string) error {
+	h.set(func() { delete(h.banned, node); h.banChanges++ })
 	h.w.members.set(func(v *cluster.View) { v.Nodes[node] = cluster.Node{Remote: v.Nodes[node].Remote, Online: true} })
 	return nil
 }
 
-func (h *hand) BannedRemotes(context.Context) ([]string, error) {
+func (h *fakePower) BannedRemotes(context.Context) ([]string, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Sorted(maps.Keys(h.apart)), nil
+	return slices.Sorted(maps.Keys(h.banned)), nil
 }
 
-// seen returns the hosts that were powered on and fenced, and how often KeepApart or Rejoin was called.
-func (h *hand) seen() (ons, offs []string, changed int) {
+// calls returns the hosts that were powered on and fenced, and how often BanRemote or UnbanRemote was called.
+func (h *fakePower) calls() (ons, offs []string, changed int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.ons), slices.Clone(h.offs), h.changed
+	return slices.Clone(h.ons), slices.Clone(h.offs), h.banChanges
 }
 
-// times returns when On and Off were called.
-func (h *hand) times() []time.Time {
+// callTimes returns when On and Off were called.
+func (h *fakePower) callTimes() []time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.tried)
+	return slices.Clone(h.calledAt)
 }
 
-// mortalPower is the hand of a process. When the process is dead, nothing that it does has an effect.
+// mortalPower is the fakePower of a process. When the process is dead, nothing that it does has an effect.
 type mortalPower struct {
-	*hand
+	*fakePower
 	p *process
 }
 
@@ -209,101 +209,100 @@ func (m mortalPower) BanRemote(ctx context.Context, node string) error {
 	if err := m.p.alive(); err != nil {
 		return err
 	}
-	return m.hand.BanRemote(ctx, node)
+	return m.fakePower.BanRemote(ctx, node)
 }
 
 func (m mortalPower) UnbanRemote(ctx context.Context, node string) error {
 	if err := m.p.alive(); err != nil {
 		return err
 	}
-	return m.hand.UnbanRemote(ctx, node)
+	return m.fakePower.UnbanRemote(ctx, node)
 }
 
-// lives is alive, but a nil process always lives.
-func (p *process) lives() error {
+// aliveOrNil is alive, but a nil process always lives.
+func (p *process) aliveOrNil() error {
 	if p == nil {
 		return nil
 	}
 	return p.alive()
 }
 
-// powered is simulate with a hand on the hosts' power. The hosts are remote nodes.
-func powered(t *testing.T, n int, test func(w *world, h *hand), configure ...func(*novasim.Config)) {
+// simulateWithPower is simulate with a fakePower. The hosts are remote nodes.
+func simulateWithPower(t *testing.T, n int, test func(w *world, h *fakePower), configure ...func(*novasim.Config)) {
 	t.Helper()
 	simulate(t, n, func(w *world) {
-		w.hand = &hand{w: w, takes: 2 * time.Second, apart: map[string]bool{}}
+		w.fakePower = &fakePower{w: w, switchTime: 2 * time.Second, banned: map[string]bool{}}
 		w.refence = true
 		w.members.set(func(v *cluster.View) {
 			for _, host := range []string{"compute-1", "compute-2", "compute-3"} {
 				v.Nodes[host] = cluster.Node{Remote: true, Online: true}
 			}
 		})
-		test(w, w.hand)
+		test(w, w.fakePower)
 	}, configure...)
 }
 
-// backOn powers compute-1 on by hand, and has the hook note that.
-func (w *world) backOn() {
+// powerOnManually powers compute-1 on manually, and has the hook note that.
+func (w *world) powerOnManually() {
 	w.Helper()
-	w.hand.press("compute-1")
+	w.fakePower.pressButton("compute-1")
 	_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 	w.must(err)
 }
 
-// arrived waits until compute-1 is evacuated, in whatever generation. It fails unless n instances run, none of them
-// there, and no harm was done.
-func (w *world) arrived(n int) record.Record {
+// awaitAllArrived waits until compute-1 is evacuated, in whatever generation. It fails unless n instances run, none of
+// them there, and no harm was done.
+func (w *world) awaitAllArrived(n int) record.Record {
 	w.Helper()
-	r := w.until("over", func(r record.Record) bool { return r.Phase != "" && !r.Unfinished() })
-	w.unharmed(n)
+	r := w.awaitRecord("over", func(r record.Record) bool { return r.Phase != "" && !r.Unfinished() })
+	w.requireRunningUnharmed(n)
 	if report := w.cloud.Report(); report.OnHost["compute-1"] != 0 {
 		w.Errorf("%d are on compute-1 still", report.OnHost["compute-1"])
 	}
 	return r
 }
 
-func (w *world) unharmed(running int) {
+// requireRunningUnharmed is requireNoViolations, and fails unless so many instances run and none was evacuated twice.
+func (w *world) requireRunningUnharmed(running int) {
 	w.Helper()
+	w.requireNoViolations()
 	report := w.cloud.Report()
-	for _, b := range report.Breaches {
-		w.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
-	}
 	if report.Running != running || report.MostAccepted > 1 {
 		w.Errorf("%d of %d run, %d were accepted for one", report.Running, running, report.MostAccepted)
 	}
 }
 
-// fencedAgain fails unless compute-1 was fenced again so many times.
-func (w *world) fencedAgain(times int) {
+// requireFencedAgain fails unless compute-1 was fenced again so many times.
+func (w *world) requireFencedAgain(times int) {
 	w.Helper()
-	w.hand.mu.Lock()
-	defer w.hand.mu.Unlock()
-	if len(w.hand.offs) != times {
-		w.Errorf("fenced again %d times, expected %d; %d tries", len(w.hand.offs), times, len(w.hand.tried))
+	w.fakePower.mu.Lock()
+	defer w.fakePower.mu.Unlock()
+	if len(w.fakePower.offs) != times {
+		w.Errorf("fenced again %d times, expected %d; %d tries", len(w.fakePower.offs), times, len(w.fakePower.calledAt))
 	}
-	if w.hand.during != 0 {
-		w.Errorf("%d evacuations were sent while the host was on, and being fenced", w.hand.during)
+	if w.fakePower.acceptedWhileFencing != 0 {
+		w.Errorf("%d evacuations were sent while the host was on, and being fenced", w.fakePower.acceptedWhileFencing)
 	}
 }
 
-// poweredOn fails unless compute-1 was powered on so many times.
-func (w *world) poweredOn(times int) {
+// requirePoweredOn fails unless compute-1 was powered on so many times.
+func (w *world) requirePoweredOn(times int) {
 	w.Helper()
-	if ons, _, _ := w.hand.seen(); len(ons) != times {
+	if ons, _, _ := w.fakePower.calls(); len(ons) != times {
 		w.Errorf("powered on: %v, expected %d times", ons, times)
 	}
 }
 
-// waits waits until the record says that the host waits for this.
-func (w *world) waits(what string) record.Record {
+// awaitText waits until the record says that the host waits for this.
+func (w *world) awaitText(what string) record.Record {
 	w.Helper()
-	return w.until("waiting for: "+what, func(r record.Record) bool { return strings.Contains(r.Status.String(), what) })
+	return w.awaitRecord("waiting for: "+what, func(r record.Record) bool { return strings.Contains(r.Status.String(), what) })
 }
 
-// held waits for the host to be held because it is on.
-func (w *world) held() record.Record {
+// awaitHeldBySource waits for the host to be held because it is on.
+func (w *world) awaitHeldBySource() record.Record {
 	w.Helper()
-	r := w.until("held", func(r record.Record) bool {
+	r := w.awaitRecord("held", func(r record.Record) bool {
 		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "may be running there")
 	})
 	if !strings.HasPrefix(r.Status.String(), "DANGER: ") || !strings.Contains(r.Status.String(), "nova-evac admit compute-1") {
@@ -312,10 +311,10 @@ func (w *world) held() record.Record {
 	return r
 }
 
-// keeps waits for the host to be on again with instances that were not moved.
-func (w *world) keeps() record.Record {
+// awaitReturnWithInstances waits for the host to be on again with instances that were not moved.
+func (w *world) awaitReturnWithInstances() record.Record {
 	w.Helper()
-	return w.until("on again with its instances", func(r record.Record) bool {
+	return w.awaitRecord("on again with its instances", func(r record.Record) bool {
 		return r.Hold == record.HeldBySource && strings.Contains(r.Status.String(), "It returns to service with its instances")
 	})
 }
@@ -323,13 +322,13 @@ func (w *world) keeps() record.Record {
 // ---- kept off, and powered on
 
 func TestABurstOfLostProbesDoesNotProveThatAHostIsOff(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		h.set(func() { h.burst = 80 * time.Millisecond })
 		// The fence device has reported success, and cut nothing.
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
-		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		w.awaitRecord("on", func(r record.Record) bool { return r.Power != record.PowerOff })
 		for _, i := range w.cloud.State().Instances {
 			if i.Host != "compute-1" || i.TaskState != "" {
 				w.Errorf("%s is evacuated from a running host", i.Name)
@@ -339,84 +338,84 @@ func TestABurstOfLostProbesDoesNotProveThatAHostIsOff(t *testing.T) {
 }
 
 func TestAHostThatIsKeptOffIsPoweredOnAndLetIn(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.start(node)
 		}
-		h.set(func() { h.booting, h.compute = true, "held" })
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		w.waits("compute-1 is evacuated, and was powered on")
-		w.waits("not online in the cluster")
+		h.set(func() { h.booting, h.computeAtPowerOn = true, "held" })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		w.awaitText("compute-1 is evacuated, and was powered on")
+		w.awaitText("not online in the cluster")
 		time.Sleep(10 * time.Minute)
 		if apart, _ := h.BannedRemotes(w.Context()); len(apart) != 1 {
 			w.Errorf("apart: %v; its pacemaker_remote takes no connections yet", apart)
 		}
 		h.set(func() { h.booting = false })
-		w.waits("its nova-compute is not running")
+		w.awaitText("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
-		w.letIn()
+		w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled {
 			w.Errorf("%+v", s)
 		}
-		w.poweredOn(1)
-		w.fencedAgain(0)
-		if tries := len(h.times()); tries != 1 {
+		w.requirePoweredOn(1)
+		w.requireFencedAgain(0)
+		if tries := len(h.callTimes()); tries != 1 {
 			w.Errorf("%d tries", tries)
 		}
 	})
 }
 
 func TestAHostStaysOffWhereAnOperatorIsToPowerItOn(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.keepOff = true
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		w.waits("nova-evac does not power hosts on (power_on=never)")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		w.awaitText("nova-evac does not power hosts on (power_on=never)")
 		time.Sleep(time.Hour)
-		if r := w.record(); r.Phase != record.Evacuated || len(h.times()) > 0 {
+		if r := w.record(); r.Phase != record.Evacuated || len(h.callTimes()) > 0 {
 			w.Errorf("%s", r.Encode())
 		}
-		h.press("compute-1")
-		w.letIn()
-		w.poweredOn(0)
+		h.pressButton("compute-1")
+		w.awaitReturn()
+		w.requirePoweredOn(0)
 	})
 }
 
 func TestNothingIsPoweredOnInMaintenanceMode(t *testing.T) {
-	powered(t, 12, func(w *world, h *hand) {
+	simulateWithPower(t, 12, func(w *world, h *fakePower) {
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
-		w.evacuated(12)
-		w.waits("It is powered on when the cluster leaves maintenance mode")
+		w.awaitEvacuated(12)
+		w.awaitText("It is powered on when the cluster leaves maintenance mode")
 		time.Sleep(time.Hour)
-		if n := len(h.times()); n > 0 {
+		if n := len(h.callTimes()); n > 0 {
 			w.Errorf("powered on %d times", n)
 		}
 		w.members.set(func(v *cluster.View) { v.Maintenance = false })
-		w.letIn()
-		w.poweredOn(1)
+		w.awaitReturn()
+		w.requirePoweredOn(1)
 	})
 }
 
 func TestAPowerOnThatFailsIsNamedAndTriedAgain(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		h.set(func() { h.fails = errors.New("the BMC does not answer") })
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		r := w.waits("could not be powered on (the BMC does not answer)")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		r := w.awaitText("could not be powered on (the BMC does not answer)")
 		if r.Phase != record.Evacuated || r.Owner != "" || r.Power != record.PowerOff {
 			w.Errorf("%s", r.Encode())
 		}
 		time.Sleep(5 * time.Minute)
-		h.set(func() { h.fails = nil })
-		w.letIn()
-		w.poweredOn(1)
-		tries := h.times()
+		h.set(func() { h.switchErr = nil })
+		w.awaitReturn()
+		w.requirePoweredOn(1)
+		tries := h.callTimes()
 		if len(tries) < 5 {
 			w.Errorf("%d tries", len(tries))
 		}
@@ -429,30 +428,30 @@ func TestAPowerOnThatFailsIsNamedAndTriedAgain(t *testing.T) {
 }
 
 func TestWhenItsOwnerDiesAnotherOnePowersTheHostOn(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		h.set(func() { h.takes = 20 * time.Second })
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		h.set(func() { h.switchTime = 20 * time.Second })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		w.until("being powered on", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Owner == "ctl1" })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		w.awaitRecord("being powered on", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Owner == "ctl1" })
 		time.Sleep(5 * time.Second)
 		w.start("ctl2")
-		w.dies("ctl1")
-		w.letIn()
-		w.poweredOn(1)
-		if tries := len(h.times()); tries != 2 {
+		w.killController("ctl1")
+		w.awaitReturn()
+		w.requirePoweredOn(1)
+		if tries := len(h.callTimes()); tries != 2 {
 			w.Errorf("%d tries", tries)
 		}
 	})
 }
 
 func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
-	powered(t, 1, func(w *world, h *hand) {
+	simulateWithPower(t, 1, func(w *world, h *fakePower) {
 		hang, goOn := true, false
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &hang}))
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-		h.set(func() { h.says = map[string]cluster.ProbeResult{"compute-2": cluster.Connectable} }) // it seems to be on
-		w.must(h.cut("compute-1"))
+		h.set(func() { h.probeResults = map[string]cluster.ProbeResult{"compute-2": cluster.Connectable} }) // it seems to be on
+		w.must(h.fenceHost("compute-1"))
 		w.start("ctl1")
 		for range 100 {
 			if time.Sleep(100 * time.Millisecond); w.accepted() > 0 {
@@ -460,8 +459,8 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Second)
-		h.set(func() { h.says = nil })
-		w.must(h.cut("compute-2"))
+		h.set(func() { h.probeResults = nil })
+		w.must(h.fenceHost("compute-2"))
 		other := func() record.Record {
 			all, err := w.records.Query(w.Context())
 			w.must(err)
@@ -469,21 +468,21 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 			return r.Record
 		}
 		time.Sleep(10 * time.Minute)
-		ons, _, _ := h.seen()
+		ons, _, _ := h.calls()
 		if r := other(); len(ons) != 0 || r.Phase != record.Evacuated ||
 			r.Status.Reason != record.ReasonInboundInstance || !strings.Contains(r.Status.String(), "vm-1 has moved from compute-1") {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
-		w.letIn()
-		if ons, _, _ := h.seen(); !slices.Contains(ons, "compute-2") || len(ons) != 2 {
+		w.awaitReturn()
+		if ons, _, _ := h.calls(); !slices.Contains(ons, "compute-2") || len(ons) != 2 {
 			w.Errorf("powered on: %v", ons)
 		}
 	})
 }
 
 func TestAHostIsPoweredOnWhenWhatAnotherClusterSentToItHasLeft(t *testing.T) {
-	powered(t, 1, func(w *world, h *hand) {
+	simulateWithPower(t, 1, func(w *world, h *fakePower) {
 		hang, goOn, down := true, false, true
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &hang}))
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"})) // nobody has noticed yet
@@ -493,34 +492,34 @@ func TestAHostIsPoweredOnWhenWhatAnotherClusterSentToItHasLeft(t *testing.T) {
 		w.must(w.cloud.Evacuate(id, "", false, "req-1"))
 		time.Sleep(3 * time.Second)
 		w.start("ctl1")
-		w.must(h.cut("compute-2"))
+		w.must(h.fenceHost("compute-2"))
 		time.Sleep(10 * time.Minute)
 		all, err := w.records.Query(w.Context())
 		w.must(err)
 		r, _ := cib.Find(all, "compute-2")
-		if ons, _, _ := h.seen(); len(ons) != 0 || r.Phase != record.Evacuated ||
+		if ons, _, _ := h.calls(); len(ons) != 0 || r.Phase != record.Evacuated ||
 			r.Status.Reason != record.ReasonInboundInstance {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
 		}
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Hang: &goOn}))
 		w.must(w.cloud.Evacuate(id, "compute-3", false, "req-2")) // the other cluster has given it up
 		time.Sleep(10 * time.Minute)
-		if ons, _, _ := h.seen(); !slices.Equal(ons, []string{"compute-2"}) {
+		if ons, _, _ := h.calls(); !slices.Equal(ons, []string{"compute-2"}) {
 			w.Errorf("powered on: %v", ons)
 		}
 	})
 }
 
 func TestAHostThatIsKeptOffIsPoweredOnToBeAdmitted(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.keepOff = true
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		w.waits("power_on=never")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		w.awaitText("power_on=never")
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
-		w.letIn()
-		w.poweredOn(1)
+		w.awaitReturn()
+		w.requirePoweredOn(1)
 		if s := w.service(); s.ForcedDown || !s.Enabled {
 			w.Errorf("%+v", s)
 		}
@@ -528,29 +527,29 @@ func TestAHostThatIsKeptOffIsPoweredOnToBeAdmitted(t *testing.T) {
 }
 
 func TestAHostThatIsAdmittedBeforeItsNovaComputeHasStartedComesByItself(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		w.keepOff, h.compute = true, "held"
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		w.keepOff, h.computeAtPowerOn = true, "held"
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
-		w.waits("power_on=never")
-		w.refused("its nova-compute is not running")
-		w.poweredOn(1)
-		w.waits("its nova-compute is not running")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
+		w.awaitText("power_on=never")
+		w.requireAdmitRefused("its nova-compute is not running")
+		w.requirePoweredOn(1)
+		w.awaitText("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
 func TestAHostThatIsAdmittedWhileItIsPoweredOnLeavesNoRecord(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		h.set(func() { h.takes = 10 * time.Second })
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		h.set(func() { h.switchTime = 10 * time.Second })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.evacuated(5)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitEvacuated(5)
 		admitted := make(chan error, 1)
 		go func() { admitted <- w.operator().Admit(w.Context(), "compute-1") }()
-		w.until("claimed, to be powered on", func(r record.Record) bool { return r.Owner == "ctl1" })
+		w.awaitRecord("claimed, to be powered on", func(r record.Record) bool { return r.Owner == "ctl1" })
 		w.must(<-admitted)
 		for range 600 {
 			if r := w.record(); r.Host != "" {
@@ -571,37 +570,40 @@ func TestAHostThatIsOnBeforeItsInstancesHaveLeftIsFencedAgainOnce(t *testing.T) 
 		remote bool
 		on     func(w *world)
 	}{
-		"it was powered on through its fencing level":   {true, func(w *world) { w.backOn() }},
-		"its button was pressed, and nobody noted that": {true, func(w *world) { w.hand.press("compute-1") }},
-		"it boots, and its kernel answers":              {true, func(w *world) { w.hand.set(func() { w.hand.booting = true }); w.hand.press("compute-1") }},
+		"it was powered on through its fencing level":   {true, func(w *world) { w.powerOnManually() }},
+		"its button was pressed, and nobody noted that": {true, func(w *world) { w.fakePower.pressButton("compute-1") }},
+		"it boots, and its kernel answers": {true, func(w *world) {
+			w.fakePower.set(func() { w.fakePower.booting = true })
+			w.fakePower.pressButton("compute-1")
+		}},
 		"it is a full member that is online, and has no address": {false, func(w *world) {
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Online: true} })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 20, func(w *world, h *hand) {
+			simulateWithPower(t, 20, func(w *world, h *fakePower) {
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: c.remote} })
-				h.compute = "held"
+				h.computeAtPowerOn = "held"
 				for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 					w.start(node)
 				}
-				w.must(h.cut("compute-1"))
-				w.owned()
-				h.set(func() { h.takes = 30 * time.Second })
+				w.must(h.fenceHost("compute-1"))
+				w.awaitOwner()
+				h.set(func() { h.switchTime = 30 * time.Second })
 				before := w.accepted()
 				c.on(w)
-				r := w.until("to be fenced again", func(r record.Record) bool { return r.Refenced == 1 })
+				r := w.awaitRecord("to be fenced again", func(r record.Record) bool { return r.Refenced == 1 })
 				if r.Power != record.PowerOn || r.Gen != 1 {
 					w.Errorf("%s", r.Encode())
 				}
 				if sent := w.accepted() - before; sent > 4 {
 					w.Errorf("%d were sent before it was noticed", sent)
 				}
-				r = w.arrived(20)
+				r = w.awaitAllArrived(20)
 				if r.Gen != 2 || r.Refenced != 1 || r.Power != record.PowerOff || r.Hold != "" {
 					w.Errorf("%s", r.Encode())
 				}
-				w.fencedAgain(1)
+				w.requireFencedAgain(1)
 			})
 		})
 	}
@@ -617,20 +619,20 @@ func TestAHostIsFencedAgainWhenTheClusterHasEndedItsConnection(t *testing.T) {
 		{"it does not", time.Hour, 1}, // the host is fenced all the same
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			powered(t, 20, func(w *world, h *hand) {
-				h.set(func() { h.leaving = c.leaving })
+			simulateWithPower(t, 20, func(w *world, h *fakePower) {
+				h.set(func() { h.disconnectTime = c.leaving })
 				for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 					w.start(node)
 				}
-				w.must(h.cut("compute-1"))
-				w.owned()
-				w.backOn()
-				w.arrived(20)
-				w.fencedAgain(1)
+				w.must(h.fenceHost("compute-1"))
+				w.awaitOwner()
+				w.powerOnManually()
+				w.awaitAllArrived(20)
+				w.requireFencedAgain(1)
 				h.mu.Lock()
 				defer h.mu.Unlock()
-				if h.broken != c.broken {
-					t.Errorf("%d connections broke, expected %d", h.broken, c.broken)
+				if h.fencedWhileConnected != c.broken {
+					t.Errorf("%d connections broke, expected %d", h.fencedWhileConnected, c.broken)
 				}
 			})
 		})
@@ -639,45 +641,45 @@ func TestAHostIsFencedAgainWhenTheClusterHasEndedItsConnection(t *testing.T) {
 
 // A request that has no answer may take effect when the host has booted.
 func TestAHostThatIsOnIsFencedAgainWhereARequestIsUnanswered(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
-		h.set(func() { h.compute = "held" })
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
+		h.set(func() { h.computeAtPowerOn = "held" })
 		p := w.start("ctl1")
 		p.delay(50 * time.Second)
 		w.fence()
-		w.until("all sent", func(r record.Record) bool { return strings.Contains(r.Status.String(), "3 starting") })
-		w.backOn()
-		w.until("fenced again", func(r record.Record) bool { return r.Gen == 2 })
-		w.arrived(3)
-		w.fencedAgain(1)
+		w.awaitRecord("all sent", func(r record.Record) bool { return strings.Contains(r.Status.String(), "3 starting") })
+		w.powerOnManually()
+		w.awaitRecord("fenced again", func(r record.Record) bool { return r.Gen == 2 })
+		w.awaitAllArrived(3)
+		w.requireFencedAgain(1)
 	})
 }
 
 func TestTheClusterIsKeptFromAHostThatMayBeFencedAgain(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		h.set(func() { h.takes = 20 * time.Second })
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		h.set(func() { h.switchTime = 20 * time.Second })
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.start(node)
 		}
-		w.must(h.cut("compute-1"))
-		w.owned()
-		w.backOn()
-		_, _, before := h.seen()
-		w.until("fenced again", func(r record.Record) bool { return r.Gen == 2 })
-		if _, _, after := h.seen(); len(h.apart) != 1 || after > before+2 { // by its owner, and by the hook
-			w.Errorf("apart: %v, changed %d times", h.apart, after-before)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.powerOnManually()
+		_, _, before := h.calls()
+		w.awaitRecord("fenced again", func(r record.Record) bool { return r.Gen == 2 })
+		if _, _, after := h.calls(); len(h.banned) != 1 || after > before+2 { // by its owner, and by the hook
+			w.Errorf("apart: %v, changed %d times", h.banned, after-before)
 		}
-		w.arrived(20)
+		w.awaitAllArrived(20)
 	})
 }
 
 func TestAHostThatIsOnIsHeldWhereNothingIsFencedAgain(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		w.refence, h.compute = false, "held"
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		w.refence, h.computeAtPowerOn = false, "held"
 		p := w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
-		w.backOn()
-		r := w.held()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.powerOnManually()
+		r := w.awaitHeldBySource()
 		if r.Owner != "ctl1" || r.Phase != record.Evacuating || r.Refenced != 0 || r.Power != record.PowerOn {
 			w.Errorf("what was sent has to be followed: %s", r.Encode())
 		}
@@ -692,57 +694,57 @@ func TestAHostThatIsOnIsHeldWhereNothingIsFencedAgain(t *testing.T) {
 			w.Errorf("%+v", status)
 		}
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		r = w.arrived(20)
+		r = w.awaitAllArrived(20)
 		if r.Phase != record.Returning || r.Gen != 1 {
 			w.Errorf("%s", r.Encode())
 		}
-		w.fencedAgain(0)
+		w.requireFencedAgain(0)
 	})
 }
 
 func TestAHostIsNotFencedAThirdTime(t *testing.T) {
-	powered(t, 30, func(w *world, h *hand) {
-		h.compute = "held"
+	simulateWithPower(t, 30, func(w *world, h *fakePower) {
+		h.computeAtPowerOn = "held"
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
-		w.backOn()
-		w.until("fenced again, and some done", func(r record.Record) bool { return r.Gen == 2 && r.Done > 2 })
-		w.backOn()
-		r := w.keeps()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.powerOnManually()
+		w.awaitRecord("fenced again, and some done", func(r record.Record) bool { return r.Gen == 2 && r.Done > 2 })
+		w.powerOnManually()
+		r := w.awaitReturnWithInstances()
 		if r.Gen != 2 || r.Refenced != 1 {
 			w.Errorf("%s", r.Encode())
 		}
 		time.Sleep(time.Hour)
-		w.fencedAgain(1)
+		w.requireFencedAgain(1)
 		if r := w.record(); r.Gen != 2 || r.Hold != record.HeldBySource {
 			w.Errorf("%s", r.Encode())
 		}
 		// An operator has it fenced once more.
-		w.must(h.cut("compute-1"))
-		if r := w.arrived(30); r.Gen != 3 {
+		w.must(h.fenceHost("compute-1"))
+		if r := w.awaitAllArrived(30); r.Gen != 3 {
 			w.Errorf("%s", r.Encode())
 		}
 	})
 }
 
 func TestAFencingThatFailsIsNamedAndTriedAgain(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		h.compute = "held"
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		h.computeAtPowerOn = "held"
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
-		h.set(func() { h.fails = errors.New("the BMC does not answer") })
-		w.backOn()
-		w.waits("compute-1 could not be fenced again (the BMC does not answer)")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
+		w.powerOnManually()
+		w.awaitText("compute-1 could not be fenced again (the BMC does not answer)")
 		time.Sleep(5 * time.Minute)
-		w.fencedAgain(0)
-		h.set(func() { h.fails = nil })
-		if r := w.arrived(20); r.Gen != 2 || r.Refenced != 1 || strings.Contains(r.Status.String(), "failed") {
+		w.requireFencedAgain(0)
+		h.set(func() { h.switchErr = nil })
+		if r := w.awaitAllArrived(20); r.Gen != 2 || r.Refenced != 1 || strings.Contains(r.Status.String(), "failed") {
 			w.Errorf("%s", r.Encode())
 		}
-		w.fencedAgain(1)
-		tries := h.times()
+		w.requireFencedAgain(1)
+		tries := h.callTimes()
 		if len(tries) < 5 {
 			w.Errorf("%d tries", len(tries))
 		}
@@ -756,55 +758,55 @@ func TestAFencingThatFailsIsNamedAndTriedAgain(t *testing.T) {
 }
 
 func TestWhenItsOwnerDiesWhileItIsFencedAgainAnotherOneHasItDone(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		h.set(func() { h.takes, h.compute, h.booting = 20*time.Second, "held", true })
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		h.set(func() { h.switchTime, h.computeAtPowerOn, h.booting = 20*time.Second, "held", true })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
-		w.backOn()
-		w.until("to be fenced again", func(r record.Record) bool { return r.Refenced == 1 })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.powerOnManually()
+		w.awaitRecord("to be fenced again", func(r record.Record) bool { return r.Refenced == 1 })
 		time.Sleep(5 * time.Second)
 		w.start("ctl2")
-		w.dies("ctl1")
-		if r := w.arrived(20); r.Gen != 2 || r.Refenced != 1 {
+		w.killController("ctl1")
+		if r := w.awaitAllArrived(20); r.Gen != 2 || r.Refenced != 1 {
 			w.Errorf("%s", r.Encode())
 		}
-		w.fencedAgain(1)
+		w.requireFencedAgain(1)
 	})
 }
 
-// The next owner has not seen the host off, and waits for evacuate_delay before it looks at Nova.
+// The next owner has not seen the host off, and waits for evacuate_delay before it polls Nova.
 func TestAHostThatBootsIsFencedAgainAtOnceIfItsOwnerHasDied(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		h.set(func() { h.compute, h.booting = "held", true })
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		h.set(func() { h.computeAtPowerOn, h.booting = "held", true })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(2 * time.Second)
-		w.dies("ctl1")
-		w.backOn()
+		w.killController("ctl1")
+		w.powerOnManually()
 		w.delay = time.Minute
 		w.start("ctl2")
 		time.Sleep(15 * time.Second)
-		w.fencedAgain(1)
+		w.requireFencedAgain(1)
 	})
 }
 
 func TestAGateThatHoldsLetsTheEvacuationGoOn(t *testing.T) {
-	// The supervisor looks at the gate and at Nova at different moments: either may come first.
+	// The supervisor polls the gate and Nova at different moments: either may come first.
 	for step := range 10 {
 		after := time.Duration(step) * 100 * time.Millisecond
 		t.Run(fmt.Sprintf("%v later", after), func(t *testing.T) {
-			powered(t, 20, func(w *world, h *hand) {
-				h.set(func() { h.compute, h.gate, h.asking = "held", cluster.GateHolds, 100*time.Millisecond })
+			simulateWithPower(t, 20, func(w *world, h *fakePower) {
+				h.set(func() { h.computeAtPowerOn, h.gate, h.probeTime = "held", cluster.GateHolds, 100*time.Millisecond })
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.owned()
+				w.must(h.fenceHost("compute-1"))
+				w.awaitOwner()
 				time.Sleep(after)
-				w.backOn()
-				if r := w.arrived(20); r.Gen != 1 || r.Refenced != 0 || r.Hold != "" || r.Phase != record.Returning {
+				w.powerOnManually()
+				if r := w.awaitAllArrived(20); r.Gen != 1 || r.Refenced != 0 || r.Hold != "" || r.Phase != record.Returning {
 					w.Errorf("%s", r.Encode())
 				}
-				w.fencedAgain(0)
+				w.requireFencedAgain(0)
 			})
 		})
 	}
@@ -820,25 +822,25 @@ func TestAGateThatWasHeardOnceIsWaitedFor(t *testing.T) {
 		"it was one that is no more": {cluster.NoGate, 2, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 20, func(w *world, h *hand) {
-				h.set(func() { h.compute, h.gate = "held", cluster.GateHeard })
+			simulateWithPower(t, 20, func(w *world, h *fakePower) {
+				h.set(func() { h.computeAtPowerOn, h.gate = "held", cluster.GateHeard })
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.owned()
-				w.backOn()
+				w.must(h.fenceHost("compute-1"))
+				w.awaitOwner()
+				w.powerOnManually()
 				time.Sleep(2 * time.Second)
 				sent := w.accepted()
 				time.Sleep(10 * time.Second)
-				r := w.waits("compute-1 may be on again")
+				r := w.awaitText("compute-1 may be on again")
 				if now := w.accepted(); now != sent || r.Hold != "" {
 					w.Errorf("%d were sent: %s", now-sent, r.Encode())
 				}
-				w.fencedAgain(0)
+				w.requireFencedAgain(0)
 				h.set(func() { h.gate = c.becomes })
-				if r := w.arrived(20); r.Gen != c.gen {
+				if r := w.awaitAllArrived(20); r.Gen != c.gen {
 					w.Errorf("%s", r.Encode())
 				}
-				w.fencedAgain(c.fenced)
+				w.requireFencedAgain(c.fenced)
 			})
 		})
 	}
@@ -853,20 +855,20 @@ func TestAHostOfWhichNothingWasSentIsFencedAgainOnlyBeforeItHasBooted(t *testing
 		"it was fenced a while before": {time.Minute, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 5, func(w *world, h *hand) {
-				h.compute, w.delay = "held", c.after+time.Second
+			simulateWithPower(t, 5, func(w *world, h *fakePower) {
+				h.computeAtPowerOn, w.delay = "held", c.after+time.Second
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(c.after)
-				h.press("compute-1")
+				h.pressButton("compute-1")
 				if c.again {
-					w.arrived(5)
-					w.fencedAgain(1)
+					w.awaitAllArrived(5)
+					w.requireFencedAgain(1)
 					return
 				}
-				w.keeps()
+				w.awaitReturnWithInstances()
 				time.Sleep(time.Hour)
-				w.fencedAgain(0)
+				w.requireFencedAgain(0)
 				if w.accepted() > 0 {
 					w.Errorf("%d were sent", w.accepted())
 				}
@@ -877,10 +879,11 @@ func TestAHostOfWhichNothingWasSentIsFencedAgainOnlyBeforeItHasBooted(t *testing
 
 // ---- on again before anything was sent
 
-// unseen fences compute-1, and powers it on again after a minute. resume says whether Nova starts its guests then.
-func (w *world) unseen(resume bool) {
+// rebootUnnoticed fences compute-1, and powers it on again after a minute. resume says whether Nova starts its guests
+// then.
+func (w *world) rebootUnnoticed(resume bool) {
 	w.Helper()
-	w.must(w.hand.cut("compute-1"))
+	w.must(w.fakePower.fenceHost("compute-1"))
 	service, r := w.service(), w.record()
 	w.must(novasim.Direct{Cloud: w.cloud}.ForceDown(w.Context(), service, r.NovaMarker().DisabledReason())) // as the hook does
 	time.Sleep(time.Minute)
@@ -888,13 +891,13 @@ func (w *world) unseen(resume bool) {
 	time.Sleep(2 * time.Minute)
 }
 
-// home fails unless compute-1 is in service with all of its instances, and none was sent.
-func (w *world) home(instances int) {
+// requireNothingMoved fails unless compute-1 is in service with all of its instances, and none was sent.
+func (w *world) requireNothingMoved(instances int) {
 	w.Helper()
-	w.letIn()
+	w.awaitReturn()
 	time.Sleep(time.Minute)
-	w.unharmed(instances)
-	w.fencedAgain(0)
+	w.requireRunningUnharmed(instances)
+	w.requireFencedAgain(0)
 	if s, r := w.service(), w.cloud.Report(); !s.Up || !s.Enabled || r.OnHost["compute-1"] != instances || w.accepted() > 0 {
 		w.Errorf("%+v, %+v, %d were sent", s, r, w.accepted())
 	}
@@ -903,70 +906,70 @@ func (w *world) home(instances int) {
 func TestAHostThatIsBackBeforeAnythingWasSentKeepsItsInstances(t *testing.T) {
 	for name, resume := range map[string]bool{"its guests run": true, "they are off": false} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 5, func(w *world, _ *hand) {
-				w.unseen(resume)
+			simulateWithPower(t, 5, func(w *world, _ *fakePower) {
+				w.rebootUnnoticed(resume)
 				w.start("ctl1")
-				w.home(5)
+				w.requireNothingMoved(5)
 			})
 		})
 	}
 }
 
 func TestAHostThatIsBackWhileTheGuardHoldsItKeepsItsInstances(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.guard = settings.Guard{Share: 30}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("held by the guard", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
-		w.hand.press("compute-1")
-		w.home(5)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("held by the guard", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
+		w.fakePower.pressButton("compute-1")
+		w.requireNothingMoved(5)
 	})
 }
 
 func TestAHostThatCameOnWhileTheGuardHeldItWaitsForItsNovaCompute(t *testing.T) {
 	for name, on := range map[string]func(w *world){
-		"it was powered on through its fencing level":   func(w *world) { w.backOn() },
-		"its button was pressed, and nobody noted that": func(w *world) { w.hand.press("compute-1") },
+		"it was powered on through its fencing level":   func(w *world) { w.powerOnManually() },
+		"its button was pressed, and nobody noted that": func(w *world) { w.fakePower.pressButton("compute-1") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 5, func(w *world, h *hand) {
-				h.compute = "held"
+			simulateWithPower(t, 5, func(w *world, h *fakePower) {
+				h.computeAtPowerOn = "held"
 				w.guard = settings.Guard{Share: 50}
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.until("held by the guard", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("held by the guard", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 				time.Sleep(20 * time.Second) // a host that answers earlier may never have been off
 				on(w)
-				w.until("back", func(r record.Record) bool { return r.Power == record.PowerOn })
+				w.awaitRecord("back", func(r record.Record) bool { return r.Power == record.PowerOn })
 				w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
-				w.keeps()
+				w.awaitReturnWithInstances()
 				time.Sleep(time.Hour)
-				w.fencedAgain(0)
+				w.requireFencedAgain(0)
 				if w.accepted() > 0 || w.record().Hold != record.HeldBySource {
 					w.Errorf("%d were sent: %s", w.accepted(), w.record().Encode())
 				}
 				w.must(w.operator().Resume(w.Context(), "compute-1"))
-				w.arrived(5)
+				w.awaitAllArrived(5)
 			})
 		})
 	}
 }
 
 func TestAnOperatorsResumeEndsWhenTheHostBootsOnceMore(t *testing.T) {
-	powered(t, 100, func(w *world, h *hand) {
-		w.refence, h.compute = false, "held"
+	simulateWithPower(t, 100, func(w *world, h *fakePower) {
+		w.refence, h.computeAtPowerOn = false, "held"
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.owned()
-		w.backOn()
-		w.held()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.powerOnManually()
+		w.awaitHeldBySource()
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		w.until("off", func(r record.Record) bool { return r.Hold == record.Resumed && r.Power == record.PowerOff })
-		h.press("compute-1")
-		w.held()
+		w.awaitRecord("off", func(r record.Record) bool { return r.Hold == record.Resumed && r.Power == record.PowerOff })
+		h.pressButton("compute-1")
+		w.awaitHeldBySource()
 		sent := w.accepted()
 		time.Sleep(time.Hour)
 		if now := w.accepted(); now != sent || now == 100 {
@@ -982,41 +985,41 @@ func TestAHostOfWhichNovaWasNeverToldIsNotForcedDown(t *testing.T) {
 		"some of it ran":            {"stopped", "active"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
 				for _, state := range states {
 					_, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", VMState: state})
 					w.must(err)
 				}
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(time.Minute)
-				h.press("compute-1")
+				h.pressButton("compute-1")
 				time.Sleep(2 * time.Minute)
 				w.start("ctl1")
-				w.letIn()
+				w.awaitReturn()
 				if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown || s.DisabledReason != "" || w.accepted() > 0 {
 					w.Errorf("%+v, %d were sent", s, w.accepted())
 				}
-				w.fencedAgain(0)
+				w.requireFencedAgain(0)
 			})
 		})
 	}
 }
 
 func TestTheReturnOfAHostThatRanMeanwhileNamesWhatMayRunTwice(t *testing.T) {
-	powered(t, 4, func(w *world, h *hand) {
+	simulateWithPower(t, 4, func(w *world, h *fakePower) {
 		for _, host := range []string{"compute-2", "compute-3"} {
 			w.must(w.cloud.ChangeHost(host, novasim.HostChange{RebuildTime: "3m"}))
 		}
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		for range 100 {
 			if time.Sleep(100 * time.Millisecond); w.accepted() == 4 {
 				break
 			}
 		}
-		h.press("compute-1")
-		w.until("seen to run", func(r record.Record) bool { return r.Power == record.ComputeRunning && r.Unfinished() })
-		r := w.waits("DANGER: split brain")
+		h.pressButton("compute-1")
+		w.awaitRecord("seen to run", func(r record.Record) bool { return r.Power == record.ComputeRunning && r.Unfinished() })
+		r := w.awaitText("DANGER: split brain")
 		if r.Phase != record.Returning ||
 			!strings.Contains(r.Status.String(),
 				" and 1 more. nova-compute destroys the stale guests on this host when it starts. Restart nova-compute on the host.") {
@@ -1031,10 +1034,10 @@ func TestTheReturnOfAHostThatRanMeanwhileNamesWhatMayRunTwice(t *testing.T) {
 		if named != 3 {
 			w.Errorf("%d instances are named: %s", named, r.Status)
 		}
-		w.fencedAgain(0)
+		w.requireFencedAgain(0)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
@@ -1044,18 +1047,18 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 	for name, before := range map[string]func(w *world){
 		"there is no record of it any more": func(w *world) {
 			w.start("ctl1")
-			w.must(w.hand.cut("compute-1"))
-			w.evacuated(5)
+			w.must(w.fakePower.fenceHost("compute-1"))
+			w.awaitEvacuated(5)
 			w.must(w.operator().Forget(w.Context(), "compute-1"))
 		},
 		"the supervisor has just started": func(w *world) {
-			w.must(w.hand.BanRemote(w.Context(), "compute-1"))
+			w.must(w.fakePower.BanRemote(w.Context(), "compute-1"))
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 			w.start("ctl1")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 5, func(w *world, h *hand) {
+			simulateWithPower(t, 5, func(w *world, h *fakePower) {
 				w.keepOff = true
 				before(w)
 				apart := func() int {
@@ -1065,7 +1068,7 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 				}
 				time.Sleep(time.Hour)
 				h.set(func() { h.booting = true })
-				h.press("compute-1")
+				h.pressButton("compute-1")
 				time.Sleep(time.Minute)
 				if apart() != 1 {
 					w.Error("it was let in before its pacemaker_remote answered")
@@ -1075,16 +1078,16 @@ func TestANodeThatIsKeptApartIsLetInToTheClusterWhenItCanBe(t *testing.T) {
 				if apart() != 0 {
 					w.Error("it is kept apart still")
 				}
-				w.fencedAgain(0)
-				w.poweredOn(0)
+				w.requireFencedAgain(0)
+				w.requirePoweredOn(0)
 			})
 		})
 	}
 }
 
-// 'nova-evac host --fence' keeps a node apart that answers. The BMC may be slow, or the command may die.
+// 'nova-evac host --fence' bans a node that answers. The BMC may be slow, or the command may die.
 func TestANodeThatIsKeptApartWithoutARecordIsLeftSoForAsLongAsAFencingTakes(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		time.Sleep(time.Hour)
 		w.must(h.BanRemote(w.Context(), "compute-1"))
@@ -1101,35 +1104,35 @@ func TestANodeThatIsKeptApartWithoutARecordIsLeftSoForAsLongAsAFencingTakes(t *t
 }
 
 func TestAHostThatTheHookDidNotKeepApartIsKeptApart(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.keepOff = true
 		w.start("ctl1")
-		w.fence() // the hook did not get as far as keeping it apart
+		w.fence() // the hook did not get as far as banning it
 		time.Sleep(10 * time.Second)
 		if apart, _ := h.BannedRemotes(w.Context()); !slices.Equal(apart, []string{"compute-1"}) {
 			w.Errorf("apart: %v", apart)
 		}
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 		time.Sleep(time.Hour)
-		if _, _, changed := h.seen(); changed != 1 {
+		if _, _, changed := h.calls(); changed != 1 {
 			w.Errorf("it was done %d times", changed)
 		}
 	})
 }
 
 func TestWithoutQuorumNothingIsChangedOfAHostsPower(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		w.must(h.BanRemote(w.Context(), "compute-2")) // the cluster could connect to this host
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-3", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
-		_, _, before := h.seen()
+		_, _, before := h.calls()
 		time.Sleep(10 * time.Minute)
-		if _, _, changed := h.seen(); changed != before || len(h.times()) > 0 {
-			w.Errorf("%d changes, %d tries", changed-before, len(h.times()))
+		if _, _, changed := h.calls(); changed != before || len(h.callTimes()) > 0 {
+			w.Errorf("%d changes, %d tries", changed-before, len(h.callTimes()))
 		}
 		w.members.set(func(v *cluster.View) { v.Quorum = true })
 		time.Sleep(time.Minute)
@@ -1140,19 +1143,19 @@ func TestWithoutQuorumNothingIsChangedOfAHostsPower(t *testing.T) {
 }
 
 func TestManyHostsThatAreOffKeepNoneFromComingBack(t *testing.T) {
-	powered(t, 2, func(w *world, h *hand) {
-		w.keepOff, h.asking = true, 300*time.Millisecond
+	simulateWithPower(t, 2, func(w *world, h *fakePower) {
+		w.keepOff, h.probeTime = true, 300*time.Millisecond
 		for n := range 110 {
 			name := fmt.Sprintf("silent-%d", n)
 			w.must(w.cloud.AddHost(name))
-			w.must(h.cut(name))
+			w.must(h.fenceHost(name))
 		}
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		w.start("ctl1")
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		time.Sleep(2 * time.Minute)
-		h.press("compute-1")
-		w.until("let in", func(r record.Record) bool { return r.Host == "" })
+		h.pressButton("compute-1")
+		w.awaitRecord("let in", func(r record.Record) bool { return r.Host == "" })
 	})
 }
 
@@ -1161,13 +1164,13 @@ func TestWhenItsOwnerDiesBeforeTheGuardHasJudgedTheNextOneAsks(t *testing.T) {
 		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.fence()
-		w.until("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
-		w.dies("ctl1")
+		w.awaitRecord("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
+		w.killController("ctl1")
 		w.members.set(func(v *cluster.View) {
 			v.Nodes["compute-1"], v.Nodes["compute-2"] = cluster.Node{Remote: true}, cluster.Node{Remote: true, Unclean: true}
 		})
 		w.start("ctl2")
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		if w.accepted() > 0 {
 			w.Errorf("%d were sent, and nobody asked the guard: %s", w.accepted(), w.record().Encode())
 		}

@@ -61,13 +61,13 @@ func (w *world) dieWithQueuedRequests() {
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 	w.must(w.cloud.Start(instances[0].ID, "req-start"))
 	w.must(w.cloud.Stop(instances[1].ID, "req-stop"))
-	w.must(w.hand.cut("compute-1"))
+	w.must(w.fakePower.fenceHost("compute-1"))
 }
 
 // bootBehindGate powers a host on manually. Its gate starts nova-compute once the host's record allows that.
 func (w *world) bootBehindGate(host string) {
 	w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"}))
-	w.hand.set(func() { w.hand.gate = cluster.GateHolds })
+	w.fakePower.set(func() { w.fakePower.gate = cluster.GateHolds })
 	var poll func()
 	poll = func() {
 		all, _ := w.records.Query(context.Background())
@@ -77,7 +77,7 @@ func (w *world) bootBehindGate(host string) {
 			}
 			return
 		}
-		w.hand.set(func() { w.hand.gate = cluster.NoGate })
+		w.fakePower.set(func() { w.fakePower.gate = cluster.NoGate })
 		w.must(w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"}))
 	}
 	poll()
@@ -105,8 +105,8 @@ func TestQueueIsDeleted(t *testing.T) {
 			w.keepOff = true
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
-			w.until("evacuated", isFinished)
-			w.hand.press("compute-1")
+			w.awaitRecord("evacuated", isFinished)
+			w.fakePower.pressButton("compute-1")
 		},
 		"an early boot behind the gate": func(w *world) {
 			w.refence, w.keepOff = false, true
@@ -119,29 +119,29 @@ func TestQueueIsDeleted(t *testing.T) {
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
 			w.bootBehindGate("compute-1")
-			w.until("some done", func(r record.Record) bool { return r.Done > 0 })
+			w.awaitRecord("some done", func(r record.Record) bool { return r.Done > 0 })
 			w.must(w.operator().Admit(w.Context(), "compute-1"))
 		},
 		"a failover": func(w *world) {
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
-			w.owned()
-			w.dies("ctl1")
+			w.awaitOwner()
+			w.killController("ctl1")
 			w.start("ctl2")
 		},
 		"a broker that returns after the evacuation": func(w *world) {
 			w.cloud.SetBrokerAccess(novasim.BrokerUnreachable)
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
-			w.until("waiting for a purge", func(r record.Record) bool { return r.Status.Reason == record.ReasonQueuedRPC })
+			w.awaitRecord("waiting for a purge", func(r record.Record) bool { return r.Status.Reason == record.ReasonQueuedRPC })
 			w.cloud.SetBrokerAccess(novasim.BrokerReachable)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 12, func(w *world, _ *hand) {
+			simulateWithPower(t, 12, func(w *world, _ *fakePower) {
 				w.withBroker()
 				returns(w)
-				w.letIn()
+				w.awaitReturn()
 				time.Sleep(15 * time.Minute) // Nova's power sync ends a guest that a stale request has marked as stopped
 				w.requireNoViolations()
 				if running := w.cloud.Report().Running; running != 12 {
@@ -153,11 +153,11 @@ func TestQueueIsDeleted(t *testing.T) {
 }
 
 func TestQueueIsDeletedBeforeTheFirstRequestAndAtTheRelease(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		broker := w.withBroker()
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.letIn()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitReturn()
 		if got, want := broker.deletions(), []deletion{{"compute-1", 0}, {"compute-1", 3}}; !slices.Equal(got, want) {
 			w.Errorf("deletions: %v, want %v", got, want)
 		}
@@ -166,28 +166,28 @@ func TestQueueIsDeletedBeforeTheFirstRequestAndAtTheRelease(t *testing.T) {
 
 func TestQueueIsKept(t *testing.T) {
 	t.Run("no instance leaves", func(t *testing.T) {
-		powered(t, 0, func(w *world, h *hand) {
+		simulateWithPower(t, 0, func(w *world, h *fakePower) {
 			broker := w.withBroker()
-			w.choice = rules.Set{LocalDisks: rules.Leave}
-			w.add(novasim.Batch{Host: "compute-1", FromImage: true})
+			w.rules = rules.Set{LocalDisks: rules.Leave}
+			w.addInstance(novasim.Batch{Host: "compute-1", FromImage: true})
 			w.start("ctl1")
-			w.must(h.cut("compute-1"))
-			w.letIn()
+			w.must(h.fenceHost("compute-1"))
+			w.awaitReturn()
 			if got := broker.deletions(); len(got) > 0 {
 				w.Errorf("deletions: %v", got)
 			}
 		})
 	})
 	t.Run("an operator resumes a host that is on", func(t *testing.T) {
-		powered(t, 3, func(w *world, h *hand) {
+		simulateWithPower(t, 3, func(w *world, h *fakePower) {
 			broker := w.withBroker()
-			w.refence, h.compute = false, "held"
-			w.must(h.cut("compute-1"))
-			w.backOn()
+			w.refence, h.computeAtPowerOn = false, "held"
+			w.must(h.fenceHost("compute-1"))
+			w.powerOnManually()
 			w.start("ctl1")
-			w.until("held", func(r record.Record) bool { return r.Hold == record.HeldBySource })
+			w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldBySource })
 			w.must(w.operator().Resume(w.Context(), "compute-1"))
-			w.until("evacuated", isFinished)
+			w.awaitRecord("evacuated", isFinished)
 			time.Sleep(time.Minute)
 			if got := broker.deletions(); len(got) > 0 {
 				w.Errorf("deletions: %v", got)
@@ -199,15 +199,15 @@ func TestQueueIsKept(t *testing.T) {
 func TestHangingBrokerDelaysTheFirstRequestByLessThanASecond(t *testing.T) {
 	took := map[novasim.BrokerAccess]time.Duration{}
 	for _, access := range []novasim.BrokerAccess{novasim.BrokerReachable, novasim.BrokerHanging} {
-		powered(t, 3, func(w *world, h *hand) {
+		simulateWithPower(t, 3, func(w *world, h *fakePower) {
 			w.withBroker()
 			w.cloud.SetBrokerAccess(access)
 			w.start("ctl1")
-			w.must(h.cut("compute-1"))
+			w.must(h.fenceHost("compute-1"))
 			began := time.Now()
-			w.until("begun", func(record.Record) bool { return w.accepted() > 0 })
+			w.awaitRecord("begun", func(record.Record) bool { return w.accepted() > 0 })
 			took[access] = time.Since(began)
-			w.letIn()
+			w.awaitReturn()
 		})
 	}
 	if delay := took[novasim.BrokerHanging] - took[novasim.BrokerReachable]; delay <= 0 || delay > time.Second {
@@ -216,7 +216,7 @@ func TestHangingBrokerDelaysTheFirstRequestByLessThanASecond(t *testing.T) {
 }
 
 func TestGateWaitsForAPurge(t *testing.T) {
-	powered(t, 5, func(w *world, _ *hand) {
+	simulateWithPower(t, 5, func(w *world, _ *fakePower) {
 		w.refence = false
 		w.start("ctl1")
 		w.dieWithQueuedRequests()
@@ -229,7 +229,7 @@ func TestGateWaitsForAPurge(t *testing.T) {
 		operator := w.operator()
 		operator.PurgeConfirmed = map[string]bool{"compute-1": true}
 		w.must(operator.Admit(w.Context(), "compute-1"))
-		w.letIn()
+		w.awaitReturn()
 		w.requireNoViolations()
 	})
 }
@@ -240,18 +240,18 @@ func TestGateIgnoresThePolicyOfPowerOn(t *testing.T) {
 		"maintenance mode": func(w *world) { w.members.set(func(v *cluster.View) { v.Maintenance = true }) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 2, func(w *world, h *hand) {
+			simulateWithPower(t, 2, func(w *world, h *fakePower) {
 				w.keepOff = true
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.until("evacuated", isFinished)
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("evacuated", isFinished)
 				policy(w)
 				time.Sleep(time.Hour)
 				if !w.record().HoldsGate() {
 					w.Error("the host is released long before it boots")
 				}
 				w.bootBehindGate("compute-1")
-				w.until("released", func(r record.Record) bool { return !r.HoldsGate() })
+				w.awaitRecord("released", func(r record.Record) bool { return !r.HoldsGate() })
 			})
 		})
 	}
@@ -276,7 +276,7 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 		{name: "the same, and the queue is deleted", broker: true, gate: true, olderVersion: true, quick: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			powered(t, 1, func(w *world, h *hand) {
+			simulateWithPower(t, 1, func(w *world, h *fakePower) {
 				w.refence = false
 				w.cloud.SetBrokerAccess(c.access)
 				w.options = func(o *supervisor.Options) {
@@ -290,9 +290,9 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 				w.members.set(func(v *cluster.View) { v.Supervisors["ctl2"] = c.olderVersion })
 				w.start("ctl1")
 				w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "kill"}))
-				w.must(h.cut("compute-1"))
-				w.until("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
-				w.must(h.cut("compute-2"))
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
+				w.must(h.fenceHost("compute-2"))
 				fenced := time.Now()
 				if c.gate {
 					_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-2", "", time.Now())
@@ -324,15 +324,15 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 func TestShellReleasesTheGate(t *testing.T) {
 	for name, queued := range map[string]bool{"the queue is empty": false, "a request is queued": true} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 3, func(w *world, h *hand) {
+			simulateWithPower(t, 3, func(w *world, h *fakePower) {
 				w.only = func(record.Record) bool { return true }
 				w.start("ctl1")
 				if queued {
 					w.dieWithQueuedRequests()
 				} else {
-					w.must(h.cut("compute-1"))
+					w.must(h.fenceHost("compute-1"))
 				}
-				if r := w.until("evacuated", isFinished); r.HoldsGate() != queued {
+				if r := w.awaitRecord("evacuated", isFinished); r.HoldsGate() != queued {
 					w.Errorf("%s", r.Encode())
 				}
 			})
@@ -341,15 +341,15 @@ func TestShellReleasesTheGate(t *testing.T) {
 }
 
 func TestGateOfAHostWithTwoRecordsOpens(t *testing.T) {
-	powered(t, 3, func(w *world, _ *hand) {
+	simulateWithPower(t, 3, func(w *world, _ *fakePower) {
 		w.keepOff = true
-		w.off("compute-1")
-		w.hookOfBefore("compute-1", "")
-		w.hookOfBefore("COMPUTE-1", "compute-1")
+		w.cutPower("compute-1")
+		w.runOlderHook("compute-1", "")
+		w.runOlderHook("COMPUTE-1", "compute-1")
 		w.start("ctl1")
-		w.allEvacuated()
+		w.awaitAllEvacuated()
 		w.bootBehindGate("compute-1")
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
@@ -357,18 +357,18 @@ func TestGateOfAHostWithTwoRecordsOpens(t *testing.T) {
 func TestQueuedRebootOfALiveMigratedInstanceIsNotExecuted(t *testing.T) {
 	for name, broker := range map[string]bool{"the queue is deleted": true, "the host stays off": false} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
-				if w.choice = (rules.Set{LocalDisks: rules.Leave}); broker {
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
+				if w.rules = (rules.Set{LocalDisks: rules.Leave}); broker {
 					w.withBroker()
 				}
-				id := w.add(novasim.Batch{Host: "compute-1", FromImage: true})
+				id := w.addInstance(novasim.Batch{Host: "compute-1", FromImage: true})
 				w.start("ctl1")
 				w.must(w.cloud.LiveMigrate(id, "compute-2", "req-operator"))
 				time.Sleep(10500 * time.Millisecond)
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 				w.must(w.cloud.ResetState(id, "active", "req-reset"))
 				w.must(w.cloud.Reboot(id, "req-user"))
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(20 * time.Minute)
 				w.requireNoViolations()
 				if w.cloud.Powered("compute-1") != broker {
@@ -381,17 +381,17 @@ func TestQueuedRebootOfALiveMigratedInstanceIsNotExecuted(t *testing.T) {
 
 // Nova casts a request to the old host if it comes between the end of the rebuild and the change of the instance's host.
 func TestRequestThatIsLostOnArrivalIsRepaired(t *testing.T) {
-	powered(t, 1, func(w *world, h *hand) {
+	simulateWithPower(t, 1, func(w *world, h *fakePower) {
 		w.withBroker()
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		id := w.cloud.State().Instances[0].ID
-		w.until("arriving", func(record.Record) bool {
+		w.awaitRecord("arriving", func(record.Record) bool {
 			i := w.instance(id)
 			return i.Host == "compute-1" && len(i.GuestsOn) > 0 && i.TaskState == ""
 		})
 		w.must(w.cloud.Pause(id, "req-user"))
-		w.until("deleted", func(r record.Record) bool { return r.Host == "" })
+		w.awaitRecord("deleted", func(r record.Record) bool { return r.Host == "" })
 		if i := w.instance(id); i.TaskState != "" || i.Condition != "running" {
 			w.Errorf("%+v", i)
 		}
@@ -399,13 +399,13 @@ func TestRequestThatIsLostOnArrivalIsRepaired(t *testing.T) {
 }
 
 func TestGateThatDoesNotReportIsReleased(t *testing.T) {
-	powered(t, 2, func(w *world, h *hand) {
+	simulateWithPower(t, 2, func(w *world, h *fakePower) {
 		w.keepOff = true
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("evacuated", isFinished)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("evacuated", isFinished)
 		w.bootBehindGate("compute-1")
 		h.set(func() { h.gate = cluster.NoGate })
-		w.letIn()
+		w.awaitReturn()
 	})
 }

@@ -40,7 +40,7 @@ func (r recovery) Reconnect(ctx context.Context) error {
 	r.s.set(func() { r.s.transitions++ })
 	view, _ := r.s.members.View(ctx)
 	for _, host := range computes {
-		if result, _ := r.s.hand.Probe(ctx, host); result == cluster.Connectable && !view.Nodes[host].Online {
+		if result, _ := r.s.fakePower.Probe(ctx, host); result == cluster.Connectable && !view.Nodes[host].Online {
 			r.s.connect(host)
 		}
 	}
@@ -85,15 +85,15 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 	}, configure...)
 }
 
-// answers fixes the result of probing a host.
-func (s *site) answers(host string, result cluster.ProbeResult) {
-	s.hand.set(func() { s.hand.says = map[string]cluster.ProbeResult{host: result} })
+// setProbeResult fixes the result of probing a host.
+func (s *site) setProbeResult(host string, result cluster.ProbeResult) {
+	s.fakePower.set(func() { s.fakePower.probeResults = map[string]cluster.ProbeResult{host: result} })
 }
 
 // expectPower fails unless exactly these hosts were powered on and off.
 func (s *site) expectPower(wantOns, wantOffs []string) {
 	s.Helper()
-	ons, offs, _ := s.hand.seen()
+	ons, offs, _ := s.fakePower.calls()
 	if slices.Sort(ons); !slices.Equal(ons, wantOns) || !slices.Equal(offs, wantOffs) {
 		s.Errorf("powered on: %v, want %v; fenced: %v, want %v", ons, wantOns, offs, wantOffs)
 	}
@@ -118,10 +118,10 @@ func unmanageConnection(s *recoveringSite) {
 func TestReconnect(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()
-		s.answers("compute-1", cluster.Reachable)
-		s.shows("compute-1", cluster.Node{Remote: true})
+		s.setProbeResult("compute-1", cluster.Reachable)
+		s.setNode("compute-1", cluster.Node{Remote: true})
 		time.Sleep(20 * time.Second)
-		s.answers("compute-1", cluster.Connectable)
+		s.setProbeResult("compute-1", cluster.Connectable)
 		time.Sleep(30 * time.Second)
 		s.expectHeadline(allProtected)
 		s.expectPower(nil, nil)
@@ -140,21 +140,21 @@ func TestReconnectVetoes(t *testing.T) {
 		"it is about to be fenced": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
 		},
-		"only its kernel answers": func(s *recoveringSite) { s.answers("compute-1", cluster.Reachable) },
+		"only its kernel answers": func(s *recoveringSite) { s.setProbeResult("compute-1", cluster.Reachable) },
 		"maintenance mode":        inMaintenanceMode,
 		"no quorum":               withoutQuorum,
 		"an older supervisor":     withOlderSupervisor,
 		"another host reboots":    func(s *recoveringSite) { s.shutDown("compute-2") },
 		"pacemaker_remote is stopped on another host": func(s *recoveringSite) {
-			s.answers("compute-2", cluster.Reachable)
-			s.shows("compute-2", cluster.Node{Remote: true})
+			s.setProbeResult("compute-2", cluster.Reachable)
+			s.setNode("compute-2", cluster.Node{Remote: true})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
 				s.supervise()
 				veto(s)
-				s.shows("compute-1", cluster.Node{Remote: true})
+				s.setNode("compute-1", cluster.Node{Remote: true})
 				time.Sleep(9 * time.Minute)
 				s.set(func() {
 					if s.transitions > 0 {
@@ -183,9 +183,9 @@ func TestGoneHostIsFencedAfterTenMinutes(t *testing.T) {
 		clean bool
 	}{
 		"a remote node shuts down": {func(s *recoveringSite) { s.shutDown("compute-1") }, true},
-		"a member shuts down":      {func(s *recoveringSite) { s.shutDown("compute-1"); s.shows("compute-1", cluster.Node{}) }, true},
+		"a member shuts down":      {func(s *recoveringSite) { s.shutDown("compute-1"); s.setNode("compute-1", cluster.Node{}) }, true},
 		"Pacemaker keeps connecting to a dead host": {
-			func(s *recoveringSite) { s.change("compute-1", novasim.HostChange{Power: "off"}) }, false},
+			func(s *recoveringSite) { s.changeHost("compute-1", novasim.HostChange{Power: "off"}) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
@@ -198,8 +198,8 @@ func TestGoneHostIsFencedAfterTenMinutes(t *testing.T) {
 					s.Errorf("status lacks a command: %s", text)
 				}
 				if !c.clean {
-					s.evacuated(6)
-					s.letIn()
+					s.awaitEvacuated(6)
+					s.awaitReturn()
 					s.expectPower([]string{"compute-1"}, []string{"compute-1"})
 					return
 				}
@@ -215,7 +215,7 @@ const goneTimeout = 10 * time.Minute
 // expectStaysOff fails unless compute-1 is evacuated but for the two instances with local disks, stays off, and pages.
 func (s *recoveringSite) expectStaysOff() {
 	s.Helper()
-	s.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	s.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 	time.Sleep(time.Hour)
 	r := s.record()
 	if !r.ShutDown || r.Power != record.PowerOff || r.Done != 4 || r.Skipped != 2 ||
@@ -248,10 +248,10 @@ func TestShutDownHostThatPacemakerFences(t *testing.T) {
 				s.supervise()
 				s.shutDown("compute-1") // only ctl2 sees that
 				time.Sleep(15 * time.Second)
-				s.shows("compute-1", cluster.Node{Remote: true, Online: true}) // an unrelated transition
+				s.setNode("compute-1", cluster.Node{Remote: true, Online: true}) // an unrelated transition
 				time.Sleep(30 * time.Second)
 				s.running["ctl2"].kill() // another supervisor must claim the host
-				s.must(s.hand.cut("compute-1"))
+				s.must(s.fakePower.fenceHost("compute-1"))
 				s.expectStaysOff()
 				s.expectPower(nil, nil)
 				s.must(command(s))
@@ -269,8 +269,8 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 	offline := cluster.Node{Remote: true}
 	for name, fail := range map[string]func(*recoveringSite){
 		"it is unclean": func(s *recoveringSite) {
-			s.shows("compute-1", cluster.Node{Remote: true, Unclean: true})
-			s.change("compute-1", novasim.HostChange{Power: "off"})
+			s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
+			s.changeHost("compute-1", novasim.HostChange{Power: "off"})
 		},
 		"an operator has it fenced": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
@@ -278,7 +278,7 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 		},
 		"its first record is lost": func(s *recoveringSite) {
 			disarm(s) // so that Nova gets no marker
-			s.must(s.hand.cut("compute-1"))
+			s.must(s.fakePower.fenceHost("compute-1"))
 			time.Sleep(time.Minute)
 			all, err := s.records.Query(s.Context())
 			s.must(err)
@@ -290,8 +290,8 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			s.shutDown("compute-1")
 		},
 		"only its pacemaker_remote has stopped": func(s *recoveringSite) {
-			s.answers("compute-1", cluster.Reachable)
-			s.shows("compute-1", offline)
+			s.setProbeResult("compute-1", cluster.Reachable)
+			s.setNode("compute-1", offline)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -299,9 +299,9 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 				s.supervise()
 				fail(s)
 				time.Sleep(2 * time.Minute)
-				s.hand.set(func() { s.hand.says = nil })
-				s.must(s.hand.cut("compute-1"))
-				if r := s.evacuated(6); r.ShutDown {
+				s.fakePower.set(func() { s.fakePower.probeResults = nil })
+				s.must(s.fakePower.fenceHost("compute-1"))
+				if r := s.awaitEvacuated(6); r.ShutDown {
 					s.Errorf("%+v", r)
 				}
 			})
@@ -321,31 +321,31 @@ func TestGoneHostVetoes(t *testing.T) {
 		"its connection is unmanaged": {func(s *recoveringSite) { unmanageConnection(s); leaves(s) }, false},
 		"it is in standby": {func(s *recoveringSite) {
 			leaves(s)
-			s.shows("compute-1", cluster.Node{Remote: true, Standby: true})
+			s.setNode("compute-1", cluster.Node{Remote: true, Standby: true})
 		}, false},
 		"it is disabled in Nova": {func(s *recoveringSite) { s.disable("compute-1"); leaves(s) }, false},
 		"Pacemaker is fencing it": {func(s *recoveringSite) {
 			leaves(s)
-			s.shows("compute-1", cluster.Node{Remote: true, Unclean: true})
+			s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
 		}, false},
 		"its level has no hook": {func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Gap = true })
 			leaves(s)
 		}, false},
-		"its machine answers":          {func(s *recoveringSite) { s.answers("compute-1", cluster.Reachable); leaves(s) }, false},
-		"its machine cannot be probed": {func(s *recoveringSite) { s.answers("compute-1", cluster.NotProbed); leaves(s) }, false},
+		"its machine answers":          {func(s *recoveringSite) { s.setProbeResult("compute-1", cluster.Reachable); leaves(s) }, false},
+		"its machine cannot be probed": {func(s *recoveringSite) { s.setProbeResult("compute-1", cluster.NotProbed); leaves(s) }, false},
 		"its machine answers every few minutes": {func(s *recoveringSite) {
 			leaves(s)
 			for range 4 {
-				s.answers("compute-1", cluster.Unreachable)
+				s.setProbeResult("compute-1", cluster.Unreachable)
 				time.Sleep(8 * time.Minute)
-				s.answers("compute-1", cluster.Reachable)
+				s.setProbeResult("compute-1", cluster.Reachable)
 				time.Sleep(10 * time.Second)
 			}
 		}, false},
 		"it sends heartbeats": {func(s *recoveringSite) {
-			s.answers("compute-1", cluster.Unreachable)
-			s.shows("compute-1", cluster.Node{Remote: true})
+			s.setProbeResult("compute-1", cluster.Unreachable)
+			s.setNode("compute-1", cluster.Node{Remote: true})
 		}, true},
 		"it has no running instance": {func(s *recoveringSite) {
 			for _, i := range s.cloud.Servers("compute-1") {
@@ -357,7 +357,7 @@ func TestGoneHostVetoes(t *testing.T) {
 		"too many hosts are down": {func(s *recoveringSite) { s.shutDown("compute-2"); leaves(s) }, false},
 		"Nova hears from no other host": {func(s *recoveringSite) {
 			for _, host := range computes[1:] {
-				s.change(host, novasim.HostChange{Compute: "kill"})
+				s.changeHost(host, novasim.HostChange{Compute: "kill"})
 			}
 			leaves(s)
 		}, false},
@@ -399,8 +399,8 @@ func TestGoneHostVetoes(t *testing.T) {
 	}
 }
 
-// starts returns when each instance of compute-1 was hard-rebooted, in the order of the instances' names.
-func (s *site) starts() (all [][]time.Time) {
+// rebootTimes returns when each instance of compute-1 was hard-rebooted, in the order of the instances' names.
+func (s *site) rebootTimes() (all [][]time.Time) {
 	s.Helper()
 	instances := s.cloud.State().Instances
 	slices.SortFunc(instances, func(a, b novasim.InstanceState) int { return strings.Compare(a.Name, b.Name) })
@@ -421,7 +421,7 @@ func (s *site) starts() (all [][]time.Time) {
 // expectStarts fails unless n instances were started, each once.
 func (s *site) expectStarts(n int) {
 	s.Helper()
-	starts := slices.DeleteFunc(s.starts(), func(times []time.Time) bool { return len(times) == 0 })
+	starts := slices.DeleteFunc(s.rebootTimes(), func(times []time.Time) bool { return len(times) == 0 })
 	if len(starts) != n || len(slices.Concat(starts...)) != n {
 		s.Errorf("starts: %v, want one each for %d instances", starts, n)
 	}
@@ -431,7 +431,7 @@ func (s *site) expectStarts(n int) {
 func quickReboot(s *recoveringSite) {
 	s.shutDown("compute-1")
 	time.Sleep(17 * time.Second)
-	s.change("compute-1", novasim.HostChange{Power: "on"})
+	s.changeHost("compute-1", novasim.HostChange{Power: "on"})
 }
 
 func TestGuestsAreStartedAfterABoot(t *testing.T) {
@@ -514,7 +514,7 @@ func TestGuestsAreStartedTierByTier(t *testing.T) {
 			}
 		}
 		s.expectAllRun()
-		starts := s.starts()
+		starts := s.rebootTimes()
 		for _, times := range starts[:5] {
 			if after := times[0].Sub(starts[5][0]); after < tierDelay {
 				s.Errorf("a guest was started %v after the database", after)
@@ -529,7 +529,7 @@ func TestGuestStartVetoes(t *testing.T) {
 		"the boot is not recent":  func(s *recoveringSite) { s.reboot("compute-1", time.Minute); time.Sleep(61 * time.Minute) },
 		"it is disarmed":          func(s *recoveringSite) { disarm(s); s.reboot("compute-1", time.Minute) },
 		"maintenance mode":        func(s *recoveringSite) { inMaintenanceMode(s); s.reboot("compute-1", time.Minute) },
-		"manual_return":           func(s *recoveringSite) { s.manual = true; s.reboot("compute-1", time.Minute) },
+		"manual_return":           func(s *recoveringSite) { s.manualReturn = true; s.reboot("compute-1", time.Minute) },
 		"an older supervisor":     func(s *recoveringSite) { withOlderSupervisor(s); s.reboot("compute-1", time.Minute) },
 		"another host is booting": func(s *recoveringSite) { s.reboot("compute-1", time.Minute); s.shutDown("compute-2") },
 	} {
@@ -560,7 +560,7 @@ func TestGuestsAreNotStartedAfterAnInterruptedLiveMigration(t *testing.T) {
 		quickReboot(s)
 		time.Sleep(5 * time.Minute)
 		s.expectStarts(0)
-		s.expect("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 unfenced rebooted")
 	})
 }
 
@@ -569,7 +569,7 @@ func TestHostWithAKeptRecordShutsDown(t *testing.T) {
 		s.supervise()
 		s.must(novasim.Direct{Cloud: s.cloud}.Reset(s.Context(), s.cloud.Servers("compute-1")[0].ID, "error"))
 		quickReboot(s)
-		s.until("kept", func(r record.Record) bool { return r.Failed == 1 })
+		s.awaitRecord("kept", func(r record.Record) bool { return r.Failed == 1 })
 		time.Sleep(time.Hour)
 		s.shutDown("compute-1")
 		time.Sleep(2 * time.Minute)
@@ -582,7 +582,7 @@ func TestHostWithAKeptRecordShutsDown(t *testing.T) {
 // blackout cuts the power of all compute hosts, and starts the cluster without them.
 func (s *recoveringSite) blackout() {
 	for _, host := range computes {
-		s.change(host, novasim.HostChange{Power: "off"})
+		s.changeHost(host, novasim.HostChange{Power: "off"})
 		s.configure(host, func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
 	}
 	time.Sleep(10 * time.Minute)
@@ -594,7 +594,7 @@ func (s *recoveringSite) blackout() {
 // fenceAll has the cluster fence all compute hosts.
 func (s *recoveringSite) fenceAll() {
 	for _, host := range computes {
-		s.must(s.hand.cut(host))
+		s.must(s.fakePower.fenceHost(host))
 	}
 }
 
@@ -656,7 +656,7 @@ func TestColdStartVetoes(t *testing.T) {
 		"the hosts were connected, and the cluster has no trace of it": {func(s *recoveringSite) {
 			s.blackout()
 			for _, host := range computes {
-				s.change(host, novasim.HostChange{Power: "on", Compute: "start", ResumeGuests: new(true)})
+				s.changeHost(host, novasim.HostChange{Power: "on", Compute: "start", ResumeGuests: new(true)})
 			}
 			s.supervise()
 			s.fenceAll()
@@ -700,8 +700,8 @@ func TestColdStartVetoes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
-				s.hand.compute = "held" // the storm does not end
-				s.hand.booting = true
+				s.fakePower.computeAtPowerOn = "held" // the storm does not end
+				s.fakePower.booting = true
 				c.start(s)
 				time.Sleep(7 * time.Minute)
 				s.expectPower(c.ons, nil)
@@ -711,13 +711,13 @@ func TestColdStartVetoes(t *testing.T) {
 }
 
 func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
-	burn := func(s *recoveringSite, host string) { s.change(host, novasim.HostChange{Burnt: new(true)}) }
+	burn := func(s *recoveringSite, host string) { s.changeHost(host, novasim.HostChange{Burnt: new(true)}) }
 	for name, c := range map[string]struct {
 		event  func(*recoveringSite)
 		fenced bool
 	}{
 		"the others are back":       {func(*recoveringSite) {}, true},
-		"too many are down":         {func(s *recoveringSite) { s.change("compute-2", novasim.HostChange{Power: "off"}) }, false},
+		"too many are down":         {func(s *recoveringSite) { s.changeHost("compute-2", novasim.HostChange{Power: "off"}) }, false},
 		"it is disarmed":            {disarm, false},
 		"its connection is stopped": {stopConnection, false},
 		"it is disabled in Nova":    {func(s *recoveringSite) { s.disable("compute-1") }, false},
@@ -735,7 +735,7 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 					s.Errorf("%d evacuations while it may be booting", s.accepted())
 				}
 				if c.fenced {
-					if r := s.evacuated(6); r.Gen != 2 {
+					if r := s.awaitEvacuated(6); r.Gen != 2 {
 						s.Errorf("%+v", r)
 					}
 					return
@@ -752,7 +752,7 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 
 func TestLostRecordOfABootIsNamed(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
-		s.healthy = time.Hour
+		s.healthyDelay = time.Hour
 		s.supervise()
 		quickReboot(s)
 		time.Sleep(5 * time.Minute)
@@ -760,18 +760,18 @@ func TestLostRecordOfABootIsNamed(t *testing.T) {
 		s.must(err)
 		s.must(s.records.Delete(s.Context(), all[0]))
 		time.Sleep(2 * time.Minute)
-		s.expect("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 unfenced rebooted")
 	})
 }
 
 func TestGuestsThatAreOffStayNamedAfterASecondBoot(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
-		s.manual = true
+		s.manualReturn = true
 		s.supervise()
 		for range 2 {
 			s.reboot("compute-1", 2*time.Minute)
 			time.Sleep(time.Hour)
 		}
-		s.expect("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 unfenced rebooted")
 	})
 }

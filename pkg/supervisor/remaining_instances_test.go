@@ -18,7 +18,7 @@ func TestWhatIsLeftOnAHostRunsThereAgain(t *testing.T) {
 	for _, resumes := range []bool{false, true} {
 		t.Run(map[bool]string{false: "supervisors start it", true: "Nova has started it"}[resumes], func(t *testing.T) {
 			simulate(t, 5, func(w *world) {
-				w.choice = rules.Set{LocalDisks: rules.Leave}
+				w.rules = rules.Set{LocalDisks: rules.Leave}
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resumes}))
 				left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", Count: 3, FromImage: true})
 				w.must(err)
@@ -26,9 +26,9 @@ func TestWhatIsLeftOnAHostRunsThereAgain(t *testing.T) {
 				w.must(err)
 				w.start("ctl1")
 				w.fence()
-				w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Done == 5 && r.Skipped == 4 })
-				w.power()
-				w.letIn()
+				w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Done == 5 && r.Skipped == 4 })
+				w.bootHost()
+				w.awaitReturn()
 				time.Sleep(time.Second)
 				for _, i := range w.cloud.State().Instances {
 					switch reboots := w.reboots(i.ID); {
@@ -43,34 +43,34 @@ func TestWhatIsLeftOnAHostRunsThereAgain(t *testing.T) {
 	}
 }
 
-// others enables or disables the other hosts.
-func (w *world) others(status string) {
+// setOtherHosts enables or disables the other hosts.
+func (w *world) setOtherHosts(status string) {
 	for _, host := range []string{"compute-2", "compute-3"} {
 		w.must(w.cloud.SetService(host, nova.ServiceChange{Status: &status}))
 	}
 }
 
-// stoppedAndSentInVain returns an instance that its user had stopped, and whose evacuation has found no host.
-func (w *world) stoppedAndSentInVain() (id string) {
+// addStoppedUnplacedInstance returns an instance that its user had stopped, and whose evacuation has found no host.
+func (w *world) addStoppedUnplacedInstance() (id string) {
 	stopped, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", VMState: "stopped"})
 	w.must(err)
-	w.others("disabled")
+	w.setOtherHosts("disabled")
 	w.start("ctl1")
 	w.fence()
-	w.until("in vain", func(r record.Record) bool { return r.Failed == 2 })
+	w.awaitRecord("in vain", func(r record.Record) bool { return r.Failed == 2 })
 	return stopped[0]
 }
 
 // The evacuation finds no room, and leaves the stopped instance in error. Then its user has it stay.
 func TestWhatWasStoppedStaysSoThoughItsEvacuationHasFailed(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}
-		stopped := w.stoppedAndSentInVain()
+		w.rules = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}
+		stopped := w.addStoppedUnplacedInstance()
 		w.must(w.cloud.SetTags(stopped, "stay"))
-		w.others("enabled")
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
-		w.power()
-		w.letIn()
+		w.setOtherHosts("enabled")
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
+		w.bootHost()
+		w.awaitReturn()
 		for _, i := range w.cloud.State().Instances {
 			if i.ID == stopped && (i.VMState != "stopped" || i.Host != "compute-1" || w.reboots(i.ID) != 0) {
 				w.Errorf("%+v", i)
@@ -83,14 +83,14 @@ func TestWhatWasStoppedStaysSoThoughItsEvacuationHasFailed(t *testing.T) {
 // holds the evacuation before that.
 func TestWhatWasStoppedStaysSoThoughAnOperatorEndsItsEvacuation(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		stopped := w.stoppedAndSentInVain()
-		w.others("enabled")
+		stopped := w.addStoppedUnplacedInstance()
+		w.setOtherHosts("enabled")
 		for w.accepted() < 4 {
 			time.Sleep(100 * time.Millisecond)
 		}
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
 		time.Sleep(time.Minute)
-		w.power()
+		w.bootHost()
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		time.Sleep(10 * time.Second)
 		for _, i := range w.cloud.State().Instances {
@@ -103,14 +103,14 @@ func TestWhatWasStoppedStaysSoThoughAnOperatorEndsItsEvacuation(t *testing.T) {
 
 func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 	simulate(t, 3, func(w *world) {
-		w.manual, w.choice = true, rules.Set{LocalDisks: rules.Leave}
+		w.manualReturn, w.rules = true, rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", Count: 2, FromImage: true})
 		w.must(err)
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
-		w.power()
-		w.until("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
+		w.bootHost()
+		w.awaitRecord("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		time.Sleep(time.Second)
 		for _, i := range w.cloud.State().Instances {
@@ -124,7 +124,7 @@ func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 // Somebody has evacuated the instance to compute-1, while an older guest of it still runs on compute-2.
 func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
+		w.rules = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-3", FromImage: true})
 		w.must(err)
 		direct, frozen := novasim.Direct{Cloud: w.cloud}, func(is string) { w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: is})) }
@@ -148,10 +148,10 @@ func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
-		w.power()
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
+		w.bootHost()
 		for range 600 {
-			if len(w.all()) == 0 { // the host is let in
+			if len(w.allRecords()) == 0 { // the host is returned to service
 				break
 			}
 			time.Sleep(time.Second)
@@ -169,22 +169,22 @@ func TestWhatMayHaveAGuestElsewhereIsNotStarted(t *testing.T) {
 // Nobody knows why the instances are in error. Their actions tell whether their users want them to run.
 func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
+		w.rules = rules.Set{LocalDisks: rules.Leave}
 		ran, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		stopped, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true, VMState: "stopped"})
 		w.must(err)
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
 		for _, id := range []string{ran[0], stopped[0]} {
 			w.must(novasim.Direct{Cloud: w.cloud}.Reset(w.Context(), id, "error"))
 		}
-		w.power()
+		w.bootHost()
 		named := func(do string) {
-			w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), do) && r.Failed > 0 })
+			w.awaitRecord("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), do) && r.Failed > 0 })
 		}
-		w.until("in service", func(r record.Record) bool { return r.Failed == 2 })
+		w.awaitRecord("in service", func(r record.Record) bool { return r.Failed == 2 })
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown {
 			w.Errorf("it is not in service: %+v", s)
 		}
@@ -202,38 +202,38 @@ func TestWhatIsLeftInErrorIsNamedWithWhatToDo(t *testing.T) {
 			}
 			time.Sleep(2 * time.Minute)
 		}
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
 // Nova evacuates an instance in error, and starts it. With leave_error the instance stays, and the record names it
-// until an operator has mended it.
+// until an operator has repaired it.
 func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 	for name, leaves := range map[string]bool{"is evacuated": false, "is left, and named": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
-				w.leaves = leaves
+				w.leaveError = leaves
 				failed, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", VMState: "error"})
 				w.must(err)
 				id := failed[0]
 				w.start("ctl1")
 				w.fence()
 				if !leaves {
-					w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Done == 2 })
+					w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Done == 2 })
 					if on := w.guests(id); len(on) != 1 || on[0] == "compute-1" {
 						w.Errorf("its guests are on %v", on)
 					}
 					return
 				}
-				w.until("evacuated", func(r record.Record) bool {
+				w.awaitRecord("evacuated", func(r record.Record) bool {
 					return r.Phase == record.Evacuated && r.Done == 1 && strings.Contains(r.Status.String(), "was in error when compute-1 failed")
 				})
-				w.power()
-				w.until("naming it", func(r record.Record) bool {
+				w.bootHost()
+				w.awaitRecord("naming it", func(r record.Record) bool {
 					return r.Failed == 1 && strings.Contains(r.Status.String(), "openstack server reboot --hard "+id)
 				})
 				w.must(w.cloud.Reboot(id, "req-operator"))
-				w.letIn()
+				w.awaitReturn()
 				if on := w.guests(id); !slices.Equal(on, []string{"compute-1"}) {
 					w.Errorf("its guests are on %v", on)
 				}
@@ -245,22 +245,22 @@ func TestAnInstanceThatWasInErrorWhenItsHostDied(t *testing.T) {
 // Somebody has sent the instance to another host while its own was off, and the request got lost there.
 func TestWhatWasSentElsewhereAndNeverArrivedIsNamedWithWhatToDo(t *testing.T) {
 	simulate(t, 1, func(w *world) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
+		w.rules = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return !r.HoldsGate() && r.Skipped == 1 })
-		w.dies("ctl1") // it would follow that evacuation, and send the instance again
+		w.awaitRecord("evacuated", func(r record.Record) bool { return !r.HoldsGate() && r.Skipped == 1 })
+		w.killController("ctl1") // it would follow that evacuation, and send the instance again
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "kill"}))
 		w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), left[0], "compute-2"))
 		time.Sleep(time.Second)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Queue: "purge"}))
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "start"}))
-		w.power()
+		w.bootHost()
 		w.start("ctl2")
 		says := "If no other host has a guest of it, start it: openstack server set --state active " + left[0]
-		w.until("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), says) })
+		w.awaitRecord("naming it", func(r record.Record) bool { return strings.Contains(r.Status.String(), says) })
 	})
 }
 
@@ -292,20 +292,20 @@ func (w *world) reboots(id string) int {
 // The start of the host's nova-compute would destroy the disk of an instance that is on its way. If the destination
 // then died, nobody would send the instance again.
 func TestAHostIsPoweredOnWhenWhatSomebodyElseEvacuatesHasLeft(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		w.rules = rules.Set{LocalDisks: rules.Leave}
 		left, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-1", FromImage: true})
 		w.must(err)
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 1 })
 		w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), left[0], "compute-2"))
 		time.Sleep(2 * time.Second)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		down := true
 		w.must(w.cloud.SetService("compute-2", nova.ServiceChange{ForcedDown: &down}))
 		for {
-			if ons, _, _ := h.seen(); len(ons) > 0 {
+			if ons, _, _ := h.calls(); len(ons) > 0 {
 				break
 			}
 			time.Sleep(time.Second)

@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// compute3 returns how Nova shows the host that stands by: enabled, or the reason why it is disabled.
-func (w *world) compute3() string {
+// reserveState returns how Nova shows the host that stands by: enabled, or the reason why it is disabled.
+func (w *world) reserveState() string {
 	w.Helper()
 	for _, h := range w.cloud.State().Hosts {
 		if h.Name == "compute-3" && h.Status != "enabled" {
@@ -21,16 +21,16 @@ func (w *world) compute3() string {
 	return "enabled"
 }
 
-// becomes waits up to two minutes until Nova shows the host that stands by like this.
-func (w *world) becomes(want string) {
+// awaitReserveState waits up to two minutes until Nova shows the host that stands by like this.
+func (w *world) awaitReserveState(want string) {
 	w.Helper()
 	for range 2 * 60 {
-		if w.compute3() == want {
+		if w.reserveState() == want {
 			return
 		}
 		time.Sleep(time.Second)
 	}
-	w.Fatalf("compute-3 is %q, and not %q", w.compute3(), want)
+	w.Fatalf("compute-3 is %q, and not %q", w.reserveState(), want)
 }
 
 // withReserve has compute-3 stand by, and gives compute-2 room for two instances.
@@ -41,7 +41,7 @@ func withReserve(t *testing.T, instances int, test func(w *world)) {
 		two := 2
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Capacity: &two}))
 		w.start("ctl1")
-		w.becomes(nova.ReserveReason)
+		w.awaitReserveState(nova.ReserveReason)
 		test(w)
 	})
 }
@@ -50,32 +50,32 @@ func TestAHostStandsByUntilThereIsNoRoom(t *testing.T) {
 	withReserve(t, 6, func(w *world) {
 		w.fence()
 		began := time.Now()
-		w.becomes("enabled")
-		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.awaitReserveState("enabled")
+		r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		if took := time.Since(began); r.Done != 6 || took > 40*time.Second {
 			w.Errorf("%d of 6 after %v", r.Done, took)
 		}
 		// The owner dies. Another supervisor knows from Nova alone which host belongs to the reserve.
-		w.dies("ctl1")
+		w.killController("ctl1")
 		w.start("ctl2")
-		w.power()
-		w.letIn()
+		w.bootHost()
+		w.awaitReturn()
 		time.Sleep(2 * time.Minute)
-		if got := w.compute3(); got != "enabled" {
+		if got := w.reserveState(); got != "enabled" {
 			w.Errorf("given back with instances on it: %s", got)
 		}
 		for _, s := range w.cloud.Servers("compute-3") {
 			w.must(w.cloud.Delete(s.ID))
 		}
-		w.becomes(nova.ReserveReason)
+		w.awaitReserveState(nova.ReserveReason)
 	})
 }
 
 func TestAHostStandsByWhileOthersHaveRoom(t *testing.T) {
 	withReserve(t, 2, func(w *world) {
 		w.fence()
-		w.evacuated(2)
-		if got := w.compute3(); got != nova.ReserveReason {
+		w.awaitEvacuated(2)
+		if got := w.reserveState(); got != nova.ReserveReason {
 			w.Errorf("compute-3 is %s", got)
 		}
 	})
@@ -87,7 +87,7 @@ func TestAHostThatItsOperatorHasDisabledIsLeftAlone(t *testing.T) {
 		w.must(w.cloud.SetService("compute-3", nova.ServiceChange{Status: &disabled, DisabledReason: &reason}))
 		w.fence()
 		time.Sleep(5 * time.Minute)
-		if got, r := w.compute3(), w.record(); got != reason || r.Done != 2 {
+		if got, r := w.reserveState(), w.record(); got != reason || r.Done != 2 {
 			w.Errorf("compute-3 is %s, and the record %s", got, r.Encode())
 		}
 	})
@@ -97,7 +97,7 @@ func TestAHostThatItsOperatorHasDisabledIsLeftAlone(t *testing.T) {
 func TestAHostThatStandsByIsEnabledForAGuestThatMayRunThere(t *testing.T) {
 	withReserve(t, 3, func(w *world) {
 		w.fence()
-		w.becomes("enabled")
+		w.awaitReserveState("enabled")
 		lost := ""
 		for lost == "" {
 			time.Sleep(10 * time.Millisecond)
@@ -110,18 +110,18 @@ func TestAHostThatStandsByIsEnabledForAGuestThatMayRunThere(t *testing.T) {
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: "freeze"}))
 		time.Sleep(10 * time.Second)
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: "thaw"}))
-		w.until("two are on other hosts", func(r record.Record) bool { return r.Done == 2 })
+		w.awaitRecord("two are on other hosts", func(r record.Record) bool { return r.Done == 2 })
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
-		w.becomes(nova.ReserveReason)
+		w.awaitReserveState(nova.ReserveReason)
 
 		w.must(novasim.Direct{Cloud: w.cloud}.Reset(w.Context(), lost, "error"))
 		w.fence()
-		w.becomes("enabled")
-		w.until("the guest was found", func(r record.Record) bool {
+		w.awaitReserveState("enabled")
+		w.awaitRecord("the guest was found", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "remove the leftover guest")
 		})
 		time.Sleep(5 * time.Minute)
-		if got := w.compute3(); got != "enabled" {
+		if got := w.reserveState(); got != "enabled" {
 			w.Errorf("given back while its guest is needed: %s", got)
 		}
 	})

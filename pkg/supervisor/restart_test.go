@@ -13,8 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// add makes one instance on compute-1, and returns its id.
-func (w *world) add(batch novasim.Batch) string {
+// addInstance makes one instance on compute-1, and returns its id.
+func (w *world) addInstance(batch novasim.Batch) string {
 	w.Helper()
 	batch.Host = "compute-1"
 	ids, err := w.cloud.AddInstances(batch)
@@ -33,18 +33,18 @@ func (w *world) instance(id string) novasim.InstanceState {
 	return novasim.InstanceState{}
 }
 
-// runsAtHome fails the test unless an instance runs on compute-1, with its network and its data.
-func (w *world) runsAtHome(id string) {
+// requireRunningOnSource fails the test unless an instance runs on compute-1, with its network and its data.
+func (w *world) requireRunningOnSource(id string) {
 	w.Helper()
 	if i := w.instance(id); i.Condition != "running" || i.VMState != "active" || i.Host != "compute-1" || i.Unplugged || i.Blank {
 		w.Errorf("%+v; the record: %s", i, w.record().Encode())
 	}
 }
 
-// named waits until the record of a host in service has a text.
-func (w *world) named(text string) record.Record {
+// awaitDownInstanceText waits until the record of a host in service has a text.
+func (w *world) awaitDownInstanceText(text string) record.Record {
 	w.Helper()
-	return w.until("saying "+text, func(r record.Record) bool {
+	return w.awaitRecord("saying "+text, func(r record.Record) bool {
 		return r.Phase == record.Returning && r.Failed > 0 && strings.Contains(r.Status.String(), text)
 	})
 }
@@ -53,20 +53,20 @@ func TestRestartWheneverThePowerSyncComes(t *testing.T) {
 	for _, delay := range []string{"1ms", "6s", "25s", "59s"} {
 		for _, healthy := range []time.Duration{0, 5 * time.Minute} {
 			t.Run(delay+"/"+healthy.String(), func(t *testing.T) {
-				powered(t, 0, func(w *world, h *hand) {
-					w.choice, w.healthy = rules.Set{LocalDisks: rules.Leave}, healthy
+				simulateWithPower(t, 0, func(w *world, h *fakePower) {
+					w.rules, w.healthyDelay = rules.Set{LocalDisks: rules.Leave}, healthy
 					w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{SyncDelay: delay}))
 					local := novasim.Batch{FromImage: true}
-					ran, stoppedBefore, shutDown, stoppedSince := w.add(local), w.add(local), w.add(local), w.add(local)
+					ran, stoppedBefore, shutDown, stoppedSince := w.addInstance(local), w.addInstance(local), w.addInstance(local), w.addInstance(local)
 					w.must(w.cloud.Stop(stoppedBefore, "req-user"))
 					w.must(w.cloud.ShutDown(shutDown))
 					time.Sleep(time.Hour)
 					w.start("ctl1")
-					w.must(h.cut("compute-1"))
+					w.must(h.fenceHost("compute-1"))
 					w.must(w.cloud.Stop(stoppedSince, "req-user"))
-					w.letIn()
+					w.awaitReturn()
 					time.Sleep(time.Hour)
-					w.runsAtHome(ran)
+					w.requireRunningOnSource(ran)
 					for _, id := range []string{stoppedBefore, shutDown, stoppedSince} {
 						if i := w.instance(id); i.VMState != "stopped" || w.reboots(id) > 0 {
 							w.Errorf("it was to stay stopped: %+v", i)
@@ -80,18 +80,18 @@ func TestRestartWheneverThePowerSyncComes(t *testing.T) {
 
 // The host boots, the power sync stops its instances, and it dies again before it is back in service.
 func TestRestartElsewhereAfterASecondDeath(t *testing.T) {
-	powered(t, 0, func(w *world, h *hand) {
-		w.choice, w.manual = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}, true
-		id := w.add(novasim.Batch{Tags: []string{"stay"}})
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		w.rules, w.manualReturn = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "tag", Name: "stay"}}}, true
+		id := w.addInstance(novasim.Batch{Tags: []string{"stay"}})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(3 * time.Hour)
 		if i := w.instance(id); !i.CrashStopped {
 			w.Fatalf("%+v", i)
 		}
 		w.must(w.cloud.SetTags(id))
-		w.must(h.cut("compute-1"))
-		w.until("evacuated", func(r record.Record) bool { return r.Gen == 2 && r.Done == 1 && !r.Unfinished() })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Gen == 2 && r.Done == 1 && !r.Unfinished() })
 		if i := w.instance(id); i.VMState != "active" || i.Host == "compute-1" {
 			w.Errorf("%+v", i)
 		}
@@ -99,36 +99,36 @@ func TestRestartElsewhereAfterASecondDeath(t *testing.T) {
 }
 
 func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
-	powered(t, 0, func(w *world, h *hand) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
-		vtpm, other := w.add(novasim.Batch{FromImage: true, RebootFault: "Key manager error: Forbidden"}), w.add(novasim.Batch{FromImage: true})
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		w.rules = rules.Set{LocalDisks: rules.Leave}
+		vtpm, other := w.addInstance(novasim.Batch{FromImage: true, RebootFault: "Key manager error: Forbidden"}), w.addInstance(novasim.Batch{FromImage: true})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.named("is in error (Key manager error: Forbidden)")
-		w.runsAtHome(other)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitDownInstanceText("is in error (Key manager error: Forbidden)")
+		w.requireRunningOnSource(other)
 		// Its user shuts the other guest down while the record is still there.
 		w.must(w.cloud.ShutDown(other))
 		time.Sleep(time.Hour)
-		if r := w.named("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Status.Urgency != record.ActionRequired || w.reboots(vtpm)+w.reboots(other) != 2 ||
+		if r := w.awaitDownInstanceText("openstack server reboot --hard " + vtpm); r.Failed != 1 || r.Status.Urgency != record.ActionRequired || w.reboots(vtpm)+w.reboots(other) != 2 ||
 			!strings.Contains(r.Status.String(), "Key manager error") {
 			w.Errorf("%d and %d reboots: %s", w.reboots(vtpm), w.reboots(other), r.Encode())
 		}
 		w.must(w.cloud.MendInstance(vtpm))
 		w.must(w.cloud.Reboot(vtpm, "req-operator"))
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
 func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
-	powered(t, 0, func(w *world, h *hand) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
 		commands := map[string]string{"paused": "reboot --hard", "suspended": "resume", "rescued": "unrescue", "resized": "resize confirm"}
 		states := map[string]string{}
 		for state := range commands {
-			states[w.add(novasim.Batch{VMState: state})] = state
+			states[w.addInstance(novasim.Batch{VMState: state})] = state
 		}
 		p := w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.named("nova-evac status compute-1 --instances")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitDownInstanceText("nova-evac status compute-1 --instances")
 		time.Sleep(time.Hour) // the power sync stops the paused one
 		host := p.Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts[0]
 		if len(host.Instances) != 4 || host.Failed != 4 || !host.NeedsOperator(time.Now()) {
@@ -145,52 +145,52 @@ func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
 
 // Neutron fails the binding before Cinder moves the attachment, so only the port has to be bound again.
 func TestKeepsFailingAndStartsAtHomeOnceItsPortIsBack(t *testing.T) {
-	powered(t, 0, func(w *world, h *hand) {
-		w.choice = rules.Set{LocalDisks: rules.Leave}
-		db, waiting := w.add(novasim.Batch{}), w.add(novasim.Batch{FromImage: true})
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		w.rules = rules.Set{LocalDisks: rules.Leave}
+		db, waiting := w.addInstance(novasim.Batch{}), w.addInstance(novasim.Batch{FromImage: true})
 		w.cloud.SetOutage(novasim.Outage{Binding: true})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(10 * time.Minute)
-		w.named("openstack port set --host compute-1 port-" + db)
-		w.runsAtHome(waiting)
+		w.awaitDownInstanceText("openstack port set --host compute-1 port-" + db)
+		w.requireRunningOnSource(waiting)
 		time.Sleep(time.Hour)
 		if n := w.reboots(db); n > 0 {
 			w.Errorf("it was rebooted %d times without its port", n)
 		}
 		w.must(w.cloud.BindPort("port-"+db, "compute-1"))
-		w.letIn()
-		w.runsAtHome(db)
+		w.awaitReturn()
+		w.requireRunningOnSource(db)
 	})
 }
 
 // The operator has to stop the instance to refresh its volume. That stop does not end the record.
 func TestFailsEverywhereAndIsNamedUntilItsVolumeIsBack(t *testing.T) {
-	powered(t, 0, func(w *world, h *hand) {
-		id := w.add(novasim.Batch{RebuildFault: "Image 6f0c could not be found."})
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		id := w.addInstance(novasim.Batch{RebuildFault: "Image 6f0c could not be found."})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.named("Run: openstack server stop " + id)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitDownInstanceText("Run: openstack server stop " + id)
 		w.must(w.cloud.BindPort("port-"+id, "compute-1"))
 		w.must(w.cloud.Stop(id, "req-operator"))
 		time.Sleep(time.Hour)
-		w.named("nova-manage volume_attachment refresh " + id + " root-" + id)
+		w.awaitDownInstanceText("nova-manage volume_attachment refresh " + id + " root-" + id)
 		w.must(w.cloud.RefreshVolumes(id))
 		w.must(w.cloud.Reboot(id, "req-operator"))
-		w.letIn()
-		w.runsAtHome(id)
+		w.awaitReturn()
+		w.requireRunningOnSource(id)
 	})
 }
 
-// At home each of these instances would need an operator for its port.
+// On its own host, each of these instances would need an operator for its port.
 func TestFailsEverywhereIsNotConcludedFromAnOutage(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Cinder: "freeze"}))
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(time.Hour)
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Cinder: "thaw"}))
-		w.until("evacuated", func(r record.Record) bool { return !r.Unfinished() && r.Done == 3 })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return !r.Unfinished() && r.Done == 3 })
 	})
 }
 
@@ -198,21 +198,21 @@ func TestSharedDiskWithoutAPeerStartsAtHome(t *testing.T) {
 	full := 1
 	for name, change := range map[string]novasim.HostChange{"the peer is full": {Capacity: &full}, "the peer is dead": {Power: "off"}} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
 				w.shareDisks("compute-1", "compute-2")
 				_, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
 				w.must(err)
 				w.must(w.cloud.ChangeHost("compute-2", change))
 				w.guard.Share = 100
 				time.Sleep(5 * time.Minute)
-				id := w.add(novasim.Batch{FromImage: true})
+				id := w.addInstance(novasim.Batch{FromImage: true})
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				w.until("saying why", func(r record.Record) bool {
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("saying why", func(r record.Record) bool {
 					return r.Skipped == 1 && strings.Contains(r.Status.String(), "No host that shares the disk of vm-2")
 				})
-				w.letIn()
-				w.runsAtHome(id)
+				w.awaitReturn()
+				w.requireRunningOnSource(id)
 			})
 		})
 	}
@@ -230,17 +230,17 @@ func (w *world) shareDisks(hosts ...string) {
 func TestQueueCountsAsPurgedOnlyIfTheCommandSaysSo(t *testing.T) {
 	for prints, poweredOn := range map[string]bool{"locks ended": false, supervisor.QueuePurged: true} {
 		t.Run(prints, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
-				id := w.add(novasim.Batch{VMState: "stopped"})
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
+				id := w.addInstance(novasim.Batch{VMState: "stopped"})
 				commands := withCommands(w)
-				commands.prints = []string{"Purging…", prints, "done"}
+				commands.outputs = []string{"Purging…", prints, "done"}
 				commands.do = func() error {
 					if !poweredOn {
 						return nil
 					}
 					return w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"})
 				}
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				w.must(w.cloud.Start(id, "req-user"))
 				w.start("ctl1")
 				time.Sleep(time.Hour)

@@ -15,8 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// power switches compute-1 on, and starts its nova-compute.
-func (w *world) power() {
+// bootHost switches compute-1 on, and starts its nova-compute.
+func (w *world) bootHost() {
 	w.Helper()
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "on"}))
 }
@@ -30,7 +30,7 @@ func (w *world) service() nova.Service {
 }
 
 // returnToService waits until the record is gone, and returns how long that took.
-func (w *world) letIn() time.Duration {
+func (w *world) awaitReturn() time.Duration {
 	w.Helper()
 	began := time.Now()
 	for range 10 * 60 * 20 {
@@ -54,16 +54,16 @@ func TestAHostThatIsBackIsLetIn(t *testing.T) {
 			w.start(node)
 		}
 		w.fence()
-		w.evacuated(5)
-		r := w.until("waiting for nova-compute", func(r record.Record) bool {
+		w.awaitEvacuated(5)
+		r := w.awaitRecord("waiting for nova-compute", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "its nova-compute is not running")
 		})
 		time.Sleep(time.Hour)
 		if now := w.record(); now.Updated != r.Updated || !w.service().ForcedDown {
 			w.Errorf("an hour of nothing has changed the record to %s", now.Encode())
 		}
-		w.power()
-		took := w.letIn()
+		w.bootHost()
+		took := w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown || s.DisabledReason != "" {
 			w.Errorf("%+v", s)
 		}
@@ -73,7 +73,7 @@ func TestAHostThatIsBackIsLetIn(t *testing.T) {
 		// Nothing is left of this fencing: the next one begins with generation 1.
 		time.Sleep(time.Minute)
 		w.fence()
-		w.until("evacuated again", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Gen == 1 })
+		w.awaitRecord("evacuated again", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Gen == 1 })
 	})
 }
 
@@ -83,11 +83,11 @@ func TestAnotherSupervisorLetsAHostInWhenTheFirstCannotReachNova(t *testing.T) {
 			w.start(node)
 		}
 		w.fence()
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 		first := w.running["ctl1"]
 		first.isolate(true)
-		w.power()
-		if took := w.letIn(); took > 2*time.Minute {
+		w.bootHost()
+		if took := w.awaitReturn(); took > 2*time.Minute {
 			w.Errorf("it took %v", took)
 		}
 	})
@@ -99,9 +99,9 @@ func TestAnOperatorsDisableOutlivesTheReturn(t *testing.T) {
 		w.must(w.cloud.SetService("compute-1", nova.ServiceChange{Status: &disabled, DisabledReason: &reason}))
 		w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
-		w.power()
-		w.letIn()
+		w.awaitEvacuated(5)
+		w.bootHost()
+		w.awaitReturn()
 		if s := w.service(); !s.Up || s.Enabled || s.ForcedDown || s.DisabledReason != reason {
 			w.Errorf("%+v", s)
 		}
@@ -112,15 +112,15 @@ func TestAHostThatWasOnTooEarlyHasToBeRestarted(t *testing.T) {
 	simulate(t, 12, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
-		w.power() // Nova marks open evacuations as completed, and later as done
-		w.evacuated(12)
-		w.until("saying what to do", func(r record.Record) bool {
+		w.awaitOwner()
+		w.bootHost() // Nova marks open evacuations as completed, and later as done
+		w.awaitEvacuated(12)
+		w.awaitRecord("saying what to do", func(r record.Record) bool {
 			return r.Phase == record.Returning && strings.Contains(r.Status.String(), "Restart nova-compute on the host.")
 		})
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
@@ -129,15 +129,15 @@ func TestAHostThatIsNotInTheClusterAgainIsNotLetIn(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
 		w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
-		w.power()
-		w.until("waiting for the cluster", func(r record.Record) bool { return strings.Contains(r.Status.String(), "not online in the cluster") })
+		w.awaitEvacuated(5)
+		w.bootHost()
+		w.awaitRecord("waiting for the cluster", func(r record.Record) bool { return strings.Contains(r.Status.String(), "not online in the cluster") })
 		time.Sleep(10 * time.Minute)
 		if !w.service().ForcedDown {
 			w.Error("it was forced up")
 		}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Online: true} })
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
@@ -145,25 +145,25 @@ func TestAnOwnerThatDiesWhileAHostReturnsIsFollowed(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
-		w.power()
-		w.until("returning", func(r record.Record) bool { return r.Phase == record.Returning && r.Owner == "ctl1" })
-		w.dies("ctl1")
+		w.awaitEvacuated(5)
+		w.bootHost()
+		w.awaitRecord("returning", func(r record.Record) bool { return r.Phase == record.Returning && r.Owner == "ctl1" })
+		w.killController("ctl1")
 		w.start("ctl2")
-		w.letIn()
+		w.awaitReturn()
 	})
 }
 
 func TestAnOperatorCanHaveTheLastWordOnAReturn(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.manual = true
+		w.manualReturn = true
 		w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
-		w.power()
-		w.until("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit compute-1") })
+		w.awaitEvacuated(5)
+		w.bootHost()
+		w.awaitRecord("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit compute-1") })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
-		w.letIn()
+		w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled {
 			w.Errorf("%+v", s)
 		}
@@ -175,14 +175,14 @@ func TestARecordThatIsThereAgainAfterTheReturnIsDeleted(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		past := w.records.Copy()
-		w.evacuated(20)
-		w.power()
-		w.letIn()
+		w.awaitEvacuated(20)
+		w.bootHost()
+		w.awaitReturn()
 		time.Sleep(5 * time.Second)
 		w.records.Restore(past)
-		w.letIn()
+		w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled {
 			w.Errorf("a host that is alive was forced down: %+v", s)
 		}
@@ -219,10 +219,10 @@ func TestAnEvacuationBeginsWhenItsDelayIsOver(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		fenced := time.Now()
-		w.until("waiting", func(r record.Record) bool { return strings.Contains(r.Status.String(), "evacuate_delay") })
+		w.awaitRecord("waiting", func(r record.Record) bool { return strings.Contains(r.Status.String(), "evacuate_delay") })
 		// The next owner waits for the rest of the delay, and then until no request of the dead owner can take effect.
 		w.running["ctl1"].kill()
-		w.dies("ctl1")
+		w.killController("ctl1")
 		w.start("ctl2")
 		for w.accepted() == 0 && time.Since(fenced) < 3*time.Minute {
 			time.Sleep(time.Second)
@@ -230,7 +230,7 @@ func TestAnEvacuationBeginsWhenItsDelayIsOver(t *testing.T) {
 		if waited := time.Since(fenced); waited < 2*time.Minute || waited > 2*time.Minute+20*time.Second {
 			w.Errorf("the first was sent %v after the fencing", waited)
 		}
-		w.evacuated(12)
+		w.awaitEvacuated(12)
 	})
 }
 
@@ -245,7 +245,7 @@ func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		w.fence()
-		r := w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
+		r := w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 		if r.Phase != record.Fenced ||
 			!strings.Contains(r.Status.String(),
 				"2 of 3 compute hosts are down (compute-1, compute-2); the limit is 50% (storm_share)") {
@@ -256,7 +256,7 @@ func TestTheGuardHoldsWhatIsNewAndLetsItGo(t *testing.T) {
 			w.Error("it was evacuated all the same")
 		}
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 	})
 }
 
@@ -268,19 +268,19 @@ func TestNothingBeginsRightAfterAStorm(t *testing.T) {
 		})
 		w.start("ctl1")
 		w.fence()
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Online: true} })
-		w.until("told why", func(r record.Record) bool {
+		w.awaitRecord("told why", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "5m after the storm has ended (storm_delay)")
 		})
 		time.Sleep(4 * time.Minute)
-		w.dies("ctl1")
+		w.killController("ctl1")
 		w.start("ctl2") // it has not seen the storm
 		time.Sleep(4 * time.Minute)
 		if n := w.cloud.Report().MostAccepted; n != 0 {
 			w.Error("it was evacuated at once")
 		}
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 	})
 }
 
@@ -289,10 +289,10 @@ func TestAHoldStandsWhoseAnswerIsLate(t *testing.T) {
 		w.guard = settings.Guard{Hosts: 1}
 		p := w.start("ctl1")
 		w.fence()
-		w.until("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
+		w.awaitRecord("claimed", func(r record.Record) bool { return r.Owner == "ctl1" })
 		p.delayWrites(2 * time.Second) // the supervisor reads what it wrote before the write returns
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		for range 100 {
 			time.Sleep(100 * time.Millisecond)
 			if r := w.record(); r.Hold != record.HeldByGuard || r.Owner != "" {
@@ -308,11 +308,11 @@ func TestAnOperatorOverrulesTheGuard(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		w.start("ctl1")
 		w.fence()
-		w.until("held", func(r record.Record) bool {
+		w.awaitRecord("held", func(r record.Record) bool {
 			return r.Hold == record.HeldByGuard && strings.Contains(r.Status.String(), "the limit is 1 (storm_hosts)")
 		})
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 	})
 }
 
@@ -321,13 +321,13 @@ func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.start("ctl1")
 		w.fence()
-		w.until("held", func(r record.Record) bool {
+		w.awaitRecord("held", func(r record.Record) bool {
 			return strings.HasPrefix(r.Status.String(), "The cluster is in maintenance mode")
 		})
 		w.members.set(func(v *cluster.View) { v.Maintenance = false })
-		w.owned()
-		w.members.set(func(v *cluster.View) { v.Maintenance = true }) // an evacuation that is under way goes on
-		w.evacuated(12)
+		w.awaitOwner()
+		w.members.set(func(v *cluster.View) { v.Maintenance = true }) // an evacuation that is in progress goes on
+		w.awaitEvacuated(12)
 	})
 }
 
@@ -337,10 +337,10 @@ func TestAShellThatWorksItselfGoesOnToo(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.start("ctl1")
 		w.fence()
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		w.members.set(func(v *cluster.View) { v.Maintenance = false })
-		w.evacuated(5)
-		w.power()
+		w.awaitEvacuated(5)
+		w.bootHost()
 		time.Sleep(time.Hour)
 		if r := w.record(); r.Phase != record.Evacuated {
 			w.Errorf("it lets the host in, which is the supervisors' work: %s", r.Encode())
@@ -358,9 +358,9 @@ func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
-		r := w.until("without an owner", func(r record.Record) bool { return r.Owner == "" })
+		r := w.awaitRecord("without an owner", func(r record.Record) bool { return r.Owner == "" })
 		time.Sleep(time.Minute)
 		evacuated := w.cloud.Report().Evacuated
 		time.Sleep(10 * time.Minute)
@@ -368,7 +368,7 @@ func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
 			w.Errorf("%d, later %d of 20 instances have left; %s", evacuated, now, r.Encode())
 		}
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 		for what, err := range map[string]error{
 			"it is not held":           w.operator().Resume(w.Context(), "compute-1"),
 			"there is nothing to hold": w.operator().Hold(w.Context(), "compute-1", "an operator"),
@@ -385,9 +385,9 @@ func TestAForgottenHostStaysAsItIs(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
-		time.Sleep(10 * time.Minute) // the witness in Nova must not bring the record back
+		time.Sleep(10 * time.Minute) // the marker in Nova must not bring the record back
 		all, err := w.records.Query(w.Context())
 		w.must(err)
 		s := w.service()
@@ -397,8 +397,9 @@ func TestAForgottenHostStaysAsItIs(t *testing.T) {
 	})
 }
 
-// refused has an operator admit compute-1, which cannot be let in yet. It fails unless the command says why.
-func (w *world) refused(why string) {
+// requireAdmitRefused has an operator admit compute-1, which cannot be returned to service yet. It fails unless the
+// command says why.
+func (w *world) requireAdmitRefused(why string) {
 	w.Helper()
 	if err := w.operator().Admit(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), why) {
 		w.Errorf("admit: %v, expected: %s", err, why)
@@ -413,13 +414,13 @@ func TestAnAdmittedHostKeepsWhatWasNotSent(t *testing.T) {
 		for w.accepted() == 0 { // none is done yet
 			time.Sleep(100 * time.Millisecond)
 		}
-		w.refused("its nova-compute is not running")
+		w.requireAdmitRefused("its nova-compute is not running")
 		r := w.record()
 		if s := w.service(); !s.ForcedDown || r.Phase != record.Evacuated || r.Hold != "" || r.Request != "" || r.Done != 4 || r.Skipped != 16 {
 			w.Errorf("%s, %+v", r.Encode(), s)
 		}
-		w.power()
-		w.letIn()
+		w.bootHost()
+		w.awaitReturn()
 		if on := w.cloud.Report().OnHost["compute-1"]; on != 16 {
 			w.Errorf("%d instances run there", on)
 		}
@@ -439,8 +440,8 @@ func TestAHostIsNotAdmittedWhereNovaHasMissedAnArrival(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: "thaw"}))
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
-		w.power() // the start of its nova-compute completes the evacuations in Nova
-		w.refused("starting on other hosts")
+		w.bootHost() // the start of its nova-compute completes the evacuations in Nova
+		w.requireAdmitRefused("starting on other hosts")
 		for _, b := range w.cloud.Report().Breaches {
 			w.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
 		}
@@ -451,13 +452,13 @@ func TestAHostIsAdmittedInTheMiddleOnlyWhenItIsOn(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.until("in part done", func(r record.Record) bool { return r.Done > 2 })
+		w.awaitRecord("in part done", func(r record.Record) bool { return r.Done > 2 })
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
-		w.refused("its nova-compute is not running")
+		w.requireAdmitRefused("its nova-compute is not running")
 		if r := w.record(); r.Phase != record.Evacuated || r.Hold != "" { // a gate has to let nova-compute start
 			w.Errorf("%s", r.Encode())
 		}
-		w.power()
+		w.bootHost()
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown {
 			w.Errorf("%+v", s)
@@ -471,18 +472,18 @@ func TestAHostIsAdmittedInTheMiddleOnlyWhenItIsOn(t *testing.T) {
 	})
 }
 
-// The operator says it once. When its nova-compute has started, the host is let in with the instances that are still on
-// it.
+// The operator says it once. When its nova-compute has started, the host is returned to service with the instances that
+// are still on it.
 func TestAHostWhoseNovaComputeDoesNotStartYetIsLetInLater(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.start("ctl1")
-		h.compute = "held"
+		h.computeAtPowerOn = "held"
 		w.fence()
-		w.until("in part done", func(r record.Record) bool { return r.Done > 2 })
+		w.awaitRecord("in part done", func(r record.Record) bool { return r.Done > 2 })
 		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
-		w.refused("its nova-compute is not running")
+		w.requireAdmitRefused("its nova-compute is not running")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
-		w.letIn()
+		w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled || s.ForcedDown || w.cloud.Report().Evacuated == 20 {
 			w.Errorf("%+v", s)
 		}
@@ -491,7 +492,7 @@ func TestAHostWhoseNovaComputeDoesNotStartYetIsLetInLater(t *testing.T) {
 
 // When the host's nova-compute starts, it destroys the guest of each instance that was evacuated from there.
 func TestAHostIsNotPoweredOnWhileAnInstanceIsOnItsWayToAHostThatHasDied(t *testing.T) {
-	powered(t, 4, func(w *world, h *hand) {
+	simulateWithPower(t, 4, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		w.fence()
 		for w.accepted() < 4 {
@@ -502,8 +503,8 @@ func TestAHostIsNotPoweredOnWhileAnInstanceIsOnItsWayToAHostThatHasDied(t *testi
 			w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"}))
 		}
 		time.Sleep(time.Hour)
-		w.refused("4 starting on other hosts")
-		if ons, _, _ := h.seen(); len(ons) > 0 {
+		w.requireAdmitRefused("4 starting on other hosts")
+		if ons, _, _ := h.calls(); len(ons) > 0 {
 			w.Errorf("these were powered on: %v", ons)
 		}
 	})
@@ -511,7 +512,7 @@ func TestAHostIsNotPoweredOnWhileAnInstanceIsOnItsWayToAHostThatHasDied(t *testi
 
 func TestAnOperatorForgetsAHostWhoseOwnerHasDied(t *testing.T) {
 	simulate(t, 20, func(w *world) {
-		w.ownerDies()
+		w.fenceAndKillOwner()
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
 	})
 }
@@ -519,7 +520,7 @@ func TestAnOperatorForgetsAHostWhoseOwnerHasDied(t *testing.T) {
 // The host must not be on when a request of its dead owner takes effect.
 func TestAHostIsAdmittedWhenNoRequestOfItsDeadOwnerCanTakeEffect(t *testing.T) {
 	simulate(t, 20, func(w *world) {
-		w.ownerDies()
+		w.fenceAndKillOwner()
 		for _, host := range []string{"compute-2", "compute-3"} {
 			w.must(w.cloud.ChangeHost(host, novasim.HostChange{RebuildTime: "5m"})) // the instance is still on its way
 		}
@@ -532,16 +533,16 @@ func TestAHostIsAdmittedWhenNoRequestOfItsDeadOwnerCanTakeEffect(t *testing.T) {
 			}
 		})
 		defer late.Stop()
-		w.refused("starting on other hosts")
+		w.requireAdmitRefused("starting on other hosts")
 	})
 }
 
 // A request that waits for a backup's lock takes effect when the lock is gone, however long that takes.
 func TestAHostIsNotAdmittedWhileARequestOfItsDeadOwnerMayHangInNova(t *testing.T) {
 	simulate(t, 20, func(w *world) {
-		w.ownerDies()
+		w.fenceAndKillOwner()
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "freeze"}))
-		w.refused("The supervisors continue")
+		w.requireAdmitRefused("The supervisors continue")
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "thaw"}))
 	})
 }
@@ -551,11 +552,11 @@ func TestAnOperatorsWordFreesAHostWhoseOwnerIsNoNodeAnyMore(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
-		w.dies("ctl1")
+		w.awaitOwner()
+		w.killController("ctl1")
 		w.members.set(func(v *cluster.View) { delete(v.Nodes, "ctl1") })
 		w.start("ctl2")
-		r := w.until("named", func(r record.Record) bool {
+		r := w.awaitRecord("named", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "That node is no longer in the cluster")
 		})
 		if !strings.Contains(r.Status.String(), "nova-evac resume compute-1") {
@@ -566,7 +567,7 @@ func TestAnOperatorsWordFreesAHostWhoseOwnerIsNoNodeAnyMore(t *testing.T) {
 			w.Errorf("taken over without a word: %s", now.Encode())
 		}
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -574,11 +575,11 @@ func TestAnOwnerThatTheClusterKnowsIsNotTakenTheHostFrom(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		if err := w.operator().Resume(w.Context(), "compute-1"); err == nil || !strings.Contains(err.Error(), "not held") {
 			w.Errorf("%v", err)
 		}
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -599,14 +600,14 @@ func TestAHostReturnsAlthoughTheEvacuationOfAnotherOneStillPointsToIt(t *testing
 		w.must(w.operator().Hold(w.Context(), "compute-2", ""))
 		w.start("ctl1")
 		w.fence()
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-		w.power()
-		w.until("waiting for that one", func(r record.Record) bool { return strings.Contains(r.Status.String(), "still points to this host") })
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.bootHost()
+		w.awaitRecord("waiting for that one", func(r record.Record) bool { return strings.Contains(r.Status.String(), "still points to this host") })
 		time.Sleep(5 * time.Minute)
 		if w.service().Up {
 			w.Errorf("it did not wait")
 		}
-		w.until("let in", func(r record.Record) bool { return r.Host == "" })
+		w.awaitRecord("let in", func(r record.Record) bool { return r.Host == "" })
 	})
 }
 
@@ -618,6 +619,6 @@ func TestForgetOfAnUnknownHostSurvivesItsOwner(t *testing.T) {
 		_, err := w.records.Create(w.Context(), r.WithRequest(record.RequestForget, now).WithOwner("ctl1", now))
 		w.must(err)
 		w.start("ctl1")
-		w.letIn()
+		w.awaitReturn()
 	})
 }

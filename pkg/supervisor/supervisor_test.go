@@ -36,27 +36,27 @@ type world struct {
 	members *members
 	running map[string]*process
 
-	guard    settings.Guard
-	delay    time.Duration
-	commands supervisor.Commands
-	manual   bool
-	flapping settings.Flapping
-	healthy  time.Duration // healthy_delay
-	hand     *hand         // the power of the hosts; nil: no supervisor controls it
-	keepOff  bool
-	slots    int // max_in_flight; 4 if 0
-	total    int // of all hosts together; 0: as by default
-	choice   rules.Set
-	leaves   bool // leaves instances on their host that were in error when it died
-	refence  bool
-	deaf     bool   // the store reports no changes of the records
-	reserve  string // the aggregate of the hosts that stand by
-	only     func(record.Record) bool
-	options  func(*supervisor.Options) // has the last word
-	fencings []cluster.Fencing         // the cluster's history
-	failures failures                  // replaces fencings in tests that change them while supervisors run
-	coverage func(context.Context) (cluster.Coverage, error)
-	log      *logtest.Hook // of the supervisor that was started last
+	guard           settings.Guard
+	delay           time.Duration
+	commands        supervisor.Commands
+	manualReturn    bool
+	flapping        settings.Flapping
+	healthyDelay    time.Duration // healthy_delay
+	fakePower       *fakePower    // the power of the hosts; nil: no supervisor controls it
+	keepOff         bool
+	slots           int // max_in_flight; 4 if 0
+	totalSlots      int // of all hosts together; 0: as by default
+	rules           rules.Set
+	leaveError      bool // leaves instances on their host that were in error when it died
+	refence         bool
+	noNotifications bool   // the store reports no changes of the records
+	reserve         string // the aggregate of the hosts that stand by
+	only            func(record.Record) bool
+	options         func(*supervisor.Options) // has the last word
+	fencings        []cluster.Fencing         // the cluster's history
+	history         fencingHistory            // replaces fencings in tests that change them while supervisors run
+	coverage        func(context.Context) (cluster.Coverage, error)
+	log             *logtest.Hook // of the supervisor that was started last
 
 	refusedID   string // the instance whose evacuation Nova refuses
 	onForceDown func() // runs when a supervisor tells Nova that a host is down; nil: nothing does
@@ -64,21 +64,21 @@ type world struct {
 
 // members is what the cluster says of its nodes; the tests change it.
 type members struct {
-	mu    sync.Mutex
-	view  cluster.View
-	err   error
-	asked int           // how often it was asked
-	takes time.Duration // what each answer takes
-	then  func()        // runs after the next view was taken, and before View returns it
+	mu        sync.Mutex
+	view      cluster.View
+	err       error
+	queries   int           // how often it was asked
+	latency   time.Duration // what each answer takes
+	afterView func()        // runs after the next view was taken, and before View returns it
 }
 
 func (m *members) View(context.Context) (cluster.View, error) {
-	time.Sleep(m.takes)
+	time.Sleep(m.latency)
 	m.mu.Lock()
-	v, err, then := m.view, m.err, m.then
-	m.asked++
+	v, err, then := m.view, m.err, m.afterView
+	m.queries++
 	v.Nodes, v.Supervisors = maps.Clone(v.Nodes), maps.Clone(v.Supervisors)
-	m.then = nil
+	m.afterView = nil
 	m.mu.Unlock()
 	if then != nil {
 		then()
@@ -87,10 +87,10 @@ func (m *members) View(context.Context) (cluster.View, error) {
 }
 
 func (m *members) Quorum(context.Context) (bool, error) {
-	time.Sleep(m.takes)
+	time.Sleep(m.latency)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.asked++
+	m.queries++
 	return m.view.Quorum, m.err
 }
 
@@ -98,7 +98,7 @@ func (m *members) Quorum(context.Context) (bool, error) {
 func (m *members) count() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.asked
+	return m.queries
 }
 
 func (m *members) set(change func(v *cluster.View)) {
@@ -116,14 +116,14 @@ type process struct {
 	onForceDown func()
 	refusedID   string
 
-	mu   sync.Mutex
-	dead bool
-	cut  bool          // it cannot reach Nova
-	late time.Duration // how long the answer to a write of a record takes
-	slow time.Duration // how long Nova's API takes until an evacuation begins
-	// login is how long the login takes that each request needs.
-	login time.Duration
-	asked int // how often it has asked for the records
+	mu         sync.Mutex
+	dead       bool
+	isolated   bool          // it cannot reach Nova
+	writeDelay time.Duration // how long the answer to a write of a record takes
+	apiDelay   time.Duration // how long Nova's API takes until an evacuation begins
+	// loginTime is how long the login takes that each request needs.
+	loginTime     time.Duration
+	recordQueries int // how often it has asked for the records
 }
 
 var errDead = errors.New("this process is dead")
@@ -155,7 +155,7 @@ type mortalNova struct {
 func (n mortalNova) Services(ctx context.Context) ([]nova.Service, error) {
 	n.p.mu.Lock()
 	defer n.p.mu.Unlock()
-	if n.p.cut {
+	if n.p.isolated {
 		return nil, errors.New("Nova cannot be reached")
 	}
 	return n.Direct.Services(ctx)
@@ -165,26 +165,26 @@ func (n mortalNova) Services(ctx context.Context) ([]nova.Service, error) {
 func (p *process) isolate(cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cut = cut
+	p.isolated = cut
 }
 
 // delay has Nova's API take so long until an evacuation begins.
 func (p *process) delay(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.slow = d
+	p.apiDelay = d
 }
 
 // delayWrites has each change of a record return so long after it is stored.
 func (p *process) delayWrites(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.late = d
+	p.writeDelay = d
 }
 
 func (n mortalNova) Ready(ctx context.Context) error {
 	n.p.mu.Lock()
-	login := n.p.login
+	login := n.p.loginTime
 	n.p.mu.Unlock()
 	select {
 	case <-time.After(login):
@@ -196,7 +196,7 @@ func (n mortalNova) Ready(ctx context.Context) error {
 
 func (n mortalNova) Evacuate(ctx context.Context, id, dest string) error {
 	n.p.mu.Lock()
-	slow := n.p.slow
+	slow := n.p.apiDelay
 	n.p.mu.Unlock()
 	time.Sleep(20*time.Millisecond + slow)
 	if err := n.p.alive(); err != nil {
@@ -229,26 +229,26 @@ func (n mortalNova) ForceUp(ctx context.Context, s nova.Service) error {
 
 type mortalRecords struct {
 	cib.Records
-	p    *process
-	deaf bool
+	p               *process
+	noNotifications bool
 }
 
 // queries returns how often the process has asked for the records.
 func (p *process) queries() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.asked
+	return p.recordQueries
 }
 
 func (r mortalRecords) Subscribe(ctx context.Context, told func(changed bool)) {
-	if !r.deaf {
+	if !r.noNotifications {
 		r.Records.Subscribe(ctx, told)
 	}
 }
 
 func (r mortalRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 	r.p.mu.Lock()
-	r.p.asked++
+	r.p.recordQueries++
 	r.p.mu.Unlock()
 	if err := r.p.alive(); err != nil {
 		return nil, err
@@ -276,7 +276,7 @@ func (r mortalRecords) Replace(ctx context.Context, old cib.Stored, rec record.R
 	}
 	s, err := r.Records.Replace(ctx, old, rec)
 	r.p.mu.Lock()
-	late := r.p.late
+	late := r.p.writeDelay
 	r.p.mu.Unlock()
 	time.Sleep(late)
 	return s, err
@@ -321,15 +321,15 @@ func (w *world) start(node string) *process {
 	logger, w.log = logtest.NewNullLogger()
 	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown, refusedID: w.refusedID}
 	policy := evacuate.DefaultPolicy
-	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.choice, w.leaves
-	policy.Total = cmp.Or(w.total, policy.Total)
-	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manual,
-		Flapping: w.flapping, HealthyDelay: w.healthy, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
-	o := supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.deaf}, Members: w.members,
+	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.rules, w.leaveError
+	policy.Total = cmp.Or(w.totalSlots, policy.Total)
+	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manualReturn,
+		Flapping: w.flapping, HealthyDelay: w.healthyDelay, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
+	o := supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications}, Members: w.members,
 		Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands, Disarmings: w.records,
-		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.failures.or(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
-	if w.hand != nil {
-		o.Power = mortalPower{w.hand, p}
+		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.history.orElse(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
+	if w.fakePower != nil {
+		o.Power = mortalPower{w.fakePower, p}
 	}
 	if w.options != nil {
 		w.options(&o)
@@ -344,19 +344,19 @@ func (w *world) start(node string) *process {
 	return p
 }
 
-// dies kills the supervisor of a controller, and has the cluster say that the controller was fenced.
-func (w *world) dies(node string) {
+// killController kills the supervisor of a controller, and has the cluster say that the controller was fenced.
+func (w *world) killController(node string) {
 	w.running[node].kill()
 	w.members.set(func(v *cluster.View) { v.Nodes[node] = cluster.Node{}; delete(v.Supervisors, node) })
 }
 
-// ownerDies has compute-1 fenced, and then the controller whose supervisor has begun to evacuate it.
-func (w *world) ownerDies() {
+// fenceAndKillOwner has compute-1 fenced, and then the controller whose supervisor has begun to evacuate it.
+func (w *world) fenceAndKillOwner() {
 	w.Helper()
 	w.start("ctl1")
 	w.start("ctl2")
 	w.fence()
-	w.dies(w.owned())
+	w.killController(w.awaitOwner())
 }
 
 // fence cuts the power of compute-1, and records it as fenced.
@@ -375,8 +375,8 @@ func (w *world) record() record.Record {
 	return r.Record
 }
 
-// until waits, for ten minutes of simulated time at most, until the record is as it should be.
-func (w *world) until(what string, is func(record.Record) bool) record.Record {
+// awaitRecord waits, for ten minutes of simulated time at most, until the record is as it should be.
+func (w *world) awaitRecord(what string, is func(record.Record) bool) record.Record {
 	w.Helper()
 	for range 10 * 60 * 20 {
 		if r := w.record(); is(r) {
@@ -388,15 +388,15 @@ func (w *world) until(what string, is func(record.Record) bool) record.Record {
 	return record.Record{}
 }
 
-func (w *world) owned() string {
+func (w *world) awaitOwner() string {
 	w.Helper()
-	return w.until("owned, and some done", func(r record.Record) bool { return r.Owner != "" && r.Done > 2 }).Owner
+	return w.awaitRecord("owned, and some done", func(r record.Record) bool { return r.Owner != "" && r.Done > 2 }).Owner
 }
 
-// evacuated waits until compute-1 is evacuated. It fails unless all n instances have moved, and no harm was done.
-func (w *world) evacuated(n int) record.Record {
+// awaitEvacuated waits until compute-1 is evacuated. It fails unless all n instances have moved, and no harm was done.
+func (w *world) awaitEvacuated(n int) record.Record {
 	w.Helper()
-	r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 	report := w.cloud.Report()
 	for _, b := range report.Breaches {
 		w.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
@@ -414,7 +414,7 @@ func TestOneOfThreeCarriesAHostAndWritesLittle(t *testing.T) {
 		}
 		w.fence()
 		began := time.Now()
-		r := w.evacuated(20)
+		r := w.awaitEvacuated(20)
 		took := time.Since(began)
 		if r.Gen != 1 {
 			w.Errorf("generation %d", r.Gen)
@@ -429,7 +429,7 @@ func TestWhenTheOwnerDiesAnotherOneFollowsWithinTwoSeconds(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.start("ctl2")
 		w.start("ctl3")
 		w.running["ctl1"].kill()
@@ -438,13 +438,13 @@ func TestWhenTheOwnerDiesAnotherOneFollowsWithinTwoSeconds(t *testing.T) {
 		if r := w.record(); r.Owner != "ctl1" || !strings.Contains(r.Status.String(), "not fenced") {
 			w.Errorf("taken over from a node that may be alive, or silently not: %+v", r)
 		}
-		w.dies("ctl1")
+		w.killController("ctl1")
 		died := time.Now()
-		w.until("taken over", func(r record.Record) bool { return r.Owner == "ctl2" || r.Owner == "ctl3" })
+		w.awaitRecord("taken over", func(r record.Record) bool { return r.Owner == "ctl2" || r.Owner == "ctl3" })
 		if took := time.Since(died); took > 2*time.Second {
 			w.Errorf("taken over after %v", took)
 		}
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -452,11 +452,11 @@ func TestAnInstanceOfTheCloneThatIsGoneIsFollowed(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.running["ctl1"].kill()
 		w.members.set(func(v *cluster.View) { delete(v.Supervisors, "ctl1") })
 		w.start("ctl2")
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -465,7 +465,7 @@ func TestASupervisorThatStartsAndClaimsAfterAViewKeepsItsClaim(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
-		w.until("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
+		w.awaitRecord("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 		claimedBy := func(node string) {
 			w.members.set(func(v *cluster.View) { v.Supervisors[node] = true })
 			_, _, err := cib.Modify(context.Background(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
@@ -474,9 +474,9 @@ func TestASupervisorThatStartsAndClaimsAfterAViewKeepsItsClaim(t *testing.T) {
 			w.must(err)
 		}
 		claimedBy("ctl3")
-		time.Sleep(5 * time.Second) // ctl1 looks at the cluster, because it has to know whether ctl3 lives
+		time.Sleep(5 * time.Second) // ctl1 polls the cluster, because it has to know whether ctl3 lives
 		w.members.mu.Lock()
-		w.members.then = func() { claimedBy("ctl2") }
+		w.members.afterView = func() { claimedBy("ctl2") }
 		w.members.mu.Unlock()
 		time.Sleep(time.Minute)
 		if r := w.record(); r.Owner != "ctl2" {
@@ -489,10 +489,10 @@ func TestASupervisorThatComesBackFollowsItself(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.running["ctl1"].kill()
 		w.start("ctl1")
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -500,7 +500,7 @@ func TestAStopReleasesTheClaimAndLeavesNoDoubt(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		first := w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		first.stop()
 		<-first.ended
 		if r := w.record(); r.Owner != "" || r.Unconfirmed || r.Phase != record.Evacuating {
@@ -508,7 +508,7 @@ func TestAStopReleasesTheClaimAndLeavesNoDoubt(t *testing.T) {
 		}
 		w.start("ctl2")
 		began := time.Now()
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 		if took := time.Since(began); took > 50*time.Second {
 			w.Errorf("the next one took %v: it doubted what was answered", took)
 		}
@@ -529,7 +529,7 @@ func TestWithoutQuorumNothingIsDone(t *testing.T) {
 				w.start("ctl1")
 				w.fence()
 				if cut != nil {
-					w.owned()
+					w.awaitOwner()
 					w.members.mu.Lock()
 					cut(w.members)
 					w.members.mu.Unlock()
@@ -543,7 +543,7 @@ func TestWithoutQuorumNothingIsDone(t *testing.T) {
 				w.members.mu.Lock()
 				w.members.view.Quorum, w.members.err = true, nil
 				w.members.mu.Unlock()
-				w.evacuated(20)
+				w.awaitEvacuated(20)
 			})
 		})
 	}
@@ -553,7 +553,7 @@ func TestANightWithoutQuorumIsAFewLinesOfLog(t *testing.T) {
 	simulate(t, 4, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.until("sent", func(record.Record) bool { return w.accepted() == 4 })
+		w.awaitRecord("sent", func(record.Record) bool { return w.accepted() == 4 })
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		time.Sleep(10 * time.Hour)
 		unwritten := 0
@@ -566,7 +566,7 @@ func TestANightWithoutQuorumIsAFewLinesOfLog(t *testing.T) {
 			w.Errorf("%d lines, %d of them about the record", lines, unwritten)
 		}
 		w.members.set(func(v *cluster.View) { v.Quorum = true })
-		w.evacuated(4)
+		w.awaitEvacuated(4)
 	})
 }
 
@@ -584,9 +584,9 @@ func TestARecordThatIsGoneIsWrittenAgain(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		w.records.Restore(nil)
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -599,9 +599,9 @@ func TestVanishedRecordIsRestoredAsItWas(t *testing.T) {
 			simulate(t, 20, func(w *world) {
 				w.start("ctl1")
 				w.fence()
-				w.until("begun", func(r record.Record) bool { return r.Done > 0 })
+				w.awaitRecord("begun", func(r record.Record) bool { return r.Done > 0 })
 				w.must(w.operator().Hold(w.Context(), "compute-1", "wait for me"))
-				before := w.until("released", func(r record.Record) bool { return r.Owner == "" })
+				before := w.awaitRecord("released", func(r record.Record) bool { return r.Owner == "" })
 				time.Sleep(time.Second)
 				meanwhile(w)
 				w.records.Restore(nil)
@@ -618,12 +618,12 @@ func TestAHostThatIsFencedAgainStartsOver(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		// It was powered on, with its nova-compute held, and has died again.
 		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 		w.must(err)
 		w.fence()
-		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		report := w.cloud.Report()
 		if r.Gen != 2 || report.Running != 20 || len(report.Breaches) > 0 || report.MostAccepted > 1 {
 			w.Errorf("record %+v, cloud %+v", r, report)
@@ -687,12 +687,12 @@ func TestByHand(t *testing.T) {
 		if said := ask("compute-1"); said != "" {
 			w.Errorf("a host that is down: %s", said)
 		}
-		w.until("owned", func(r record.Record) bool { return r.Owner == "ctl1" })
+		w.awaitRecord("owned", func(r record.Record) bool { return r.Owner == "ctl1" })
 		if said := ask("compute-1"); said != "" || w.record().Gen != 1 {
 			w.Errorf("once more while it is under way: %s, %+v", said, w.record())
 		}
-		w.evacuated(5)
-		time.Sleep(time.Second) // the supervisor's next look at the records
+		w.awaitEvacuated(5)
+		time.Sleep(time.Second) // the supervisor's next poll of the records
 		status := p.Handle(w.Context(), control.Request{Op: control.OpStatus}).Hosts
 		if len(status) != 1 || status[0].Done != 5 || status[0].Phase != "evacuated" {
 			w.Errorf("%+v", status)
@@ -705,7 +705,7 @@ func TestAMalformedRecordIsShownAndLeftAlone(t *testing.T) {
 		w.records.Restore(map[string]string{"compute-9": "phase=dancing"})
 		p := w.start("ctl1")
 		w.fence()
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 		status := p.Status()
 		if len(status) != 2 || status[1].Host != "compute-9" || status[1].Phase != "malformed" {
 			w.Errorf("%+v", status)
@@ -748,7 +748,7 @@ func TestARequestThatWaitsForItsTokenIsNotSentAfterTheEnd(t *testing.T) {
 		}
 		p := w.start("ctl1")
 		p.mu.Lock()
-		p.login = 55 * time.Second
+		p.loginTime = 55 * time.Second
 		p.mu.Unlock()
 		w.fence()
 		time.Sleep(4 * time.Second)
@@ -762,10 +762,10 @@ func TestARequestThatWaitsForItsTokenIsNotSentAfterTheEnd(t *testing.T) {
 			w.Errorf("%d were sent while it was held", n)
 		}
 		p.mu.Lock()
-		p.login = 0
+		p.loginTime = 0
 		p.mu.Unlock()
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		w.evacuated(20)
+		w.awaitEvacuated(20)
 	})
 }
 
@@ -778,7 +778,7 @@ func TestAFencingThatLiesInTheFutureIsCarriedAtOnceAndNamed(t *testing.T) {
 		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now().Add(30 * time.Minute), By: "ctl9"})
 		w.must(err)
 		began := time.Now()
-		r := w.evacuated(5)
+		r := w.awaitEvacuated(5)
 		if took := time.Since(began); took > time.Minute || r.Done != 5 {
 			w.Errorf("evacuated after %v: %s", took, r.Encode())
 		}

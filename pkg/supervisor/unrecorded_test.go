@@ -11,12 +11,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// covered is powered, with one supervisor. cover says how compute-1 is recorded, and coverage has the cluster's options.
-func covered(t *testing.T, coverage cluster.Coverage, cover cluster.Cover, test func(w *world)) {
+// simulateWithCoverage is simulateWithPower, with one supervisor. cover says how compute-1 is recorded, and coverage
+// has the cluster's options.
+func simulateWithCoverage(t *testing.T, coverage cluster.Coverage, cover cluster.Cover, test func(w *world)) {
 	t.Helper()
 	cover.Plug, cover.Hooked = "compute-1", true
 	coverage.Nodes = map[string]cluster.Cover{"compute-1": cover}
-	powered(t, 12, func(w *world, _ *hand) {
+	simulateWithPower(t, 12, func(w *world, _ *fakePower) {
 		w.coverage = func(context.Context) (cluster.Coverage, error) { return coverage, nil }
 		w.start("ctl1").OnClusterEvent(true)
 		time.Sleep(time.Minute)
@@ -25,18 +26,18 @@ func covered(t *testing.T, coverage cluster.Coverage, cover cluster.Cover, test 
 }
 
 func TestLostWithoutQuorum(t *testing.T) {
-	covered(t, cluster.Coverage{OutlivesQuorum: true}, cluster.Cover{}, func(w *world) {
+	simulateWithCoverage(t, cluster.Coverage{OutlivesQuorum: true}, cluster.Cover{}, func(w *world) {
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		w.running["ctl1"].OnClusterEvent(true)
-		w.loses()
-		if h := w.shown(); h.Phase != status.Unfenced || h.Cause != status.NoQuorum || h.Total != 12 || w.record().Phase != "" {
+		w.loseHost()
+		if h := w.shownHost(); h.Phase != status.Unfenced || h.Cause != status.NoQuorum || h.Total != 12 || w.record().Phase != "" {
 			w.Errorf("%+v, %+v", h, w.record())
 		}
 		w.members.set(func(v *cluster.View) { v.Quorum = true })
-		w.must(w.hand.cut("compute-1"))
-		w.ends(cluster.Fencing{})
-		w.evacuated(12)
-		if h := w.shown(); h.Phase == status.Unfenced {
+		w.must(w.fakePower.fenceHost("compute-1"))
+		w.endFencing(cluster.Fencing{})
+		w.awaitEvacuated(12)
+		if h := w.shownHost(); h.Phase == status.Unfenced {
 			w.Errorf("it was fenced, and is still named: %+v", h)
 		}
 	})
@@ -45,17 +46,17 @@ func TestLostWithoutQuorum(t *testing.T) {
 func TestLostWhileDisarmed(t *testing.T) {
 	for disarmed, named := range map[string]bool{"compute-1": false, record.AllHosts: false, "compute-2": true} {
 		t.Run(disarmed, func(t *testing.T) {
-			covered(t, cluster.Coverage{}, cluster.Cover{Gap: true, Level: 1}, func(w *world) {
+			simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Gap: true, Level: 1}, func(w *world) {
 				window := record.Disarmed{Host: disarmed, Reason: "new disks"}
 				w.must(w.records.Disarm(w.Context(), window))
 				time.Sleep(30 * time.Second)
-				if h := w.shown(); (h.Phase == status.Unprotected) != named {
+				if h := w.shownHost(); (h.Phase == status.Unprotected) != named {
 					w.Errorf("before it dies: %+v", h)
 				}
-				w.loses()
-				w.ends(cluster.Fencing{})
+				w.loseHost()
+				w.endFencing(cluster.Fencing{})
 				time.Sleep(time.Minute)
-				if h := w.shown(); (h.Phase == status.Unfenced) != named || !named && h.Host != "" {
+				if h := w.shownHost(); (h.Phase == status.Unfenced) != named || !named && h.Host != "" {
 					w.Errorf("after its fencing: %+v", h)
 				}
 				w.must(w.records.Arm(w.Context(), window))
@@ -72,14 +73,14 @@ func TestLostWhileDisarmed(t *testing.T) {
 // has succeeded.
 func TestWatchdogAsSecondLevel(t *testing.T) {
 	t.Run("the BMC works", func(t *testing.T) {
-		covered(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
-			w.loses()
-			w.must(w.hand.cut("compute-1"))
-			w.ends(cluster.Fencing{})
-			w.evacuated(12)
-			w.letIn()
+		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
+			w.loseHost()
+			w.must(w.fakePower.fenceHost("compute-1"))
+			w.endFencing(cluster.Fencing{})
+			w.awaitEvacuated(12)
+			w.awaitReturn()
 			time.Sleep(10 * time.Minute)
-			if h := w.shown(); h.Host != "" || !w.service().Enabled {
+			if h := w.shownHost(); h.Host != "" || !w.service().Enabled {
 				w.Errorf("%+v, %+v", h, w.service())
 			}
 			for _, e := range w.log.AllEntries() {
@@ -90,25 +91,25 @@ func TestWatchdogAsSecondLevel(t *testing.T) {
 		})
 	})
 	t.Run("the BMC is dead", func(t *testing.T) {
-		covered(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
-			w.loses()
+		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
+			w.loseHost()
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
-			w.ends(cluster.Fencing{})
+			w.endFencing(cluster.Fencing{})
 			if r := w.record(); r.Phase != "" {
 				w.Errorf("Nova still has it up: %+v", r)
 			}
-			if r := w.evacuated(12); r.Gen != 1 {
+			if r := w.awaitEvacuated(12); r.Gen != 1 {
 				w.Errorf("%+v", r)
 			}
 		})
 	})
 	t.Run("the watchdog does not reset the host", func(t *testing.T) {
-		covered(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
+		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
-			w.hand.set(func() { w.hand.says = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
-			w.ends(cluster.Fencing{})
+			w.fakePower.set(func() { w.fakePower.probeResults = map[string]cluster.ProbeResult{"compute-1": cluster.Unreachable} })
+			w.endFencing(cluster.Fencing{})
 			time.Sleep(10 * time.Minute)
-			if h := w.shown(); h.Cause != status.Watchdog || w.record().Phase != "" {
+			if h := w.shownHost(); h.Cause != status.Watchdog || w.record().Phase != "" {
 				w.Errorf("%+v, %+v", h, w.record())
 			}
 		})

@@ -14,11 +14,11 @@ func TestStartWrapper(t *testing.T) {
 	train := func(cfg *novasim.Config) { cfg.StartWrapper, cfg.ForcesUpUnchecked = true, true }
 
 	t.Run("the host returns", func(t *testing.T) {
-		powered(t, 5, func(w *world, _ *hand) {
+		simulateWithPower(t, 5, func(w *world, _ *fakePower) {
 			w.start("ctl1")
 			w.fence()
-			w.arrived(5)
-			if took := w.letIn(); took < 2*time.Minute || took > 4*time.Minute {
+			w.awaitAllArrived(5)
+			if took := w.awaitReturn(); took < 2*time.Minute || took > 4*time.Minute {
 				w.Errorf("it took %v", took)
 			}
 			if s := w.service(); !s.Up || !s.Enabled {
@@ -28,26 +28,26 @@ func TestStartWrapper(t *testing.T) {
 	})
 
 	t.Run("the host stays disabled until it may return", func(t *testing.T) {
-		powered(t, 5, func(w *world, _ *hand) {
-			w.manual = true
+		simulateWithPower(t, 5, func(w *world, _ *fakePower) {
+			w.manualReturn = true
 			w.start("ctl1")
 			w.fence()
-			w.arrived(5)
+			w.awaitAllArrived(5)
 			time.Sleep(time.Hour)
 			if s := w.service(); !s.Up || s.Enabled {
 				w.Errorf("%+v", s)
 			}
 			w.must(w.operator().Admit(w.Context(), "compute-1"))
-			w.letIn()
+			w.awaitReturn()
 		}, train)
 	})
 
 	t.Run("the CIB loses the record after forced_down was cleared", func(t *testing.T) {
-		powered(t, 5, func(w *world, _ *hand) {
+		simulateWithPower(t, 5, func(w *world, _ *fakePower) {
 			w.start("ctl1")
 			w.fence()
-			w.arrived(5)
-			w.until("forced up", func(r record.Record) bool { return !w.service().ForcedDown && r.Owner == "" })
+			w.awaitAllArrived(5)
+			w.awaitRecord("forced up", func(r record.Record) bool { return !w.service().ForcedDown && r.Owner == "" })
 			time.Sleep(time.Second)
 			w.records.Restore(nil)
 			time.Sleep(5 * time.Minute)
@@ -58,13 +58,13 @@ func TestStartWrapper(t *testing.T) {
 	})
 
 	t.Run("a queued RPC message keeps the wrapper closed", func(t *testing.T) {
-		powered(t, 5, func(w *world, _ *hand) {
+		simulateWithPower(t, 5, func(w *world, _ *fakePower) {
 			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 			w.must(w.cloud.Stop(w.cloud.State().Instances[0].ID, "req-user"))
 			w.start("ctl1")
 			w.fence()
-			w.arrived(5)
-			w.backOn()
+			w.awaitAllArrived(5)
+			w.powerOnManually()
 			time.Sleep(time.Hour)
 			if r := w.record(); !w.service().ForcedDown || !strings.Contains(r.Status.String(), "purge_queue") {
 				w.Fatalf("%+v, %s", w.service(), r.Encode())
@@ -73,16 +73,16 @@ func TestStartWrapper(t *testing.T) {
 			o := w.operator()
 			o.PurgeConfirmed = map[string]bool{"compute-1": true}
 			w.must(o.Admit(w.Context(), "compute-1"))
-			w.letIn()
-			w.unharmed(5)
+			w.awaitReturn()
+			w.requireRunningUnharmed(5)
 		}, train)
 	})
 
 	t.Run("Nova refuses since Xena", func(t *testing.T) {
-		powered(t, 5, func(w *world, _ *hand) {
+		simulateWithPower(t, 5, func(w *world, _ *fakePower) {
 			w.start("ctl1")
 			w.fence()
-			w.arrived(5)
+			w.awaitAllArrived(5)
 			time.Sleep(time.Hour)
 			hints := 0
 			for _, e := range w.log.AllEntries() {

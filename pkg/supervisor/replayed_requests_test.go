@@ -79,7 +79,7 @@ func queueOldRequests(w *world, ids []string) {
 // returnToService starts a supervisor, and has the fenced host evacuated and returned to service.
 func returnToService(w *world) {
 	w.start("ctl1")
-	w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
-	w.power()
-	w.letIn()
+	w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+	w.bootHost()
+	w.awaitReturn()
 }

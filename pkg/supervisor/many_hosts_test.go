@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// many makes a cloud in which so many hosts will die, and starts the supervisors.
-func (w *world) many(hosts int) (dead []string) {
+// startWithHosts makes a cloud in which so many hosts will die, and starts the supervisors.
+func (w *world) startWithHosts(hosts int) (dead []string) {
 	w.Helper()
 	var instances []novasim.Batch
 	for n := range hosts {
@@ -27,8 +27,8 @@ func (w *world) many(hosts int) (dead []string) {
 	return dead
 }
 
-// die has hosts die, all at once.
-func (w *world) die(hosts []string) {
+// killHosts has hosts die at the same time.
+func (w *world) killHosts(hosts []string) {
 	w.Helper()
 	for _, host := range hosts {
 		w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"}))
@@ -51,14 +51,14 @@ func (w *world) owners() map[string]int {
 
 func TestAHundredHostsAreSharedByTheSupervisors(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		w.members.takes = 15 * time.Millisecond
-		dead := w.many(99)
+		w.members.latency = 15 * time.Millisecond
+		dead := w.startWithHosts(99)
 		for _, node := range []string{"ctl2", "ctl3"} { // ctl1 is quicker than these
 			p := w.running[node]
 			p.delayWrites(50 * time.Millisecond)
 		}
 		before := w.members.count()
-		w.die(dead)
+		w.killHosts(dead)
 		time.Sleep(2 * time.Second)
 		owners := w.owners()
 		if owners[""] > 0 || owners["ctl1"] < 20 || owners["ctl2"] < 20 || owners["ctl3"] < 20 {
@@ -72,9 +72,9 @@ func TestAHundredHostsAreSharedByTheSupervisors(t *testing.T) {
 
 func TestTheShareOfASupervisorThatClaimsNothingIsClaimedByOthers(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		dead := w.many(30)
+		dead := w.startWithHosts(30)
 		w.running["ctl2"].kill() // the cluster does not notice
-		w.die(dead)
+		w.killHosts(dead)
 		time.Sleep(3 * time.Second)
 		if owners := w.owners(); owners[""] > 0 {
 			w.Errorf("they are carried by %v", owners)
@@ -84,11 +84,11 @@ func TestTheShareOfASupervisorThatClaimsNothingIsClaimedByOthers(t *testing.T) {
 
 func TestMonitorSucceedsWhileAHundredHostsAreClaimed(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		dead := w.many(99)
+		dead := w.startWithHosts(99)
 		for _, p := range w.running {
 			p.delayWrites(9 * time.Second) // the cluster is slow
 		}
-		w.die(dead)
+		w.killHosts(dead)
 		for range 60 {
 			time.Sleep(time.Second)
 			for node, p := range w.running {
@@ -102,19 +102,19 @@ func TestMonitorSucceedsWhileAHundredHostsAreClaimed(t *testing.T) {
 
 func TestAllHostsTogetherTakeNoMoreSlotsThanThereAre(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		w.total = 6
+		w.totalSlots = 6
 		w.cloud = novasim.New(novasim.Config{Hosts: []string{"alive-1", "alive-2", "big-1", "big-2", "small"}, RebuildTime: 5 * time.Second, Now: time.Now,
 			Instances: []novasim.Batch{{Host: "big-1", Count: 30}, {Host: "big-2", Count: 30}, {Host: "small", Count: 4}}})
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.start(node)
 		}
-		w.die([]string{"big-1", "big-2", "small"})
+		w.killHosts([]string{"big-1", "big-2", "small"})
 		time.Sleep(10 * time.Second) // each has seen the others' records
 		small, most := false, 0
 		for range 10 * 120 {
 			time.Sleep(100 * time.Millisecond)
 			most = max(most, w.cloud.Report().InProgress)
-			all := w.all()
+			all := w.allRecords()
 			is := func(host string) bool {
 				r, _ := cib.Find(all, host)
 				return r.Phase == record.Evacuated

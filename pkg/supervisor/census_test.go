@@ -62,7 +62,7 @@ func (s *site) uptime(ctx context.Context, host string) (time.Duration, error) {
 // newSite runs test on a site with six instances on compute-1, and no supervisors.
 func newSite(t *testing.T, test func(s *site), configure ...func(*novasim.Config)) {
 	t.Helper()
-	powered(t, 6, func(w *world, _ *hand) {
+	simulateWithPower(t, 6, func(w *world, _ *fakePower) {
 		s := &site{world: w, config: cluster.Coverage{Nodes: map[string]cluster.Cover{}, Started: time.Now().Add(-24 * time.Hour)}}
 		for _, host := range computes {
 			s.config.Nodes[host] = cluster.Cover{Plug: host, Hooked: true, Connection: cluster.Connection{Began: s.config.Started}}
@@ -98,30 +98,30 @@ func (s *site) configure(host string, change func(*cluster.Cover)) {
 	}
 }
 
-// shows sets how Pacemaker shows a host. Only ctl2, which holds the connection, gets an alert.
-func (s *site) shows(host string, node cluster.Node) {
+// setNode sets how Pacemaker shows a host. Only ctl2, which holds the connection, gets an alert.
+func (s *site) setNode(host string, node cluster.Node) {
 	s.members.set(func(v *cluster.View) { v.Nodes[host] = node })
 	if p := s.running["ctl2"]; p != nil {
 		p.OnClusterEvent(true)
 	}
 }
 
-func (s *site) change(host string, change novasim.HostChange) {
+func (s *site) changeHost(host string, change novasim.HostChange) {
 	s.Helper()
 	s.must(s.cloud.ChangeHost(host, change))
 }
 
 // shutDown has a remote node leave cleanly and go off.
 func (s *site) shutDown(host string) {
-	s.shows(host, cluster.Node{Remote: true})
-	s.change(host, novasim.HostChange{Power: "off"})
+	s.setNode(host, cluster.Node{Remote: true})
+	s.changeHost(host, novasim.HostChange{Power: "off"})
 }
 
 // reboot has a remote node leave cleanly, boot after a while, and be connected again.
 func (s *site) reboot(host string, takes time.Duration) {
 	s.shutDown(host)
 	time.Sleep(takes)
-	s.change(host, novasim.HostChange{Power: "on"})
+	s.changeHost(host, novasim.HostChange{Power: "on"})
 	s.connect(host)
 }
 
@@ -132,7 +132,7 @@ func (s *site) connect(host string) {
 	cover.Connection.Began = time.Now()
 	s.config.Nodes[host] = cover
 	s.mu.Unlock()
-	s.shows(host, cluster.Node{Remote: true, Online: true})
+	s.setNode(host, cluster.Node{Remote: true, Online: true})
 }
 
 func (s *site) disable(host string) {
@@ -146,8 +146,8 @@ func (s *site) headline(node string) (string, []status.Host) {
 	return status.Summary(response.Hosts, status.Pace{}, status.Viewer{Now: time.Now(), Census: response.Census}), response.Hosts
 }
 
-// expect fails unless every controller names exactly these hosts, each as "host phase cause".
-func (s *site) expect(want ...string) {
+// expectListed fails unless every controller names exactly these hosts, each as "host phase cause".
+func (s *site) expectListed(want ...string) {
 	s.Helper()
 	for _, node := range slices.Sorted(maps.Keys(s.running)) {
 		headline, hosts := s.headline(node)
@@ -186,24 +186,24 @@ func TestAccount(t *testing.T) {
 			headline: "YOU HAVE TO ACT for compute-1. Down: 6 instances of compute-1.",
 		},
 		"a member shuts down": {
-			event: func(s *site) { s.shutDown("compute-1"); s.shows("compute-1", member) },
+			event: func(s *site) { s.shutDown("compute-1"); s.setNode("compute-1", member) },
 			want:  []string{"compute-1 unfenced shut_down"},
 		},
 		"a dead host is shown as online": {
-			event: func(s *site) { s.change("compute-1", novasim.HostChange{Power: "off"}) },
+			event: func(s *site) { s.changeHost("compute-1", novasim.HostChange{Power: "off"}) },
 			want:  []string{"compute-1 unfenced lost"},
 		},
 		"a fencing never ends": {
 			event: func(s *site) {
 				s.shutDown("compute-1")
-				s.shows("compute-1", cluster.Node{Remote: true, Unclean: true})
+				s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
 			},
 			want: []string{"compute-1 unfenced lost"},
 		},
 		"a host cannot be probed": {
 			event: func(s *site) {
-				s.hand.set(func() { s.hand.says = map[string]cluster.ProbeResult{"compute-1": cluster.NotProbed} })
-				s.change("compute-1", novasim.HostChange{Power: "off"})
+				s.fakePower.set(func() { s.fakePower.probeResults = map[string]cluster.ProbeResult{"compute-1": cluster.NotProbed} })
+				s.changeHost("compute-1", novasim.HostChange{Power: "off"})
 			},
 			want: []string{"compute-1 unfenced unknown"},
 		},
@@ -232,19 +232,19 @@ func TestAccount(t *testing.T) {
 		},
 		"a connection is stopped": {
 			event: func(s *site) {
-				s.shows("compute-1", remote)
+				s.setNode("compute-1", remote)
 				s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Stopped = true })
 			},
 			want: []string{"compute-1 unprotected not_monitored"},
 		},
 		"nova-compute stops": {
-			event: func(s *site) { s.change("compute-1", novasim.HostChange{Compute: "kill"}) },
+			event: func(s *site) { s.changeHost("compute-1", novasim.HostChange{Compute: "kill"}) },
 			want:  []string{"compute-1 unprotected compute_down"},
 		},
 		"nova-compute does not start after a reboot": {
 			event: func(s *site) {
 				s.reboot("compute-1", 10*time.Second)
-				s.change("compute-1", novasim.HostChange{Compute: "kill"})
+				s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
 			},
 			want: []string{"compute-1 unfenced compute_down"},
 		},
@@ -275,7 +275,7 @@ func TestAccount(t *testing.T) {
 				s.supervise()
 				c.event(s)
 				time.Sleep(2 * time.Minute)
-				s.expect(c.want...)
+				s.expectListed(c.want...)
 				if c.headline != "" {
 					s.expectHeadline(c.headline)
 				}
@@ -288,11 +288,11 @@ func TestAccountHasOneMessageForOneCause(t *testing.T) {
 	newSite(t, func(s *site) {
 		s.supervise()
 		for _, host := range computes { // RabbitMQ stops
-			s.change(host, novasim.HostChange{Compute: "kill"})
+			s.changeHost(host, novasim.HostChange{Compute: "kill"})
 			time.Sleep(7 * time.Second)
 		}
 		time.Sleep(20 * time.Minute)
-		s.expect("compute-1 unprotected compute_down", "compute-2 unprotected compute_down", "compute-3 unprotected compute_down")
+		s.expectListed("compute-1 unprotected compute_down", "compute-2 unprotected compute_down", "compute-3 unprotected compute_down")
 		_, hosts := s.headline("ctl1")
 		if n := strings.Count(status.Table(hosts, status.Viewer{Now: time.Now()}), "RabbitMQ"); n != 1 {
 			s.Errorf("status has the message %d times", n)
@@ -301,11 +301,11 @@ func TestAccountHasOneMessageForOneCause(t *testing.T) {
 		for _, e := range s.log.AllEntries() {
 			logged += strings.Count(e.Message, "RabbitMQ")
 		}
-		if _, offs, _ := s.hand.seen(); logged != 1 || len(offs) > 0 {
+		if _, offs, _ := s.fakePower.calls(); logged != 1 || len(offs) > 0 {
 			s.Errorf("the log has the message %d times; fenced: %v", logged, offs)
 		}
 		for _, host := range computes {
-			s.change(host, novasim.HostChange{Compute: "start"})
+			s.changeHost(host, novasim.HostChange{Compute: "start"})
 		}
 		time.Sleep(time.Minute)
 		s.expectHeadline(allProtected)
@@ -314,7 +314,7 @@ func TestAccountHasOneMessageForOneCause(t *testing.T) {
 
 func TestAccountOfABoot(t *testing.T) {
 	const named = "compute-1 unfenced rebooted"
-	resumes := func(s *site) { s.change("compute-1", novasim.HostChange{ResumeGuests: new(true)}) }
+	resumes := func(s *site) { s.changeHost("compute-1", novasim.HostChange{ResumeGuests: new(true)}) }
 	selfStop := func(s *site) {
 		for _, i := range s.cloud.Servers("compute-1") {
 			s.must(s.cloud.ShutDown(i.ID))
@@ -342,7 +342,7 @@ func TestAccountOfABoot(t *testing.T) {
 			s.must(s.cloud.ShutDown(s.cloud.Servers("compute-1")[0].ID))
 		}, nil},
 		"a user has started one guest": {func(s *site) {
-			s.change("compute-1", novasim.HostChange{SyncDelay: "55s"})
+			s.changeHost("compute-1", novasim.HostChange{SyncDelay: "55s"})
 			s.reboot("compute-1", time.Minute)
 			time.Sleep(20 * time.Second)
 			s.must(novasim.Direct{Cloud: s.cloud}.Reboot(s.Context(), s.cloud.Servers("compute-1")[0].ID))
@@ -354,7 +354,7 @@ func TestAccountOfABoot(t *testing.T) {
 				c.before(s)
 				s.supervise()
 				time.Sleep(2 * time.Minute)
-				s.expect(c.want...)
+				s.expectListed(c.want...)
 				if c.want == nil {
 					return
 				}
@@ -377,7 +377,7 @@ func TestAccountOfARebootThatOnlyOneControllerSaw(t *testing.T) {
 			s.Errorf("%+v", hosts)
 		}
 		time.Sleep(5 * time.Minute)
-		s.expect("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 unfenced rebooted")
 	})
 }
 
@@ -403,7 +403,7 @@ func TestSurvey(t *testing.T) {
 		s.shutDown("compute-2")
 		time.Sleep(2 * time.Minute)
 		account, err := supervisor.Survey(s.Context(), supervisor.Options{
-			Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Power: s.hand, Uptime: s.uptime,
+			Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Power: s.fakePower, Uptime: s.uptime,
 			Fencings: func(context.Context) ([]cluster.Fencing, error) { return nil, nil }, Coverage: s.coverage, Now: time.Now,
 		})
 		s.must(err)
@@ -417,10 +417,10 @@ func TestSurvey(t *testing.T) {
 func TestAccountIgnoresALostProbe(t *testing.T) {
 	newSite(t, func(s *site) {
 		s.supervise()
-		s.change("compute-1", novasim.HostChange{Compute: "kill"})
+		s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
 		time.Sleep(5 * time.Minute)
-		s.hand.set(func() { s.hand.burst = time.Second })
+		s.fakePower.set(func() { s.fakePower.burst = time.Second })
 		time.Sleep(2 * time.Minute)
-		s.expect("compute-1 unprotected compute_down")
+		s.expectListed("compute-1 unprotected compute_down")
 	})
 }

@@ -61,13 +61,13 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 		"hypervisor": {hypervisor: "zvm", why: "type zvm"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 0, func(w *world, h *hand) {
+			simulateWithPower(t, 0, func(w *world, h *fakePower) {
 				list, err := rules.Parse(c.rule)
 				w.must(err)
-				w.choice, w.keepOff = rules.Set{Instances: list, LocalDisks: c.localDisks}, true
+				w.rules, w.keepOff = rules.Set{Instances: list, LocalDisks: c.localDisks}, true
 				w.cloud.SetAggregate(nova.Aggregate{Name: "pets", Hosts: []string{"compute-1"}})
 				w.cloud.SetImage("pet-image", nova.Image{Tags: []string{"pet"}})
-				w.add(novasim.Batch{Host: "compute-1", Name: "pet", FromImage: true, Image: "pet-image", DataVolume: true})
+				w.addInstance(novasim.Batch{Host: "compute-1", Name: "pet", FromImage: true, Image: "pet-image", DataVolume: true})
 				var aggregatesError atomic.Bool
 				w.options = func(o *supervisor.Options) { o.Nova = factsNova{o.Nova, c.hypervisor, &aggregatesError} }
 				var evacuations atomic.Int32
@@ -76,8 +76,8 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 					return nil, nil
 				}
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
-				finished := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+				w.must(h.fenceHost("compute-1"))
+				finished := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 
 				time.Sleep(25 * time.Minute)
 				listed := w.instancesListedBy("ctl1")
@@ -100,36 +100,36 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 }
 
 func TestSkippedInstancesMoveWhenTheFactsChange(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		list, err := rules.Parse("leave aggregate:pets")
 		w.must(err)
-		w.choice, w.keepOff = rules.Set{Instances: list}, true
+		w.rules, w.keepOff = rules.Set{Instances: list}, true
 		w.cloud.SetAggregate(nova.Aggregate{Name: "pets", Hosts: []string{"compute-1"}})
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("skipped", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 3 })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("skipped", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 3 })
 		w.cloud.SetAggregate(nova.Aggregate{Name: "pets"})
 		time.Sleep(15 * time.Minute)
-		w.evacuated(3)
+		w.awaitEvacuated(3)
 	})
 }
 
 func TestStatusAgreesWithTheOwnerWhileADestinationBoots(t *testing.T) {
-	powered(t, 12, func(w *world, h *hand) {
+	simulateWithPower(t, 12, func(w *world, h *fakePower) {
 		w.keepOff, w.refence = true, false
 		w.start("ctl1")
 		w.start("ctl2")
-		w.must(h.cut("compute-1"))
-		w.owned()
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
 		w.firstRequest()
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-		w.until("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
+		w.awaitRecord("queued", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
 		time.Sleep(10 * time.Second)
-		w.must(h.cut("compute-2"))
+		w.must(h.fenceHost("compute-2"))
 		time.Sleep(3 * time.Minute)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "on", Compute: "held"}))
 		time.Sleep(10 * time.Minute) // until then the request counts as queued
-		w.until("waiting for compute-2", func(r record.Record) bool { return r.Status.Reason == record.ReasonUnconfirmed })
+		w.awaitRecord("waiting for compute-2", func(r record.Record) bool { return r.Status.Reason == record.ReasonUnconfirmed })
 		expect := func(state evacuate.State, why string) {
 			w.Helper()
 			for _, node := range []string{"ctl1", "ctl2"} {
@@ -144,7 +144,7 @@ func TestStatusAgreesWithTheOwnerWhileADestinationBoots(t *testing.T) {
 		// The owner stops waiting, and its next attempts fail.
 		full := 1
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Capacity: &full}))
-		w.until("failing", func(r record.Record) bool { return r.Failed > 0 })
+		w.awaitRecord("failing", func(r record.Record) bool { return r.Failed > 0 })
 		time.Sleep(2 * time.Minute)
 		expect(evacuate.Failed, "No valid host")
 	}, func(c *novasim.Config) { c.ScheduleTime, c.ClaimDelay = time.Second, time.Second })

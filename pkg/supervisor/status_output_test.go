@@ -16,8 +16,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// prints compares what 'nova-evac status --instances' shows on a controller with a file that the manual quotes.
-func (w *world) prints(night, node string) {
+// compareStatus compares what 'nova-evac status --instances' shows on a controller with a file that the manual quotes.
+func (w *world) compareStatus(scenario, node string) {
 	w.Helper()
 	answer := w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true})
 	view, err := w.members.View(w.Context())
@@ -25,12 +25,12 @@ func (w *world) prints(night, node string) {
 	shown := status.Table(answer.Hosts, status.Viewer{
 		Terminal: screen.Terminal{Width: 100}, Instances: true, NoQuorum: !view.Quorum, Now: time.Now(),
 	})
-	golden.Compare(w.T, "testdata/nights/"+night+".golden", shown)
+	golden.Compare(w.T, "testdata/status/"+scenario+".golden", shown)
 }
 
-// shows fails the test unless 'nova-evac status' on a controller shows all parts. It is for nights in which chance
-// decides which host takes which instance.
-func (w *world) shows(node string, parts ...string) {
+// requireStatusShows fails the test unless 'nova-evac status' on a controller shows all parts. It is for scenarios in
+// which chance decides which host takes which instance.
+func (w *world) requireStatusShows(node string, parts ...string) {
 	w.Helper()
 	answer := w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true})
 	shown := status.Table(answer.Hosts, status.Viewer{Terminal: screen.Terminal{Width: 100}, Instances: true, Now: time.Now()})
@@ -41,13 +41,13 @@ func (w *world) shows(node string, parts ...string) {
 	}
 }
 
-// claimed waits until a supervisor evacuates compute-1, and returns its name.
-func (w *world) claimed() string {
+// awaitClaim waits until a supervisor evacuates compute-1, and returns its name.
+func (w *world) awaitClaim() string {
 	w.Helper()
-	return w.until("claimed", func(r record.Record) bool { return r.Owner != "" && r.Total > 0 }).Owner
+	return w.awaitRecord("claimed", func(r record.Record) bool { return r.Owner != "" && r.Total > 0 }).Owner
 }
 
-// In each of these nights the first line of the status says whether somebody has to act. The row of
+// In each of these scenarios the first line of the status says whether somebody has to act. The row of
 // the host says what to do.
 func TestTheStatusOfBadNights(t *testing.T) {
 	simple := func(name string, test func(w *world)) {
@@ -62,28 +62,28 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		})
 		w.start("ctl1")
 		w.fence()
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 		time.Sleep(time.Minute)
-		w.prints("too-many-down", "ctl1")
+		w.compareStatus("too-many-down", "ctl1")
 	})
 	simple("maintenance", func(w *world) {
 		w.start("ctl1")
-		w.disarms("compute-1", 2*time.Hour)
+		w.disarm("compute-1", 2*time.Hour)
 		time.Sleep(time.Minute)
 		w.fence()
-		w.until("held", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
+		w.awaitRecord("held", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 		time.Sleep(time.Minute)
-		w.prints("maintenance", "ctl1")
+		w.compareStatus("maintenance", "ctl1")
 	})
 	simple("a takeover", func(w *world) {
 		w.start("ctl1")
 		w.start("ctl2")
 		w.fence()
-		owner := w.claimed()
-		w.dies(owner)
+		owner := w.awaitClaim()
+		w.killController(owner)
 		other := map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner]
-		w.until("taken over", func(r record.Record) bool { return r.Owner == other && r.Total > 0 })
-		w.shows(other, "Nothing to do. Down: ")
+		w.awaitRecord("taken over", func(r record.Record) bool { return r.Owner == other && r.Total > 0 })
+		w.requireStatusShows(other, "Nothing to do. Down: ")
 	})
 	simple("a stuck rebuild", func(w *world) {
 		w.start("ctl1")
@@ -93,9 +93,9 @@ func TestTheStatusOfBadNights(t *testing.T) {
 			w.must(w.cloud.ChangeHost(host, novasim.HostChange{Hang: &hang}))
 		}
 		w.fence()
-		owner := w.claimed()
+		owner := w.awaitClaim()
 		time.Sleep(25 * time.Minute)
-		w.shows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "To retry only those that are dead: nova-evac retry compute-1")
+		w.requireStatusShows(map[string]string{"ctl1": "ctl2", "ctl2": "ctl1"}[owner], "YOU HAVE TO ACT for compute-1.", "To retry only those that are dead: nova-evac retry compute-1")
 	})
 	simple("a full cloud", func(w *world) {
 		full := "No valid host was found. There are not enough hosts available."
@@ -104,53 +104,53 @@ func TestTheStatusOfBadNights(t *testing.T) {
 		}
 		w.start("ctl1")
 		w.fence()
-		w.claimed()
+		w.awaitClaim()
 		time.Sleep(5 * time.Minute)
-		w.shows("ctl1", "YOU HAVE TO ACT for compute-1. Down: 6 instances", "To see which resource is short: nova-evac check")
+		w.requireStatusShows("ctl1", "YOU HAVE TO ACT for compute-1. Down: 6 instances", "To see which resource is short: nova-evac check")
 	})
 	simple("Nova's database away", func(w *world) {
 		w.start("ctl1")
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "freeze"})) // before anything is sent
 		w.fence()
 		time.Sleep(5 * time.Minute)
-		w.prints("nova-away", "ctl1")
+		w.compareStatus("nova-away", "ctl1")
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "thaw"}))
 	})
 	simple("no quorum", func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.claimed()
+		w.awaitClaim()
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		time.Sleep(time.Minute)
-		w.prints("no-quorum", "ctl1")
+		w.compareStatus("no-quorum", "ctl1")
 	})
 	t.Run("an unknown name", func(t *testing.T) {
-		named(t, 1, full, func(w *world) {
+		simulateWithNames(t, 1, fullNames, func(w *world) {
 			w.start("ctl1")
-			w.hook("blade-17", "")
-			w.one("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
+			w.runHook("blade-17", "")
+			w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName && r.Owner == "" })
 			time.Sleep(time.Minute)
-			w.prints("unknown-name", "ctl1")
+			w.compareStatus("unknown-name", "ctl1")
 		})
 	})
 	t.Run("a host that is on again", func(t *testing.T) {
-		powered(t, 20, func(w *world, h *hand) {
-			h.compute = "held"
+		simulateWithPower(t, 20, func(w *world, h *fakePower) {
+			h.computeAtPowerOn = "held"
 			w.start("ctl1")
-			w.must(h.cut("compute-1"))
-			w.claimed()
-			h.set(func() { h.fails = errors.New("the BMC does not answer") })
-			w.backOn()
-			w.waits("could not be fenced again")
+			w.must(h.fenceHost("compute-1"))
+			w.awaitClaim()
+			h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
+			w.powerOnManually()
+			w.awaitText("could not be fenced again")
 			time.Sleep(time.Minute)
-			w.shows("ctl1", "YOU HAVE TO ACT for compute-1.", "DANGER: compute-1 is on again", "nova-evac host --fence compute-1")
+			w.requireStatusShows("ctl1", "YOU HAVE TO ACT for compute-1.", "DANGER: compute-1 is on again", "nova-evac host --fence compute-1")
 		})
 	})
 	t.Run("a dead BMC", func(t *testing.T) {
-		unfenceable(t, 4, func(w *world) {
-			w.loses()
-			w.ends(cluster.Fencing{Failed: true})
-			w.prints("dead-bmc", "ctl1")
+		simulateUnfenceable(t, 4, func(w *world) {
+			w.loseHost()
+			w.endFencing(cluster.Fencing{Failed: true})
+			w.compareStatus("dead-bmc", "ctl1")
 		})
 	})
 }

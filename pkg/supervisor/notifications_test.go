@@ -43,27 +43,27 @@ func TestAnEvacuationWaitsForHostsThatMayHaveDiedToo(t *testing.T) {
 			map[string]cluster.ProbeResult{"compute-2": cluster.Unreachable}, time.Minute, 61 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			powered(t, 5, func(w *world, h *hand) {
-				w.guard, w.members.takes, h.silence = settings.Guard{Share: c.share}, 15*time.Millisecond, 300*time.Millisecond
+			simulateWithPower(t, 5, func(w *world, h *fakePower) {
+				w.guard, w.members.latency, h.probeTimeout = settings.Guard{Share: c.share}, 15*time.Millisecond, 300*time.Millisecond
 				w.start("ctl1")
 				time.Sleep(9 * time.Minute)
-				h.set(func() { h.says = c.says })
-				w.must(h.cut("compute-1"))
+				h.set(func() { h.probeResults = c.says })
+				w.must(h.fenceHost("compute-1"))
 				took := w.firstRequest()
 				if took < c.least || took > c.most {
 					w.Errorf("the first request came after %v", took)
 				}
-				w.saysWhereTheTimeWent(took)
+				w.requireLatencyLogged(took)
 			})
 		})
 	}
 }
 
 func TestAHostIsProbedWhileItsClaimIsWritten(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		h.silence = 300 * time.Millisecond
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		h.probeTimeout = 300 * time.Millisecond
 		w.start("ctl1").delayWrites(400 * time.Millisecond)
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		if took := w.firstRequest(); took > 600*time.Millisecond { // one after the other, they take 800 ms
 			w.Errorf("the first request came after %v", took)
 		}
@@ -71,15 +71,15 @@ func TestAHostIsProbedWhileItsClaimIsWritten(t *testing.T) {
 }
 
 func TestProbesFromBeforeASlowClaimAreRepeated(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
-		h.compute = "held"
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		h.computeAtPowerOn = "held"
 		p := w.start("ctl1")
 		p.delayWrites(2 * time.Second)
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(time.Second)
 		p.delayWrites(0)
-		h.press("compute-1")
-		w.until("on", func(r record.Record) bool { return r.Power != record.PowerOff })
+		h.pressButton("compute-1")
+		w.awaitRecord("on", func(r record.Record) bool { return r.Power != record.PowerOff })
 		if n := w.accepted(); n > 0 {
 			w.Errorf("%d instances are evacuated from a running host", n)
 		}
@@ -87,10 +87,10 @@ func TestProbesFromBeforeASlowClaimAreRepeated(t *testing.T) {
 }
 
 func TestAnEvacuationWaitsForASilentNodeThatNovaCallsOtherwise(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		w.members.set(func(v *cluster.View) { v.Nodes["rack-7"] = cluster.Node{Remote: true, Online: true} })
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		if took := w.firstRequest(); took < time.Minute || took > 61*time.Second {
 			w.Errorf("the first request came after %v", took)
 		}
@@ -98,12 +98,12 @@ func TestAnEvacuationWaitsForASilentNodeThatNovaCallsOtherwise(t *testing.T) {
 }
 
 func TestAnEvacuationDoesNotWaitForAHostOfWhichNovaKnowsThatItIsDown(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		time.Sleep(5 * time.Minute)
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		if took := w.firstRequest(); took > time.Second {
 			w.Errorf("the first request came after %v", took)
 		}
@@ -111,18 +111,18 @@ func TestAnEvacuationDoesNotWaitForAHostOfWhichNovaKnowsThatItIsDown(t *testing.
 }
 
 func TestNoInstanceIsSentToAHostThatDiedAtTheSameTime(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.start("ctl1")
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true, Unclean: true} })
-		w.must(h.cut("compute-1"))
-		w.until("waiting for the other host", func(r record.Record) bool {
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("waiting for the other host", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "Nova would still schedule instances there")
 		})
 		time.Sleep(15 * time.Second)
 		w.must(w.cloud.SetService("compute-2", nova.ServiceChange{ForcedDown: new(true)})) // the hook does
-		w.must(h.cut("compute-2"))
-		w.until("evacuated", func(r record.Record) bool { return r.Phase != record.Fenced && r.Phase != record.Evacuating })
+		w.must(h.fenceHost("compute-2"))
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase != record.Fenced && r.Phase != record.Evacuating })
 		for _, m := range w.cloud.Migrations("compute-1") {
 			if m.Dest != "compute-3" {
 				w.Errorf("instance %s was sent to %q", m.Instance, m.Dest)
@@ -132,26 +132,26 @@ func TestNoInstanceIsSentToAHostThatDiedAtTheSameTime(t *testing.T) {
 }
 
 func TestTheGuardHoldsAHostThatWasFencedBeforeTheOthersWereNoticed(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-		w.must(h.cut("compute-1"))
-		w.until("waiting for the cluster's word", func(r record.Record) bool {
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("waiting for the cluster's word", func(r record.Record) bool {
 			return strings.Contains(r.Status.String(), "more hosts are unreachable")
 		})
 		time.Sleep(10 * time.Second)
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard && r.Owner == "" })
 		if n := w.cloud.Report().MostAccepted; n != 0 {
 			w.Error("it was evacuated all the same")
 		}
 	})
 }
 
-// saysWhereTheTimeWent fails unless the steps in the log add up to the time until the first request. They may lack the
+// requireLatencyLogged fails unless the steps in the log add up to the time until the first request. They may lack the
 // 20 ms that Nova takes to accept it.
-func (w *world) saysWhereTheTimeWent(all time.Duration) {
+func (w *world) requireLatencyLogged(all time.Duration) {
 	w.Helper()
 	time.Sleep(time.Second)
 	sum, lines := time.Duration(0), 0
@@ -172,26 +172,26 @@ func (w *world) saysWhereTheTimeWent(all time.Duration) {
 }
 
 func TestWhoeverOnlyWaitsLeavesTheClusterAlone(t *testing.T) {
-	for name, prepare := range map[string]func(w *world, h *hand){
-		"there are no records": func(*world, *hand) {},
-		"a host is held": func(w *world, h *hand) {
-			w.must(h.cut("compute-1"))
+	for name, prepare := range map[string]func(w *world, h *fakePower){
+		"there are no records": func(*world, *fakePower) {},
+		"a host is held": func(w *world, h *fakePower) {
+			w.must(h.fenceHost("compute-1"))
 			w.must(w.operator().Hold(w.Context(), "compute-1", "an operator"))
-			w.until("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
+			w.awaitRecord("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 		},
-		"the guard holds a host": func(w *world, h *hand) {
+		"the guard holds a host": func(w *world, h *fakePower) {
 			w.guard = settings.Guard{Hosts: 1}
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
-			w.must(h.cut("compute-1"))
+			w.must(h.fenceHost("compute-1"))
 		},
-		"a host is evacuated, and an operator powers it on": func(w *world, h *hand) {
+		"a host is evacuated, and an operator powers it on": func(w *world, h *fakePower) {
 			w.keepOff = true
-			w.must(h.cut("compute-1"))
+			w.must(h.fenceHost("compute-1"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 5, func(w *world, h *hand) {
+			simulateWithPower(t, 5, func(w *world, h *fakePower) {
 				prepare(w, h)
 				p := w.start("ctl1")
 				p.OnClusterEvent(true) // an alert tells of its start
@@ -209,11 +209,11 @@ func TestWhoeverOnlyWaitsLeavesTheClusterAlone(t *testing.T) {
 
 func TestAChangeThatNobodyTellsOfIsFoundAllTheSame(t *testing.T) {
 	simulate(t, 5, func(w *world) {
-		w.deaf = true
+		w.noNotifications = true
 		w.start("ctl1")
 		time.Sleep(time.Second)
 		w.fence()
-		w.evacuated(5)
+		w.awaitEvacuated(5)
 	})
 }
 
@@ -228,10 +228,10 @@ func TestTheNextOwnerTakesOverAtOnce(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 60, func(w *world) {
-				w.members.takes = 15 * time.Millisecond
+				w.members.latency = 15 * time.Millisecond
 				w.start("ctl1")
 				w.fence()
-				w.owned()
+				w.awaitOwner()
 				p := w.start("ctl2")
 				p.OnClusterEvent(true)
 				time.Sleep(20 * time.Second)
@@ -241,7 +241,7 @@ func TestTheNextOwnerTakesOverAtOnce(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				p.OnClusterEvent(true)
 				time.Sleep(c.late)
-				w.dies("ctl1")
+				w.killController("ctl1")
 				for died := time.Now(); w.record().Owner != "ctl2"; time.Sleep(time.Millisecond) {
 					if time.Since(died) > c.most {
 						w.Fatalf("nobody has taken over within %v", c.most)
@@ -256,12 +256,12 @@ func TestAControllerThatDiesWithoutAnAlertIsFollowed(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
 		w.fence()
-		w.owned()
+		w.awaitOwner()
 		p := w.start("ctl2")
 		p.OnClusterEvent(true)
 		time.Sleep(5 * time.Second)
-		w.dies("ctl1")
-		w.until("taken over", func(r record.Record) bool { return r.Owner == "ctl2" })
-		w.evacuated(20)
+		w.killController("ctl1")
+		w.awaitRecord("taken over", func(r record.Record) bool { return r.Owner == "ctl2" })
+		w.awaitEvacuated(20)
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// runs fails the test unless an instance runs.
-func (w *world) runs(id string) {
+// requireRunning fails the test unless an instance runs.
+func (w *world) requireRunning(id string) {
 	w.Helper()
 	for _, i := range w.cloud.State().Instances {
 		if i.ID == id && i.Condition != "running" {
@@ -23,9 +23,9 @@ func (w *world) runs(id string) {
 }
 
 // There are three compute hosts, and a server group of three with the policy anti-affinity. No other host takes the
-// third member. So it runs at home again, when the other instances have moved.
+// third member. So it runs on compute-1 again, when the other instances have moved.
 func TestWhatNoOtherHostTakesGoesHome(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		var ids []string
 		for _, host := range []string{"compute-1", "compute-2", "compute-3"} {
 			id, err := w.cloud.AddInstances(novasim.Batch{Host: host, Name: "etcd", Group: "etcd"})
@@ -35,16 +35,16 @@ func TestWhatNoOtherHostTakesGoesHome(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		died := time.Now()
-		w.must(h.cut("compute-1"))
-		r := w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
+		w.must(h.fenceHost("compute-1"))
+		r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		if r.Done != 5 || r.Skipped != 1 || !strings.Contains(r.Status.String(), "No other host accepts ") {
 			w.Errorf("%s", r.Encode())
 		}
-		w.letIn()
+		w.awaitReturn()
 		if took := time.Since(died); took > 10*time.Minute {
 			w.Errorf("it took %v", took)
 		}
-		w.runs(ids[0])
+		w.requireRunning(ids[0])
 		if r := w.cloud.Report(); r.Running != 8 || len(r.Breaches) > 0 {
 			w.Errorf("%+v", r)
 		}
@@ -53,7 +53,7 @@ func TestWhatNoOtherHostTakesGoesHome(t *testing.T) {
 
 // If nova-evac may not power the host on, it tries again until another host has room.
 func TestWhatNoHostTakesIsTriedAgainWhereItsHostStaysOff(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.keepOff = true
 		one := 3
 		for _, host := range []string{"compute-2", "compute-3"} {
@@ -62,44 +62,44 @@ func TestWhatNoHostTakesIsTriedAgainWhereItsHostStaysOff(t *testing.T) {
 		_, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2", Count: 2})
 		w.must(err)
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
+		w.must(h.fenceHost("compute-1"))
 		time.Sleep(time.Hour)
 		any := 0
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Capacity: &any}))
-		w.until("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 0 })
-		w.poweredOn(0)
+		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 0 })
+		w.requirePoweredOn(0)
 	})
 }
 
 // The guard holds a host that has died, and an operator lets it in. Only nova-evac starts its instances, because
 // resume_guests_state_on_host_boot is off by default.
 func TestAnAdmittedHostRunsWhatItHad(t *testing.T) {
-	powered(t, 5, func(w *world, h *hand) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		resume := false
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume}))
 		w.guard = settings.Guard{Hosts: 1}
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		time.Sleep(5 * time.Minute)
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		time.Sleep(10 * time.Minute)
 		for _, i := range w.cloud.State().Instances {
-			w.runs(i.ID)
+			w.requireRunning(i.ID)
 		}
 	})
 }
 
-// The instances that were sent arrive elsewhere, and the others run at home.
+// The instances that were sent arrive elsewhere, and the others run on compute-1.
 func TestAHostIsAdmittedInTheMiddleOfItsEvacuation(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
 		w.start("ctl1")
-		w.must(h.cut("compute-1"))
-		w.until("some under way", func(r record.Record) bool { return w.accepted() > 2 })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("some under way", func(r record.Record) bool { return w.accepted() > 2 })
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		for _, i := range w.cloud.State().Instances {
-			w.runs(i.ID)
+			w.requireRunning(i.ID)
 		}
 		if left := w.cloud.Report().Evacuated; left == 0 || left == 20 {
 			w.Errorf("%d instances have left", left)
@@ -107,10 +107,10 @@ func TestAHostIsAdmittedInTheMiddleOfItsEvacuation(t *testing.T) {
 	})
 }
 
-// Under admit the engine leaves all instances on the host. The operator resumes just before its last look.
+// Under admit the engine leaves all instances on the host. The operator resumes just before its last poll.
 func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
-	powered(t, 3, func(w *world, h *hand) {
-		w.must(h.cut("compute-1"))
+	simulateWithPower(t, 3, func(w *world, h *fakePower) {
+		w.must(h.fenceHost("compute-1"))
 		wish := func(wish record.OperatorRequest) {
 			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
 				return r.WithRequest(wish, time.Now()), true
@@ -119,9 +119,9 @@ func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 		}
 		wish(record.RequestAdmit)
 		w.onForceDown = func() { wish("") }
-		w.deaf = true
+		w.noNotifications = true
 		w.start("ctl1")
-		w.evacuated(3)
+		w.awaitEvacuated(3)
 	})
 }
 
@@ -130,16 +130,16 @@ func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 func TestWhatComesToAnEvacuatedHostIsEvacuatedToo(t *testing.T) {
 	for name, keepOff := range map[string]bool{"the host is powered on": false, "the host stays off": true} {
 		t.Run(name, func(t *testing.T) {
-			powered(t, 2, func(w *world, h *hand) {
+			simulateWithPower(t, 2, func(w *world, h *fakePower) {
 				ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2", Name: "moved"})
 				w.must(err)
 				w.keepOff = keepOff
 				w.start("ctl1")
 				w.must(w.cloud.LiveMigrate(ids[0], "compute-1", "req-operator"))
 				time.Sleep(11 * time.Second)
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(time.Hour)
-				w.runs(ids[0])
+				w.requireRunning(ids[0])
 			})
 		})
 	}
@@ -147,16 +147,16 @@ func TestWhatComesToAnEvacuatedHostIsEvacuatedToo(t *testing.T) {
 
 // stonith_admin returns minutes after the host is off and recorded.
 func TestASecondFencingThatReturnsLateHoldsNothingUp(t *testing.T) {
-	powered(t, 20, func(w *world, h *hand) {
-		h.late, h.compute = 4*time.Minute, "held"
+	simulateWithPower(t, 20, func(w *world, h *fakePower) {
+		h.offReturnDelay, h.computeAtPowerOn = 4*time.Minute, "held"
 		w.start("ctl1")
 		w.start("ctl2")
-		w.must(h.cut("compute-1"))
-		w.until("some under way", func(r record.Record) bool { return w.accepted() > 2 })
-		h.press("compute-1")
-		w.until("fenced again", func(r record.Record) bool { return r.Gen == 2 })
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("some under way", func(r record.Record) bool { return w.accepted() > 2 })
+		h.pressButton("compute-1")
+		w.awaitRecord("fenced again", func(r record.Record) bool { return r.Gen == 2 })
 		again, sent := time.Now(), w.accepted()
-		w.until("more sent", func(record.Record) bool { return w.accepted() > sent })
+		w.awaitRecord("more sent", func(record.Record) bool { return w.accepted() > sent })
 		if time.Since(again) > time.Minute {
 			w.Errorf("the next instance was sent after %v", time.Since(again))
 		}
@@ -169,15 +169,15 @@ func TestASecondFencingThatReturnsLateHoldsNothingUp(t *testing.T) {
 func TestAServiceThatSomebodyDisablesIsNoSignOfLife(t *testing.T) {
 	for _, after := range []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
-			powered(t, 4, func(w *world, h *hand) {
+			simulateWithPower(t, 4, func(w *world, h *fakePower) {
 				w.keepOff, w.delay = true, 15*time.Minute // Nova is told nothing before
 				w.start("ctl1")
-				w.must(h.cut("compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				time.Sleep(after)
 				disabled, reason := "disabled", "it is dead"
 				w.must(w.cloud.SetService("compute-1", nova.ServiceChange{Status: &disabled, DisabledReason: &reason}))
 				time.Sleep(15 * time.Minute)
-				w.evacuated(4)
+				w.awaitEvacuated(4)
 				if s := w.service(); !s.ForcedDown || s.OperatorReason() != reason {
 					w.Errorf("%+v", s)
 				}
