@@ -48,7 +48,8 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 		s.needLook, s.starting = s.needLook+h.Arrivals.NeedsLook, s.starting+h.Arrivals.Starting
 		if h.Phase == Unprotected {
 			s.atRisk = append(s.atRisk, name)
-			s.unknown = s.unknown || h.Cause == NovaUnavailable || h.Cause == Unknown
+			// Without nova-compute, a reboot that this controller has missed leaves no trace.
+			s.unknown = s.unknown || h.Cause == NovaUnavailable || h.Cause == Unknown || h.Cause == ComputeDown
 			continue
 		}
 		if h.Phase == Verifying {

@@ -26,6 +26,7 @@ func TestHeadline(t *testing.T) {
 		"it is overdue":                  {host(record.Evacuated, skipped, 21*time.Minute, moving), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"it is overdue without a text":   {host(record.Returning, skipped, time.Hour, record.Status{}), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"nothing is down":                {host(record.Evacuated, moved, time.Hour, moving), "Nothing to do. No instances are down."},
+		"its nova-compute is down":       {Host{Host: "h", Phase: Unprotected, Cause: ComputeDown}.WithStatus(window), "WARNING for h."},
 		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below for how long."},
 		"a window, and nothing has died": {host(Disarmed, record.Counts{}, time.Hour, window), "Nothing to do. No instances are down."},
 		"nobody has counted":             {host(record.Returning, record.Counts{}, 0, moving), "Nothing to do."},
