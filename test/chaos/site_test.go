@@ -321,16 +321,20 @@ func (s *site) processes() (all []*siteProcess) {
 
 // watchStatus checks on every controller that status has each guest that has been down for unlistedLimit.
 func (s *site) watchStatus() {
-	downSince := map[string]time.Time{}
+	// An instance may run and fail again between two checks. Each loss of power begins another outage.
+	type outage struct {
+		instance  string
+		lostPower time.Time
+	}
+	downSince := map[outage]time.Time{}
 	for !s.ended.Load() {
 		time.Sleep(30*time.Second + 53*time.Nanosecond)
-		since := map[string]time.Time{}
+		since := map[outage]time.Time{}
 		for _, i := range s.downInstances() {
-			if since[i.ID] = downSince[i.ID]; since[i.ID].IsZero() {
-				since[i.ID] = time.Now()
-			}
+			o := outage{i.ID, i.Down}
+			since[o] = cmp.Or(downSince[o], time.Now())
 			for _, p := range s.processes() {
-				if time.Since(since[i.ID]) >= unlistedLimit && time.Since(p.began) >= namingTime && !s.ended.Load() {
+				if time.Since(since[o]) >= unlistedLimit && time.Since(p.began) >= namingTime && !s.ended.Load() {
 					s.checkListed(p, i)
 				}
 			}
