@@ -127,7 +127,7 @@ func TestNoCommandOfAnOperatorsBeginsWithoutQuorum(t *testing.T) {
 		commands.do = func() error { return errors.New("exit status 1") }
 		w.start("ctl1")
 		w.fence()
-		w.awaitRecord("told why", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(exit status 1)") })
+		w.awaitReason(record.ReasonCommand)
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		time.Sleep(time.Minute)
 		before := len(commands.calls)

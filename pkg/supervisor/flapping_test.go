@@ -29,7 +29,7 @@ func TestAHostThatIsFencedAgainAndAgainWaitsForAnOperator(t *testing.T) {
 			w.must(err)
 		}
 		dies(2 * time.Hour) // the time of the fencing counts, not that of the boot
-		r := w.awaitRecord("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "(flapping)") })
+		r := w.awaitReason(record.ReasonAwaitingAdmit)
 		if want := "compute-1 was fenced 3 times within 1h (flapping)."; !strings.HasPrefix(r.Status.String(), want) {
 			w.Errorf("it waits for %s", r.Status)
 		}

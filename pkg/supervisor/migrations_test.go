@@ -130,7 +130,7 @@ func TestAHostStaysOffWhileAUsersMessageWaitsForIt(t *testing.T) {
 				w.must(ask(w.cloud, id))
 				time.Sleep(5 * time.Second)
 				w.must(h.fenceHost("compute-1"))
-				r := w.awaitText("is queued for compute-1")
+				r := w.awaitReason(record.ReasonQueuedRPC)
 				for _, text := range []string{"for a user's '" + name + "' of instance " + id,
 					"rabbitmqctl purge_queue compute.compute-1", "nova-evac admit compute-1"} {
 					if !strings.Contains(r.Status.String(), text) {
@@ -156,12 +156,12 @@ func TestAUsersMessageIsFoundAlsoIfItsInstanceLeavesAfterTheFirstLook(t *testing
 		w.must(w.cloud.Stop(id, "req-user"))
 		w.must(h.fenceHost("compute-1"))
 		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
-		w.awaitText("could not be powered on")
+		w.awaitReason(record.ReasonPowerOn)
 		w.must(w.cloud.SetTags(id))
 		_, _, err := cib.Modify(w.Context(), w.records, "compute-1",
 			func(r cib.Stored, _ bool) (record.Record, bool) { return r.Reopened(time.Now()), true })
 		w.must(err)
-		w.awaitText("is queued for compute-1")
+		w.awaitReason(record.ReasonQueuedRPC)
 	})
 }
 

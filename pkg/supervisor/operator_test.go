@@ -51,7 +51,7 @@ var states = []struct {
 		w.manualReturn = true
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
-		w.awaitRecord("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
+		w.awaitReason(record.ReasonAwaitingAdmit)
 	}},
 }
 

@@ -293,7 +293,13 @@ func (w *world) requirePoweredOn(times int) {
 	}
 }
 
-// awaitText waits until the record says that the host waits for this.
+// awaitReason waits until the record's status has a reason.
+func (w *world) awaitReason(reason record.Reason) record.Record {
+	w.Helper()
+	return w.awaitRecord("waiting for: "+string(reason), func(r record.Record) bool { return r.Status.Reason == reason })
+}
+
+// awaitText waits until the record's status has a text. It is for messages that share their reason with others.
 func (w *world) awaitText(what string) record.Record {
 	w.Helper()
 	return w.awaitRecord("waiting for: "+what, func(r record.Record) bool { return strings.Contains(r.Status.String(), what) })
@@ -372,7 +378,7 @@ func TestAHostStaysOffWhereAnOperatorIsToPowerItOn(t *testing.T) {
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
 		w.awaitEvacuated(5)
-		w.awaitText("nova-evac does not power hosts on (power_on=never)")
+		w.awaitReason(record.ReasonPowerOn)
 		time.Sleep(time.Hour)
 		if r := w.record(); r.Phase != record.Evacuated || len(h.callTimes()) > 0 {
 			w.Errorf("%s", r.Encode())
@@ -390,7 +396,7 @@ func TestNothingIsPoweredOnInMaintenanceMode(t *testing.T) {
 		w.awaitOwner()
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.awaitEvacuated(12)
-		w.awaitText("It is powered on when the cluster leaves maintenance mode")
+		w.awaitReason(record.ReasonMaintenance)
 		time.Sleep(time.Hour)
 		if n := len(h.callTimes()); n > 0 {
 			w.Errorf("powered on %d times", n)
@@ -516,7 +522,7 @@ func TestAHostThatIsKeptOffIsPoweredOnToBeAdmitted(t *testing.T) {
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
 		w.awaitEvacuated(5)
-		w.awaitText("power_on=never")
+		w.awaitReason(record.ReasonPowerOn)
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		w.awaitReturn()
 		w.requirePoweredOn(1)
@@ -532,7 +538,7 @@ func TestAHostThatIsAdmittedBeforeItsNovaComputeHasStartedComesByItself(t *testi
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
 		w.awaitEvacuated(5)
-		w.awaitText("power_on=never")
+		w.awaitReason(record.ReasonPowerOn)
 		w.requireAdmitRefused("its nova-compute is not running")
 		w.requirePoweredOn(1)
 		w.awaitText("its nova-compute is not running")

@@ -110,7 +110,7 @@ func TestWhatIsLeftRunsAgainOnAHostThatAnOperatorLetsIn(t *testing.T) {
 		w.fence()
 		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated && r.Skipped == 2 })
 		w.bootHost()
-		w.awaitRecord("waiting for an operator", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit") })
+		w.awaitReason(record.ReasonAwaitingAdmit)
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		time.Sleep(time.Second)
 		for _, i := range w.cloud.State().Instances {

@@ -116,7 +116,7 @@ func TestAHostThatWasOnTooEarlyHasToBeRestarted(t *testing.T) {
 		w.bootHost() // Nova marks open evacuations as completed, and later as done
 		w.awaitEvacuated(12)
 		w.awaitRecord("saying what to do", func(r record.Record) bool {
-			return r.Phase == record.Returning && strings.Contains(r.Status.String(), "Restart nova-compute on the host.")
+			return r.Phase == record.Returning && r.Status.Reason == record.ReasonEvacuationsOpen
 		})
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
@@ -161,7 +161,7 @@ func TestAnOperatorCanHaveTheLastWordOnAReturn(t *testing.T) {
 		w.fence()
 		w.awaitEvacuated(5)
 		w.bootHost()
-		w.awaitRecord("ready", func(r record.Record) bool { return strings.Contains(r.Status.String(), "nova-evac admit compute-1") })
+		w.awaitReason(record.ReasonAwaitingAdmit)
 		w.must(w.operator().Admit(w.Context(), "compute-1"))
 		w.awaitReturn()
 		if s := w.service(); !s.Up || !s.Enabled {
@@ -219,7 +219,7 @@ func TestAnEvacuationBeginsWhenItsDelayIsOver(t *testing.T) {
 		w.start("ctl1")
 		w.fence()
 		fenced := time.Now()
-		w.awaitRecord("waiting", func(r record.Record) bool { return strings.Contains(r.Status.String(), "evacuate_delay") })
+		w.awaitReason(record.ReasonDelay)
 		// The next owner waits for the rest of the delay, and then until no request of the dead owner can take effect.
 		w.running["ctl1"].kill()
 		w.killController("ctl1")
@@ -321,9 +321,7 @@ func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 		w.members.set(func(v *cluster.View) { v.Maintenance = true })
 		w.start("ctl1")
 		w.fence()
-		w.awaitRecord("held", func(r record.Record) bool {
-			return strings.HasPrefix(r.Status.String(), "The cluster is in maintenance mode")
-		})
+		w.awaitReason(record.ReasonMaintenance)
 		w.members.set(func(v *cluster.View) { v.Maintenance = false })
 		w.awaitOwner()
 		w.members.set(func(v *cluster.View) { v.Maintenance = true }) // an evacuation that is in progress goes on
