@@ -101,8 +101,10 @@ func Classify(f Facts) Account {
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
 		case protected:
-			a.Census.Protected++
-			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
+			if !h.disarmed { // it would not be evacuated, and status has an entry that says so
+				a.Census.Protected++
+				a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
+			}
 		case pending, awaited:
 			a.Census.Pending = append(a.Census.Pending, h.novaName())
 		case inMaintenance:

@@ -7,7 +7,7 @@ import (
 
 // Census accounts for the compute hosts of the cluster that have no entry of their own.
 type Census struct {
-	// Hosts is the number of all compute hosts. Protected counts those that are proven to be fine.
+	// Hosts is the number of all compute hosts. Protected counts those that are proven to be fine, and not disarmed.
 	Hosts     int `json:"hosts"`
 	Protected int `json:"protected"`
 	// Names and ProtectedNames list the hosts that those two count.

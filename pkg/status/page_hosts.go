@@ -41,7 +41,7 @@ func (p Page) hostGroups() []hostGroup {
 			groups[at].Hosts = append(groups[at].Hosts, link)
 		}
 	}
-	// An entry overrides the census, which may be older and does not count a maintenance window against a host.
+	// An entry overrides the census, which may be older.
 	var entries []Host
 	allDisarmed := false
 	for _, h := range p.Hosts {
@@ -57,7 +57,7 @@ func (p Page) hostGroups() []hostGroup {
 		listed[name] = len(Named(entries, name)) > 0 // perhaps under another spelling
 	}
 	if allDisarmed {
-		add(capitalized(string(Disarmed)), warning, p.Census.ProtectedNames...)
+		add(capitalized(string(Disarmed)), warning, p.Census.Names...)
 	}
 	add("Protected", good, p.Census.ProtectedNames...)
 	add("Being checked", neutral, p.Census.Pending...)

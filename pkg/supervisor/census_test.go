@@ -414,6 +414,18 @@ func TestSurvey(t *testing.T) {
 	})
 }
 
+func TestAccountCountsNoDisarmedHostAsProtected(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.must(s.records.Disarm(s.Context(), record.Disarmed{Host: "compute-1"}))
+		s.start("ctl1")
+		time.Sleep(time.Minute)
+		census := s.running["ctl1"].Handle(s.Context(), control.Request{Op: control.OpStatus}).Census
+		if want := []string{"compute-2", "compute-3"}; !slices.Equal(census.ProtectedNames, want) || census.Protected != 2 {
+			s.Errorf("%+v, want %q to be protected", census, want)
+		}
+	})
+}
+
 func TestAccountIgnoresALostProbe(t *testing.T) {
 	newSite(t, func(s *site) {
 		s.supervise()
