@@ -63,9 +63,11 @@ const (
 )
 
 // showInventories gives a host the memory for as many instances as the scheduler finds room
-// for there.
+// for there. A host without a limit is as many times as large as its instances need, so that it is never overcommitted.
 func (s *Server) showInventories(_ *request, service novasim.Service) (any, error) {
-	memory := int64(hostMemory)
+	perHost := (hostMemory - reservedMemory) / flavorNeeds()["MEMORY_MB"] // memory is the scarcest resource
+	size := int64(1 + max(len(s.cloud.AllocatedOn(service.Host))-1, 0)/perHost)
+	memory := size * hostMemory
 	if service.Capacity > 0 {
 		memory = int64(reservedMemory + service.Capacity*flavorNeeds()["MEMORY_MB"])
 	}
@@ -73,9 +75,9 @@ func (s *Server) showInventories(_ *request, service novasim.Service) (any, erro
 		return nova.Inventory{Total: total, Reserved: reserved, Ratio: ratio, MinUnit: 1, MaxUnit: total, Step: 1}
 	}
 	return object{"inventories": map[string]nova.Inventory{
-		"VCPU":      inventory(hostCPUs, 0, cpuRatio),
+		"VCPU":      inventory(size*hostCPUs, 0, cpuRatio),
 		"MEMORY_MB": inventory(memory, reservedMemory, 1),
-		"DISK_GB":   inventory(hostDisk, 0, 1),
+		"DISK_GB":   inventory(size*hostDisk, 0, 1),
 	}}, nil
 }
 
