@@ -7,9 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -73,7 +75,7 @@ func listUntil[T row](
 		if size, smaller := c.pageSizes.Load(address); smaller {
 			r.query.Set("limit", size.(string))
 		}
-		resp, err := c.fields(ctx, r)
+		resp, err := c.do(ctx, r)
 		if size, _ := strconv.Atoi(r.query.Get("limit")); size > 1 && isTooLong(err) {
 			// Request smaller pages. Users can attach up to 0.8 MB to one instance, for example 128 metadata items.
 			c.pageSizes.Store(address, strconv.Itoa(size/10))
@@ -89,18 +91,20 @@ func listUntil[T row](
 		if err != nil {
 			return nil, err
 		}
-		page, err := items[T](resp[name])
+		page, links, err := decodePage[T](resp, name)
 		if err != nil {
-			return nil, badResponse(r.op, c.clean(err.Error()))
+			_, notJSON := c.parse(r.op, resp) // it names a proxy's page
+			return nil, cmp.Or[error](notJSON, badResponse(r.op, c.clean(err.Error())))
 		}
 		before := len(all)
+		all = slices.Grow(all, len(page))
 		for _, one := range page {
-			if !known[one.id()] {
-				known[one.id()] = true
+			if id := one.id(); !known[id] {
+				known[id] = true
 				all = append(all, one)
 			}
 		}
-		next := nextPage(resp[name+"_links"])
+		next := nextPage(links)
 		switch {
 		case r.query.Has("offset") && len(page) > 0: // such a list has no links
 			r.query.Set("offset", strconv.Itoa(len(all)))
@@ -162,25 +166,56 @@ func decode[T any](c *Client, op string, resp []byte, name string) (one T, err e
 	return one, nil
 }
 
+// decodePage decodes the list under the key name of a response body, and returns its links too. It reads the body only
+// once, because lists are most of a supervisor's work. It fails unless the body is one complete object with that list.
+func decodePage[T row](body []byte, name string) (page []T, links json.RawMessage, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	if start, err := decoder.Token(); err != nil || start != json.Delim('{') {
+		return nil, nil, errNoList
+	}
+	found := false
+	for decoder.More() {
+		key, err := decoder.Token()
+		switch {
+		case err != nil:
+		case key == name:
+			found = true
+			page, err = items[T](decoder)
+		case key == name+"_links":
+			err = decoder.Decode(&links)
+		default:
+			err = decoder.Decode(new(json.RawMessage))
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	end, _ := decoder.Token()
+	if _, err := decoder.Token(); end != json.Delim('}') || !errors.Is(err, io.EOF) || !found {
+		return nil, nil, errNoList
+	}
+	return page, links, nil
+}
+
 // items decodes the rows of a list. It fails at the first incomplete row, so a long list of empty rows consumes no
 // memory.
-func items[T row](list json.RawMessage) ([]T, error) {
-	decoder := json.NewDecoder(bytes.NewReader(list))
+func items[T row](decoder *json.Decoder) ([]T, error) {
 	if start, err := decoder.Token(); err != nil || start != json.Delim('[') {
 		return nil, errNoList
 	}
 	var all []T
 	for decoder.More() {
-		var one T
-		if err := decoder.Decode(&one); err != nil {
+		all = append(all, *new(T))
+		one := &all[len(all)-1]
+		if err := decoder.Decode(one); err != nil {
 			return nil, err
 		}
-		if one.id() == "" {
+		if (*one).id() == "" {
 			return nil, errLacking
 		}
-		all = append(all, one)
 	}
-	return all, nil
+	_, err := decoder.Token() // the end of the list
+	return all, err
 }
 
 // isTooLong reports whether a response exceeded its size limit.
@@ -196,8 +231,8 @@ func (t *timestamp) UnmarshalJSON(raw []byte) error {
 	if string(raw) == "null" {
 		return nil
 	}
-	var text string
-	if err := json.Unmarshal(raw, &text); err != nil {
+	text, err := unquote(raw)
+	if err != nil {
 		return err
 	}
 	for _, layout := range []string{"2006-01-02T15:04:05", time.RFC3339, time.DateTime} {
@@ -207,6 +242,15 @@ func (t *timestamp) UnmarshalJSON(raw []byte) error {
 		}
 	}
 	return fmt.Errorf("%q is not a time", text)
+}
+
+// unquote decodes a valid JSON value that has to be a string, without scanning a plain one again.
+func unquote(raw []byte) (text string, err error) {
+	if len(raw) > 1 && raw[0] == '"' && !bytes.ContainsRune(raw, '\\') {
+		return string(raw[1 : len(raw)-1]), nil
+	}
+	err = json.Unmarshal(raw, &text)
+	return text, err
 }
 
 // optionalString is a string field that a policy may remove from the response.
