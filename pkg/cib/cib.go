@@ -60,9 +60,9 @@ var (
 
 // Find returns the record stored under exactly the name host, and whether there is one.
 func Find(records []Stored, host string) (Stored, bool) {
-	for _, s := range records {
-		if s.Host == host {
-			return s, true
+	for n := range records {
+		if records[n].Host == host {
+			return records[n], true
 		}
 	}
 	return Stored{}, false
@@ -216,6 +216,8 @@ func remove(ctx context.Context, store bulkStore, old Stored) error {
 }
 
 func stored(host, value string) Stored {
+	// Both may be parts of the whole store's text, which a record that is kept would otherwise keep in memory.
+	host, value = strings.Clone(host), strings.Clone(value)
 	r, err := record.Parse(host, value)
 	return Stored{Record: r, Err: err, raw: value}
 }

@@ -1,12 +1,14 @@
 package cib
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -65,7 +67,7 @@ func read(path string) ([]Stored, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	var records []Stored
+	records := slices.Grow([]Stored(nil), bytes.Count(data, []byte("phase=")))
 	for line := range strings.FieldsFuncSeq(string(data), func(c rune) bool { return c == '\n' || c == '\r' }) {
 		// Values escape their control characters, so a tab is an editor's.
 		host, value, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(line, "\t", " ")), " ")

@@ -15,6 +15,9 @@ const maxTextLength = 600
 // normalize makes one line of at most maxTextLength characters of any text, also of one that escape has encoded. The
 // line has no double quotes, because crmsh cannot read them back.
 func normalize(text string) string {
+	if isNormal(text) { // as nearly every stored text is, and each read of the records parses them all
+		return text
+	}
 	text = strings.Map(func(c rune) rune {
 		switch {
 		case c == '"':
@@ -27,6 +30,19 @@ func normalize(text string) string {
 		return c
 	}, escaped.ReplaceAllStringFunc(text, unescape))
 	return abridge(strings.Join(strings.Fields(text), " "), maxTextLength)
+}
+
+// isNormal reports whether a text is plain ASCII that normalize would not change.
+func isNormal(text string) bool {
+	previous := byte(' ')
+	for n := range len(text) {
+		c := text[n]
+		if c < ' ' || c > '~' || c == '"' || c == '\\' || c == '%' || c == ' ' && previous == ' ' {
+			return false
+		}
+		previous = c
+	}
+	return previous != ' ' && len(text) <= maxTextLength
 }
 
 // abridge shortens a text to at most limit characters, the last three of which are dots.
