@@ -43,8 +43,16 @@ type hostState struct {
 
 // instanceState is the last observed state of an instance. The event of a queued instance has no name.
 type instanceState struct {
-	Event
+	instanceEvent
 	sent time.Time // when its request was observed; zero if it was not
+}
+
+// instanceEvent has the fields of an Event that describe an instance's state. A large outage has thousands.
+type instanceEvent struct {
+	name                    Name
+	instanceName, dest, why string
+	reason                  record.Reason
+	cause                   evacuate.Reason
 }
 
 // OnRecords emits an event for each change since its last call. records must be all current records.
@@ -177,25 +185,25 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	if !sameFencing(r, h.record) {
 		return // the host was fenced again, and its owner does not know that yet
 	}
-	now := map[string]instanceState{}
+	now := make(map[string]instanceState, len(p.Instances))
 	for _, i := range p.Instances {
-		previous := h.instances[i.ID]
-		current := instanceState{Event{
-			Name: eventOfState[i.State], Instance: i.ID, InstanceName: i.Name, Dest: i.Dest,
-			Reason: p.Why[i.ID].Reason, Why: p.Why[i.ID].Problem,
+		previous, why := h.instances[i.ID], p.Why[i.ID]
+		current := instanceState{instanceEvent{
+			name: eventOfState[i.State], instanceName: i.Name, dest: i.Dest, reason: why.Reason, why: why.Problem,
 		}, previous.sent}
-		if current.Name == Sent {
-			current.Dest = cmp.Or(current.Dest, previous.Dest)
+		if current.name == Sent {
+			current.dest = cmp.Or(current.dest, previous.dest)
 		} else {
-			current.Cause = i.Reason
+			current.cause = i.Reason
 		}
-		if current.Name != "" && current.Event != previous.Event {
-			if current.Name == Sent {
+		if current.name != "" && current.instanceEvent != previous.instanceEvent {
+			if current.name == Sent {
 				current.sent = o.Now()
 			}
-			e := current.Event
+			e := Event{Name: current.name, Instance: i.ID, InstanceName: i.Name, Dest: current.dest,
+				Reason: current.reason, Cause: current.cause, Why: current.why}
 			e.Condition.Urgency = record.NoAction
-			if why := p.Why[i.ID]; !why.IsZero() {
+			if !why.IsZero() {
 				e.Condition.Urgency = why.Urgency
 			}
 			o.emit(r, e)
@@ -204,7 +212,7 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	}
 	for id, previous := range h.instances {
 		if _, present := now[id]; !present {
-			moved := Event{Name: Moved, Instance: id, InstanceName: previous.InstanceName, Dest: previous.Dest}
+			moved := Event{Name: Moved, Instance: id, InstanceName: previous.instanceName, Dest: previous.dest}
 			if !previous.sent.IsZero() {
 				moved.Duration = o.Now().Sub(previous.sent)
 			}
