@@ -17,6 +17,7 @@ func Decide(s Situation, p Policy) Plan {
 	plan.OverdueAfter = s.History.OverdueAfter()
 	verdicts := judgeAll(s, p)
 	giveUp(verdicts, s)
+	plan.Instances = slices.Grow(plan.Instances, len(verdicts))
 	for n, i := range s.History.Instances {
 		verdict := verdicts[n]
 		if s.AdmitRequested && canRunOnSource(verdict, i, s) {

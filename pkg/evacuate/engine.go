@@ -25,6 +25,7 @@ import (
 type Nova interface {
 	// Ready gets a token and Nova's version, so that the next request can be sent immediately.
 	Ready(ctx context.Context) error
+	// Services may return one list to several callers, so none may modify it.
 	Services(ctx context.Context) ([]nova.Service, error)
 	ForceDown(ctx context.Context, service nova.Service, reason string) error
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
@@ -137,7 +138,6 @@ type Engine struct {
 	cloud               rules.CloudFacts
 	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
 	hypervisor          nova.Hypervisor
-	usable              map[string]bool
 	capacitySince       time.Time           // when Run began, or a compute host last became usable
 	obstacles           map[string]Obstacle // by instance; nil before the first check
 	nextObstacleCheck   time.Time

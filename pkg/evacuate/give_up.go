@@ -23,7 +23,7 @@ const (
 
 // judgeAll returns the verdicts on all instances. Whether one should wait for its own host depends on the others.
 func judgeAll(s Situation, p Policy) []Verdict {
-	var all []Verdict
+	all := make([]Verdict, 0, len(s.History.Instances))
 	overdueAfter, staysOff := s.History.OverdueAfter(), false
 	for _, inst := range s.History.Instances {
 		i := judge(inst, s, p)

@@ -48,7 +48,9 @@ func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s 
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
 	for range 2 { // an image may decide whether a rule about aggregates counts
 		e.fetchAggregates(ctx, snapshot.Servers, e.cloud.WithoutAggregates().Of(service))
-		e.fetchImages(ctx, snapshot.Servers, e.cloud.Of(service))
+		if !e.fetchImages(ctx, snapshot.Servers, e.cloud.Of(service)) {
+			break
+		}
 	}
 	e.fetchRootDisks(ctx, snapshot.Servers, e.cloud.Of(service))
 
@@ -61,11 +63,12 @@ func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s 
 	return nil
 }
 
-// fetchImages fetches each image on which a rule's decision depends, once.
-func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
+// fetchImages fetches each image on which a rule's decision depends, once. It reports whether any was missing.
+func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts rules.HostFacts) (missing bool) {
 	var unreachable error
 	for _, s := range servers {
 		if e.Policy.Rules.Of(s, facts).Missing == rules.Image {
+			missing = true
 			e.runQuery(query{imageKey(s.Image), queryImage}, &unreachable, func() error {
 				image, err := e.Nova.Image(ctx, s.Image)
 				if err == nil {
@@ -75,6 +78,7 @@ func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts r
 			})
 		}
 	}
+	return missing
 }
 
 // imageKey returns the key of an image in Situation.QueryErrors.
@@ -106,9 +110,12 @@ const rootDiskConcurrency = 8
 
 // fetchRootDisks queries whether root disks are volumes, for the instances whose decision depends on it.
 func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
-	needed := slices.DeleteFunc(slices.Clone(servers), func(s nova.Server) bool {
-		return e.Policy.Rules.Missing(s, facts) != rules.RootDisk || !e.due(query{rootDiskKey(s.ID), queryRootDisk})
-	})
+	var needed []nova.Server
+	for _, s := range servers {
+		if e.Policy.Rules.Missing(s, facts) == rules.RootDisk && e.due(query{rootDiskKey(s.ID), queryRootDisk}) {
+			needed = append(needed, s)
+		}
+	}
 	onVolume, errs := make([]bool, len(needed)), make([]error, len(needed))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(rootDiskConcurrency)

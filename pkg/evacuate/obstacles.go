@@ -82,11 +82,14 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
 	if began.Before(e.nextObstacleCheck) {
 		return
 	}
-	instances := slices.DeleteFunc(slices.Clone(s.History.Instances), func(inst history.Instance) bool {
+	var instances []history.Instance
+	for _, inst := range s.History.Instances {
 		_, obstructed := e.obstacles[inst.Server.ID]
 		// A rebuild that an earlier owner has requested makes its own volumes busy.
-		return !obstructed && !inst.Failed && (!first || inst.InProgress)
-	})
+		if obstructed || inst.Failed || first && !inst.InProgress {
+			instances = append(instances, inst)
+		}
+	}
 	check := e.checkObstacles(ctx, instances)
 	if check.errs[nova.Placement] != nil {
 		e.placementFailedAt = e.Now()

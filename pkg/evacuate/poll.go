@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -28,6 +29,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	e.noteHeartbeats(service)
 	e.sharedHeartbeat.Store(int32(e.heartbeat))
 	e.addClusterFacts(&snapshot)
+	capacityGrew := moreCapacity(e.services, snapshot.Services)
 	e.services = snapshot.Services
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
@@ -44,7 +46,7 @@ func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
 	e.queryArrivals(ctx, s)
 	e.noteOrphans(s)
 	s.Attempts = UpdateAttempts(s, e.Policy)
-	if e.moreCapacity(snapshot.Services) {
+	if capacityGrew {
 		e.capacitySince = e.Now()
 		for id, a := range s.Attempts {
 			a.NotBefore = time.Time{} // the new host may take it now
@@ -342,16 +344,10 @@ func (e *Engine) queryErrors() (errs map[string]error, timedOut map[string]bool)
 	return errs, timedOut
 }
 
-// moreCapacity reports whether a compute host has become usable since the last poll.
-func (e *Engine) moreCapacity(services []nova.Service) bool {
-	now, more := map[string]bool{}, false
-	for _, s := range services {
-		if history.Usable(s) {
-			now[s.Host] = true
-			more = more || !e.usable[s.Host]
-		}
-	}
-	more = more && e.usable != nil
-	e.usable = now
-	return more
+// moreCapacity reports whether a compute host has become usable between two polls. before is nil at the first poll.
+func moreCapacity(before, now []nova.Service) bool {
+	previous := history.IndexServices(before)
+	return before != nil && slices.ContainsFunc(now, func(s nova.Service) bool {
+		return history.Usable(s) && !history.Usable(previous.Of(s.Host))
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -35,6 +36,7 @@ func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time
 	if err != nil {
 		return nil, err
 	}
+	snapshot.Services = slices.Clone(snapshot.Services)
 	for i := range snapshot.Services {
 		if s := &snapshot.Services[i]; s.Host == host {
 			if s.Partial {

@@ -219,7 +219,7 @@ func isTaskConflict(fault string) bool {
 
 // guestState classifies the guest that an evacuation may have left behind.
 func (r *reader) guestState(e Evacuation) GuestState {
-	service, listed := r.services[e.Dest]
+	service, listed := r.services.Find(e.Dest)
 	switch {
 	case !listed:
 		return GuestDead

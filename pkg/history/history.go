@@ -7,8 +7,8 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -189,34 +189,50 @@ func (c RebuildEvents) unfinished() bool { return !c.Started.IsZero() && !c.Fini
 // Read interprets a snapshot and returns the evacuation state of its host.
 func Read(snapshot Snapshot) History {
 	r := newReader(snapshot)
-	h := History{Host: snapshot.Host, Service: r.services[snapshot.Host], Began: snapshot.Began, Intact: true,
-		onHost: map[string]bool{}, reader: r}
+	h := History{Host: snapshot.Host, Service: r.services.Of(snapshot.Host), Began: snapshot.Began, Intact: true,
+		onHost: make(map[string]bool, len(snapshot.Servers)), reader: r}
 	h.HeartbeatAfterFencing = !h.Service.ForcedDown && !h.Service.Partial && r.fenced.CertainlyBeforeBy(minRebootTime, Stamp(h.Service.Updated)) &&
 		(r.fenced.proven || h.Service.Up)
-	for _, server := range snapshot.Servers {
-		i := r.instance(server)
-		if snapshot.Tier != nil {
-			i.Tier = snapshot.Tier(server)
-		}
-		h.Instances, h.Intact, h.onHost[server.ID] = append(h.Instances, i), h.Intact && !i.NeedsInspection, true
+	h.Instances = slices.Grow(h.Instances, len(snapshot.Servers))
+	for _, next := range snapshot.inOrder() {
+		i := r.instance(*next.server)
+		i.Tier = next.tier
+		h.Instances, h.Intact, h.onHost[i.Server.ID] = append(h.Instances, i), h.Intact && !i.NeedsInspection, true
 	}
-	slices.SortFunc(h.Instances, func(a, b Instance) int {
-		return cmp.Or(cmp.Compare(a.Tier, b.Tier), cmp.Compare(a.Server.ID, b.Server.ID))
-	})
 	h.count(r)
 	return h
 }
 
+type tieredServer struct {
+	tier   int
+	server *nova.Server
+}
+
+// inOrder returns the servers in the order of History.Instances, which are too large to be sorted themselves.
+func (s Snapshot) inOrder() []tieredServer {
+	all := make([]tieredServer, len(s.Servers))
+	for n := range all {
+		all[n].server = &s.Servers[n]
+		if s.Tier != nil {
+			all[n].tier = s.Tier(s.Servers[n])
+		}
+	}
+	slices.SortFunc(all, func(a, b tieredServer) int {
+		return cmp.Or(cmp.Compare(a.tier, b.tier), strings.Compare(a.server.ID, b.server.ID))
+	})
+	return all
+}
+
 // count sets the host-wide fields that derive from the evacuation records.
 func (h *History) count(r *reader) {
-	moved, unfinalized := map[string]bool{}, map[string]bool{}
+	moved, unfinalized := make(map[string]bool, len(r.byInstance)), map[string]bool{}
 	for _, e := range r.evacuations {
 		id := e.Instance
 		h.Intact = h.Intact && !(e.Source == r.Host && e.destroysGuestOnStart())
 		h.EvacuationStarted = h.EvacuationStarted || r.sinceFencing(e)
 		if r.sinceFencing(e) && !h.onHost[id] && !e.unsuccessful() {
 			moved[id] = true
-			if e.Status == nova.StatusPreMigrating && r.services[e.Dest].Up {
+			if e.Status == nova.StatusPreMigrating && r.services.Of(e.Dest).Up {
 				unfinalized[id] = true
 			}
 			if e.Updated.After(h.LastArrival) {
@@ -225,17 +241,17 @@ func (h *History) count(r *reader) {
 		}
 	}
 	h.MovedCount, h.UnfinalizedCount = len(moved), len(unfinalized)
-	for _, id := range slices.Sorted(maps.Keys(r.byInstance)) {
-		if !h.onHost[id] && r.movedOnRetry(r.byInstance[id]) {
+	for id, evacuations := range r.byInstance {
+		if r.movedOnRetry(evacuations) && !h.onHost[id] {
 			h.MovedOnRetry = append(h.MovedOnRetry, id)
 		}
 	}
+	slices.Sort(h.MovedOnRetry)
 }
 
 // ServiceOf returns the nova-compute of a host, if Nova lists one.
 func (h History) ServiceOf(host string) (nova.Service, bool) {
-	s, listed := h.reader.services[host]
-	return s, listed
+	return h.reader.services.Find(host)
 }
 
 // ServiceOf returns the nova-compute of a host, if it is among services.

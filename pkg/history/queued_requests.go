@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -90,7 +89,7 @@ func (r *reader) queued(e Evacuation) bool {
 func (r *reader) diedSince(e Evacuation) bool {
 	for _, hosts := range []map[string]bool{r.KeptOff, r.QueueDeletable} {
 		for host, is := range hosts {
-			fenced, known := r.Clock.fencedBy(r.services[host].DisabledReason)
+			fenced, known := r.Clock.fencedBy(r.services.Of(host).DisabledReason)
 			if is && host != r.Host && cmp.Or(e.Dest, host) == host && !(known && fenced.CertainlyBefore(e.Created)) {
 				return true
 			}
@@ -106,7 +105,7 @@ func (r *reader) queueTimeout(host string) time.Duration {
 		return keptOffTimeout
 	case r.PoweredOn[host]:
 		return timing.MaxBoot
-	case r.dead(host) && !r.services[host].Updated.IsZero() && r.recentlyHeard(host):
+	case r.dead(host) && !r.services.Of(host).Updated.IsZero() && r.recentlyHeard(host):
 		return timing.MaxBoot // for a host of another cluster, only its heartbeats show whether it is powered on
 	}
 	return redeliveryTimeout
@@ -118,7 +117,7 @@ func (r *reader) bootingTarget(i Instance) string {
 	for _, e := range i.Evacuations {
 		since, on := r.PoweredOnSince[e.Target]
 		queued := e.Source == r.Host && e.Status == nova.StatusAccepted && !e.begun() && !r.dropped(e)
-		if queued && on && r.Now.Sub(since) < timing.MaxBoot && r.services[e.Target].OutOfService() {
+		if queued && on && r.Now.Sub(since) < timing.MaxBoot && r.services.Of(e.Target).OutOfService() {
 			return e.Target
 		}
 	}
@@ -156,11 +155,11 @@ func (r *reader) staleRequestOn(i Instance) string {
 
 // bootingHost returns a fenced host that is powered on and not yet in service, other than the host and except. It
 // returns "" if there is none.
-func (r *reader) bootingHost(except string) string {
-	for _, host := range slices.Sorted(maps.Keys(r.PoweredOn)) {
-		if r.PoweredOn[host] && r.services[host].OutOfService() && host != r.Host && host != except {
-			return host
+func (r *reader) bootingHost(except string) (first string) {
+	for host, on := range r.PoweredOn {
+		if on && host != r.Host && host != except && (first == "" || host < first) && r.services.Of(host).OutOfService() {
+			first = host
 		}
 	}
-	return ""
+	return first
 }

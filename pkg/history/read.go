@@ -14,7 +14,7 @@ type reader struct {
 	Snapshot
 	began, now  Time
 	fenced      FencingTime
-	services    map[string]nova.Service
+	services    ServiceIndex
 	evacuations []Evacuation
 	byInstance  map[string][]Evacuation
 	anyDead     bool // another host is dead, so destinations matter
@@ -23,12 +23,13 @@ type reader struct {
 // newReader indexes a snapshot and converts its times to Nova's clock, so that later code sees no controller time.
 func newReader(snapshot Snapshot) *reader {
 	r := &reader{Snapshot: snapshot, began: snapshot.Clock.Time(snapshot.Began), now: snapshot.Clock.Time(snapshot.Now), fenced: snapshot.Fenced,
-		services: map[string]nova.Service{}, byInstance: map[string][]Evacuation{}}
-	for _, s := range snapshot.Services {
-		r.services[s.Host] = s
-		r.anyDead = r.anyDead || s.Host != snapshot.Host && s.ForcedDown
-	}
-	for _, m := range snapshot.records() {
+		services: IndexServices(snapshot.Services)}
+	r.anyDead = slices.ContainsFunc(snapshot.Services, func(s nova.Service) bool {
+		return s.ForcedDown && s.Host != snapshot.Host
+	})
+	records := snapshot.records()
+	r.evacuations = make([]Evacuation, 0, len(records))
+	for _, m := range records {
 		e := Evacuation{Migration: m, Created: Stamp(m.Created), Updated: Stamp(m.Updated)}
 		e.BeforeFencing = e.Created.Before(r.fenced.Earliest())
 		if events, fetched := snapshot.Events[m.ID]; fetched {
@@ -36,21 +37,43 @@ func newReader(snapshot Snapshot) *reader {
 				Host: events.Host, Failed: events.Failed, Failure: events.Failure, Err: events.Err}
 		}
 		r.evacuations = append(r.evacuations, e)
-		r.byInstance[m.Instance] = append(r.byInstance[m.Instance], e)
 	}
+	r.byInstance = groupByInstance(r.evacuations)
 	return r
+}
+
+// groupByInstance returns copies of the evacuations by instance, in their order. The groups share one array, because a
+// large host has thousands at every poll.
+func groupByInstance(evacuations []Evacuation) map[string][]Evacuation {
+	counts := make(map[string]int, len(evacuations))
+	for n := range evacuations {
+		counts[evacuations[n].Instance]++
+	}
+	groups, free := make(map[string][]Evacuation, len(counts)), make([]Evacuation, len(evacuations))
+	for n := range evacuations {
+		id := evacuations[n].Instance
+		group, known := groups[id]
+		if !known {
+			group, free = free[:0:counts[id]], free[counts[id]:]
+		}
+		groups[id] = append(group, evacuations[n])
+	}
+	return groups
 }
 
 // records returns all evacuation records of the snapshot, without duplicates.
 func (s Snapshot) records() []nova.Migration {
-	all, known := s.Evacuations, map[int]bool{}
+	if len(s.AllRecords) == 0 {
+		return s.Evacuations
+	}
+	all, known := slices.Clone(s.Evacuations), make(map[int]bool, len(s.Evacuations))
 	for _, m := range all {
 		known[m.ID] = true
 	}
 	for _, more := range s.AllRecords {
 		for _, m := range more {
 			if !known[m.ID] {
-				known[m.ID], all = true, append(slices.Clip(all), m)
+				known[m.ID], all = true, append(all, m)
 			}
 		}
 	}
@@ -111,6 +134,9 @@ func (r *reader) last(evacuations []Evacuation) *Evacuation {
 
 // movedOnRetry reports whether an instance belongs to History.MovedOnRetry.
 func (r *reader) movedOnRetry(evacuations []Evacuation) bool {
+	if len(evacuations) < 2 {
+		return false
+	}
 	recent, last := 0, Evacuation{}
 	for _, e := range evacuations {
 		if !r.fenced.recent(e) {
@@ -213,7 +239,7 @@ func (r *reader) setBeforeEnd(set Time, e Evacuation) bool {
 	case e.unsuccessful():
 		return set.Before(e.Updated)
 	case e.Outcome == DestinationDead:
-		return set.Before(Stamp(r.services[e.Target].Updated))
+		return set.Before(Stamp(r.services.Of(e.Target).Updated))
 	}
 	return false
 }
@@ -277,7 +303,7 @@ func (r *reader) outcome(e Evacuation, i Instance) Outcome {
 // this evacuation's events must have been fetched after the later one was claimed.
 func (r *reader) messageLost(e Evacuation) bool {
 	sent := e.Events.Sent
-	return !e.begun() && !sent.IsZero() && r.now.Sub(sent) >= redeliveryTimeout && r.services[e.Target].Up &&
+	return !e.begun() && !sent.IsZero() && r.now.Sub(sent) >= redeliveryTimeout && r.services.Of(e.Target).Up &&
 		slices.ContainsFunc(r.evacuations, func(later Evacuation) bool {
 			return later.Instance != e.Instance && startedBetween(later, e.Target, sent, e.Events.FetchedAt)
 		})
@@ -348,11 +374,11 @@ func (r *reader) outcomeWithoutDestination(e Evacuation, i nova.Server) Outcome 
 // startedAfterFencing reports whether a forced-down destination started an evacuation after its own fencing. It was
 // powered on, and its nova-compute found the queued message and is processing it (seen on Nova 26.2).
 func (r *reader) startedAfterFencing(e Evacuation) bool {
-	fenced, known := r.Clock.fencedBy(r.services[e.Dest].DisabledReason)
+	fenced, known := r.Clock.fencedBy(r.services.Of(e.Dest).DisabledReason)
 	if !known {
 		// Another disabled_reason has replaced the fencing time. A host that is on consumes its queue before its first
 		// heartbeat. One that an operator had nova-evac forget has no record, so only its heartbeats show that it is on.
-		forgotten := r.services[e.Dest].DisabledReason == nova.DisownedReason
+		forgotten := r.services.Of(e.Dest).DisabledReason == nova.DisownedReason
 		return r.PoweredOn[e.Dest] && e.begun() || forgotten && r.recentlyHeard(e.Dest)
 	}
 	started := e.Updated
@@ -382,7 +408,7 @@ func (r *reader) startedAfterFencing(e Evacuation) bool {
 // recentlyHeard reports whether a host's nova-compute may still be running: no other service's last heartbeat is more
 // than timing.DownDetection newer than its own. Heartbeats advance updated_at even while a service is forced down.
 func (r *reader) recentlyHeard(host string) bool {
-	last := Stamp(r.services[host].Updated)
+	last := Stamp(r.services.Of(host).Updated)
 	for _, other := range r.Services {
 		if Stamp(other.Updated).Sub(last) > timing.DownDetection {
 			return false
@@ -423,13 +449,13 @@ func (r *reader) allocatedOnDeadHosts(e Evacuation) bool {
 // given time. An instance keeps its allocation on its previous host until nova-compute runs there again, and a host
 // that was already dead cannot be the destination.
 func (r *reader) staleAllocation(host string, accepted Time) bool {
-	return r.dead(host) && Stamp(r.services[host].Updated).Before(accepted.Add(-timing.DownDetection))
+	return r.dead(host) && Stamp(r.services.Of(host).Updated).Before(accepted.Add(-timing.DownDetection))
 }
 
 // dead reports whether a host is forced down and not known to be possibly running. Nova then assumes that the host is
 // off, and so does this package. A host that is merely unreachable may still be rebuilding instances.
 func (r *reader) dead(host string) bool {
-	return host != "" && r.services[host].ForcedDown && !r.MaybeRunning[host]
+	return host != "" && r.services.Of(host).ForcedDown && !r.MaybeRunning[host]
 }
 
 // arrivedAfterFencing reports whether e brought its instance to the host after the host was fenced: the host was

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -20,29 +21,29 @@ type WriteTracker struct {
 	// NoneSince is a time after which no write has been seen.
 	NoneSince time.Time
 
-	began time.Time            // when the last poll began
-	beats map[string]time.Time // updated_at of each nova-compute at that poll, by host
+	polled   bool
+	began    time.Time      // when the last poll began
+	services []nova.Service // as that poll listed them
 }
 
 // StalledFor returns how long the polls have shown no write.
 func (w *WriteTracker) StalledFor() time.Duration { return w.began.Sub(w.NoneSince) }
 
-// Observe records the services listed by a poll that started at began.
+// Observe records the services listed by a poll that started at began. It keeps the list, which must not change.
 func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
-	if w.beats == nil {
+	if !w.polled {
 		w.NoneSince = began
 	}
-	beats := map[string]time.Time{}
-	for _, s := range services {
-		if s.Partial {
-			continue // Nova has no details for a cell whose database is unavailable
-		}
-		beats[s.Host] = s.Updated
-		if before, known := w.beats[s.Host]; known && !before.Equal(s.Updated) {
-			w.Since, w.NoneSince = w.began, began
-		}
+	previous := IndexServices(w.services)
+	written := func(s nova.Service) bool {
+		before, known := previous.Find(s.Host)
+		// Nova has no details for a cell whose database is unavailable.
+		return known && !before.Partial && !s.Partial && !before.Updated.Equal(s.Updated)
 	}
-	w.began, w.beats = began, beats
+	if slices.ContainsFunc(services, written) {
+		w.Since, w.NoneSince = w.began, began
+	}
+	w.polled, w.began, w.services = true, began, services
 }
 
 // InFlightWindow is the period in which unconfirmed requests may still take effect: one whose response was lost, or any

@@ -103,17 +103,18 @@ type Directory struct {
 	Clock history.Clock
 
 	domain string
-	// byShort indexes the services by lower-case short name. Names that match each other have the same key.
-	byShort map[string][]nova.Service
+	// byShort has the positions in Services, by lower-case short name. Names that match each other have the same key.
+	byShort map[string][]int
 }
 
 // NewDirectory returns a Directory of the given services. domain is the DNS domain of Nova's host names, for
 // clusters whose node names have none.
 func NewDirectory(services []nova.Service, domain string, clock history.Clock) Directory {
-	c := Directory{Services: Distinct(services), Clock: clock, domain: domain, byShort: map[string][]nova.Service{}}
-	for _, s := range c.Services {
-		key := strings.ToLower(Short(s.Host))
-		c.byShort[key] = append(c.byShort[key], s)
+	c := Directory{Services: Distinct(services), Clock: clock, domain: domain}
+	c.byShort = make(map[string][]int, len(c.Services))
+	for n := range c.Services {
+		key := strings.ToLower(Short(c.Services[n].Host))
+		c.byShort[key] = append(c.byShort[key], n)
 	}
 	return c
 }
@@ -129,9 +130,12 @@ func (c Directory) Of(r record.Record) Match {
 	if r.NameConfirmed && (m.State == Stale || m.State == Unique) {
 		m.State, m.LongDown = Unique, false
 	}
+	if r.Node == "" {
+		return m
+	}
 	for _, s := range m.Candidates {
 		marker, ours := record.ParseMarker(s.DisabledReason)
-		if ours && s.ForcedDown && r.Node != "" && marker.Node == r.Node && marker.SameFencing(r.NovaMarker()) {
+		if ours && s.ForcedDown && marker.Node == r.Node && marker.SameFencing(r.NovaMarker()) {
 			m.State, m.Service, m.LongDown = Unique, s, false
 			break
 		}
@@ -144,8 +148,8 @@ func (c Directory) Of(r record.Record) Match {
 func (c Directory) Fenced(name string, at time.Time) Match {
 	m := Match{Name: name, all: c.Services}
 	rankOf := func(s nova.Service) matchRank { return compare(name, s.Host, c.domain) }
-	for _, s := range c.byShort[strings.ToLower(Short(name))] {
-		if rankOf(s) != noMatch {
+	for _, n := range c.byShort[strings.ToLower(Short(name))] {
+		if s := c.Services[n]; rankOf(s) != noMatch {
 			m.Candidates = append(m.Candidates, s)
 		}
 	}
@@ -182,8 +186,11 @@ func (c Directory) longDown(s nova.Service, fenced time.Time) bool {
 }
 
 // Distinct returns one service per host name, preferring the most recently updated. Duplicates arise when a host is
-// moved to another cell and its service remains in the old one.
+// moved to another cell and its service remains in the old one. Without duplicates, the result is services itself.
 func Distinct(services []nova.Service) []nova.Service {
+	if len(history.IndexServices(services)) == len(services) {
+		return services
+	}
 	index := map[string]int{}
 	var distinct []nova.Service
 	for _, s := range services {

@@ -87,7 +87,7 @@ func Hosts(records []cib.Stored) string {
 // ByHost groups records by Nova host name, omitting those without a unique match. A host normally has one record. If
 // it has several, they are in processing order: each waits until the previous one is finished.
 func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
-	byHost := map[string][]cib.Stored{}
+	byHost := make(map[string][]cib.Stored, len(all))
 	for _, r := range all {
 		if m := c.Of(r.Record); m.State == Unique {
 			byHost[m.Service.Host] = append(byHost[m.Service.Host], r)
@@ -97,6 +97,28 @@ func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
 		slices.SortStableFunc(records, func(a, b cib.Stored) int { return cmp.Compare(rank(a), rank(b)) })
 	}
 	return byHost
+}
+
+// HostsWhereAll returns the set of those hosts of ByHost whose records all satisfy a condition.
+func (c Directory) HostsWhereAll(all []cib.Stored, satisfies func(cib.Stored) bool) map[string]bool {
+	hosts := map[string]bool{}
+	var others []int
+	for n, r := range all {
+		if !satisfies(r) {
+			others = append(others, n)
+		} else if m := c.Of(r.Record); m.State == Unique {
+			hosts[m.Service.Host] = true
+		}
+	}
+	for _, n := range others {
+		if len(hosts) == 0 {
+			break
+		}
+		if m := c.Of(all[n].Record); m.State == Unique {
+			delete(hosts, m.Service.Host)
+		}
+	}
+	return hosts
 }
 
 // rank orders the records of one host; the lowest is processed first.

@@ -43,6 +43,7 @@ func instanceRequest[T any](c client, id string, request func(*instance) T) (T, 
 
 // filterMap converts each item, and keeps the results for which convert returns true.
 func filterMap[A, B any](items []A, convert func(A) (B, bool)) (picked []B) {
+	picked = slices.Grow(picked, len(items))
 	for _, item := range items {
 		if seen, ok := convert(item); ok {
 			picked = append(picked, seen)
