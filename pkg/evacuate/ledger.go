@@ -69,7 +69,8 @@ func (l *Ledger) begin() {
 // become free.
 func (l *Ledger) observePlan(plan Plan, s Situation) {
 	before, router := l.slots, newRouter(plan, s)
-	l.slots, l.newest, l.queue, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, nil, false, plan.Slots
+	l.slots, l.newest, l.refused, l.limit = map[string]time.Time{}, map[string]int{}, false, plan.Slots
+	l.queue = make([]Send, 0, plan.Count(Waiting))
 	for id, a := range l.attempts {
 		if a.open() {
 			l.slots[id] = before[id]
@@ -80,7 +81,9 @@ func (l *Ledger) observePlan(plan Plan, s Situation) {
 	}
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		l.newest[i.ID] = inst.NewestRecordID()
+		if len(inst.Evacuations) > 0 {
+			l.newest[i.ID] = inst.NewestRecordID()
+		}
 		_, taken := l.slots[i.ID]
 		switch {
 		case states[i.State].holdsSlot:
@@ -88,6 +91,13 @@ func (l *Ledger) observePlan(plan Plan, s Situation) {
 		case i.State != Waiting, taken, !plan.hasTurn(i), !plan.MaySend:
 		case l.firstAttempt(i) && !mayHaveBeenStopped(inst) && !inst.MayBeStoppedByCrash() && inst.Queries(history.Submit).IsZero():
 			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, inst))
+		}
+	}
+	// Slot polls cannot time rebuilds that end together. Without a queue there are none, and the end is noticed late.
+	ended := slices.Sorted(maps.Keys(before))
+	if len(l.queue) > 0 && !slices.ContainsFunc(ended, s.History.HasInstance) {
+		for _, id := range ended {
+			l.noteDuration(before[id], s.History.Began)
 		}
 	}
 }
@@ -105,10 +115,15 @@ func (l *Ledger) observeRebuilding(rebuilding []string, at time.Time) {
 		if a, tried := l.attempts[id]; slices.Contains(rebuilding, id) || tried && (a.newerThan(at) || a.open()) {
 			continue
 		}
-		if sent := l.slots[id]; !sent.IsZero() {
-			l.typicalDuration += (at.Sub(sent) - l.typicalDuration) / 8
-		}
+		l.noteDuration(l.slots[id], at)
 		delete(l.slots, id)
+	}
+}
+
+// noteDuration adds to typicalDuration that an instance has released its slot. sent is as in slots.
+func (l *Ledger) noteDuration(sent, released time.Time) {
+	if !sent.IsZero() {
+		l.typicalDuration += (released.Sub(sent) - l.typicalDuration) / 8
 	}
 }
 

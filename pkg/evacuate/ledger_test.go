@@ -112,3 +112,26 @@ func TestWhatCameShortlyBeforeMayHaveBeenStopped(t *testing.T) {
 		t.Errorf("the glances may send %v", l.queue)
 	}
 }
+
+func TestLedgerTimesRebuildsThatEndTogether(t *testing.T) {
+	for name, c := range map[string]struct {
+		remaining []string
+		timed     bool
+	}{
+		"all have moved":              {[]string{"c", "d", "e"}, true},
+		"a slot poll can time others": {[]string{"b", "c", "d", "e"}, false},
+		"no slot poll is needed":      {[]string{"c"}, false},
+	} {
+		l := NewLedger(policy)
+		l.slots = map[string]time.Time{"a": t0.Add(-time.Minute), "b": t0.Add(-time.Minute)}
+		situation := newScene(func(s *scene) {
+			s.ForcedDownConfirmed, s.Snapshot.Servers = true, nil
+			for _, id := range c.remaining {
+				s.Snapshot.Servers = append(s.Snapshot.Servers, server(id))
+			}
+		}).situation()
+		if l.observePlan(Decide(situation, policy), situation); (l.typicalDuration > 0) != c.timed {
+			t.Errorf("%s: a rebuild typically takes %v", name, l.typicalDuration)
+		}
+	}
+}

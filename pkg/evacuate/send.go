@@ -147,7 +147,7 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 		return delay
 	}
 	interval := max(min(e.Ledger.typicalDuration/12, delay*5), minSlotPollInterval, e.PollInterval()/2)
-	due := e.Now().Add(max(delay, slotPollsPerSnapshot*interval))
+	earliest, due := e.Now().Add(delay), e.Now().Add(max(delay, slotPollsPerSnapshot*interval))
 	for sleep := interval; e.Ledger.more(); {
 		if remaining := due.Sub(e.Now()); remaining < sleep {
 			return max(remaining, 0)
@@ -158,8 +158,12 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 		began := e.Now()
 		rebuilding, err := e.Nova.Rebuilding(ctx, e.Host)
 		sleep = max(interval, slotPollBackoffFactor*e.Now().Sub(began))
-		if err != nil || len(rebuilding) == 0 && len(e.Ledger.slots) > 0 {
-			break // defer to the full poll: the list is also empty if Nova's database has lost a query
+		if err != nil {
+			break
+		}
+		if len(rebuilding) == 0 && len(e.Ledger.slots) > 0 {
+			// Only the full poll frees the slots: the list is also empty if Nova's database has lost a query.
+			return max(earliest.Sub(e.Now()), 0)
 		}
 		e.Ledger.observeRebuilding(rebuilding, began)
 		sent := false

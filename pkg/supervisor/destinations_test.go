@@ -47,7 +47,7 @@ func TestDestinationIsLostDuringAnEvacuation(t *testing.T) {
 }
 
 func TestDestinationDiesWithQueuedRequests(t *testing.T) {
-	const slow, quick = 210 * time.Second, 15 * time.Second
+	const slow, quick = 210 * time.Second, 16 * time.Second
 	for name, c := range map[string]struct {
 		staysOff, keepOff bool
 		fencing           cluster.Fencing
