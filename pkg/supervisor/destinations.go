@@ -1,8 +1,10 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -11,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -59,27 +62,32 @@ func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) 
 
 // lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, and to which Nova's scheduler
 // would still send instances.
-func (s *Supervisor) lostHosts(cloud hostname.Directory) []string {
+func (s *Supervisor) lostHosts(services []nova.Service) []string {
+	// It is called before every request, and usually no loss is recent.
+	cloud := sync.OnceValue(func() hostname.Directory { return s.cloud(services) })
+	now := s.Now()
+	recent := func(since time.Time) bool { return now.Sub(since) < lostHostTimeout }
 	var hosts []string
-	add := func(m hostname.Match, since time.Time) {
-		if m.State == hostname.Unique && history.Usable(m.Service) && s.Now().Sub(since) < lostHostTimeout {
+	add := func(m hostname.Match) {
+		if m.State == hostname.Unique && history.Usable(m.Service) {
 			hosts = append(hosts, m.Service.Host)
 		}
 	}
 	for _, r := range s.cache.all() {
-		if r.Err == nil && r.Power == record.PowerOff {
-			add(cloud.Of(r.Record), s.fencedBy(r.Record))
+		if r.Err == nil && r.Power == record.PowerOff && recent(s.fencedBy(r.Record)) {
+			add(cloud().Of(r.Record))
 		}
 	}
 	view, plugs := s.cluster.last(), s.account().Plugs
 	for node, since := range s.cluster.lostNodes() {
-		m := cloud.Named(node)
-		if plug := plugs[node]; plug != "" {
-			m = cloud.Named(plug)
+		if !recent(since) {
+			continue
 		}
+		m := cloud().Named(cmp.Or(plugs[node], node))
 		// Pacemaker shows even a dead remote node as online while it tries to connect.
-		if back := view.Nodes[node].Live() && cloud.Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated)); !back {
-			add(m, since)
+		heardSince := cloud().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
+		if !view.Nodes[node].Live() || !heardSince {
+			add(m)
 		}
 	}
 	slices.Sort(hosts)
@@ -97,13 +105,7 @@ func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
 // queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
 func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
-	kept := map[string]bool{}
-	for host, records := range cloud.ByHost(s.cache.all()) {
-		kept[host] = !slices.ContainsFunc(records, func(r cib.Stored) bool {
-			return !s.isKeptByPower(r) && !s.isKeptByGate(r)
-		})
-	}
-	return kept
+	return cloud.HostsWhereAll(s.cache.all(), func(r cib.Stored) bool { return s.isKeptByPower(r) || s.isKeptByGate(r) })
 }
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.

@@ -124,7 +124,8 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 	var engine *evacuate.Engine
 	engine = &evacuate.Engine{
 		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.unconfirmed, Fenced: e.fenced,
-		Nova: e.s.Nova, Policy: e.s.policyFor(e.claimed), PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
+		Nova: groupedNova{e.s.Nova, e.s.listSpacing, e.s.Now}, Policy: e.s.policyFor(e.claimed),
+		PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
 		Slots: func(destinations int) int {
 			if forgets {
 				return 0
@@ -144,7 +145,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 			hosts.MaybeRunning[host] = e.neverOff()
 			return hosts
 		},
-		LostHosts:     func(services []nova.Service) []string { return e.s.lostHosts(e.s.cloud(services)) },
+		LostHosts:     e.s.lostHosts,
 		AbandonedUpTo: func() int { return e.stored().AbandonedUpTo },
 		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.stored().Record) }, MachineOff: e.machineOff,
 		AdmitRequested: claimed.Request == record.RequestAdmit,

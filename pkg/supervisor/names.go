@@ -164,8 +164,11 @@ func (e *evacuator) identifyNow() (host string, err error) {
 func (e *evacuator) mergeDuplicates(cloud hostname.Directory, host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, r := range cloud.ByHost(e.s.cache.all())[host] {
-		if r.Host != e.host && r.Power.StrongerThan(e.others[r.Host]) && r.Power.StrongerThan(e.power.power) {
+	for _, r := range e.s.cache.all() {
+		if r.Host == e.host || !r.Power.StrongerThan(e.others[r.Host]) || !r.Power.StrongerThan(e.power.power) {
+			continue
+		}
+		if m := cloud.Of(r.Record); m.State == hostname.Unique && m.Service.Host == host {
 			e.power.power = r.Power
 		}
 	}

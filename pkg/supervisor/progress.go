@@ -18,6 +18,8 @@ const (
 	progressInterval = 5 * time.Second
 	// writeSpacing is how long no record of any host must have changed before progress is written.
 	writeSpacing = 3 * time.Second
+	// fileWriteShare replaces writeSpacing for records in a file, which each write replaces as a whole.
+	fileWriteShare = 250 * time.Millisecond
 	// maxProgressDelay is the time after which changed progress is written regardless, before status calls it overdue.
 	maxProgressDelay = 90 * time.Second
 )
@@ -64,8 +66,8 @@ func isUrgent(old, next record.Record) bool {
 // takeWriteTurn reports whether a host's progress, last written at the given time, may be written now. The hosts under
 // evacuation take turns.
 func (s *Supervisor) takeWriteTurn(written time.Time) bool {
-	if s.Power == nil { // there is no cluster
-		return true
+	if s.Power == nil { // there is no cluster, and no scheduler
+		return s.Now().Sub(written) >= time.Duration(s.claims.count())*fileWriteShare
 	}
 	hosts := 0
 	for _, r := range s.cache.all() {

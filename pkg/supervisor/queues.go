@@ -220,15 +220,11 @@ func (s *Supervisor) hasLostInstances(ctx context.Context, host string) (bool, e
 // deletableQueues returns the value of history.Snapshot.QueueDeletable. It rests on recent probes; deleteQueuesOf checks
 // again.
 func (s *Supervisor) deletableQueues(cloud hostname.Directory) map[string]bool {
-	deletable := map[string]bool{}
 	if s.Broker == nil {
-		return deletable
+		return nil
 	}
-	for host, records := range cloud.ByHost(s.cache.all()) {
-		deletable[host] = !slices.ContainsFunc(records, func(r cib.Stored) bool {
-			off := r.Power == record.PowerOff && s.probes.isOff(r.NodeName(), s.Now())
-			return r.Err != nil || !off && s.probes.gateOf(r.Record, s.Now()) == noGateSeen
-		})
-	}
-	return deletable
+	return cloud.HostsWhereAll(s.cache.all(), func(r cib.Stored) bool {
+		off := r.Power == record.PowerOff && s.probes.isOff(r.NodeName(), s.Now())
+		return r.Err == nil && (off || s.probes.gateOf(r.Record, s.Now()) != noGateSeen)
+	})
 }

@@ -2,10 +2,10 @@ package supervisor
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -85,5 +85,25 @@ func (n sharedNova) Services(ctx context.Context) ([]nova.Service, error) {
 	if err != nil && ctx.Err() != nil {
 		return nil, &nova.Error{Op: "list the compute services", Kind: nova.ErrNotSent, Message: "interrupted"}
 	}
-	return slices.Clone(services), err
+	return services, err
 }
+
+// groupedNova is the Nova of the evacuations' polls. With many claims, each list of services waits for the next of a
+// series of moments, so that many polls share one request. Every caller still gets a list that was begun after its call.
+type groupedNova struct {
+	Nova
+	// spacing returns the time between those moments. With zero, nothing waits.
+	spacing func() time.Duration
+	now     func() time.Time
+}
+
+func (n groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
+	if spacing := n.spacing(); spacing > 0 {
+		loop.Sleep(ctx, spacing-time.Duration(n.now().UnixNano())%spacing)
+	}
+	return n.Nova.Services(ctx)
+}
+
+// listSpacing returns the value of groupedNova.spacing: a small part of the time by which the claims have lengthened
+// the interval between polls.
+func (s *Supervisor) listSpacing() time.Duration { return (s.novaPoll() - pollMin) / 5 }
