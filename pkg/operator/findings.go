@@ -38,7 +38,7 @@ func (o Commands) Dismiss(ctx context.Context, store cib.Verifications, host str
 	findings := 0
 	for _, n := range hostname.Pick(names, host) {
 		findings += all[n].Count(verify.NeedsLook)
-		dismissed = append(dismissed, all[n].Dismiss())
+		dismissed = append(dismissed, all[n].Dismiss().Among(len(all)))
 	}
 	switch {
 	case findings == 0:

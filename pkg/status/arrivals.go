@@ -28,8 +28,8 @@ type Arrivals struct {
 	Findings    []Finding      `json:"findings,omitempty"`
 }
 
-// Finding is an evacuated instance that needs a look. Beyond a host's first 200 findings, only the supervisor that has
-// probed an instance knows its ID, its name and its host.
+// Finding is an evacuated instance that needs a look. The store has room for the details of about 400. Beyond those,
+// only a supervisor that has probed an instance knows its ID, its name and its host.
 type Finding struct {
 	ID   string `json:"id"`
 	Name string `json:"name,omitempty"`

@@ -23,7 +23,7 @@ func (v *Verifier) load(ctx context.Context) error {
 	stored := map[string]verify.Verification{}
 	for _, one := range all {
 		stored[one.Host] = one
-		if before, known := v.stored[one.Host]; !known || before.Encode() != one.Encode() {
+		if before, known := v.stored[one.Host]; !known || !before.Equal(one) {
 			v.storedAt = v.Now()
 			v.tracker.Track(one)
 			v.host(one.Host)
@@ -41,7 +41,7 @@ func (v *Verifier) isCurrent(ctx context.Context) (bool, error) {
 	if err := v.load(ctx); err != nil {
 		return false, err
 	}
-	return maps.EqualFunc(before, v.stored, func(a, b verify.Verification) bool { return a.Encode() == b.Encode() }), nil
+	return maps.EqualFunc(before, v.stored, verify.Verification.Equal), nil
 }
 
 // save stores the verifications that have changed. Only new findings are written immediately: like an evacuation's progress,
@@ -49,10 +49,13 @@ func (v *Verifier) isCurrent(ctx context.Context) (bool, error) {
 func (v *Verifier) save(ctx context.Context) error {
 	var changed []verify.Verification
 	urgent, now := false, v.Now()
-	for _, ours := range v.tracker.All() {
+	all := v.tracker.All()
+	for _, ours := range all {
+		ours = ours.Among(len(all))
 		theirs, isStored := v.stored[ours.Host]
 		needed := isStored || ours.Open() || len(ours.Results) > 0 && v.hosts[ours.Host].stage.recorded
-		if needed && ours.Encode() != theirs.Encode() && v.turns.IsOurTurn(ours.Host, theirs.Encode(), now) {
+		outdated := needed && (ours.Adds(theirs) || v.mustShrink(theirs, len(all)))
+		if outdated && v.turns.IsOurTurn(ours.Host, theirs.Encode(), now) {
 			changed = append(changed, ours)
 			urgent = urgent || ours.Count(verify.NeedsLook) > theirs.Count(verify.NeedsLook)
 		}
@@ -76,7 +79,16 @@ func (v *Verifier) save(ctx context.Context) error {
 	if err := v.Store.PutVerifications(ctx, changed); err != nil {
 		return err
 	}
+	for _, one := range changed {
+		v.hosts[one.Host].savedAmong = len(all)
+	}
 	return v.load(ctx) // before the next poll, whose results the stored ones must not replace
+}
+
+// mustShrink reports whether a stored verification has to make room for those of other hosts. It is shrunk once for
+// each number of hosts, because a supervisor of an older version would restore it every time.
+func (v *Verifier) mustShrink(stored verify.Verification, hosts int) bool {
+	return v.hosts[stored.Host].savedAmong != hosts && stored.ExceedsShare(hosts)
 }
 
 // finish forgets the hosts that have returned to service and have no open result. It returns those of them whose

@@ -97,6 +97,8 @@ type verifiedHost struct {
 	active bool
 	// seen is when the host was first seen, or last had a record. polled is the time of its last poll.
 	seen, polled time.Time
+	// savedAmong is how many hosts were being verified when this supervisor last stored the host's results.
+	savedAmong int
 }
 
 // evacuationStage changes whenever instances may have arrived without an owner being at work any longer.

@@ -99,6 +99,13 @@ type Result struct {
 	SilentAt, AliveAt time.Time
 }
 
+// equal compares two results, with their times in whole seconds.
+func (r Result) equal(other Result) bool {
+	sameTimes := r.SilentAt.Unix() == other.SilentAt.Unix() && r.AliveAt.Unix() == other.AliveAt.Unix()
+	r.SilentAt, r.AliveAt = other.SilentAt, other.AliveAt
+	return sameTimes && r == other
+}
+
 // Verification holds the results for the instances that were evacuated from one host. It is stored beside the host's
 // record, and outlives it while any result is open.
 type Verification struct {
@@ -108,6 +115,15 @@ type Verification struct {
 	Since time.Time
 	// Results are ordered by Evacuation. They are shared between copies, and must not be modified.
 	Results []Result
+
+	hosts int // see Among
+	size  int // of the value that it was parsed from
+}
+
+// Equal reports whether two verifications have the same host, time and results.
+func (v Verification) Equal(other Verification) bool {
+	return v.Host == other.Host && v.Source == other.Source && v.Since.Equal(other.Since) &&
+		slices.EqualFunc(v.Results, other.Results, Result.equal)
 }
 
 // Count returns how many instances are in a state.
@@ -204,6 +220,9 @@ func (v Verification) Merge(stored Verification) Verification {
 
 // with returns the verification with results added or replaced.
 func (v Verification) with(results []Result) Verification {
+	if len(results) == 0 {
+		return v
+	}
 	all := slices.Concat(results, v.Results)
 	slices.SortStableFunc(all, func(a, b Result) int { return a.Evacuation - b.Evacuation })
 	v.Results = slices.CompactFunc(all, func(a, b Result) bool { return a.Evacuation == b.Evacuation })
