@@ -94,19 +94,24 @@ func (t *Tracker) All() []Verification {
 }
 
 // Poll lists the evacuations of hosts that are followed, and probes their open instances. An instance is left alone for
-// delay after it was first seen, which gives another supervisor the first turn. Poll returns the error for each host
-// whose evacuations could not be listed.
+// delay after it was first seen, which gives another supervisor the first turn, and for longer while Nova is saturated.
+// Poll returns the error for each host whose evacuations could not be listed.
 func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration) map[string]error {
 	arrivals, errs := make([]map[int]string, len(hosts)), make([]error, len(hosts))
+	saturated := make([]bool, len(hosts))
 	var group errgroup.Group
 	group.SetLimit(Concurrency)
 	for n, host := range hosts {
 		group.Go(func() error {
-			arrivals[n], errs[n] = t.arrivals(ctx, t.hosts[host].Verification)
+			arrivals[n], saturated[n], errs[n] = t.arrivals(ctx, t.hosts[host].Verification)
 			return nil
 		})
 	}
 	_ = group.Wait() // errs has the errors
+	var yield time.Duration
+	if slices.Contains(saturated, true) {
+		yield = t.yieldTime()
+	}
 	failed := map[string]error{}
 	due := make([][]Result, len(hosts))
 	var instances, hung []string
@@ -117,7 +122,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 		} else {
 			h.reconcile(arrivals[n])
 		}
-		due[n] = h.due(t.Now(), delay)
+		due[n] = h.due(t.Now(), delay, yield)
 		for _, r := range due[n] {
 			switch {
 			case errs[n] != nil:
@@ -146,9 +151,11 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 	return failed
 }
 
-// arrivals returns the instances that have left a host within Retention, by the ID of one evacuation each.
-func (t *Tracker) arrivals(ctx context.Context, v Verification) (map[int]string, error) {
-	since := t.novaTime(t.Now()).Add(-Retention)
+// arrivals returns the instances that have left a host within Retention, by the ID of one evacuation each. It also
+// reports whether the evacuations show that Nova is saturated.
+func (t *Tracker) arrivals(ctx context.Context, v Verification) (arrivals map[int]string, saturated bool, err error) {
+	began := t.Now()
+	since := t.novaTime(began).Add(-Retention)
 	if since.Before(v.Since) {
 		since = v.Since
 	}
@@ -161,11 +168,11 @@ func (t *Tracker) arrivals(ctx context.Context, v Verification) (map[int]string,
 			chosen[m.Instance] = m
 		}
 	}
-	arrivals := map[int]string{}
+	arrivals = map[int]string{}
 	for instance, m := range chosen {
 		arrivals[m.ID] = instance
 	}
-	return arrivals, err
+	return arrivals, isSaturated(evacuations, t.Now().Sub(began), t.novaTime(began)), err
 }
 
 // preference ranks an instance's evacuations, and is 0 for one that has not succeeded. When a host returns, its
@@ -207,8 +214,9 @@ func (h *trackedHost) reconcile(arrivals map[int]string) {
 	h.Verification = h.with(changed)
 }
 
-// due returns the results whose instances have to be probed now.
-func (h *trackedHost) due(now time.Time, delay time.Duration) []Result {
+// due returns the results whose instances have to be probed now. None is until delay after it was first seen. A first
+// probe also waits until yield after that moment.
+func (h *trackedHost) due(now time.Time, delay, yield time.Duration) []Result {
 	var due []Result
 	for _, r := range h.Results {
 		if !r.State.Open() {
@@ -219,6 +227,9 @@ func (h *trackedHost) due(now time.Time, delay time.Duration) []Result {
 			h.timers[r.Evacuation] = &timers{seen: now}
 		}
 		times := h.timers[r.Evacuation]
+		if r.State == Starting && times.probed.IsZero() && now.Sub(times.seen) < yield {
+			continue
+		}
 		if now.Sub(times.seen) >= delay && (r.State == Starting || now.Sub(times.probed) >= RecheckInterval-PollInterval) {
 			times.probed = now
 			due = append(due, r)
