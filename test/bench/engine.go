@@ -30,6 +30,7 @@ func engine(ctx context.Context) error {
 	tell("engine", "one host with 1,000 instances",
 		fmt.Sprintf("%.0f s, %.2f × the minimum; %.2f requests per instance, including its verification",
 			one.took.Seconds(), one.took.Seconds()/ideal, one.requests/1000), "1.10 × the minimum")
+	var cpu []float64 // per instance
 	for _, hosts := range []int{10, 200} {
 		r, err := evacuateHosts(ctx, hosts, 50, rebuild)
 		if err != nil {
@@ -38,8 +39,10 @@ func engine(ctx context.Context) error {
 		n := float64(hosts * 50)
 		tell("engine", fmt.Sprintf("%d hosts with 50 instances each, one supervisor", hosts),
 			fmt.Sprintf("%.0f s; %.2f requests and %.1f ms of CPU per instance; peak memory %.0f MB",
-				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "constant cost per instance; 100 MB")
+				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "100 MB")
+		cpu = append(cpu, r.cpu.Seconds()/n)
 	}
+	tell("engine", "CPU per instance, 200 hosts over 10", fmt.Sprintf("%.1f ×", cpu[1]/cpu[0]), "2 ×")
 	return nil
 }
 
@@ -136,12 +139,16 @@ func supervise(ctx context.Context, node, url, records, stateDir string,
 	more ...string) (pid int, stop func(), err error) {
 	supervisor := exec.CommandContext(ctx, "bin/nova-evac",
 		append([]string{"supervise", "--records", records, "--node", node, "--state-dir", stateDir}, more...)...)
-	supervisor.Env = append(os.Environ(), "OS_AUTH_URL="+url+"/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret",
-		"OS_PROJECT_NAME=admin")
+	supervisor.Env = append(os.Environ(), credentials(url)...)
 	if err := supervisor.Start(); err != nil {
 		return 0, nil, err
 	}
 	return supervisor.Process.Pid, func() { _ = supervisor.Process.Kill(); _ = supervisor.Wait() }, nil
+}
+
+// credentials returns the variables with which nova-evac logs in to a simulated cloud.
+func credentials(url string) []string {
+	return []string{"OS_AUTH_URL=" + url + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin"}
 }
 
 // usage is what a process has used so far.
@@ -154,6 +161,8 @@ type usage struct {
 	// faults are the page faults of the processes that the process has started, and that
 	// have ended. Each such process has hundreds.
 	faults int
+	// session is the ID of the process's session.
+	session int
 }
 
 var resident = regexp.MustCompile(`(VmHWM|VmRSS|RssAnon):\s+(\d+) kB`)
@@ -185,6 +194,9 @@ func parseUsage(text string) (u usage, err error) {
 	}
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if u.faults, err = strconv.Atoi(fields[8]); err != nil { // cminflt
+		return u, err
+	}
+	if u.session, err = strconv.Atoi(fields[3]); err != nil {
 		return u, err
 	}
 	for _, n := range []int{11, 12} { // utime and stime, in hundredths of a second

@@ -30,7 +30,7 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "supervisors", "disaster", "cluster", "rack", "nova", "rehearsal"}
+var order = []string{"agents", "engine", "scale", "supervisors", "disaster", "cluster", "rack", "nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -39,7 +39,7 @@ func main() {
 	fmt.Printf("%d CPUs, %s\n\n", runtime.NumCPU(), runtime.Version())
 	update := flag.Bool("update", false, "write the results into "+page)
 	flag.Parse()
-	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine,
+	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine, "scale": scale,
 		"supervisors": supervisors, "disaster": disaster,
 		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": rehearsal}
 	chosen := flag.Args()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -43,9 +44,10 @@ type way struct {
 }
 
 // taken is what one run took: until half of the guests and until all of them were back, and how many
-// requests nova-api has answered meanwhile. Those of the verification are counted apart.
+// requests nova-api has answered meanwhile. Those of the verification are counted apart. cpu is the CPU time of the
+// whole cloud until all guests were back.
 type taken struct {
-	half, all                      time.Duration
+	half, all, cpu                 time.Duration
 	requests, diagnostics, lookups int
 }
 
@@ -91,7 +93,8 @@ func realNova(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", w.name, err)
 			}
 			w.took = append(w.took, took)
-			fmt.Printf("    round %d, %s: all back after %.1f s, half after %.1f s\n", round+1, w.name, took.all.Seconds(), took.half.Seconds())
+			fmt.Printf("    round %d, %s: all back after %.1f s, half after %.1f s, %.1f s of CPU\n", round+1, w.name,
+				took.all.Seconds(), took.half.Seconds(), took.cpu.Seconds())
 		}
 	}
 	for _, w := range ways {
@@ -121,8 +124,9 @@ func (w *way) compared(to *way) string {
 	for _, t := range w.took {
 		requests, diagnostics, lookups = requests+float64(t.requests), diagnostics+float64(t.diagnostics), lookups+float64(t.lookups)
 	}
-	text := fmt.Sprintf("all back after %s; half after %s; %.1f requests per instance",
-		spread(func(t taken) time.Duration { return t.all }), spread(func(t taken) time.Duration { return t.half }), requests/instances)
+	text := fmt.Sprintf("all back after %s; half after %s; Nova's CPU until all are back %s; %.1f requests per instance",
+		spread(func(t taken) time.Duration { return t.all }), spread(func(t taken) time.Duration { return t.half }),
+		spread(func(t taken) time.Duration { return t.cpu }), requests/instances)
 	if w.verifies {
 		text += fmt.Sprintf(", plus %.1f diagnostics requests and %.1f others to verify it", diagnostics/instances, lookups/instances)
 	}
@@ -142,6 +146,7 @@ func (w *way) once(ctx context.Context, l *lab.Lab, client *nova.Client) (taken,
 	if err != nil {
 		return taken{}, err
 	}
+	cpuBefore := cloudCPU(l)
 	began, asked := time.Now(), l.Requests()
 	claim := record.NovaMarker{Gen: 1, Since: began, Claim: "bench/" + strconv.FormatInt(began.Unix(), 36)}
 	if err := client.ForceDown(ctx, service, claim.DisabledReason()); err != nil {
@@ -161,6 +166,7 @@ func (w *way) once(ctx context.Context, l *lab.Lab, client *nova.Client) (taken,
 	if err := errors.Join(<-seen, <-verified); err != nil {
 		return taken{}, err
 	}
+	took.cpu -= cpuBefore
 	took.diagnostics, took.lookups = int(probes.diagnostics.Load()), int(probes.lookups.Load())
 	took.requests = l.Requests() - asked - took.diagnostics - took.lookups
 	if err := readmit(ctx, l, client); err != nil {
@@ -174,7 +180,7 @@ var novaDestinations = []string{"compute-2", "compute-3", "compute-4"}
 
 // watch waits until the hypervisors have the guests, and notes when those were started. It asks no API.
 func (t *taken) watch(l *lab.Lab, ids []string, began time.Time) error {
-	return await(func() (bool, error) {
+	return await(100*time.Millisecond, func() (bool, error) {
 		var after []time.Duration
 		for _, host := range novaDestinations {
 			started, err := l.GuestStartTimes(host)
@@ -191,9 +197,26 @@ func (t *taken) watch(l *lab.Lab, ids []string, began time.Time) error {
 			return false, nil
 		}
 		slices.Sort(after)
-		t.half, t.all = after[len(after)/2], after[len(after)-1]
+		t.half, t.all, t.cpu = after[len(after)/2], after[len(after)-1], cloudCPU(l)
 		return true, nil
 	})
+}
+
+// cloudCPU returns the CPU time so far of the running processes of the lab's real Nova, with its database, its
+// broker and the other services.
+func cloudCPU(l *lab.Lab) (sum time.Duration) {
+	sessions := l.NovaSessions()
+	processes, _ := os.ReadDir("/proc")
+	for _, p := range processes {
+		pid, err := strconv.Atoi(p.Name())
+		if err != nil {
+			continue
+		}
+		if used, err := usageOf(pid)(); err == nil && slices.Contains(sessions, used.session) {
+			sum += used.cpu
+		}
+	}
+	return sum
 }
 
 // fenceEvacuate has Debian's agent send the instances, from a controller. It waits for nothing. Without
@@ -251,7 +274,7 @@ func readmit(ctx context.Context, l *lab.Lab, client *nova.Client) error {
 		return err
 	}
 	var beat time.Time
-	return await(func() (bool, error) {
+	return await(500*time.Millisecond, func() (bool, error) {
 		service, err := novaService(ctx, client)
 		if err != nil {
 			return false, err
@@ -273,9 +296,9 @@ func readmit(ctx context.Context, l *lab.Lab, client *nova.Client) error {
 	})
 }
 
-// await waits until done, half a second between two looks.
-func await(done func() (bool, error)) error {
-	for end := time.Now().Add(novaWait); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
+// await polls at an interval until done.
+func await(interval time.Duration, done func() (bool, error)) error {
+	for end := time.Now().Add(novaWait); time.Now().Before(end); time.Sleep(interval) {
 		if ok, err := done(); ok || err != nil {
 			return err
 		}

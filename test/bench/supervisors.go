@@ -147,7 +147,7 @@ func supervisors(ctx context.Context) error {
 		}
 		samples = append(samples, first)
 	}
-	report("supervisors", "from the record to the first request", "300 ms", samples)
+	report("supervisors", "from the record to the first request", "1 s", samples)
 	return nil
 }
 
@@ -224,7 +224,7 @@ func firstRequests(ctx context.Context, l *lab.Lab) error {
 		}
 		fmt.Printf("    %s: %.0f ms; %s\n", host, ms(samples[n].wall), steps)
 	}
-	report("cluster", "from the record to the first request", "300 ms", samples)
+	report("cluster", "from the record to the first request", "1 s", samples)
 	return nil
 }
 

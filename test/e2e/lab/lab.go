@@ -354,6 +354,19 @@ func (l *Lab) Requests() int { return l.countRequests("") }
 // Actions is how many of those requests were actions on a server, such as evacuations. Refused ones count, too.
 func (l *Lab) Actions(server string) int { return l.countRequests("/servers/" + server + "/action") }
 
+// NovaSessions returns the session IDs of the real Nova's services. Each service leads a session, with its workers.
+func (l *Lab) NovaSessions() (ids []int) {
+	files, _ := filepath.Glob(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/pid/*"))
+	for _, file := range files {
+		var pid int
+		text, _ := os.ReadFile(file)
+		if _, err := fmt.Sscan(string(text), &pid); err == nil {
+			ids = append(ids, pid)
+		}
+	}
+	return ids
+}
+
 // countRequests counts the requests in nova-api's log whose URL ends in suffix.
 func (l *Lab) countRequests(suffix string) int {
 	out, _ := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/log/nova-api.log"))
