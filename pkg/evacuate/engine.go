@@ -300,7 +300,18 @@ func (e *Engine) InFlightWindowClosed() bool { return !e.inFlight.Open() }
 // is finished.
 func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err error) {
 	began := e.Now()
-	s, err := e.situation(ctx)
+	snapshot, err := e.pollServices(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	if plan, isNext := e.claimPlan(snapshot); isNext {
+		if _, err = e.observeServices(ctx, &snapshot); err == nil {
+			err = e.act(ctx, plan)
+		}
+		e.forceDownSent = err == nil
+		return 0, false, err // read back immediately
+	}
+	s, err := e.situation(ctx, snapshot)
 	if err != nil {
 		return 0, false, err
 	}

@@ -14,23 +14,42 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// situation polls Nova, runs the follow-up queries, and returns the input of Decide.
-func (e *Engine) situation(ctx context.Context) (s Situation, err error) {
-	snapshot, err := e.poll(ctx)
-	if err != nil {
-		return s, err
-	}
+// observeServices notes what a poll's services show of the database, the claim and the host's heartbeats, and adds the
+// cluster's facts to the snapshot. It reports whether a compute host has become usable since the last poll.
+func (e *Engine) observeServices(ctx context.Context, snapshot *history.Snapshot) (capacityGrew bool, err error) {
 	e.writes.Observe(snapshot.Services, snapshot.Began)
 	e.inFlight = e.inFlight.Advance(e.writes, e.Now(), e.Policy.APITimeout)
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
 	if err := e.compareMarker(ctx, service); err != nil {
-		return s, err
+		return false, err
 	}
 	e.noteHeartbeats(service)
 	e.sharedHeartbeat.Store(int32(e.heartbeat))
-	e.addClusterFacts(&snapshot)
-	capacityGrew := moreCapacity(e.services, snapshot.Services)
+	e.addClusterFacts(snapshot)
+	capacityGrew = moreCapacity(e.services, snapshot.Services)
 	e.services = snapshot.Services
+	return capacityGrew, nil
+}
+
+// claimPlan returns the plan that adds this owner's claim to a service that is already forced down, if that is the next
+// step. Decide would return it whatever the instances are, because such a host has not returned, and nothing is
+// submitted before the claim is read back. So Nova need not list them twice.
+func (e *Engine) claimPlan(snapshot history.Snapshot) (plan Plan, isNext bool) {
+	service, _ := history.ServiceOf(snapshot.Services, e.Host)
+	disable, needed := service.ForceDownUpdate(e.fencing.AddTo(e.Marker).DisabledReason())
+	isNext = service.ForcedDown && needed && !e.forceDownSent && !e.forcedDownConfirmed
+	return Plan{Service: service, ForceDown: true, Disable: disable}, isNext
+}
+
+// situation completes a poll that has listed the services, runs the follow-up queries, and returns the input of Decide.
+func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Situation, err error) {
+	if err := e.pollInstances(ctx, &snapshot); err != nil {
+		return s, err
+	}
+	capacityGrew, err := e.observeServices(ctx, &snapshot)
+	if err != nil {
+		return s, err
+	}
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
 	snapshot.Now, snapshot.Clock, snapshot.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
@@ -201,6 +220,15 @@ func (e *Engine) noteFencing(service nova.Service) {
 
 // poll lists Nova's services, evacuation records and instances. history.Snapshot explains the order.
 func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
+	s, err := e.pollServices(ctx)
+	if err == nil {
+		err = e.pollInstances(ctx, &s)
+	}
+	return s, err
+}
+
+// pollServices is the first part of poll.
+func (e *Engine) pollServices(ctx context.Context) (history.Snapshot, error) {
 	s := history.Snapshot{Began: e.Now()}
 	services, err := e.Nova.Services(ctx)
 	if err != nil {
@@ -214,17 +242,22 @@ func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 	}
 	e.noteFencing(service)
 	s.Fenced = e.fencing
+	return s, nil
+}
+
+// pollInstances is the second part of poll.
+func (e *Engine) pollInstances(ctx context.Context, s *history.Snapshot) (err error) {
 	if s.Evacuations, err = e.Nova.Evacuations(ctx, e.Host, s.Fenced.RecordsSince()); err != nil {
-		return s, err
+		return err
 	}
 	if e.liveMigrations == nil { // once: no live migration begins from a dead host
 		if e.liveMigrations, err = e.Nova.LiveMigrations(ctx, e.Host, s.Fenced.LiveMigrationsSince()); err != nil {
-			return s, err
+			return err
 		}
 	}
 	s.LiveMigrations = e.liveMigrations
 	s.Servers, err = e.Nova.Servers(ctx, e.Host)
-	return s, err
+	return err
 }
 
 // each runs one kind of query for several instances, and returns the results by instance.

@@ -2,46 +2,106 @@ package evacuate_test
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// countedPolls is a Nova that counts the full polls.
-type countedPolls struct {
-	evacuate.Nova
-	polls *int
-}
-
-func (c countedPolls) Services(ctx context.Context) ([]nova.Service, error) {
-	*c.polls++
-	return c.Nova.Services(ctx)
-}
-
 // Rebuilds that end together leave the list of a slot poll empty, and only a full poll frees their slots.
-func TestPollsOfRebuildsThatEndTogether(t *testing.T) {
-	const batches = 6
-	instances := []novasim.Batch{{Count: 4 * batches, Host: dead}}
-	t.Run("the full poll follows immediately", func(t *testing.T) {
-		simulateCloud(t, novasim.Config{Instances: instances}, func(w *world) {
-			w.engine.PollInterval = func() time.Duration { return 10 * time.Second }
-			if took := w.run(nil); took > (batches+3)*11*time.Second {
-				w.Errorf("it took %v", took)
+func TestFullPollFollowsAnEmptySlotPollImmediately(t *testing.T) {
+	simulate(t, 24, func(w *world) {
+		const interval = 10 * time.Second
+		var emptyAt time.Time
+		followed := 0
+		w.engine.PollInterval = func() time.Duration { return interval }
+		w.engine.Nova = timedPolls{w.nova, func() { emptyAt = time.Now() }, func() {
+			if gap := time.Since(emptyAt); !emptyAt.IsZero() && gap > interval/2 {
+				w.Errorf("the slots stayed empty for %v", gap)
+			} else if !emptyAt.IsZero() {
+				followed++
 			}
-			w.requireAllEvacuated(4*batches, 1)
-		})
+			emptyAt = time.Time{}
+		}}
+		if w.run(nil); followed == 0 {
+			w.Error("no slot poll was empty")
+		}
+		w.requireAllEvacuated(24, 1)
 	})
-	t.Run("long rebuilds have few full polls", func(t *testing.T) {
-		simulateCloud(t, novasim.Config{Instances: instances, ScheduleTime: 25 * time.Second}, func(w *world) {
-			polls := 0
-			w.engine.Nova = countedPolls{w.nova, &polls}
-			if w.run(nil); polls > 30 {
-				w.Errorf("%d full polls", polls)
-			}
-			w.requireAllEvacuated(4*batches, 1)
+}
+
+// timedPolls is a Nova that reports each empty slot poll, and the start of each full poll.
+type timedPolls struct {
+	evacuate.Nova
+	onEmpty, onFull func()
+}
+
+func (p timedPolls) Rebuilding(ctx context.Context, host string) ([]string, error) {
+	ids, err := p.Nova.Rebuilding(ctx, host)
+	if len(ids) == 0 {
+		p.onEmpty()
+	}
+	return ids, err
+}
+
+func (p timedPolls) Services(ctx context.Context) ([]nova.Service, error) {
+	p.onFull()
+	return p.Nova.Services(ctx)
+}
+
+// orderedCalls is a Nova that notes its claims, its lists of instances and its evacuations.
+type orderedCalls struct {
+	evacuate.Nova
+	note func(string)
+}
+
+func (c orderedCalls) ForceDown(ctx context.Context, s nova.Service, reason string) error {
+	c.note("claim")
+	return c.Nova.ForceDown(ctx, s, reason)
+}
+
+func (c orderedCalls) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	c.note("list")
+	return c.Nova.Servers(ctx, host)
+}
+
+func (c orderedCalls) Evacuate(ctx context.Context, id, dest string) error {
+	c.note("evacuate")
+	return c.Nova.Evacuate(ctx, id, dest)
+}
+
+func TestPollBeforeTheClaim(t *testing.T) {
+	for name, c := range map[string]struct {
+		gen  int // of the marker with which the hook has forced the host down; 0 if it has not
+		want string
+	}{
+		"a host that may have returned is listed first": {0, "list claim list evacuate"},
+		"a host that is forced down is listed once":     {1, "claim list evacuate"},
+		"a later fencing is not overwritten":            {2, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(w *world) {
+				if c.gen > 0 {
+					marker := record.NovaMarker{Gen: c.gen, Since: time.Now().Add(time.Duration(c.gen-1) * time.Minute)}
+					w.must(w.nova.ForceDown(w.Context(), w.deadService(), marker.DisabledReason()))
+				}
+				var calls []string
+				w.engine.Nova = orderedCalls{w.nova, func(call string) {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					if !slices.Contains(calls, "evacuate") {
+						calls = append(calls, call)
+					}
+				}}
+				err := w.engine.Run(w.Context())
+				if got := strings.Join(calls, " "); got != c.want || (err != nil) != (c.want == "") {
+					w.Errorf("%q, %v", got, err)
+				}
+			})
 		})
-	})
+	}
 }
