@@ -105,8 +105,9 @@ type Engine struct {
 	// Slots returns how many evacuations from the host may be in flight now, given the number of usable destinations.
 	// Lowering it cancels nothing. Policy.MaxInFlight is the upper limit, and the value if Slots is nil.
 	Slots func(destinations int) int
-	// FencedHosts returns what the cluster knows about fenced hosts. If nil, it knows nothing.
-	FencedHosts func([]nova.Service) FencedHosts
+	// OnPoll receives the services of each poll before anything is decided. The owner may update its own state then, or
+	// end the evacuation. It returns what the cluster knows about fenced hosts. If OnPoll is nil, that is nothing.
+	OnPoll func([]nova.Service) FencedHosts
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.

@@ -22,8 +22,8 @@ type FencedHosts struct {
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
 func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
-	if e.FencedHosts != nil {
-		hosts := e.FencedHosts(snapshot.Services)
+	if e.OnPoll != nil {
+		hosts := e.OnPoll(snapshot.Services)
 		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
 		e.noteDropped()
 		snapshot.QueueDeletable, snapshot.Dropped = hosts.QueueDeletable, maps.Clone(e.dropped)

@@ -16,7 +16,7 @@ type Observation struct {
 	// Host is Nova's name of the host, and Record its record.
 	Host   string
 	Record record.Record
-	// Fenced and FencedHosts are as in Engine, and CanReturn as in Situation.
+	// Fenced is as in Engine, FencedHosts as the result of its OnPoll, and CanReturn as in Situation.
 	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
 	FencedHosts func([]nova.Service) FencedHosts
 	CanReturn   bool
@@ -111,7 +111,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func()
 	narrow func(*history.Snapshot)) (Situation, error) {
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
-	e.Fenced, e.FencedHosts, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
+	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)

@@ -118,44 +118,59 @@ func (e *evacuator) run() {
 	e.end(err, cause, engine.Unconfirmed && engine.InFlightWindowClosed())
 }
 
+// engine returns the engine that evacuates the host, whose name in Nova is host.
 func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engine {
 	claimed := e.stored()
 	forgets := claimed.Request == record.RequestForget
-	var engine *evacuate.Engine
-	engine = &evacuate.Engine{
-		Host: host, Marker: claimed.NovaMarker(), PriorClaim: e.prior, Unconfirmed: claimed.Unconfirmed || e.unconfirmed, Fenced: e.fenced,
-		Nova: groupedNova{e.s.Nova, e.s.listSpacing, e.s.Now}, Policy: e.s.policyFor(e.claimed),
-		PollInterval: e.s.novaPoll, Now: e.s.Now, CheckQuorum: e.s.CheckQuorum,
+	engine := &evacuate.Engine{
+		Host:           host,
+		Marker:         claimed.NovaMarker(),
+		PriorClaim:     e.prior,
+		Unconfirmed:    claimed.Unconfirmed || e.unconfirmed,
+		AdmitRequested: claimed.Request == record.RequestAdmit,
+		Policy:         e.s.policyFor(e.claimed),
+		Ledger:         ledger,
+
+		Nova:         groupedNova{e.s.Nova, e.s.listSpacing, e.s.Now},
+		Now:          e.s.Now,
+		Log:          e.log,
+		PollInterval: e.s.novaPoll,
+		CheckQuorum:  e.s.CheckQuorum,
+
+		Fenced:          e.fenced,
+		Source:          e.source,
+		MachineOff:      e.machineOff,
+		LostHosts:       e.s.lostHosts,
+		OnProgress:      e.report,
+		MarkUnconfirmed: e.markUnconfirmed,
+		AbandonedUpTo:   func() int { return e.stored().AbandonedUpTo },
+		CanReturn:       func() bool { return e.s.canReturn(e.stored().Record) },
 		Slots: func(destinations int) int {
 			if forgets {
 				return 0
 			}
 			return e.s.slots(claimed.Host, destinations)
 		},
-		Source: e.source, OnProgress: e.report, MarkUnconfirmed: e.markUnconfirmed,
-		FencedHosts: func(services []nova.Service) evacuate.FencedHosts {
-			// The unconfirmed flag is deleted with the record, and the host may be recorded again immediately. So the
-			// in-flight window has to close first.
-			if forgets && engine.InFlightWindowClosed() {
-				e.cancel(errForgotten)
-			}
-			cloud := e.s.cloud(services)
-			e.mergeDuplicates(cloud, host)
-			hosts := e.s.fencedHosts(cloud)
-			hosts.MaybeRunning[host] = e.neverOff()
-			return hosts
-		},
-		LostHosts:     e.s.lostHosts,
-		AbandonedUpTo: func() int { return e.stored().AbandonedUpTo },
-		Ledger:        ledger, Log: e.log, CanReturn: func() bool { return e.s.canReturn(e.stored().Record) }, MachineOff: e.machineOff,
-		AdmitRequested: claimed.Request == record.RequestAdmit,
+	}
+	engine.OnPoll = func(services []nova.Service) evacuate.FencedHosts {
+		// The unconfirmed flag is deleted with the record, and the host may be recorded again immediately. So the
+		// in-flight window has to close first.
+		if forgets && engine.InFlightWindowClosed() {
+			e.cancel(errForgotten)
+		}
+		cloud := e.s.cloud(services)
+		e.mergeDuplicates(cloud, host)
+		hosts := e.s.fencedHosts(cloud)
+		hosts.MaybeRunning[host] = e.neverOff()
+		return hosts
 	}
 	if e.s.Broker != nil {
 		e.queues = &evacuationQueues{e: e, host: host, failures: map[string]*loop.FailureLog{}}
 		engine.Queues = e.queues
 	}
 	if before := e.s.Commands.Before; before != nil {
-		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) } // the engine notices a canceled claim
+		// The engine notices a canceled claim by itself.
+		engine.BeforeFirstRequest = func() { e.runUntilSuccess("before_evacuation", before, host) }
 	}
 	return engine
 }
