@@ -119,7 +119,8 @@ func (e *Engine) noteHeartbeats(service nova.Service) {
 		e.heartbeat = min(e.heartbeat, history.StampChanged)
 	}
 	if e.heardUntil.IsZero() {
-		if e.heardUntil = e.Now(); service.Up {
+		e.heardUntil = e.Now()
+		if service.Up {
 			e.heardUntil = e.heardUntil.Add(history.HeartbeatTimeout)
 		}
 	}

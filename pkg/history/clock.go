@@ -102,7 +102,8 @@ func (c Clock) RecordedFencing(r record.Record, marker record.NovaMarker, localN
 		return Outage(Stamp(r.Outage.From), Stamp(r.Outage.To))
 	}
 	f := c.lastFencing(r, marker, localNode, appeared)
-	if f.first = f.from; f.repeated || !f.proven { // only some controller's clock gives the time
+	f.first = f.from
+	if f.repeated || !f.proven { // only some controller's clock gives the time
 		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
 	}
 	return f

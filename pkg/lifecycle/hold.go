@@ -29,7 +29,8 @@ func (h *State) holdOrRelease(by record.Hold, cause blocker) Step {
 	if by == record.HeldByName {
 		s.Log = "the host's name is resolved: the evacuation is no longer held"
 	}
-	if by = ""; h.Power != record.PowerOff { // its instances may run there
+	by = ""
+	if h.Power != record.PowerOff { // its instances may run there
 		by = record.HeldBySource
 	}
 	s.Next = h.Held(by, record.AwaitingOwner, h.Now)

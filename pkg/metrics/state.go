@@ -136,7 +136,8 @@ func collectHost(gauge gaugeFunc, h status.Host, now time.Time) {
 		gauge(sinceDesc, float64(h.Since.Unix()), h.Host, string(h.Phase))
 	}
 	gauge(waitingDesc, is[h.WaitingFor != "" && h.Phase != record.Evacuated], h.Host)
-	if h.Arrivals = (status.Arrivals{}); h.Reason != "" { // the arrivals have a reason of their own
+	h.Arrivals = status.Arrivals{}
+	if h.Reason != "" { // the arrivals have a reason of their own
 		gauge(reasonDesc, 1, h.Host, string(h.Reason), h.UrgencyAt(now).String())
 	}
 	if h.Owner != "" {

@@ -137,7 +137,8 @@ func (a ActionLog) Evacuations(since time.Time) ([]EvacuateAction, error) {
 			case e.Name != conductorEvent || !e.failed():
 				continue
 			}
-			if evacuation.Finished = e.Finished; e.failed() {
+			evacuation.Finished = e.Finished
+			if e.failed() {
 				evacuation.Failed, evacuation.Err = true, cmp.Or(e.Details, fallback)
 			}
 		}

@@ -87,7 +87,8 @@ func (c *Client) Services(ctx context.Context) ([]Service, error) {
 				ForcedDown: s.ForcedDown, DisabledReason: s.DisabledReason, Updated: s.Updated.Time,
 			}
 		}
-		if services = append(services, one); one.Up && one.Updated.After(newest) {
+		services = append(services, one)
+		if one.Up && one.Updated.After(newest) {
 			newest = one.Updated
 		}
 	}

@@ -165,7 +165,8 @@ func endpoint(catalog *tokens.ServiceCatalog, service, kind, region string) (str
 	if region != "" {
 		wanted += " in " + region
 	}
-	switch regions = slices.Compact(regions); {
+	regions = slices.Compact(regions)
+	switch {
 	case len(regions) == 1:
 		return address, nil
 	case len(regions) > 1:

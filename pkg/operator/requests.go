@@ -157,7 +157,8 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 	var repeated *cib.Stored
 	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		next := r.Record
-		switch refused = o.checkPurge(t.name, r, request); {
+		refused = o.checkPurge(t.name, r, request)
+		switch {
 		case refused != nil:
 			return next, false
 		case found && r.Err == nil && r.Request == request: // a write would restart the time after which the host is overdue
@@ -187,7 +188,8 @@ func newRecord(service nova.Service, node string, now time.Time) record.Record {
 		return record.FromMarker(service.Host, marker, now)
 	}
 	r := record.NewlyFenced(service.Host, node, record.Stamp{At: now.Add(-assumedOutage)})
-	if r.Updated = now; service.ForcedDown { // evacuations may be in progress, and must finish first
+	r.Updated = now
+	if service.ForcedDown { // evacuations may be in progress, and must finish first
 		return r
 	}
 	return r.WithPhase(record.Returning) // the host was never forced down, so its instances remain on it

@@ -301,7 +301,8 @@ func Parse(host, value string) (Record, error) {
 	r.Since, r.Updated, r.Status = r.Since.UTC(), r.Updated.UTC(), status.of(r)
 	r.Unreleased = unreleasedAt == r.Updated.Format(timeFormat) && !r.Unfinished()
 	request, gen, _ := strings.Cut(string(r.Request), "/")
-	if r.Request = OperatorRequest(request); gen != strconv.Itoa(r.Gen) { // an older version kept an earlier generation's request
+	r.Request = OperatorRequest(request)
+	if gen != strconv.Itoa(r.Gen) { // an older version kept an earlier generation's request
 		r.Request = ""
 	}
 	if r.Node == r.Host {

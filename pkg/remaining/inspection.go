@@ -103,7 +103,8 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
 			remedy, why = ByWaiting, notInspected(i, err)
 		}
-		if healthy[i.ID] = remedy == 0; remedy != 0 {
+		healthy[i.ID] = remedy == 0
+		if remedy != 0 {
 			down = append(down, Instance{i, remedy, why})
 		}
 	}
@@ -159,7 +160,8 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, recor
 	if err != nil {
 		return 0, record.Message{}, err
 	}
-	if off.guestOn = history.GuestElsewhere(in.Host, evacuateActions); off.requested {
+	off.guestOn = history.GuestElsewhere(in.Host, evacuateActions)
+	if off.requested {
 		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
 	}
 	if off.started {

@@ -246,7 +246,8 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) record.Mess
 		next = "It was stopped, and stays stopped."
 	}
 	if len(m.Volumes) > 0 {
-		if next = notStartedByUs; i.VMState != "stopped" {
+		next = notStartedByUs
+		if i.VMState != "stopped" {
 			steps = append(steps, "Run: "+serverCommand(i, "stop"))
 		}
 		steps = append(steps, fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))

@@ -79,7 +79,8 @@ func (b *builder) recoveryOf(server nova.Server) recovery {
 		switch {
 		case restarted, a.Started.Before(started.Add(-timing.ClockMargin)): // a request to a dead host has no effect
 		case a.Name == "reboot", a.Name == "start":
-			if restarted = true; !started.IsZero() && soon(a) {
+			restarted = true
+			if !started.IsZero() && soon(a) {
 				r.restarted = a.Started.Add(halfSecond)
 			}
 		case a.Name == "stop":

@@ -83,7 +83,8 @@ func across(widths []int) int {
 func (t Terminal) Row(cells []Cell, widths []int) string {
 	parts, height := make([][]string, len(cells)), 1
 	for n, c := range cells {
-		if parts[n] = []string{c.Text}; t.Width > 0 {
+		parts[n] = []string{c.Text}
+		if t.Width > 0 {
 			parts[n] = Wrap(c.Text, widths[n])
 		}
 		height = max(height, len(parts[n]))

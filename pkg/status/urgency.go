@@ -62,7 +62,8 @@ func (h Host) NeedsOperator(now time.Time) bool { return h.UrgencyAt(now) == rec
 // textAt returns the text of the host's status as it holds at a moment.
 func (h Host) textAt(now time.Time) string {
 	limit := h.overdue(now)
-	if h = h.withDefaultStatus(); limit == 0 {
+	h = h.withDefaultStatus()
+	if limit == 0 {
 		return h.WaitingFor
 	}
 	text := record.OverdueText(h.WaitingFor, h.timeout(), limit)

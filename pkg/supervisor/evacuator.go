@@ -99,7 +99,8 @@ func (e *evacuator) run() {
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
 	if (err == nil || returned) && e.stored().Request == "" {
 		lines, ok := e.runUntilSuccess("after_evacuation", e.s.Commands.After, host)
-		if e.purged = slices.Contains(lines, QueuePurged); !ok {
+		e.purged = slices.Contains(lines, QueuePurged)
+		if !ok {
 			err, returned = e.ctx.Err(), false
 		}
 	}

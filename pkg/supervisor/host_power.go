@@ -70,7 +70,8 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.power.liveness = liveness; liveness == history.Alive {
+	e.power.liveness = liveness
+	if liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
 	state := e.power.source(e.record.Record, e.canProbe())

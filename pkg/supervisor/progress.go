@@ -33,7 +33,8 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 		old := e.record
 		next := e.withProgress(old.Record)
 		e.mu.Unlock()
-		if delay = progressInterval; next == old.Record || e.s.CheckQuorum() != nil {
+		delay = progressInterval
+		if next == old.Record || e.s.CheckQuorum() != nil {
 			changed = time.Time{}
 			continue
 		}

@@ -109,12 +109,14 @@ func readCounters(ctx context.Context, cloud Cloud, active []*Evidence, now func
 		group.Go(func() error {
 			var unreachable error
 			for _, e := range byHost[host] {
-				if e.GuestErr = unreachable; unreachable != nil {
+				e.GuestErr = unreachable
+				if unreachable != nil {
 					continue
 				}
 				e.Asked = now()
 				e.Guest, e.GuestErr = timed(ctx, cloud.Diagnostics, e.Server.ID)
-				if e.Answered = now(); nova.IsUnreachable(e.GuestErr) {
+				e.Answered = now()
+				if nova.IsUnreachable(e.GuestErr) {
 					unreachable = e.GuestErr
 				}
 			}
