@@ -133,7 +133,8 @@ func (p Pacemaker) CreateWithConstraint(ctx context.Context, r record.Record, re
 	value := r.Encode()
 	_, code, err := run(ctx, "--modify", "--xpath",
 		"/cib/configuration[not(crm_config/cluster_property_set/nvpair[@id="+xpathLiteral(idPrefix+r.Host)+"]) and "+
-			"resources//primitive[@id="+xpathLiteral(remote)+" and @class='ocf' and @provider='pacemaker' and @type='remote']]",
+			"resources//primitive[@id="+xpathLiteral(remote)+
+			" and @class='ocf' and @provider='pacemaker' and @type='remote']]",
 		"--xml-text", "<configuration><crm_config>"+setWith(r.Host, value)+"</crm_config>"+
 			"<constraints>"+constraint+"</constraints></configuration>")
 	if code == pacemaker.ExitNoSuch {

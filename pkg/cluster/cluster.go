@@ -97,7 +97,8 @@ func (s OwnerState) Explain(owner string) string {
 			"'nova-evac resume HOST' so that another supervisor takes over", owner, node)
 	case OwnerNodeUnfenced:
 		return fmt.Sprintf("owner %s: its node is offline but not fenced yet, so it may be alive; if it is not "+
-			"fenced within a minute, power it off, verify that it is off, then run 'stonith_admin --confirm=%s'", owner, node)
+			"fenced within a minute, power it off, verify that it is off, then run "+
+			"'stonith_admin --confirm=%s'", owner, node)
 	case OwnerNodeUnsure:
 		return fmt.Sprintf("owner %s: its node is joining or about to be fenced, so its state is not known yet", owner)
 	case OwnerInShell:

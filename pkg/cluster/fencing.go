@@ -106,8 +106,8 @@ func fencingTime(text string) (time.Time, error) {
 // operator or another program.
 const controllerClient = "pacemaker-controld."
 
-// FencingRequester returns the name of a client, other than the cluster itself, with a pending request to fence node, or "" if
-// there is none.
+// FencingRequester returns the name of a client, other than the cluster itself, with a pending request to fence node,
+// or "" if there is none.
 func (Pacemaker) FencingRequester(ctx context.Context, node string) (string, error) {
 	out, _, err := run(ctx, 0, "stonith_admin", historyArgs...)
 	if err != nil {

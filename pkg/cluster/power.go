@@ -228,7 +228,9 @@ func (p *Power) BanRemote(ctx context.Context, node string) error {
 
 // BanConstraint returns the XML of the constraint that BanRemote creates.
 func BanConstraint(node string) string {
-	return fmt.Sprintf(`<rsc_location id="%s" rsc="%s"><rule id="%[1]s-rule" score="-INFINITY"><expression id="%[1]s-everywhere" attribute="#uname" operation="defined"/></rule></rsc_location>`, banPrefix+node, node)
+	return fmt.Sprintf(`<rsc_location id="%s" rsc="%s"><rule id="%[1]s-rule" score="-INFINITY">`+
+		`<expression id="%[1]s-everywhere" attribute="#uname" operation="defined"/></rule></rsc_location>`,
+		banPrefix+node, node)
 }
 
 // UnbanRemote removes the constraint of BanRemote, if there is one. An operator's own settings for the connection

@@ -104,7 +104,9 @@ func (d Daemon) Run(ctx context.Context) error {
 	if d.Mirror != nil && inCluster {
 		manual := *d.Mirror
 		manual.Records = options.Records
-		m := agent.Mirror{Node: node, Attributes: agent.EvacuateAttribute, Members: options.Members, Log: log, Manual: manual}
+		m := agent.Mirror{
+			Node: node, Attributes: agent.EvacuateAttribute, Members: options.Members, Log: log, Manual: manual,
+		}
 		go m.Run(ctx)
 	}
 	remotes := reconnect.New(reconnect.Pacemaker{}, log)
@@ -117,7 +119,8 @@ func (d Daemon) Run(ctx context.Context) error {
 	})
 	if d.Config.Metrics != "" {
 		go func() {
-			if err := d.Metrics.Serve(ctx, d.Config.Metrics, node, events.snapshots); err != nil { // the supervisor works without
+			// The supervisor works without metrics.
+			if err := d.Metrics.Serve(ctx, d.Config.Metrics, node, events.snapshots); err != nil {
 				log.Warnf("metrics: %v", err)
 			}
 		}()

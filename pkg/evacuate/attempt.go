@@ -84,7 +84,8 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	if none := i.NoGuestProof(); none != nil && none.Dest == i.Guest.Host && i.HasEvacuationAfter(a.LastRecord) {
 		a.NoGuest = *none
 	}
-	if i.HasEvacuationAfter(a.LastRecord) && i.DestinationRejected() && i.Guest.State == history.NoGuest && a.GuestOn == "" {
+	if i.HasEvacuationAfter(a.LastRecord) && i.DestinationRejected() &&
+		i.Guest.State == history.NoGuest && a.GuestOn == "" {
 		return a // nova-evac chose an unsuitable host, which is not the instance's failure
 	}
 	if !i.HasEvacuationAfter(a.LastRecord) || i.Failed || i.Last.Events.Err != "" {

@@ -59,13 +59,15 @@ func decideHost(plan *Plan, s Situation) {
 	// A heartbeat and an API request that changes the service both advance updated_at, and Nova does not distinguish
 	// them. So the host counts as off if it sends no heartbeats and its machine is unreachable now. So it does if a
 	// gate holds its nova-compute: the gate opens only after the evacuation, so waiting for heartbeats would deadlock.
-	off := !service.Up && s.Heartbeat == history.Silent && (s.MachineOff && s.Source == SourceOff || s.Source == SourceGated)
+	off := !service.Up && s.Heartbeat == history.Silent &&
+		(s.MachineOff && s.Source == SourceOff || s.Source == SourceGated)
 	// The host's evacuations show that it was forced down before. Now it is up, so somebody has returned it to service.
 	backInService := !service.ForcedDown && service.Up && s.History.EvacuationStarted
 	plan.Returned = !s.ForcedDownConfirmed && (backInService || s.History.HeartbeatAfterFencing && !off)
 	// Nova shows a dead host as up for a minute, so an operator's word needs a heartbeat or a machine that may be on.
 	alive := s.Heartbeat == history.Alive
-	plan.ReadyToEnable = plan.Returned && service.Up && (alive && s.History.Intact || s.AdmitRequested && (alive || !s.MachineOff))
+	plan.ReadyToEnable = plan.Returned && service.Up &&
+		(alive && s.History.Intact || s.AdmitRequested && (alive || !s.MachineOff))
 	disable, needed := service.ForceDownUpdate(s.DisabledReason)
 	plan.Disable, plan.ForceDown = disable, needed && !s.ForcedDownConfirmed && !plan.Returned
 	if service.ForcedDown && !s.Source.Safe() {
@@ -78,7 +80,8 @@ func decideHost(plan *Plan, s Situation) {
 // its fence device may have powered off another host.
 func keepsAll(s Situation) bool {
 	sent := func(i history.Instance) bool { return len(i.Evacuations) > 0 }
-	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff && !slices.ContainsFunc(s.History.Instances, sent)
+	return !s.History.EvacuationStarted && len(s.Attempts) == 0 && !s.NeverOff &&
+		!slices.ContainsFunc(s.History.Instances, sent)
 }
 
 // occupiedSlots returns the number of occupied slots, and how many of them overdue rebuilds hold.
@@ -110,8 +113,9 @@ func send(plan *Plan, s Situation, slots int) int {
 			starts := !s.Facts.CanEvacuateStopped || fromError // Nova will start it
 			plan.Send = append(plan.Send, router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts,
-				Stop:         i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
-				CheckStopped: mayHaveBeenStopped(inst), CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
+				Stop:           i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
+				CheckStopped:   mayHaveBeenStopped(inst),
+				CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
 			}, i, inst))
 		}
 	}

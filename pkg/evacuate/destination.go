@@ -122,7 +122,9 @@ func (s Situation) inZoneOf(host string, hosts []string) []string {
 // untried returns the hosts that have neither failed nor refused an instance since the fencing.
 func (s Situation) untried(inst history.Instance, hosts []string) []string {
 	tried, rejected := inst.FailedHosts(), s.Attempts[inst.Server.ID].RejectedHosts
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return tried[host] || slices.Contains(rejected, host) })
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		return tried[host] || slices.Contains(rejected, host)
+	})
 }
 
 // tries counts, by destination, the requests for an instance since the given time, or since the fencing if it is zero.

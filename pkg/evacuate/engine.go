@@ -241,8 +241,8 @@ type SupersededError struct {
 
 // Error names the generation and the claim that Nova has.
 func (e *SupersededError) Error() string {
-	return fmt.Sprintf("evacuate host %s: according to Nova, generation %d was claimed as %s, but the record has lost that claim",
-		e.Host, e.Found.Gen, e.Found.Claim)
+	return fmt.Sprintf("evacuate host %s: according to Nova, generation %d was claimed as %s, "+
+		"but the record has lost that claim", e.Host, e.Found.Gen, e.Found.Claim)
 }
 
 // ErrReturned is returned by Run if the host came back up before forced_down was set, or was returned to service
@@ -368,8 +368,9 @@ func (e *Engine) report(plan Plan, s Situation) {
 			Failed: plan.Count(Failed), Skipped: plan.Count(Skipped)},
 		InFlight: plan.Count(Sent, Rebuilding) + len(plan.Send),
 		Messages: e.messages(plan, s), Instances: plan.Instances,
-		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(Sent), Why: instanceMessages(plan, s),
-		NoCapacity: countNoCapacity(plan, s.History), Unconfirmed: plan.Count(Unconfirmed),
+		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(Sent),
+		Why: instanceMessages(plan, s), NoCapacity: countNoCapacity(plan, s.History),
+		Unconfirmed: plan.Count(Unconfirmed),
 	}
 	if len(e.orphaned) > 0 {
 		p.Messages = append(p.Messages, orphans(e.orphaned))

@@ -14,7 +14,8 @@ func notEvacuated(i Verdict, inst history.Instance, s Situation) string {
 	name := displayName(i)
 	switch o, obstructed := s.Obstacles[i.ID]; {
 	case o.Volume != "":
-		return fmt.Sprintf("%s cannot be evacuated while its volume %s is %s.", name, o.Volume, record.Foreign(string(o.Status)))
+		return fmt.Sprintf("%s cannot be evacuated while its volume %s is %s.",
+			name, o.Volume, record.Foreign(string(o.Status)))
 	case obstructed:
 		return fmt.Sprintf("%s cannot be evacuated while %s fails (%s).", name, o.Service, record.Foreign(errorText(o.Err)))
 	case s.Attempts[i.ID].Refused || inst.Last != nil:
@@ -35,12 +36,15 @@ func obstacleRemedy(o Obstacle) string {
 // waitsAfterFailures returns the message for an instance that waits for its own host because of problem, and has been
 // failing for the given time.
 func waitsAfterFailures(problem string, inst history.Instance, host string, failing time.Duration) record.Message {
-	m := record.NoActionNeeded(record.ReasonInstancesSkipped, problem, fmt.Sprintf("It is started on %s when that host returns.", host))
+	m := record.NoActionNeeded(record.ReasonInstancesSkipped, problem,
+		fmt.Sprintf("It is started on %s when that host returns.", host))
 	if inst.RebuildStarted() {
-		m.Next = fmt.Sprintf("It waits for %s, and cannot start there if the failed rebuild has moved its ports or volumes.", host)
+		m.Next = fmt.Sprintf(
+			"It waits for %s, and cannot start there if the failed rebuild has moved its ports or volumes.", host)
 	}
 	if failing >= alertAfter {
-		return m.Requiring(fmt.Sprintf("Check the console of %s. If it will not boot, remove the cause, then run: nova-evac host --fence %[1]s", host))
+		return m.Requiring(fmt.Sprintf("Check the console of %s. "+
+			"If it will not boot, remove the cause, then run: nova-evac host --fence %[1]s", host))
 	}
 	return m.Unless(alertAfter, fmt.Sprintf("check the console of %s.", host))
 }

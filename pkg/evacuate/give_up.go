@@ -28,7 +28,8 @@ func judgeAll(s Situation, p Policy) []Verdict {
 	for _, inst := range s.History.Instances {
 		i := judge(inst, s, p)
 		i.Overdue = i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > overdueAfter
-		staysOff = staysOff || i.Overdue || states[i.State].mustMove && s.failingFor(inst) >= giveUpAfter && !inst.InProgress && !intact(inst, s)
+		staysOff = staysOff || i.Overdue ||
+			states[i.State].mustMove && s.failingFor(inst) >= giveUpAfter && !inst.InProgress && !intact(inst, s)
 		all = append(all, i)
 	}
 	if staysOff && s.CanReturn { // nobody knows when the host can be powered on, so no instance waits for that
@@ -69,7 +70,8 @@ func giveUp(all []Verdict, s Situation) {
 func keepsFailing(i Verdict, inst history.Instance, s Situation) bool {
 	a := s.Attempts[i.ID]
 	hopeless := i.Reason == Obstructed || a.Finished && a.Answered.After(latest(s.CapacitySince, a.Cleared))
-	return hopeless && s.failingFor(inst) >= giveUpAfter && canRunOnSource(i, inst, s) && i.Reason != RuleInputMissing && intact(inst, s)
+	return hopeless && s.failingFor(inst) >= giveUpAfter &&
+		canRunOnSource(i, inst, s) && i.Reason != RuleInputMissing && intact(inst, s)
 }
 
 // startsOnOwnHost reports whether powering the host on would bring an instance back.

@@ -134,7 +134,11 @@ func waitsForPeer(inst history.Instance, s Situation, p Policy) bool {
 }
 
 // ruleSkipReasons maps the skip reasons of package rules to those of this package.
-var ruleSkipReasons = map[rules.SkipReason]Reason{rules.ByRule: SkippedByRule, rules.LocalDisk: LocalDisk, rules.CannotStop: CannotStop}
+var ruleSkipReasons = map[rules.SkipReason]Reason{
+	rules.ByRule:     SkippedByRule,
+	rules.LocalDisk:  LocalDisk,
+	rules.CannotStop: CannotStop,
+}
 
 // skipReason returns why an instance is skipped, if that follows from the instance alone, and NoReason otherwise. Nova
 // evacuates some vm_states, and refuses all others with 409 (see nova.Server.Evacuable).
@@ -204,5 +208,6 @@ func (s Situation) guest(inst history.Instance) history.Guest {
 // host's last fencing.
 func mayHaveBeenStopped(inst history.Instance) bool {
 	unfinished := inst.DiskMayBeLost() // an evacuation from the host has neither failed nor moved it
-	return inst.Server.VMState == "error" || inst.Server.VMState == "active" && (inst.Last != nil || inst.ArrivedBeforeFencing || unfinished)
+	return inst.Server.VMState == "error" ||
+		inst.Server.VMState == "active" && (inst.Last != nil || inst.ArrivedBeforeFencing || unfinished)
 }

@@ -38,7 +38,8 @@ func Messages(plan Plan, s Situation) []record.Message {
 func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
-		return record.NoActionNeeded(record.ReasonNotForcedDown, fmt.Sprintf("%s is being forced down in Nova.", host), "Evacuation starts after that.")
+		return record.NoActionNeeded(record.ReasonNotForcedDown,
+			fmt.Sprintf("%s is being forced down in Nova.", host), "Evacuation starts after that.")
 	case !plan.Service.ForcedDown:
 		// Somebody has cleared forced_down, and so believes that the host is alive. Its instances may be running there,
 		// so nothing is submitted until forced_down is set again.
@@ -134,9 +135,10 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	slices.Sort(dests)
 	dests = slices.DeleteFunc(slices.Compact(dests), func(dest string) bool { return dest == "" })
 	m := record.Message{
-		Reason:  record.ReasonRebuildOverdue,
-		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.", plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), abridged(names)),
-		Next:    "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
+		Reason: record.ReasonRebuildOverdue,
+		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.",
+			plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), abridged(names)),
+		Next: "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
 		Action: record.Steps(
 			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
 				cmp.Or(abridged(dests), "the other hosts")),
@@ -144,7 +146,8 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	}
 	for _, dest := range dests {
 		if service, known := s.History.ServiceOf(dest); known && !service.Up && !service.ForcedDown {
-			m.Next, m.Action = "nova-compute is not running on "+dest+".", fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
+			m.Next, m.Action = "nova-compute is not running on "+dest+".",
+				fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
 			break
 		}
 	}
@@ -242,9 +245,11 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	name, host := displayName(i), s.History.Host
 	// A skipped instance runs again when its host does.
 	skipped := func(problem string, args ...any) record.Message {
-		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), fmt.Sprintf("It is started on %s when that host returns.", host))
+		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...),
+			fmt.Sprintf("It is started on %s when that host returns.", host))
 		if !s.CanReturn {
-			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. Then purge the RPC queue of %s, and power it on.", host))
+			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. "+
+				"Then purge the RPC queue of %s, and power it on.", host))
 		}
 		return m
 	}
@@ -263,7 +268,8 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 			"The host is on again, and is running it.",
 		)
 	case SkippedInError:
-		return record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf("%s was in error when %s failed.", name, host), "It stays there (leave_error).")
+		return record.NoActionNeeded(record.ReasonInstancesSkipped,
+			fmt.Sprintf("%s was in error when %s failed.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
@@ -284,7 +290,8 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		if i.SharedDisk {
 			return failed("%s", noPeer(name, s))
 		}
-		return failed("No other host accepts %s (%s).", name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
+		return failed("No other host accepts %s (%s).",
+			name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
 	case AlwaysRefused:
 		return failed("Nova refuses to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
 	case UnsupportedHypervisor:
@@ -358,7 +365,8 @@ func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 // failureMessage explains why the last attempt to evacuate an instance failed.
 func failureMessage(i Verdict, inst history.Instance, s Situation) record.Message {
 	name := displayName(i)
-	m := record.NoActionNeeded(record.ReasonInstancesFailed, fmt.Sprintf("The evacuation of %s failed.", name), "nova-evac retries automatically.")
+	m := record.NoActionNeeded(record.ReasonInstancesFailed,
+		fmt.Sprintf("The evacuation of %s failed.", name), "nova-evac retries automatically.")
 	if s.failingFor(inst) >= alertAfter || permanentFailure(i, inst, s) != NoReason && i.Reason != NoPeer {
 		m = m.Requiring("To find the cause: nova-evac check")
 	}
@@ -370,7 +378,8 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			m.Action = obstacleRemedy(o)
 		}
 	case RequestFailed:
-		m.Problem = fmt.Sprintf("Nova did not accept the request to evacuate %s (%s).", name, record.Foreign(s.Attempts[i.ID].Err))
+		m.Problem = fmt.Sprintf("Nova did not accept the request to evacuate %s (%s).",
+			name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
 		at := ""
 		if inst.Last.Dest != "" {
@@ -379,9 +388,11 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
 			name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
 		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() && s.Obstacles[i.ID].Err == nil {
-			m.Action = "Add capacity: enable or add a host, or shelve instances. To see which resource is short: nova-evac check"
+			m.Action = "Add capacity: enable or add a host, or shelve instances. " +
+				"To see which resource is short: nova-evac check"
 			if inst.Guest.Host != "" {
-				m.Action = fmt.Sprintf("Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
+				m.Action = fmt.Sprintf(
+					"Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
 					inst.Guest.Host, name)
 			}
 		}
@@ -396,7 +407,8 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			m = m.Requiring(providePeer(s))
 		}
 	case QueryFailed:
-		return queryFailedMessage(fmt.Sprintf("Nova does not report the state of the evacuation of %s", name), s.QueryErrors[i.ID])
+		return queryFailedMessage(fmt.Sprintf("Nova does not report the state of the evacuation of %s", name),
+			s.QueryErrors[i.ID])
 	case NotListed:
 		return record.Message{
 			Reason: record.ReasonInstancesFailed,
@@ -529,7 +541,8 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 			Action: "To start those that cannot be running elsewhere: nova-evac admit " + service.Host,
 		}
 	}
-	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is up again.", service.Host), "nova-evac waits briefly to see whether it stays up.")
+	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is up again.", service.Host),
+		"nova-evac waits briefly to see whether it stays up.")
 }
 
 // ErrorMessage returns the status message for an error of Nova, Keystone or the cluster that blocks an evacuation.

@@ -23,7 +23,9 @@ type Observation struct {
 }
 
 // Run returns a verdict on each instance, and by id a message for those that are not in progress. It changes nothing.
-func (o Observation) Run(ctx context.Context, n Nova, p Policy, now func() time.Time) ([]Verdict, map[string]record.Message, error) {
+func (o Observation) Run(
+	ctx context.Context, n Nova, p Policy, now func() time.Time,
+) ([]Verdict, map[string]record.Message, error) {
 	s, err := o.wholeSituation(ctx, n, p, now)
 	if err != nil {
 		return nil, nil, err

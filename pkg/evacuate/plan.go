@@ -150,7 +150,8 @@ func (p Plan) hasTurn(i Verdict) bool {
 func countNoCapacity(plan Plan, h history.History) int {
 	n := 0
 	for at, i := range plan.Instances {
-		if i.Reason == NoPeer || (i.State == Waiting || i.State == Failed) && i.Reason != Obstructed && h.Instances[at].NoValidHost() {
+		if i.Reason == NoPeer ||
+			(i.State == Waiting || i.State == Failed) && i.Reason != Obstructed && h.Instances[at].NoValidHost() {
 			n++
 		}
 	}

@@ -54,8 +54,9 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	source := e.source()
 	snapshot.Now, snapshot.Clock, snapshot.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
 	s = Situation{
-		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat, Source: source,
-		InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent, ForcedDownConfirmed: e.forcedDownConfirmed, Writes: e.writes,
+		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat,
+		Source: source, InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent,
+		ForcedDownConfirmed: e.forcedDownConfirmed, Writes: e.writes,
 		History: history.Read(snapshot), Attempts: e.Ledger.attempts, TiersBegun: e.tiersBegun, LostHosts: e.lostHosts(),
 	}
 	if e.Slots != nil {

@@ -40,7 +40,8 @@ func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time
 	for i := range snapshot.Services {
 		if s := &snapshot.Services[i]; s.Host == host {
 			if s.Partial {
-				return nil, fmt.Errorf("plan the evacuation of host %s: its cell is unreachable, so Nova does not list its instances", host)
+				return nil, fmt.Errorf(
+					"plan the evacuation of host %s: its cell is unreachable, so Nova does not list its instances", host)
 			}
 			s.Up, s.ForcedDown = false, true
 		}
@@ -69,7 +70,11 @@ func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func
 func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
 	e.addClusterFacts(&snapshot)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
-	return e.runQueries(ctx, snapshot, Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot)})
+	return e.runQueries(ctx, snapshot, Situation{
+		Now:                 snapshot.Now,
+		ForcedDownConfirmed: true,
+		History:             history.Read(snapshot),
+	})
 }
 
 // predictions converts a plan: first the instances to be submitted, in order, and then the others.

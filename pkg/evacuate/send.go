@@ -86,7 +86,8 @@ func (e *Engine) previousDestination(ctx context.Context, send Send) string {
 	}
 	for _, host := range hosts {
 		if slices.Contains(send.PreviousHosts, host) {
-			log.Warnf("the instance may already be running on %s, where placement has allocated it: it is evacuated to that host", host)
+			log.Warnf("the instance may already be running on %s, where placement has allocated it: "+
+				"it is evacuated to that host", host)
 			return host
 		}
 	}

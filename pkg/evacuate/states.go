@@ -115,6 +115,6 @@ var reasons = map[Reason]State{
 	Obstructed: Failed, QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
 	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed, StaleRequest: Unconfirmed,
 	ArrivedAfterFencing: Skipped, SkippedInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
-	NoCapacity: Skipped, AlwaysRefused: Skipped, UnsupportedHypervisor: Skipped, HostAdmitted: Skipped, SkippedByRule: Skipped,
-	CannotStop: Skipped, FailsEverywhere: Skipped, VolumeInError: Skipped, KeepsFailing: Skipped,
+	NoCapacity: Skipped, AlwaysRefused: Skipped, UnsupportedHypervisor: Skipped, HostAdmitted: Skipped,
+	SkippedByRule: Skipped, CannotStop: Skipped, FailsEverywhere: Skipped, VolumeInError: Skipped, KeepsFailing: Skipped,
 }

@@ -242,7 +242,8 @@ func (o *Observer) Unfenced(h status.Host, preexisting bool) {
 func (o *Observer) Unprotected(h status.Host) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.emit(record.Record{Host: h.Host, Node: h.Node}, Event{Name: Unprotected, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
+	o.emit(record.Record{Host: h.Host, Node: h.Node},
+		Event{Name: Unprotected, Since: h.Since, Reason: h.Reason, Why: h.WaitingFor})
 }
 
 // OnCensus notes the census of the compute hosts.

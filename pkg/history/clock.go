@@ -97,7 +97,9 @@ func Outage(from, to Time) FencingTime {
 //
 // The first process that wrote the marker knew the time on Nova's clock. If none has written it, and this process did
 // not see the record appear, only the record's timestamp remains, which is as accurate as the clock that produced it.
-func (c Clock) RecordedFencing(r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen) FencingTime {
+func (c Clock) RecordedFencing(
+	r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen,
+) FencingTime {
 	if r.IsReboot() {
 		return Outage(Stamp(r.Outage.From), Stamp(r.Outage.To))
 	}
@@ -113,7 +115,12 @@ func (c Clock) lastFencing(r record.Record, marker record.NovaMarker, localNode 
 	first, last, proven := appeared.After, appeared.Before, true
 	switch {
 	case !marker.FencedAt.IsZero() && marker.SameFencing(r.NovaMarker()):
-		return FencingTime{from: Stamp(marker.FencedAt), to: Stamp(marker.FencedAt.Add(marker.Uncertainty)), proven: true, repeated: r.Gen > 1}
+		return FencingTime{
+			from:     Stamp(marker.FencedAt),
+			to:       Stamp(marker.FencedAt.Add(marker.Uncertainty)),
+			proven:   true,
+			repeated: r.Gen > 1,
+		}
 	case r.StampedBy != "" && r.StampedBy == localNode:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():

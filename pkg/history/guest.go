@@ -62,7 +62,8 @@ func (r *reader) guest(i Instance) Guest {
 	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
 		g.State = r.guestState(last)
 	} else if to := r.LiveMigrations[i.Server.ID]; to != "" {
-		g.Host, g.LiveMigrating, g.State = to, true, r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
+		g.Host, g.LiveMigrating, g.State = to, true,
+			r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
 	}
 	return g
 }

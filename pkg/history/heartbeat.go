@@ -66,7 +66,8 @@ func (h Heartbeats) Observe(service nova.Service, fencing, now time.Time) Livene
 	h[service.Host] = state
 	idle := now.Sub(state.lastSeen)
 	switch {
-	case state.changes > 2 && state.last.Updated.Sub(state.first) >= aliveSpan && idle <= max(HeartbeatTimeout, 2*min(state.interval, longestInterval)):
+	case state.changes > 2 && state.last.Updated.Sub(state.first) >= aliveSpan &&
+		idle <= max(HeartbeatTimeout, 2*min(state.interval, longestInterval)):
 		return Alive
 	case state.changes > 0 && idle <= HeartbeatTimeout:
 		return StampChanged

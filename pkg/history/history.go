@@ -191,7 +191,8 @@ func Read(snapshot Snapshot) History {
 	r := newReader(snapshot)
 	h := History{Host: snapshot.Host, Service: r.services.Of(snapshot.Host), Began: snapshot.Began, Intact: true,
 		onHost: make(map[string]bool, len(snapshot.Servers)), reader: r}
-	h.HeartbeatAfterFencing = !h.Service.ForcedDown && !h.Service.Partial && r.fenced.CertainlyBeforeBy(minRebootTime, Stamp(h.Service.Updated)) &&
+	h.HeartbeatAfterFencing = !h.Service.ForcedDown && !h.Service.Partial &&
+		r.fenced.CertainlyBeforeBy(minRebootTime, Stamp(h.Service.Updated)) &&
 		(r.fenced.proven || h.Service.Up)
 	h.Instances = slices.Grow(h.Instances, len(snapshot.Servers))
 	for _, next := range snapshot.inOrder() {
@@ -407,7 +408,8 @@ func (i Instance) DiskLost() bool {
 func (i Instance) DiskMayBeLost() bool {
 	return i.DiskLost() || slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		fenced := i.reader.fenced
-		return e.Source == i.reader.Host && e.Status == nova.StatusCompleted && (fenced.recent(e) || fenced.FirstPossiblyBefore(e.Created))
+		return e.Source == i.reader.Host && e.Status == nova.StatusCompleted &&
+			(fenced.recent(e) || fenced.FirstPossiblyBefore(e.Created))
 	})
 }
 

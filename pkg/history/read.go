@@ -22,8 +22,13 @@ type reader struct {
 
 // newReader indexes a snapshot and converts its times to Nova's clock, so that later code sees no controller time.
 func newReader(snapshot Snapshot) *reader {
-	r := &reader{Snapshot: snapshot, began: snapshot.Clock.Time(snapshot.Began), now: snapshot.Clock.Time(snapshot.Now), fenced: snapshot.Fenced,
-		services: IndexServices(snapshot.Services)}
+	r := &reader{
+		Snapshot: snapshot,
+		began:    snapshot.Clock.Time(snapshot.Began),
+		now:      snapshot.Clock.Time(snapshot.Now),
+		fenced:   snapshot.Fenced,
+		services: IndexServices(snapshot.Services),
+	}
 	r.anyDead = slices.ContainsFunc(snapshot.Services, func(s nova.Service) bool {
 		return s.ForcedDown && s.Host != snapshot.Host
 	})
@@ -33,8 +38,17 @@ func newReader(snapshot Snapshot) *reader {
 		e := Evacuation{Migration: m, Created: Stamp(m.Created), Updated: Stamp(m.Updated)}
 		e.BeforeFencing = e.Created.Before(r.fenced.Earliest())
 		if events, fetched := snapshot.Events[m.ID]; fetched {
-			e.Events = RebuildEvents{Fetched: true, FetchedAt: snapshot.Clock.Time(snapshot.EventsFetchedAt[m.ID]), Sent: Stamp(events.Sent), Started: Stamp(events.Started), Ended: Stamp(events.Ended),
-				Host: events.Host, Failed: events.Failed, Failure: events.Failure, Err: events.Err}
+			e.Events = RebuildEvents{
+				Fetched:   true,
+				FetchedAt: snapshot.Clock.Time(snapshot.EventsFetchedAt[m.ID]),
+				Sent:      Stamp(events.Sent),
+				Started:   Stamp(events.Started),
+				Ended:     Stamp(events.Ended),
+				Host:      events.Host,
+				Failed:    events.Failed,
+				Failure:   events.Failure,
+				Err:       events.Err,
+			}
 		}
 		r.evacuations = append(r.evacuations, e)
 	}
@@ -82,7 +96,9 @@ func (s Snapshot) records() []nova.Migration {
 
 // instance derives the evacuation state of one instance on the host.
 func (r *reader) instance(server nova.Server) Instance {
-	i := Instance{Server: server, Evacuations: r.byInstance[server.ID], NeedsInspection: r.needsInspection(server), reader: r}
+	i := Instance{
+		Server: server, Evacuations: r.byInstance[server.ID], NeedsInspection: r.needsInspection(server), reader: r,
+	}
 	i.Last = r.last(i.Evacuations)
 	if server.Partial {
 		return i
@@ -226,7 +242,9 @@ func (i Instance) mayBeRebuilt() bool {
 // user's own rebuild that died with the host appears the same, but never gets a record.
 func (r *reader) unlisted(i Instance) bool {
 	set := Stamp(i.Server.Updated)
-	known := slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool { return r.mayBeCurrent(e, i) && r.setBeforeEnd(set, e) })
+	known := slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		return r.mayBeCurrent(e, i) && r.setBeforeEnd(set, e)
+	})
 	return !known && i.Server.Rebuilding() && r.began.Sub(set) < unlistedTaskMaxAge
 }
 
@@ -312,7 +330,8 @@ func (r *reader) messageLost(e Evacuation) bool {
 // startedBetween reports whether e was created after sent, and was started on host before fetched.
 func startedBetween(e Evacuation, host string, sent, fetched Time) bool {
 	started := e.Status == nova.StatusPreMigrating || e.Status == nova.StatusDone
-	return e.Dest == host && started && e.Created.After(sent.Add(timing.ClockMargin)) && fetched.Sub(e.Updated) > timing.ClockMargin
+	return e.Dest == host && started &&
+		e.Created.After(sent.Add(timing.ClockMargin)) && fetched.Sub(e.Updated) > timing.ClockMargin
 }
 
 // endedInError reports whether the instance itself shows that its evacuation is over. When a rebuild fails, Nova clears

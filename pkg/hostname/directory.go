@@ -217,7 +217,9 @@ func (m Match) Err() error {
 		e.Message = fmt.Sprintf("the name matches %s: use the full name in the hook's pcmk_host_map",
 			strings.Join(m.Names(), ", "))
 	case m.State == Stale:
-		e.Message = fmt.Sprintf("the name matches %s, which has sent no heartbeat since %s, and %s: use the full name in the hook's pcmk_host_map, or delete the stale service ('openstack compute service delete ID')",
+		e.Message = fmt.Sprintf("the name matches %s, which has sent no heartbeat since %s, and %s: "+
+			"use the full name in the hook's pcmk_host_map, "+
+			"or delete the stale service ('openstack compute service delete ID')",
 			m.Service.Host, m.Service.Updated.UTC().Format(time.RFC3339), strings.Join(m.Names()[1:], ", "))
 	case len(m.all) == 0:
 		e.Message = "Nova has no nova-compute service at all"

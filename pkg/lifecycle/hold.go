@@ -17,7 +17,8 @@ func (h *State) planHeld() Step {
 		return h.holdOrRelease(record.HeldByGuard, cause)
 	}
 	next := h.ColdStarted(h.keptCount(), record.Join(fencedAtColdStart(h.NodeName())), h.Now)
-	return Step{Next: next, Warn: true, Log: "the cluster has fenced the host at its own start: it keeps its instances, and is powered on"}
+	return Step{Next: next, Warn: true,
+		Log: "the cluster has fenced the host at its own start: it keeps its instances, and is powered on"}
 }
 
 // holdOrRelease holds the evacuation for cause, or releases the hold if cause is zero.

@@ -53,7 +53,8 @@ func wasShutDown(r record.Record) blocker {
 }
 
 func fencedAtColdStart(node string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, "The cluster has fenced "+node+" at its own start, probably while it was booting.",
+	return record.NoActionNeeded(record.ReasonBooting,
+		"The cluster has fenced "+node+" at its own start, probably while it was booting.",
 		"It keeps its instances, and is powered on again.")
 }
 
@@ -188,11 +189,13 @@ func InstancesWait(r record.Record) record.Message {
 
 // awaitsBoot announces the fencing.
 func awaitsBoot(r record.Record) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s was powered on, and does not respond yet.", r.NodeName()),
+	return record.NoActionNeeded(record.ReasonBooting,
+		fmt.Sprintf("%s was powered on, and does not respond yet.", r.NodeName()),
 		fmt.Sprintf("After %s it is fenced again, and its instances are retried; 'nova-evac hold %s' prevents that.",
 			record.FormatDuration(timing.MaxBoot), r.Host))
 }
 
 func fencingForNoBoot(node string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, node+" has not booted.", "It is being fenced again, and its instances are then retried.")
+	return record.NoActionNeeded(record.ReasonBooting, node+" has not booted.",
+		"It is being fenced again, and its instances are then retried.")
 }

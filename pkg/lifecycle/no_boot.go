@@ -18,7 +18,8 @@ const NoBootRetryInterval = 5 * time.Minute
 // must hear other hosts, or its silence about this one means nothing.
 func (h *State) showsNoLife() bool {
 	heard := func(s nova.Service) bool { return s.Up && !s.ForcedDown && s.Host != h.Match.Service.Host }
-	down := h.Match.Service.ForcedDown || h.IsColdStart() && !h.Match.Service.Up // at a cold start the hook rarely reaches Nova
+	// At a cold start the hook rarely reaches Nova.
+	down := h.Match.Service.ForcedDown || h.IsColdStart() && !h.Match.Service.Up
 	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.Power == record.PowerOn && !h.UnreachableSince.IsZero() &&
 		h.ComputeSilent && down && !h.isLive() && slices.ContainsFunc(h.Services, heard)
 }

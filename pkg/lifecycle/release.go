@@ -165,7 +165,8 @@ func (h *State) inboundMigration() blocker {
 // requested them, or Nova's database was restored. Starting the host's nova-compute would destroy those instances.
 func (h *State) reopenForOthers() Step {
 	return Step{Next: h.Reopened(h.Now), Follows: h.newestForeignID(), Warn: true,
-		Log: "another client is evacuating instances that remained on the host: nova-evac follows them before it powers the host on"}
+		Log: "another client is evacuating instances that remained on the host: " +
+			"nova-evac follows them before it powers the host on"}
 }
 
 // powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
@@ -181,7 +182,8 @@ func (h *State) powerOnFailed() bool {
 
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
 func (h *State) longUnreachable() bool {
-	return h.Power == record.PowerOn && !h.ComputeAlive && !h.UnreachableSince.IsZero() && h.Now.Sub(h.UnreachableSince) >= powerOnTimeout
+	return h.Power == record.PowerOn && !h.ComputeAlive &&
+		!h.UnreachableSince.IsZero() && h.Now.Sub(h.UnreachableSince) >= powerOnTimeout
 }
 
 // planSecondPowerOn powers on a host for which powerOnFailed is true.

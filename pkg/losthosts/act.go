@@ -100,7 +100,8 @@ func (m *Monitor) act(ctx context.Context) error {
 		h.attempt.veto = noVeto
 		switch due[h.name] {
 		case reconnect:
-			m.Log.WithField("host", h.novaName()).Info("pacemaker_remote on the host answers again: having the cluster connect to it")
+			m.Log.WithField("host", h.novaName()).Info(
+				"pacemaker_remote on the host answers again: having the cluster connect to it")
 			if !reconnected { // one transition serves all
 				errs, reconnected = append(errs, m.Recovery.Reconnect(ctx)), true
 			}
@@ -161,7 +162,8 @@ func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
-	m.Log.WithField("host", h.novaName()).Warnf("the host has rebooted without a fencing: starting the guests that are off (%d)", r.Skipped)
+	m.Log.WithField("host", h.novaName()).Warnf(
+		"the host has rebooted without a fencing: starting the guests that are off (%d)", r.Skipped)
 	m.noteRecord(stored)
 	return nil
 }

@@ -168,7 +168,8 @@ func (h host) judgeEvidence() condition {
 		return h.judgeSilent()
 	case h.record != nil:
 		return recovering
-	case len(h.guests.off) > 0 && h.startVeto() == noVeto && h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
+	case len(h.guests.off) > 0 && h.startVeto() == noVeto &&
+		h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
 		return pending // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted

@@ -20,9 +20,11 @@ func (h host) judgeFencing() condition {
 	novaKnows := h.novaKnows()
 	lastBeat := history.Stamp(h.nova.Service.Updated)
 	_, confirmed := h.failureAndConfirmation(h.fencings)
-	failedSince, confirmedSince := h.failureAndConfirmation(slices.DeleteFunc(slices.Clone(h.fencings), func(f cluster.Fencing) bool {
-		return !novaKnows || h.clock.LocalFencing(f.Completed).PossiblyBefore(lastBeat)
-	}))
+	failedSince, confirmedSince := h.failureAndConfirmation(
+		slices.DeleteFunc(slices.Clone(h.fencings), func(f cluster.Fencing) bool {
+			return !novaKnows || h.clock.LocalFencing(f.Completed).PossiblyBefore(lastBeat)
+		}),
+	)
 	if !failedSince.IsZero() { // a failure since the last heartbeat voids older confirmations
 		confirmed = confirmedSince
 	}
@@ -51,7 +53,8 @@ func (h host) judgeFencing() condition {
 
 // looksDead reports whether the machine is unreachable, and Nova has had no heartbeat from the host for a minute.
 func (h host) looksDead() bool {
-	return h.unreachable() && !h.nova.Service.Up && h.clock.Time(h.now).Sub(history.Stamp(h.nova.Service.Updated)) >= history.HeartbeatTimeout
+	return h.unreachable() && !h.nova.Service.Up &&
+		h.clock.Time(h.now).Sub(history.Stamp(h.nova.Service.Updated)) >= history.HeartbeatTimeout
 }
 
 // off reports whether a host in this state is to be recorded.
@@ -102,7 +105,8 @@ func (c condition) fencingMessage(node, name string, instances int) record.Messa
 		all = "its instance"
 	}
 	failed, confirmed := "The cluster could not power off "+node, "An operator has confirmed that "+node+" is off"
-	off := "Power it off manually, and verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. " +
+	off := "Power it off manually, and verify that it is off: " +
+		"an instance still running there would run on two hosts and can corrupt its disk. " +
 		"Then run: stonith_admin --confirm=" + node
 	manualAction := "If its power is off, run: nova-evac host --i-have-powered-it-off " + name
 	remain := fmt.Sprintf("nova-evac leaves %s there, because a guest may still be running.", all)
@@ -138,7 +142,8 @@ func (c condition) fencingMessage(node, name string, instances int) record.Messa
 			Action:  manualAction,
 		}
 	case confirmedEarly, confirmedOff:
-		return record.NoActionNeeded(record.ReasonFencingFailed, confirmed+".", fmt.Sprintf("nova-evac evacuates %s when it has been unreachable for a minute.", all))
+		return record.NoActionNeeded(record.ReasonFencingFailed, confirmed+".",
+			fmt.Sprintf("nova-evac evacuates %s when it has been unreachable for a minute.", all))
 	}
 	return c.unrecordedMessage(node, name, count)
 }

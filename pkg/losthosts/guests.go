@@ -245,7 +245,9 @@ func (m *Monitor) hasOpenMigrations(ctx context.Context, h host) (bool, error) {
 		return true, err
 	}
 	evacuations, err := m.Nova.Evacuations(ctx, h.novaName(), time.Time{})
-	return slices.ContainsFunc(evacuations, func(e nova.Migration) bool { return e.Source == h.novaName() && e.AwaitsSource() }), err
+	return slices.ContainsFunc(evacuations, func(e nova.Migration) bool {
+		return e.Source == h.novaName() && e.AwaitsSource()
+	}), err
 }
 
 // outageOf returns when the host's guests went off, if they did.

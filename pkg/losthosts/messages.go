@@ -20,7 +20,9 @@ const manyHosts = 3
 func (c condition) entries(hosts []host) []status.Host {
 	var all []status.Host
 	for _, h := range hosts {
-		entry := status.Host{Host: h.novaName(), Phase: status.Unprotected, Cause: namings[c].cause, Since: h.now, Updated: h.now}
+		entry := status.Host{
+			Host: h.novaName(), Phase: status.Unprotected, Cause: namings[c].cause, Since: h.now, Updated: h.now,
+		}
 		if h.name != entry.Host {
 			entry.Node = h.name
 		}
@@ -135,26 +137,31 @@ func (c condition) message(s subject) record.Message {
 			"Guests may be off. nova-evac inspects them as soon as Nova answers.",
 			"If this lasts, check the logs of the supervisor and of nova-compute.")
 	case unexplained:
-		return with(down, "Down in Nova for an unknown reason: %s.", "The machine cannot be probed, and Pacemaker shows no failure.",
+		return with(down, "Down in Nova for an unknown reason: %s.",
+			"The machine cannot be probed, and Pacemaker shows no failure.",
 			"Check its console. If it has failed: nova-evac host --fence "+s.arguments())
 	case noHook:
 		return s.levelHasNoHook()
 	case notMonitored:
-		return with(warning, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.", s.howToMonitor())
+		return with(warning, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.",
+			s.howToMonitor())
 	case withoutQuorum:
 		return with(warning, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
 			"Start the controllers that are down. To list them: crm_mon -1")
 	case computeDown:
 		if s[0].nova.Service.ForcedDown {
-			return with(warning, "Forced down in Nova, although the machine is on: %s.", "nova-evac has no record, and changes nothing.",
+			return with(warning, "Forced down in Nova, although the machine is on: %s.",
+				"nova-evac has no record, and changes nothing.",
 				"To return it to service: nova-evac admit "+s.arguments())
 		}
-		return with(warning, "nova-compute is down on %s.", "The machine is on, and no instance is known to be down.", checkCompute)
+		return with(warning, "nova-compute is down on %s.",
+			"The machine is on, and no instance is known to be down.", checkCompute)
 	case emptyAndDown:
 		return with(warning, "Down, without running instances: %s.", "There is nothing to evacuate.",
 			"If that is intended: openstack compute service set --disable "+subject{s[0]}.arguments()+" nova-compute")
 	case unknownToNova:
-		return with(warning, "No single host in Nova matches %s.", "If it fails, it is not evacuated.", "To see what is missing: nova-evac check")
+		return with(warning, "No single host in Nova matches %s.", "If it fails, it is not evacuated.",
+			"To see what is missing: nova-evac check")
 	case cellDown:
 		return with(record.Message{Reason: record.ReasonNovaUnavailable}, "Nova does not reach the cell of %s.",
 			"It is unknown whether instances are down.", "Check the cell's database and message queue.")
@@ -209,10 +216,11 @@ func (s subject) guestsAreOff() record.Message {
 		hosts = s.arguments()
 	}
 	return record.Message{
-		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("Rebooted without a fencing: %s. Instances that are off although no user stopped them: %d.", s, off),
-		Next:    next,
-		Action:  "To start them all: nova-evac admit " + hosts,
+		Reason: record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("Rebooted without a fencing: %s. "+
+			"Instances that are off although no user stopped them: %d.", s, off),
+		Next:   next,
+		Action: "To start them all: nova-evac admit " + hosts,
 	}
 }
 

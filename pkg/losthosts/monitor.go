@@ -292,11 +292,16 @@ func (m *Monitor) neededDelay() time.Duration {
 
 func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
-	case c.pages(), c == pending, h.answered && h.failedProbes > 0 && !h.unreachable(), h.judgeFencing() == awaited, h.isUp() && !h.guests.complete && h.left && c != uninspected:
+	case c.pages(), c == pending,
+		h.answered && h.failedProbes > 0 && !h.unreachable(),
+		h.judgeFencing() == awaited,
+		h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
-	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable, h.wouldBeFencedByTransition():
+	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable,
+		h.wouldBeFencedByTransition():
 		return urgentInterval
-	case h.isRecovering() && len(h.fencings) == 0, c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
+	case h.isRecovering() && len(h.fencings) == 0,
+		c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
 	case !h.novaAnswered, !h.isConnected(), h.novaKnows() && !h.isUp(), !h.quorum, len(h.fencings) > 0:
 		return watchInterval

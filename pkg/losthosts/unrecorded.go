@@ -82,7 +82,8 @@ func (h host) judgeReset(f cluster.Fencing) condition {
 // unrecordedMessage implements fencingMessage for the conditions of this file. count is a sentence that gives the
 // number of instances on the host.
 func (c condition) unrecordedMessage(node, name, count string) record.Message {
-	manualAction := "Verify that it is off: an instance still running there would run on two hosts and can corrupt its disk. " +
+	manualAction := "Verify that it is off: " +
+		"an instance still running there would run on two hosts and can corrupt its disk. " +
 		"Then run: nova-evac host --i-have-powered-it-off " + name
 	const nothing = "nova-evac does not evacuate it automatically."
 	assumed := "The cluster assumes that the watchdog has reset " + node
@@ -94,7 +95,8 @@ func (c condition) unrecordedMessage(node, name, count string) record.Message {
 	case lostWithoutQuorum:
 		return record.Message{Reason: record.ReasonNotRecorded,
 			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + count + ".",
-			Next:    "It is fenced and evacuated when quorum is restored.", Action: "Start the controllers that are down. To list them: crm_mon -1"}
+			Next:    "It is fenced and evacuated when quorum is restored.",
+			Action:  "Start the controllers that are down. To list them: crm_mon -1"}
 	case notRecorded:
 		return record.Message{Reason: record.ReasonNotRecorded,
 			Problem: "The cluster considers " + node + " fenced, but no hook has recorded it. " + count + ".",
@@ -106,7 +108,9 @@ func (c condition) unrecordedMessage(node, name, count string) record.Message {
 	case resetUnproven, resetOff:
 		return record.Message{Reason: record.ReasonNotRecorded,
 			Problem: assumed + ". " + count + ".",
-			Next:    "nova-evac evacuates it when it is unreachable, and Nova receives heartbeats from other hosts but not from this one.", Action: manualAction}
+			Next: "nova-evac evacuates it when it is unreachable, " +
+				"and Nova receives heartbeats from other hosts but not from this one.",
+			Action: manualAction}
 	}
 	return record.Message{}
 }

@@ -31,22 +31,30 @@ func New(version string) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(),
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_events_total",
-			Help: "State changes of hosts and instances that this supervisor has observed: fenced, detected, claimed, released, taken_over, held, resumed, evacuated, returning, gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; started, working, needs_look, not_verified, exempt."},
+			Help: "State changes of hosts and instances that this supervisor has observed: " +
+				"fenced, detected, claimed, released, taken_over, held, resumed, evacuated, returning, " +
+				"gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; " +
+				"started, working, needs_look, not_verified, exempt."},
 			[]string{"event"}),
 		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
-			Help:    "Time from an instance's evacuation request until Nova shows it on another host, if this supervisor observed both.",
+			Help: "Time from an instance's evacuation request until Nova shows it on another host, " +
+				"if this supervisor observed both.",
 			Buckets: []float64{1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600}}),
 		hosts: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_host_seconds",
 			Help:    "Time from a host's fencing record until its evacuation finished, if this supervisor observed both.",
 			Buckets: []float64{10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200}}),
 		writes: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nova_evac_record_writes_total",
-			Help: "Record writes by this supervisor, by outcome: done, conflict (another writer was first), failed."}, []string{"outcome"}),
+			Help: "Record writes by this supervisor, by outcome: done, conflict (another writer was first), failed."},
+			[]string{"outcome"}),
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "nova_evac_api_request_seconds",
 			Help:    "Requests to OpenStack, by method and HTTP status code; 0 means no response.",
 			Buckets: []float64{.01, .03, .1, .3, 1, 3, 10, 30, 75}}, []string{"method", "code"}),
 	}
-	build := prometheus.NewGauge(prometheus.GaugeOpts{Name: "nova_evac_build_info", Help: "Always 1; the label has the version.",
-		ConstLabels: prometheus.Labels{"version": version}})
+	build := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name:        "nova_evac_build_info",
+		Help:        "Always 1; the label has the version.",
+		ConstLabels: prometheus.Labels{"version": version},
+	})
 	build.Set(1)
 	for _, name := range countedEvents {
 		m.events.WithLabelValues(string(name))
@@ -61,8 +69,8 @@ func New(version string) *Metrics {
 
 // countedEvents have a counter each, which stands at 0 before the first event.
 var countedEvents = []event.Name{
-	event.Fenced, event.Detected, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed, event.Evacuated,
-	event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
+	event.Fenced, event.Detected, event.Claimed, event.Released, event.TakenOver, event.Held, event.Resumed,
+	event.Evacuated, event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt,
 }

@@ -42,8 +42,13 @@ func (m *Metrics) Serve(ctx context.Context, address, node string, s Source) err
 	if err != nil {
 		return fmt.Errorf("show the metrics: %w", err)
 	}
-	server := &http.Server{Handler: m.handler(node, s, time.Now), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
-		IdleTimeout: time.Minute, MaxHeaderBytes: 1 << 14}
+	server := &http.Server{
+		Handler:        m.handler(node, s, time.Now),
+		ReadTimeout:    10 * time.Second,
+		WriteTimeout:   10 * time.Second,
+		IdleTimeout:    time.Minute,
+		MaxHeaderBytes: 1 << 14,
+	}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -43,25 +43,34 @@ var (
 	quorumDesc = prometheus.NewDesc("nova_evac_quorum",
 		"0 while the controller's partition of the cluster has no quorum, otherwise 1.", nil, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
-		"Instances of a recorded host: total, done, failed (being retried, or not running after the host has returned) and skipped (remaining on the host).",
+		"Instances of a recorded host: total, done, "+
+			"failed (being retried, or not running after the host has returned) and skipped (remaining on the host).",
 		[]string{"host", "outcome"}, nil)
 	arrivalsDesc = prometheus.NewDesc("nova_evac_host_arrivals",
-		"Instances that were evacuated from a host, by the state of their verification: working, starting, broken, suspect and not_verified.",
+		"Instances that were evacuated from a host, by the state of their verification: "+
+			"working, starting, broken, suspect and not_verified.",
 		[]string{"host", "state"}, nil)
 	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
 		"When a recorded host was fenced, as Unix time on the clock that recorded it.",
 		[]string{"host", "phase"}, nil)
 	waitingDesc = prometheus.NewDesc("nova_evac_host_waiting",
-		"1 while a recorded host has a status message and its phase is not evacuated, otherwise 0. nova-evac status shows the message.", []string{"host"}, nil)
+		"1 while a recorded host has a status message and its phase is not evacuated, otherwise 0. "+
+			"nova-evac status shows the message.",
+		[]string{"host"}, nil)
 	reasonDesc = prometheus.NewDesc("nova_evac_host_reason",
 		"1 for the reason why a host is waiting, with its urgency: action_required, deferred or none.",
 		[]string{"host", "reason", "urgency"}, nil)
 	needsDesc = prometheus.NewDesc("nova_evac_host_needs_operator",
-		"1 while a host, or an instance evacuated from it, requires operator action, otherwise 0. Absent for unfenced hosts. nova-evac status shows what to do.", []string{"host"}, nil)
+		"1 while a host, or an instance evacuated from it, requires operator action, otherwise 0. "+
+			"Absent for unfenced hosts. nova-evac status shows what to do.",
+		[]string{"host"}, nil)
 	unfencedDesc = prometheus.NewDesc("nova_evac_unfenced_host_instances",
-		"Instances that may be down on a host that has no record. Absent if there is no such host.", []string{"host", "node", "cause"}, nil)
+		"Instances that may be down on a host that has no record. Absent if there is no such host.",
+		[]string{"host", "node", "cause"}, nil)
 	unprotectedDesc = prometheus.NewDesc("nova_evac_unprotected",
-		"1 for a host that is not proven to be protected, or for * if the cause concerns all. Absent otherwise, and for disarmed hosts.", []string{"host", "cause"}, nil)
+		"1 for a host that is not proven to be protected, or for * if the cause concerns all. "+
+			"Absent otherwise, and for disarmed hosts.",
+		[]string{"host", "cause"}, nil)
 	ownedDesc = prometheus.NewDesc("nova_evac_host_owned",
 		"1 for each host that has an owner. The label owner names that controller.", []string{"host", "owner"}, nil)
 	degradedDesc = prometheus.NewDesc("nova_evac_degraded",

@@ -127,6 +127,7 @@ func (c *Client) HasShares(ctx context.Context, id string) (bool, error) {
 	if _, a, err := c.ready(ctx, op); err != nil || !a.shares {
 		return false, err
 	}
-	shares, err := get[[]struct{}](ctx, c, request{op: op, path: serverPath(id, "/shares"), exactly: sharesVersion}, "shares")
+	shares, err := get[[]struct{}](ctx, c,
+		request{op: op, path: serverPath(id, "/shares"), exactly: sharesVersion}, "shares")
 	return len(shares) > 0, err
 }

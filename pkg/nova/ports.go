@@ -20,7 +20,9 @@ type Port struct {
 
 // IsSRIOV reports whether a port of this vNIC type needs a PCI device (nova/network/model.py, VNIC_TYPES_SRIOV).
 func IsSRIOV(vnicType string) bool {
-	return slices.Contains([]string{"direct", "direct-physical", "macvtap", "virtio-forwarder", "vdpa", "remote-managed"}, vnicType)
+	return slices.Contains([]string{
+		"direct", "direct-physical", "macvtap", "virtio-forwarder", "vdpa", "remote-managed",
+	}, vnicType)
 }
 
 // port is a port in Neutron's JSON.

@@ -149,7 +149,8 @@ func Down(disable string) (change ServiceChange) {
 // Up returns the change that clears forced_down.
 func Up() ServiceChange { return ServiceChange{ForcedDown: new(false)} }
 
-// The reasons for which nova-evac disables hosts that are not, or no longer, fenced. Service.DisabledByUs is false for both.
+// The reasons for which nova-evac disables hosts that are not, or no longer, fenced.
+// Service.DisabledByUs is false for both.
 const (
 	// DisownedReason is the reason that Disown sets.
 	DisownedReason = "fenced; an operator had nova-evac forget the host"

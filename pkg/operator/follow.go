@@ -61,7 +61,8 @@ func (r *results) follow(ctx context.Context, waiting []pending) error {
 			for _, p := range waiting {
 				hosts = append(hosts, p.host)
 			}
-			interrupted := fmt.Errorf("host %s: %w; the %s", strings.Join(hosts, ", "), context.Cause(ctx), supervisorsContinue)
+			interrupted := fmt.Errorf("host %s: %w; the %s",
+				strings.Join(hosts, ", "), context.Cause(ctx), supervisorsContinue)
 			return errors.Join(append(r.failures, interrupted)...)
 		case <-tick.C:
 		}

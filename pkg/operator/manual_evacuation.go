@@ -131,7 +131,8 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 		case !on || b.Unconfirmed:
 			return nil
 		case b.PoweredOff:
-			return b.checkUnreachable(ctx, service.Host, "Run 'nova-evac host --fence "+service.Host+"' to power it off first")
+			return b.checkUnreachable(ctx, service.Host,
+				"Run 'nova-evac host --fence "+service.Host+"' to power it off first")
 		default:
 			return &HostUpError{fmt.Errorf("host %s: it was powered on after its last fencing, so instances may be "+
 				"running on it. Run 'nova-evac host --fence %[1]s' to power it off first; if you have powered it off "+

@@ -83,7 +83,8 @@ func (o Commands) request(ctx context.Context, request record.OperatorRequest, h
 func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (target, error) {
 	if f.unresolved != nil { // because of that record, a gate would keep the host's nova-compute from starting
 		return target{}, fmt.Errorf("host %s: it is not known yet whether the record of %s also belongs to this host. Run "+
-			"'nova-evac host %[1]s' to merge the records, or 'nova-evac forget %[2]s' to delete the other one", host, f.unresolved.Host)
+			"'nova-evac host %[1]s' to merge the records, or 'nova-evac forget %[2]s' to delete the other one",
+			host, f.unresolved.Host)
 	}
 	service, err := f.service(host)
 	t := target{host, f, service, true}
@@ -132,7 +133,9 @@ func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
 
 // store writes a request into all records of a host, and creates one if there is none. waits is false, without an
 // error, if nothing remains to be done.
-func (o Commands) store(ctx context.Context, t target, request record.OperatorRequest) (r cib.Stored, waits bool, err error) {
+func (o Commands) store(
+	ctx context.Context, t target, request record.OperatorRequest,
+) (r cib.Stored, waits bool, err error) {
 	if !t.needed {
 		return r, false, nil
 	}
@@ -161,7 +164,8 @@ func (o Commands) store(ctx context.Context, t target, request record.OperatorRe
 		switch {
 		case refused != nil:
 			return next, false
-		case found && r.Err == nil && r.Request == request: // a write would restart the time after which the host is overdue
+		case found && r.Err == nil && r.Request == request:
+			// A write would restart the time after which the host is overdue.
 			repeated = &r
 			return next, false
 		case !found && recorded:

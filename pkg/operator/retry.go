@@ -29,7 +29,8 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 	fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
 	}
-	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.Overdue(ctx, o.Nova, o.Now, ids)
+	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.
+		Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,9 @@ func (o Commands) Storm(ctx context.Context, disarmed []record.Disarmed) (hosts 
 	if err != nil {
 		return nil, nil, err
 	}
-	if !slices.ContainsFunc(in.records, func(r cib.Stored) bool { return heldByStorm(r) || r.Request == record.RequestAdmit }) {
+	if !slices.ContainsFunc(in.records, func(r cib.Stored) bool {
+		return heldByStorm(r) || r.Request == record.RequestAdmit
+	}) {
 		return nil, nil, ErrNoStorm
 	}
 	for _, r := range in.records {
@@ -43,7 +45,9 @@ func (o Commands) Storm(ctx context.Context, disarmed []record.Disarmed) (hosts 
 			if err != nil {
 				return nil, nil, err
 			}
-			if slices.ContainsFunc(evacuations, func(m nova.Migration) bool { return m.Source == match.Service.Host && m.AwaitsSource() }) {
+			if slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
+				return m.Source == match.Service.Host && m.AwaitsSource()
+			}) {
 				why = partlyEvacuated
 			}
 		}

@@ -211,7 +211,8 @@ func (w *Watcher) pause(ctx context.Context, connections []connection, unfenced 
 		err := w.cluster.Pause(ctx, c.host, until)
 		if err == nil {
 			w.log.WithField("host", c.host).Warnf("the host is running, but its pacemaker_remote is still waiting "+
-				"for a lost controller: its connection is unmanaged until it responds, or until %s at the latest", until.UTC().Format(time.RFC3339))
+				"for a lost controller: its connection is unmanaged until it responds, or until %s at the latest",
+				until.UTC().Format(time.RFC3339))
 		}
 		errs = append(errs, err)
 	}

@@ -56,7 +56,8 @@ func (m NovaMarker) LaterThan(other NovaMarker) bool {
 
 // SameFencing reports whether two markers describe the same fencing.
 func (m NovaMarker) SameFencing(other NovaMarker) bool {
-	return !m.OtherRecord(other) && m.Gen == other.Gen && m.Since.Truncate(time.Second).Equal(other.Since.Truncate(time.Second))
+	return !m.OtherRecord(other) && m.Gen == other.Gen &&
+		m.Since.Truncate(time.Second).Equal(other.Since.Truncate(time.Second))
 }
 
 // DisabledReason encodes the marker as a disabled_reason.

@@ -61,7 +61,11 @@ func (m Message) WithCommand(purpose, command string) Message {
 
 // OperatorHoldMessage says that an operator holds a host's evacuation. reason is the operator's, and may be empty.
 func OperatorHoldMessage(host, reason string) Message {
-	m := Message{Reason: ReasonOperatorHold, Problem: "An operator has paused the evacuation.", Next: "It waits until an operator resumes it."}
+	m := Message{
+		Reason:  ReasonOperatorHold,
+		Problem: "An operator has paused the evacuation.",
+		Next:    "It waits until an operator resumes it.",
+	}
 	if reason != "" {
 		m.Problem = fmt.Sprintf("An operator has paused the evacuation (%s).", Foreign(reason))
 	}
@@ -71,7 +75,8 @@ func OperatorHoldMessage(host, reason string) Message {
 // PowerHoldMessage is OperatorHoldMessage for an evacuated host on which instances wait.
 func PowerHoldMessage(r Record, reason string) Message {
 	m := OperatorHoldMessage(r.Host, reason)
-	m.Next = fmt.Sprintf("nova-evac does not switch the host on or off. Instances that are down until it returns: %d.", r.Skipped)
+	m.Next = fmt.Sprintf("nova-evac does not switch the host on or off. "+
+		"Instances that are down until it returns: %d.", r.Skipped)
 	return m
 }
 

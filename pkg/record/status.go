@@ -26,7 +26,8 @@ type Status struct {
 }
 
 // AwaitingOwner is the Status of a record without an owner.
-var AwaitingOwner = Join(NoActionNeeded(ReasonAwaitingOwner, "No controller is evacuating the host yet.", "One will start within seconds.").
+var AwaitingOwner = Join(NoActionNeeded(ReasonAwaitingOwner,
+	"No controller is evacuating the host yet.", "One will start within seconds.").
 	Unless(2*time.Minute, "check that nova-evacuate is running: crm_mon -1"))
 
 // separator ends a line of a text, so that it shows where a command ends.

@@ -167,7 +167,9 @@ func (c client) requestEvacuation(id, dest string, stop bool) error {
 		}
 	})
 	if err == nil && refusal != "" {
-		return &nova.Error{Op: "evacuate instance " + id, Kind: nova.ErrRefused, Code: http.StatusBadRequest, Message: refusal}
+		return &nova.Error{
+			Op: "evacuate instance " + id, Kind: nova.ErrRefused, Code: http.StatusBadRequest, Message: refusal,
+		}
 	}
 	return err
 }

@@ -193,7 +193,8 @@ func (s *simulation) run() error {
 		if !slices.ContainsFunc(records, record.Record.Unfinished) {
 			return nil
 		}
-		if owner := records[0].Owner; ownerDies && owner != "" && s.cloud.instanceCount(s.FailingHosts[0]) <= all-(all+2)/3 {
+		if owner := records[0].Owner; ownerDies && owner != "" &&
+			s.cloud.instanceCount(s.FailingHosts[0]) <= all-(all+2)/3 {
 			ownerDies = false
 			s.processes[owner].kill()
 		}

@@ -109,7 +109,9 @@ func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (Remedy, record.Messag
 // lostOnArrival returns the instances that were evacuated from the host, and whose user's request was lost with its
 // queue. A destination ends the rebuild's task before it changes the instance's host, and Nova casts a request of that
 // moment to the old host. Instances in healthy are skipped, and those without such a request are added to it.
-func (in Inspection) lostOnArrival(ctx context.Context, evacuations []nova.Migration, healthy map[string]bool) ([]Instance, error) {
+func (in Inspection) lostOnArrival(
+	ctx context.Context, evacuations []nova.Migration, healthy map[string]bool,
+) ([]Instance, error) {
 	var stuck []Instance
 	newest := nova.NewestFrom(in.Host, evacuations)
 	for _, id := range slices.Sorted(maps.Keys(newest)) {

@@ -81,7 +81,8 @@ func restoreCommand(i nova.Server, wasStopped bool) string {
 }
 
 func beingStarted(i nova.Server) record.Message {
-	return record.NoActionNeeded(record.ReasonInstancesDown, i.QuotedName()+" is off.", "nova-evac starts it.").Unless(startTime, serverCommand(i, hardReboot))
+	return record.NoActionNeeded(record.ReasonInstancesDown, i.QuotedName()+" is off.", "nova-evac starts it.").
+		Unless(startTime, serverCommand(i, hardReboot))
 }
 
 func inTask(i nova.Server, wasStopped bool) record.Message {
@@ -89,12 +90,15 @@ func inTask(i nova.Server, wasStopped bool) record.Message {
 	if wasStopped {
 		action = "stop"
 	}
-	return record.NoActionNeeded(record.ReasonInstancesDown, fmt.Sprintf("%s is off, with the task state '%s'.", i.QuotedName(), i.TaskState), "nova-evac waits for the task to end.").
+	return record.NoActionNeeded(record.ReasonInstancesDown,
+		fmt.Sprintf("%s is off, with the task state '%s'.", i.QuotedName(), i.TaskState),
+		"nova-evac waits for the task to end.").
 		Unless(startTime, serverCommand(i, action))
 }
 
 func suspended(i nova.Server) record.Message {
-	return record.AsConfigured(record.ReasonInstancesDown, i.QuotedName()+" is suspended, as it was before.", "").WithCommand("resume it", serverCommand(i, "resume"))
+	return record.AsConfigured(record.ReasonInstancesDown, i.QuotedName()+" is suspended, as it was before.", "").
+		WithCommand("resume it", serverCommand(i, "resume"))
 }
 
 // interrupted reports an instance that was in a state from which only its user knows how to proceed.
@@ -104,7 +108,10 @@ func interrupted(i nova.Server, state string) record.Message {
 	case "rescued":
 		action = "To boot it from its own disk: " + serverCommand(i, "unrescue")
 	case "resized":
-		action = record.Steps("Confirm the resize: "+serverCommand(i, "resize confirm"), "Then: "+serverCommand(i, hardReboot))
+		action = record.Steps(
+			"Confirm the resize: "+serverCommand(i, "resize confirm"),
+			"Then: "+serverCommand(i, hardReboot),
+		)
 	}
 	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("%s was %s when its host failed, and is off.", i.QuotedName(), state),
@@ -113,10 +120,11 @@ func interrupted(i nova.Server, state string) record.Message {
 
 func inError(i nova.Server, wasStopped bool) record.Message {
 	return record.Message{
-		Reason:  record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("%s is in error (%s).", i.QuotedName(), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
-		Next:    notStartedByUs,
-		Action:  "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
+		Reason: record.ReasonInstancesDown,
+		Problem: fmt.Sprintf("%s is in error (%s).",
+			i.QuotedName(), cmp.Or(record.Foreign(i.FaultCause()), "Nova gives no reason")),
+		Next:   notStartedByUs,
+		Action: "Fix the cause. If no other host has a guest of it, " + restoreCommand(i, wasStopped),
 	}
 }
 
@@ -197,7 +205,8 @@ func revertLost(i nova.Server, m nova.Migration) record.Message {
 func offAgain(i nova.Server) record.Message {
 	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " was started, and is off again.", Next: notStartedByUs,
-		Action: record.Steps("To find the cause: openstack console log show "+i.ID, "To start it: "+serverCommand(i, hardReboot))}
+		Action: record.Steps("To find the cause: openstack console log show "+i.ID,
+			"To start it: "+serverCommand(i, hardReboot))}
 }
 
 func startRefused(i nova.Server, err error) record.Message {
@@ -219,11 +228,15 @@ func bindingsUnknown(i nova.Server, err error, wasStopped bool) record.Message {
 	}
 	return record.Message{
 		Reason: record.ReasonInstancesDown,
-		Problem: fmt.Sprintf("A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
+		Problem: fmt.Sprintf(
+			"A failed rebuild may have moved the ports or volumes of %s, and nova-evac cannot check that (%s).",
 			i.QuotedName(), nova.MessageOf(err)),
 		Next: notStartedByUs,
-		Action: record.Steps(fmt.Sprintf("Verify that each port is bound to %s: openstack port list --server %s; openstack port show PORT",
-			i.Host, i.ID), "Then: "+serverCommand(i, then)),
+		Action: record.Steps(
+			fmt.Sprintf("Verify that each port is bound to %s: "+
+				"openstack port list --server %s; openstack port show PORT", i.Host, i.ID),
+			"Then: "+serverCommand(i, then),
+		),
 	}
 }
 
@@ -250,7 +263,8 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) record.Mess
 		if i.VMState != "stopped" {
 			steps = append(steps, "Run: "+serverCommand(i, "stop"))
 		}
-		steps = append(steps, fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
+		steps = append(steps,
+			fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
 		for _, volume := range m.Volumes {
 			steps = append(steps, fmt.Sprintf("On a controller: nova-manage volume_attachment refresh %s %s connector.json",
 				i.ID, volume))

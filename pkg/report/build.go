@@ -80,7 +80,9 @@ func Build(f Facts) Report {
 	if n := count(r.Instances, func(i Instance) bool { return i.State == Back && i.Since.IsZero() }); n > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapReturnTimes, n))
 	}
-	if n := count(r.Instances, func(i Instance) bool { return i.State == Returned && i.Since.IsZero() && !i.Stopped }); n > 0 {
+	if n := count(r.Instances, func(i Instance) bool {
+		return i.State == Returned && i.Since.IsZero() && !i.Stopped
+	}); n > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapRestartTimes, n))
 	}
 	if n := count(slices.Collect(maps.Keys(b.journal)), func(id string) bool { return !b.known(id) }); n > 0 {

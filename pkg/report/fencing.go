@@ -115,7 +115,8 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		known = append(known, fmt.Sprint(k.gen))
 	}
 	if len(known) == 0 {
-		return Fencing{}, fmt.Errorf("generation %d is unknown: the host has no record and no journal here; omit --gen to use Nova's records", gen)
+		return Fencing{}, fmt.Errorf("generation %d is unknown: the host has no record and no journal here; "+
+			"omit --gen to use Nova's records", gen)
 	}
 	return Fencing{}, fmt.Errorf("generation %d is unknown here; known generations: %s", gen, strings.Join(known, ", "))
 }

@@ -277,7 +277,9 @@ func (c *candidate) fetchActions(ctx context.Context, n Nova, f Facts) error {
 		c.evacuations = slices.DeleteFunc(c.evacuations,
 			func(a nova.EvacuateAction) bool { return !until.IsZero() && a.Started.After(until) })
 	}
-	evacuated := slices.ContainsFunc(c.evacuations, func(a nova.EvacuateAction) bool { return !a.Failed && !a.Finished.IsZero() })
+	evacuated := slices.ContainsFunc(c.evacuations, func(a nova.EvacuateAction) bool {
+		return !a.Failed && !a.Finished.IsZero()
+	})
 	if attempted && c.server.VMState == "stopped" || !evacuated && f.mayHaveNewInstances() {
 		return withRetries(func() (err error) { c.log, err = n.Actions(ctx, c.id); return err })
 	}

@@ -101,7 +101,9 @@ func (b *builder) attempts(id string) []Attempt {
 	attempts := []Attempt{}
 	records, actions := b.records[id], b.Actions[id]
 	for n, a := range actions {
-		attempt := Attempt{Request: a.Request, Began: a.Started.Add(halfSecond), Dest: a.Dest, Result: AttemptInProgress, Why: a.Err}
+		attempt := Attempt{
+			Request: a.Request, Began: a.Started.Add(halfSecond), Dest: a.Dest, Result: AttemptInProgress, Why: a.Err,
+		}
 		switch {
 		case a.Failed:
 			attempt.Result = AttemptFailed
@@ -167,7 +169,8 @@ func (b *builder) fromRecord(m nova.Migration, last bool) Attempt {
 	case nova.StatusDone:
 		attempt.Result, attempt.Ended = AttemptSucceeded, b.launchedAt(m.Instance, m.Created, m.Updated)
 	case nova.StatusFailed, nova.StatusError:
-		attempt.Result, attempt.Ended, attempt.Why = AttemptFailed, m.Updated.Add(halfSecond), "the migration's status is "+string(m.Status)
+		attempt.Result, attempt.Ended, attempt.Why = AttemptFailed, m.Updated.Add(halfSecond),
+			"the migration's status is "+string(m.Status)
 	case nova.StatusCompleted:
 		// The source's nova-compute has started since, and has overwritten both the status and its time.
 		if s, listed := b.Servers[m.Instance]; listed && s.Host != b.Service.Host && last {

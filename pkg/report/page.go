@@ -128,8 +128,15 @@ func (r Report) view() pageData {
 	}
 	for n, why := range r.explanations() {
 		i := r.Instances[n]
-		one := bar{Name: sanitize(i.Name), ID: sanitize(i.ID), Down: r.downtimeText(i), State: i.label(), On: sanitize(i.location()),
-			Why: sanitize(why), Tries: len(i.Attempts)}
+		one := bar{
+			Name:  sanitize(i.Name),
+			ID:    sanitize(i.ID),
+			Down:  r.downtimeText(i),
+			State: i.label(),
+			On:    sanitize(i.location()),
+			Why:   sanitize(why),
+			Tries: len(i.Attempts),
+		}
 		if from == FromFailure {
 			one.Parts = append(one.Parts, between("detection", origin, r.detected(), "detection"),
 				between("fencing", r.detected(), r.Fenced, "fencing"))
@@ -153,7 +160,8 @@ func (r Report) view() pageData {
 			if i.Outage.Boot != nil {
 				one.Parts = append(one.Parts, between("boot", i.Since, i.firstWrite(), "boot"))
 			}
-			one.Parts = append(one.Parts, between(arrivalClasses[i.Verification.State], i.firstWrite(), end, one.State+" on "+i.On))
+			one.Parts = append(one.Parts,
+				between(arrivalClasses[i.Verification.State], i.firstWrite(), end, one.State+" on "+i.On))
 		case i.State.down() && i.State != Rebuilding:
 			one.Parts = append(one.Parts, between(kind, at, r.periodEnd(), string(i.State)))
 		}

@@ -41,16 +41,20 @@ type subject struct {
 
 // subjects lists every subject. The flavor needs no query, as Nova keeps a copy of it with each instance.
 var subjects = []subject{
-	{name: "metadata", forms: []string{"KEY=VALUE"}, byServer: func(r Rule, s nova.Server) bool { return r.hasValue(s.Metadata) }},
-	{name: "tag", forms: []string{"TAG"}, byServer: func(r Rule, s nova.Server) bool { return slices.Contains(s.Tags, r.Name) }},
-	{name: "name", forms: []string{"PATTERN"}, byServer: func(r Rule, s nova.Server) bool { return matchGlob(r.Name, s.Name) }},
+	{name: "metadata", forms: []string{"KEY=VALUE"},
+		byServer: func(r Rule, s nova.Server) bool { return r.hasValue(s.Metadata) }},
+	{name: "tag", forms: []string{"TAG"},
+		byServer: func(r Rule, s nova.Server) bool { return slices.Contains(s.Tags, r.Name) }},
+	{name: "name", forms: []string{"PATTERN"},
+		byServer: func(r Rule, s nova.Server) bool { return matchGlob(r.Name, s.Name) }},
 	{name: "project", forms: []string{"ID"}, byServer: func(r Rule, s nova.Server) bool { return s.Project == r.Name }},
 	{name: "flavor", forms: []string{"NAME", "SPEC=VALUE"},
 		byServer: func(r Rule, s nova.Server) bool { return r.named(s.Flavor, s.ExtraSpecs) }},
 	{name: "aggregate", forms: []string{"NAME", "KEY=VALUE"}, byFacts: func(r Rule, _ nova.Server, f *facts) bool {
 		return slices.ContainsFunc(f.aggregates(), func(a nova.Aggregate) bool { return r.named(a.Name, a.Metadata) })
 	}},
-	{name: "zone", forms: []string{"NAME"}, byFacts: func(r Rule, _ nova.Server, f *facts) bool { return f.host.Zone == r.Name }},
+	{name: "zone", forms: []string{"NAME"},
+		byFacts: func(r Rule, _ nova.Server, f *facts) bool { return f.host.Zone == r.Name }},
 	{name: "image", forms: []string{"TAG", "PROPERTY=VALUE"}, byFacts: func(r Rule, s nova.Server, f *facts) bool {
 		i := f.image(s)
 		return r.Value == "" && slices.Contains(i.Tags, r.Name) || r.Value != "" && r.hasValue(i.Properties)

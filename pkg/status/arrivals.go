@@ -41,7 +41,11 @@ type Finding struct {
 }
 
 func arrivalsOf(v verify.Verification) Arrivals {
-	a := Arrivals{Working: v.Count(verify.Working), Starting: v.Count(verify.Starting), NotVerified: v.Count(verify.Unverified)}
+	a := Arrivals{
+		Working:     v.Count(verify.Working),
+		Starting:    v.Count(verify.Starting),
+		NotVerified: v.Count(verify.Unverified),
+	}
 	a.NoneHasWritten = v.NoneHasWritten()
 	for _, r := range v.Results {
 		if r.State == verify.Unverified && !slices.Contains(a.Unavailable, r.Cause) {

@@ -80,7 +80,9 @@ func (c *Census) quietHeadline() string {
 // sharesTextWith returns the first of the hosts before hosts[n] that has the same cause and text, if there is one.
 func sharesTextWith(hosts []Host, n int) (first Host, found bool) {
 	h := hosts[n]
-	at := slices.IndexFunc(hosts[:n], func(other Host) bool { return other.Cause == h.Cause && other.WaitingFor == h.WaitingFor })
+	at := slices.IndexFunc(hosts[:n], func(other Host) bool {
+		return other.Cause == h.Cause && other.WaitingFor == h.WaitingFor
+	})
 	if h.Phase != Unfenced && h.Phase != Unprotected || h.Cause == "" || at < 0 {
 		return Host{}, false
 	}

@@ -65,7 +65,8 @@ func WithUnprotected(hosts, known []Host) []Host {
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	for _, d := range disarmed {
 		if len(Named(hosts, d.Host)) == 0 {
-			hosts = append(hosts, Host{Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At}.WithStatus(record.Join(d.Message())))
+			hosts = append(hosts,
+				Host{Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At}.WithStatus(record.Join(d.Message())))
 		}
 	}
 	return hosts

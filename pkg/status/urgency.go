@@ -11,7 +11,8 @@ import (
 const silenceTimeout = 2 * time.Minute
 
 // noAnswerYet stands in for the status of a host whose owner has not counted its instances.
-var noAnswerYet = record.Join(record.NoActionNeeded(record.ReasonNovaUnavailable, "Nova has not answered yet.", "nova-evac keeps retrying.").
+var noAnswerYet = record.Join(record.NoActionNeeded(record.ReasonNovaUnavailable,
+	"Nova has not answered yet.", "nova-evac keeps retrying.").
 	Unless(silenceTimeout, "check nova-api and its database."))
 
 // withDefaultStatus fills in the status of a host under evacuation whose record has none.

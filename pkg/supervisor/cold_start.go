@@ -20,7 +20,8 @@ func (s *Supervisor) coldStart(ctx context.Context, r record.Record, service nov
 	}
 	host := service.Host
 	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
-	if err != nil || slices.ContainsFunc(evacuations, func(m nova.Migration) bool { return m.Source == host && m.AwaitsSource() }) {
+	if err != nil ||
+		slices.ContainsFunc(evacuations, func(m nova.Migration) bool { return m.Source == host && m.AwaitsSource() }) {
 		return lifecycle.Result{}, err
 	}
 	moving, err := s.Nova.LiveMigrations(ctx, host, r.FirstFenced().Add(-record.MaxClockSkew))

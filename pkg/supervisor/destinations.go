@@ -121,5 +121,6 @@ func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinishe
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.
 func (s *Supervisor) powerWasCut(r cib.Stored) bool {
 	cut, known := s.account().PowerCuts[r.NodeName()]
-	return known && r.Err == nil && r.Power == record.PowerOff && s.fencedAt(r.Record).Sub(cut) < record.RepeatedFencingWindow
+	return known && r.Err == nil && r.Power == record.PowerOff &&
+		s.fencedAt(r.Record).Sub(cut) < record.RepeatedFencingWindow
 }

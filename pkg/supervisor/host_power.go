@@ -76,7 +76,8 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	}
 	state := e.power.source(e.record.Record, e.canProbe())
 	// Sites with a gate set refence=no. Both states hold back the same requests, but only SourceOn raises the alarm.
-	if state == evacuate.SourceOn && !e.s.Refence && e.s.Power != nil && e.claimed.Power == record.PowerOff && !e.power.neverOff {
+	if state == evacuate.SourceOn && !e.s.Refence && e.s.Power != nil &&
+		e.claimed.Power == record.PowerOff && !e.power.neverOff {
 		if e.power.gateDeadline.IsZero() {
 			e.power.gateDeadline = e.s.Now().Add(gateReportTime)
 		}
@@ -101,8 +102,8 @@ func (e *evacuator) canProbe() bool { return e.s.Power != nil || e.hasAddress }
 func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= cluster.MinProbes && e.power.power == record.PowerOff &&
-		e.record.Power == record.PowerOff
+	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= cluster.MinProbes &&
+		e.power.power == record.PowerOff && e.record.Power == record.PowerOff
 }
 
 // source derives the power state of r's host. canProbe is true if the machine can be probed and its gate queried.
@@ -258,7 +259,8 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 	case !r.PowerOverridden() || !p.off(): // otherwise it must first be recorded that the host was off
 		p.failedProbes = 0
 	}
-	if p.power == record.PowerOff && r.Power == record.PowerOff { // otherwise a failed probe proves nothing: a switch may have rebooted
+	// Unless both say off, a failed probe proves nothing: a switch may have rebooted.
+	if p.power == record.PowerOff && r.Power == record.PowerOff {
 		e.s.probes.observeFenced(r, round.on, !round.on && p.off(), round.early, e.s.Now())
 	}
 	p.neverOff = round.on && !e.s.probes.wasOff(r) && (round.early || p.neverOff)
@@ -266,11 +268,13 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 		p.probes = 0
 		return p.power, false
 	}
-	if r.PowerOverridden() && p.off() && p.liveness < history.StampChanged { // not while heartbeats from before it went off still count
+	// The host is not taken to be off while heartbeats from before it went off still count.
+	if r.PowerOverridden() && p.off() && p.liveness < history.StampChanged {
 		p.power = record.PowerOff
 		return p.power, true
 	}
-	p.gate, p.gateQueried, p.starting = round.gate, round.gateQueried, round.result == cluster.Reachable && !e.s.isMember(r.NodeName())
+	p.gate, p.gateQueried, p.starting = round.gate, round.gateQueried,
+		round.result == cluster.Reachable && !e.s.isMember(r.NodeName())
 	p.seenDown = p.seenDown || p.off() || round.on && round.result != cluster.Connectable
 	p.probes += round.times
 	if round.on && p.power == record.PowerOff {
@@ -283,7 +287,9 @@ func (e *evacuator) recordPowerOn(power record.PowerSeen) {
 	if e.warned != power {
 		e.warned = power
 		e.log.Warnf("the host is on again before its instances have moved (%s)",
-			map[record.PowerSeen]string{record.PowerOn: "its machine responds", record.ComputeRunning: "its nova-compute runs"}[power])
+			map[record.PowerSeen]string{
+				record.PowerOn: "its machine responds", record.ComputeRunning: "its nova-compute runs",
+			}[power])
 	}
 	err := e.update(sameGeneration, func(r *record.Record) { *r, _ = r.WithPowerSeen(power, e.s.Now()) })
 	if err != nil {

@@ -78,13 +78,15 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 		m := cloud.Named(f.Target)
 		service := m.Service
 		switch {
-		case !f.CutPower(), m.State != hostname.Unique, len(hostRecords[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
+		case !f.CutPower(), m.State != hostname.Unique,
+			len(hostRecords[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
 			s.Now().Sub(f.Completed) > missedSince:
 		// The host is up again, or an operator has changed its service.
 		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
 		default:
-			s.Log.WithField("host", service.Host).Warnf("the host was fenced at %s and has sent no heartbeat since, but has no record. If it is off, run: nova-evac host %s",
-				f.Completed.UTC().Format(time.RFC3339), service.Host)
+			s.Log.WithField("host", service.Host).Warnf(
+				"the host was fenced at %s and has sent no heartbeat since, but has no record. "+
+					"If it is off, run: nova-evac host %s", f.Completed.UTC().Format(time.RFC3339), service.Host)
 		}
 	}
 	return nil
@@ -93,7 +95,9 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 // compareMarkers compares the records with the Nova markers once, and restores what was lost. It queries Nova first:
 // the hook writes the record before the marker, so every marker in Nova had a record. vanished are the records that
 // this supervisor saw disappear. foreign holds, by host, the markers of other clusters that were already logged.
-func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker) error {
+func (s *Supervisor) compareMarkers(
+	ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker,
+) error {
 	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return err
@@ -129,8 +133,8 @@ func (s *Supervisor) compareMarkers(ctx context.Context, vanished []cib.Stored, 
 		if lost.lastSeen == nil && !ownMarker(lost.marker, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
 			if foreign[lost.host] != lost.marker {
 				foreign[lost.host] = lost.marker
-				log.Warnf("nova-evac of another cluster has forced this host down (%s), and is evacuating it. If there is no such cluster, run: nova-evac host %s",
-					lost.marker.DisabledReason(), lost.host)
+				log.Warnf("nova-evac of another cluster has forced this host down (%s), and is evacuating it. "+
+					"If there is no such cluster, run: nova-evac host %s", lost.marker.DisabledReason(), lost.host)
 			}
 			continue
 		}

@@ -132,7 +132,8 @@ func rebuildQueuedOnHost(instance, source, host string) blocker {
 
 // migrationToHost reports that an instance was being migrated to the host when the host died.
 func migrationToHost(instance, from, host string) blocker {
-	return record.NoActionNeeded(record.ReasonInboundInstance, fmt.Sprintf("Instance %s was migrating from %s to %s when the destination failed.", instance, from, host),
+	return record.NoActionNeeded(record.ReasonInboundInstance,
+		fmt.Sprintf("Instance %s was migrating from %s to %s when the destination failed.", instance, from, host),
 		"The host stays out of service until Nova has ended that migration.")
 }
 
@@ -190,7 +191,8 @@ func outboundEvacuations(count int, host string) blocker {
 
 // delayed reports that the evacuation is waiting for evacuate_delay.
 func delayed(delay time.Duration) blocker {
-	return record.AsConfigured(record.ReasonDelay, fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", record.FormatDuration(delay)), "")
+	return record.AsConfigured(record.ReasonDelay,
+		fmt.Sprintf("Evacuation starts %s after the fencing (evacuate_delay).", record.FormatDuration(delay)), "")
 }
 
 // otherHostsUnreachable reports that hosts may have died without the cluster or Nova having detected it yet.
@@ -198,11 +200,12 @@ func otherHostsUnreachable(others undetectedFailures, until time.Time) blocker {
 	by := until.UTC().Format("15:04:05Z")
 	switch {
 	case others.unreachable == 0:
-		return record.NoActionNeeded(record.ReasonStorm, fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", record.FormatDuration(settleTime)), "")
+		return record.NoActionNeeded(record.ReasonStorm,
+			fmt.Sprintf("Evacuation starts in %s, unless more hosts fail.", record.FormatDuration(settleTime)), "")
 	case others.storm:
 		return record.NoActionNeeded(record.ReasonStorm,
-			fmt.Sprintf("%d more hosts are unreachable; if they have failed, too many are down to start (storm_share, storm_hosts).",
-				others.unreachable),
+			fmt.Sprintf("%d more hosts are unreachable; if they have failed, "+
+				"too many are down to start (storm_share, storm_hosts).", others.unreachable),
 			fmt.Sprintf("nova-evac decides by %s.", by),
 		)
 	}
@@ -319,10 +322,13 @@ func notFencedForNoBoot(r record.Record, why, action string) blocker {
 
 func noBootFencingFailed(r record.Record, err error) blocker {
 	return blocker{
-		Reason:  record.ReasonPowerOn,
-		Problem: fmt.Sprintf("%s has not booted, and could not be fenced again (%s).", r.NodeName(), record.Foreign(err.Error())),
-		Next:    fmt.Sprintf("nova-evac retries every %s, and evacuates nothing until then.", record.FormatDuration(lifecycle.NoBootRetryInterval)),
-		Action:  "Check its fence device. If you have verified that the host is off: nova-evac host --i-have-powered-it-off " + r.Host,
+		Reason: record.ReasonPowerOn,
+		Problem: fmt.Sprintf("%s has not booted, and could not be fenced again (%s).",
+			r.NodeName(), record.Foreign(err.Error())),
+		Next: fmt.Sprintf("nova-evac retries every %s, and evacuates nothing until then.",
+			record.FormatDuration(lifecycle.NoBootRetryInterval)),
+		Action: "Check its fence device. " +
+			"If you have verified that the host is off: nova-evac host --i-have-powered-it-off " + r.Host,
 	}
 }
 

@@ -18,8 +18,8 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 	}
 	return losthosts.New(losthosts.Options{
 		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
-		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn, Observer: s.Observer,
-		Machine: s.Machine, Now: s.Now, Log: s.Log,
+		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn,
+		Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
 	})
 }
 

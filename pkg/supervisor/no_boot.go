@@ -66,14 +66,16 @@ func (c *claim) fenceAgain() {
 func (w *watch) stranded(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.strandedCheckedAt) >= strandedRecheckInterval || m.strandedClaim != h.Claim {
-		count, message, err := w.s.observation(h.Record, h.Match.Service.Host).Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
+		count, message, err := w.s.observation(h.Record, h.Match.Service.Host).
+			Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
 		if err != nil {
 			return lifecycle.Result{}, err
 		}
 		if h.IsColdStart() { // no evacuation has failed
 			message = blocker{}
 		}
-		m.stranded, m.strandedCheckedAt, m.strandedClaim = lifecycle.Result{Count: count, Blocker: message}, w.s.Now(), h.Claim
+		m.stranded, m.strandedCheckedAt, m.strandedClaim =
+			lifecycle.Result{Count: count, Blocker: message}, w.s.Now(), h.Claim
 	}
 	return m.stranded, nil
 }

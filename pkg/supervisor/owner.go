@@ -31,9 +31,11 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) lifecycle.Owner
 	case r.Owner == "":
 		return lifecycle.Ownership{State: lifecycle.Claimable, Why: "no controller is evacuating it"}
 	case r.Owner == s.Owner:
-		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true, Why: "the supervisor on this controller was restarted"}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true,
+			Why: "the supervisor on this controller was restarted"}
 	case shell && node == here && s.ShellGone != nil && s.ShellGone():
-		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true, Why: "the nova-evac command on this controller has ended"}
+		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true,
+			Why: "the nova-evac command on this controller has ended"}
 	}
 	owner := view.Owner(r.Owner)
 	if owner.Gone() {

@@ -90,7 +90,9 @@ func (s *Supervisor) sendProbes(ctx context.Context, r record.Record, times int)
 	if s.isMember(node) { // the cluster knows whether a full member is on
 		host = ""
 	}
-	return s.probeSeries(ctx, r, times, func(ctx context.Context) (cluster.ProbeResult, error) { return s.probe(ctx, node, host) })
+	return s.probeSeries(ctx, r, times, func(ctx context.Context) (cluster.ProbeResult, error) {
+		return s.probe(ctx, node, host)
+	})
 }
 
 // probeSeries calls probe times, probeSpacing apart, for the machine of r's host.
@@ -249,7 +251,8 @@ func (s *Supervisor) maybeRunning(cloud hostname.Directory) map[string]bool {
 	}
 	for _, r := range s.cache.all() {
 		for _, service := range servicesOf(cloud, r.Record) {
-			running[service.Host] = r.Err == nil && !s.probes.wasOff(r.Record) && s.probes.gateOf(r.Record, s.Now()) == noGateSeen
+			running[service.Host] = r.Err == nil && !s.probes.wasOff(r.Record) &&
+				s.probes.gateOf(r.Record, s.Now()) == noGateSeen
 		}
 	}
 	return running

@@ -14,7 +14,9 @@ import (
 )
 
 // runQuery runs q for a host and returns its result. Some queries also update the host's memory.
-func (w *watch) runQuery(ctx context.Context, h *lifecycle.State, now snapshot, q lifecycle.Query) (res lifecycle.Result, err error) {
+func (w *watch) runQuery(
+	ctx context.Context, h *lifecycle.State, now snapshot, q lifecycle.Query,
+) (res lifecycle.Result, err error) {
 	name, memory := h.Match.Service.Host, w.memoryOf(h.Host)
 	switch q {
 	case lifecycle.QueryTurn:

@@ -20,7 +20,9 @@ const retriedRebuildTimeout = 2 * time.Minute
 // queuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.
 // That instance has been or will be evacuated to a third host. If it has not moved by the time nova-compute reads the
 // request, both hosts rebuild it. retried is true if Nova is carrying out such a second evacuation now.
-func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostname.Directory) (found blocker, retried bool, err error) {
+func (s *Supervisor) queuedRebuild(
+	ctx context.Context, host string, cloud hostname.Directory,
+) (found blocker, retried bool, err error) {
 	for _, from := range s.sources(cloud) {
 		// A host may be forced down for months, and have no instances.
 		servers, err := s.Nova.Servers(ctx, from.host)
@@ -50,7 +52,9 @@ func (s *Supervisor) queuedRebuild(ctx context.Context, host string, cloud hostn
 				continue
 			}
 			found = rebuildQueuedOnHost(server.QuotedName(), from.name, host)
-			open := slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool { return m.Instance != server.ID || !m.Open() })
+			open := slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool {
+				return m.Instance != server.ID || !m.Open()
+			})
 			if len(open) > 1 && server.Rebuilding() {
 				return found, true, nil
 			}

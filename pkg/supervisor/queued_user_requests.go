@@ -24,7 +24,9 @@ const actionQueryConcurrency = 8
 // since been evacuated, or may have been live-migrated. Nova put that request into the host's RPC queue, and never
 // withdraws one. The host's nova-compute would stop the instance on its new host, or start a second guest of it (see
 // nova.Client.PendingActions). emptyAt is as in queuedForEvacuated.
-func (s *Supervisor) queuedRPC(ctx context.Context, r record.Record, service nova.Service, emptyAt *nova.Migration) (blocker, error) {
+func (s *Supervisor) queuedRPC(
+	ctx context.Context, r record.Record, service nova.Service, emptyAt *nova.Migration,
+) (blocker, error) {
 	found, err := s.queuedForEvacuated(ctx, r.Host, service.Host, emptyAt)
 	if err != nil || !found.IsZero() || r.Skipped == 0 {
 		return found, err
@@ -43,7 +45,9 @@ func (s *Supervisor) queuedRPC(ctx context.Context, r record.Record, service nov
 // request is queued for an instance whose newest evacuation is completed.
 //
 // The check costs one request per instance, so a negative result is cached in emptyAt until there is another evacuation.
-func (s *Supervisor) queuedForEvacuated(ctx context.Context, recorded, host string, emptyAt *nova.Migration) (blocker, error) {
+func (s *Supervisor) queuedForEvacuated(
+	ctx context.Context, recorded, host string, emptyAt *nova.Migration,
+) (blocker, error) {
 	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
 	if err != nil || len(evacuations) == 0 || evacuations[0] == *emptyAt {
 		return blocker{}, err

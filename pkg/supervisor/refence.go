@@ -32,7 +32,8 @@ func (e *evacuator) mayRefence() bool {
 	progress := e.progress
 	// The guard or Nova may delay the first poll for longer than a boot takes, and a dead owner's requests do not wait
 	// for that poll.
-	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*cluster.MinProbes && !e.s.cluster.last().Maintenance {
+	if e.claimed.Unconfirmed && progress.Total == 0 &&
+		e.power.probes >= 2*cluster.MinProbes && !e.s.cluster.last().Maintenance {
 		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
 	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick)

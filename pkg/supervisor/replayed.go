@@ -25,7 +25,8 @@ func (c *claim) clearReplayed(host string, fencing history.FencingTime) error {
 	}
 	var inbound []string
 	for _, m := range evacuations {
-		if m.Dest == host && !slices.Contains(inbound, m.Instance) && fencing.FirstPossiblyBefore(history.Stamp(m.Updated)) {
+		if m.Dest == host && !slices.Contains(inbound, m.Instance) &&
+			fencing.FirstPossiblyBefore(history.Stamp(m.Updated)) {
 			inbound = append(inbound, m.Instance)
 		}
 	}

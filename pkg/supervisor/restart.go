@@ -53,7 +53,8 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 				switch err := c.apply(i); {
 				case nova.IsUnreachable(err):
 					return nil, err
-				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err): // after any other error the next poll decides
+				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err):
+					// After any other error the next poll decides.
 					results[i.ID] = err
 				}
 			}
@@ -121,7 +122,11 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 			startable += i.ID + i.Updated.String()
 		}
 	}
-	m.down = lifecycle.Result{Blocker: remaining.Summary(h.Host, down), OK: startable != m.restarted && startable != "", Count: len(down)}
+	m.down = lifecycle.Result{
+		Blocker: remaining.Summary(h.Host, down),
+		OK:      startable != m.restarted && startable != "",
+		Count:   len(down),
+	}
 	if startable != "" && !m.down.OK {
 		m.down.Blocker = blocker{} // the record has Nova's refusal, which only another request would show
 	}

@@ -54,7 +54,9 @@ func (o *startOrder) next(down []remaining.Instance, requested map[string]error)
 func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []remaining.Instance, delayed bool) {
 	policy, now := o.s.Policy, o.s.Now()
 	tierOf := func(i remaining.Instance) int { return policy.Rules.Tiers.Of(i.Server) }
-	lowest := tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int { return cmp.Compare(tierOf(a), tierOf(b)) }))
+	lowest := tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int {
+		return cmp.Compare(tierOf(a), tierOf(b))
+	}))
 	if starting > 0 {
 		o.busyAt = now
 	}

@@ -44,7 +44,8 @@ func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	var o outage
 	c := n.census(alive)
 	counts := func(s nova.Service) bool {
-		past := !s.Up && !s.Partial && !s.Updated.IsZero() && n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
+		past := !s.Up && !s.Partial && !s.Updated.IsZero() &&
+			n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
 		return (s.Enabled || s.DisabledByUs()) && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	downInNova := func(s nova.Service) bool {

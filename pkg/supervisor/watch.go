@@ -189,7 +189,10 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		s = lifecycle.Decide(h)
 	}
 	if h.Ownership.State == lifecycle.Claimable && !h.HasClaim {
-		maps.DeleteFunc(w.memoryOf(r.Host).since, func(q lifecycle.Query, _ time.Time) bool { _, ran := h.Results[q]; return !ran })
+		maps.DeleteFunc(w.memoryOf(r.Host).since, func(q lifecycle.Query, _ time.Time) bool {
+			_, ran := h.Results[q]
+			return !ran
+		})
 	}
 	return w.apply(ctx, r, h.Match.Service.Host, s)
 }
@@ -222,7 +225,8 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 	if waits {
 		h.DuplicateOf = other.Host
 	}
-	free := h.Ownership.State == lifecycle.Claimable || h.Ownership.State == lifecycle.OnHold && r.Hold == record.HeldByGuard
+	free := h.Ownership.State == lifecycle.Claimable ||
+		h.Ownership.State == lifecycle.OnHold && r.Hold == record.HeldByGuard
 	if !waits && !h.HasClaim && free && h.Match.State == hostname.Unique {
 		liveness := w.heartbeats.Observe(h.Match.Service, r.Since, w.s.Now())
 		h.ComputeAlive = liveness == history.Alive || liveness == history.StampChanged && r.Request == record.RequestAdmit
@@ -238,7 +242,9 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s lifecycl
 	unchanged := r.Record
 	unchanged.Updated = s.Next.Updated
 	switch {
-	case s.IsZero(), s.Action == lifecycle.Write && s.Next == unchanged, s.Turn != nil && !w.turns.IsOurTurn(r.Host, s.Turn, w.s.Now()):
+	case s.IsZero(),
+		s.Action == lifecycle.Write && s.Next == unchanged,
+		s.Turn != nil && !w.turns.IsOurTurn(r.Host, s.Turn, w.s.Now()):
 		return nil
 	case s.Warn:
 		w.s.Log.WithField("host", r.Host).Warn(s.Log)

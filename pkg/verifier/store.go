@@ -44,8 +44,8 @@ func (v *Verifier) isCurrent(ctx context.Context) (bool, error) {
 	return maps.EqualFunc(before, v.stored, verify.Verification.Equal), nil
 }
 
-// save stores the verifications that have changed. Only new findings are written immediately: like an evacuation's progress,
-// the other results yield to Pacemaker's scheduler.
+// save stores the verifications that have changed. Only new findings are written immediately: like an evacuation's
+// progress, the other results yield to Pacemaker's scheduler.
 func (v *Verifier) save(ctx context.Context) error {
 	var changed []verify.Verification
 	urgent, now := false, v.Now()

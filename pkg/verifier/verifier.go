@@ -175,7 +175,8 @@ func (v *Verifier) noteRecords() {
 		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
 			h := v.host(r.Host)
 			h.record, h.seen = r.Record, v.Now()
-			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim}, r.Unfinished() && (r.Owner != "" || r.Total > 0)
+			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim},
+				r.Unfinished() && (r.Owner != "" || r.Total > 0)
 		}
 	}
 }
@@ -199,7 +200,8 @@ func (v *Verifier) poll(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
 		h := v.hosts[name]
 		interval := h.pollInterval(v.tracker.Get(name))
-		if interval > 0 && v.Now().Sub(h.polled) >= interval+delay-roundInterval/2 { // rounds are not exactly roundInterval apart
+		// Rounds are not exactly roundInterval apart.
+		if interval > 0 && v.Now().Sub(h.polled) >= interval+delay-roundInterval/2 {
 			due, h.polled = append(due, name), v.Now()
 		}
 	}

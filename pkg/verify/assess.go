@@ -87,7 +87,8 @@ func (e Evidence) Covers(c Cause) bool {
 func (e Evidence) portsUnknown() bool { return e.PortsErr != nil || len(e.Ports) < len(e.Guest.NICs) }
 
 func (e Evidence) volumesUnknown() bool {
-	return e.AttachmentsErr != nil || slices.ContainsFunc(e.Attachments, func(a nova.VolumeAttachment) bool { return a.Host == "" })
+	return e.AttachmentsErr != nil ||
+		slices.ContainsFunc(e.Attachments, func(a nova.VolumeAttachment) bool { return a.Host == "" })
 }
 
 func (e Evidence) portFault() (Cause, string) {

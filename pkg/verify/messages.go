@@ -48,7 +48,8 @@ func (r Result) Explain() Explanation {
 	}
 	switch r.Cause {
 	case InError:
-		return Explanation{"Nova has the instance in error.", "An operation on " + host + " has failed since the evacuation.",
+		return Explanation{"Nova has the instance in error.",
+			"An operation on " + host + " has failed since the evacuation.",
 			[]string{"To see the fault: openstack server show -c fault " + id}}
 	case PortUnbound:
 		return Explanation{fmt.Sprintf("No network: port %s is not bound to %s.", subject, host),
@@ -77,7 +78,8 @@ func (r Result) Explain() Explanation {
 			"Likely cause: " + host + " cannot reach the storage.", []string{console}}
 	case NoWrites:
 		return Explanation{"The guest has not written to any disk.",
-			"Likely causes: Ceph still has the disk locked for the dead host, or the guest is stuck in its boot. Some guests never write.",
+			"Likely causes: Ceph still has the disk locked for the dead host, " +
+				"or the guest is stuck in its boot. Some guests never write.",
 			[]string{console, "To look for a lock: rbd lock ls POOL/" + disk}}
 	case NoPackets:
 		return Explanation{"The guest has exchanged no packets with its network.",

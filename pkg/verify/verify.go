@@ -199,7 +199,8 @@ func (v Verification) Merge(stored Verification) Verification {
 	var newer []Result
 	for _, theirs := range stored.Results {
 		ours, known := v.Find(theirs.Evacuation)
-		if known && ours.State.progress() > theirs.State.progress() && (ours.State != Unverified || theirs.State != NeedsLook) {
+		if known && ours.State.progress() > theirs.State.progress() &&
+			(ours.State != Unverified || theirs.State != NeedsLook) {
 			continue
 		}
 		if theirs.Instance == "" {
