@@ -74,8 +74,9 @@ func TestDecide(t *testing.T) {
 		on  = "phase=returning back=yes"
 		by  = "phase=evacuated owner=ctl1"
 
-		claimed = "phase=evacuating owner=ctl1 claim=ctl1/mm75wio0/1048576"
-		wish    = " wish=admit/1"
+		claimed    = "phase=evacuating owner=ctl1 claim=ctl1/mm75wio0/1048576"
+		wish       = " wish=admit/1"
+		unreleased = " gate_closed=2026-03-01T03:00:00Z"
 	)
 	// These obstacles keep a host that is on from service, unless an operator wants it back.
 	overruled := []string{
@@ -172,6 +173,10 @@ func TestDecide(t *testing.T) {
 		{"its nova-compute is silent", on, func(h *State) { h.ComputeAlive = false }, nil, "", Write, NotStarted("compute-1")},
 		{"it does not answer, although it was powered on", on, silent(powerOnTimeout, time.Second), nil, on + " owner=ctl1", PowerOn, blocker{}},
 		{"and Nova shows an evacuation from it", on, silent(powerOnTimeout, time.Second), yes(QueryForeignEvacuations), "phase=evacuating back=yes waiting_for=" + free, Write, blocker{}},
+		{"and a user's message is queued", on + unreleased, silent(powerOnTimeout, time.Second), because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
+		{"and a rebuild is queued for it", on + unreleased, silent(powerOnTimeout, time.Second), because(QueryQueuedRebuilds), "", Write, cellDown("compute-1")},
+		{"and its queue was checked at its release", on, silent(powerOnTimeout, time.Second), because(QueryQueuedRPCs), on + " owner=ctl1", PowerOn, blocker{}},
+		{"and an operator has purged its queue", on + unreleased + wish, silent(powerOnTimeout, time.Second), because(QueryQueuedRPCs), "", PowerOn, blocker{}},
 		{"it may still boot", on, silent(powerOnTimeout-time.Second, time.Second), nil, "", Write, notMember("compute-1")},
 		{"it has answered, and somebody has switched it off", on, silent(powerOnTimeout, -time.Second), nil, "", Write, notMember("compute-1")},
 		{"and an operator wants it back", on + wish, silent(2*powerOnTimeout, -time.Second), nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},

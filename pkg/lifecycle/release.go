@@ -193,8 +193,23 @@ func (h *State) planSecondPowerOn() Step {
 		return Step{Query: QueryCluster}
 	case h.hasForeignEvacuations():
 		return h.reopenForOthers()
+	case !h.uncheckedQueue().IsZero():
+		return h.wait(h.uncheckedQueue())
 	}
 	s := h.claimFor(PowerOn)
 	s.Log = "the host is recorded as on, but is unreachable: powering it on again"
 	return s
+}
+
+// uncheckedQueue returns a blocker if no supervisor has released the host, and its queue may hold a harmful request.
+// That is so if the cluster's own reboot has left the host off. An operator's admit overrules it, after the purge that
+// the blocker asks for.
+func (h *State) uncheckedQueue() blocker {
+	switch {
+	case !h.Unreleased, h.admitRequested():
+		return blocker{}
+	case h.mayHaveQueuedRPCs() && !h.queuedRPC().IsZero():
+		return h.queuedRPC()
+	}
+	return h.queuedRebuild()
 }
