@@ -44,11 +44,18 @@ func (r records) access(kind, host string, do func(*cib.Memory) error) error {
 		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
 	}
 	err := do(r.store())
+	if kind == "query" && p.w.hasLateAnswers() {
+		p.w.pause("answer "+id, time.Millisecond, 400*time.Millisecond)
+	}
 	if mode == "unacknowledged" {
 		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
 	}
 	return err
 }
+
+// hasLateAnswers reports whether the records may have changed by the time that a query returns them. cibadmin has to
+// print a large CIB, and exit.
+func (w *world) hasLateAnswers() bool { return w.chance("late answers") < 0.1 }
 
 // awaitMembership waits while Corosync has lost its token and has not formed a new membership. Corosync delivers no
 // write meanwhile; afterwards each part of the cluster has the write.
@@ -116,6 +123,9 @@ func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record)
 		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Replace(ctx, old, rec) })
 		return err
 	})
+	if err == nil {
+		r.p.checkBlame(old.Record, rec)
+	}
 	if err == nil && rec.Owner == r.p.node.name {
 		if rec.Claim != r.p.claimed {
 			r.p.loseFirstLists(rec.Host)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -56,6 +57,8 @@ type process struct {
 	// session is nil until the first login.
 	session *session
 	frozen  chan struct{} // closed when it goes on; nil: it is not frozen
+	// powerOnFailed is true once the cluster has told the process that a power-on has failed.
+	powerOnFailed atomic.Bool
 }
 
 var errDead = errors.New("this process is dead")

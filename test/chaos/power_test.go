@@ -57,13 +57,27 @@ func (m *machine) connected(now time.Time) bool {
 
 // On is stonith_admin --unfence. The cluster powers the host on even if the process dies meanwhile.
 func (p *process) On(ctx context.Context, node string) error {
-	return p.power(ctx, "on", node, func(about, host string) {
+	err := p.power(ctx, "on", node, func(about, host string) {
 		r, _ := p.w.recordOf(host)
 		p.w.mu.Lock()
 		p.w.machines[host].admitted = r.Request == record.RequestAdmit
 		p.w.mu.Unlock()
 		p.w.powerOnByLevel(about, host, byNovaEvac)
 	})
+	if err != nil {
+		p.powerOnFailed.Store(true)
+	}
+	return err
+}
+
+// checkBlame notes a violation if the process releases a host that is off, and calls an operator to a fence device that
+// has not failed. With power_on=never, that reason asks for a manual power-on.
+func (p *process) checkBlame(old, next record.Record) {
+	released := old.Owner == p.node.name && next.Owner == "" && next.Power == record.PowerOff
+	blames := next.Status.Reason == record.ReasonPowerOn && next.Status != old.Status && !p.w.config.neverOn
+	if released && blames && !p.powerOnFailed.Load() {
+		p.w.violate("%s reports a failed power-on of %s, and none has failed", p.id, next.Host)
+	}
 }
 
 // Off is stonith_admin --fence.
