@@ -125,7 +125,7 @@ func (h *State) awaitSafeStart() (wait Step, blocked bool) {
 	switch {
 	case !h.inboundMigration().IsZero():
 		return h.wait(h.inboundMigration()), true
-	case !h.mayHaveQueuedRPCs() || h.queuedRPC().IsZero():
+	case !h.hasQueuedRPC():
 		return Step{}, false
 	case h.deletionIsDue():
 		return h.claimFor(DeleteQueues), true
@@ -139,10 +139,11 @@ func (h *State) deletionIsDue() bool {
 		h.Now.Sub(h.Tried.Deletion) >= blockingQueueRetryInterval
 }
 
-// mayHaveQueuedRPCs reports whether a user's RPC message may be queued for the host. The queue counts as empty if it was
-// deleted or purged under the last claim, or if an operator admits the host after the record required a purge.
-func (h *State) mayHaveQueuedRPCs() bool {
-	return !h.QueuePurged() && !(h.admitRequested() && h.requiresPurge())
+// hasQueuedRPC reports whether a user's RPC message is queued for the host. The queue counts as empty if it was deleted
+// or purged under the last claim, or if an operator admits the host after the record required a purge.
+func (h *State) hasQueuedRPC() bool {
+	purged := h.QueuePurged() || h.admitRequested() && h.requiresPurge()
+	return !purged && !h.queuedRPC().IsZero()
 }
 
 // requiresPurge reports whether the record instructs an operator to purge the host's RPC queue. The record keeps that
@@ -176,8 +177,9 @@ func (h *State) powerOnFailed() bool {
 	neverResponded := h.UnreachableSince.Before(h.Updated)
 	policyAllows := !h.Settings.KeepOff && !h.ShutDown && !h.IsColdStart()
 	wanted := h.admitRequested() || neverResponded && policyAllows
-	return h.longUnreachable() && wanted && !h.View.Maintenance && h.Now.Sub(h.Updated) >= powerOnTimeout &&
-		!h.PoweredOnAgain
+	// Any other status would undo an operator's confirmation of the purge, so that does not wait.
+	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && h.requiresPurge()
+	return h.longUnreachable() && wanted && due && !h.View.Maintenance && !h.PoweredOnAgain
 }
 
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
@@ -186,30 +188,24 @@ func (h *State) longUnreachable() bool {
 		!h.UnreachableSince.IsZero() && h.Now.Sub(h.UnreachableSince) >= powerOnTimeout
 }
 
-// planSecondPowerOn powers on a host for which powerOnFailed is true.
+// planSecondPowerOn powers on a host for which powerOnFailed is true. If the cluster's own reboot has left the host off,
+// no supervisor has released it, and its queue has yet to be checked. The queue cannot be deleted: nothing proves that
+// the host is off.
 func (h *State) planSecondPowerOn() Step {
 	switch {
 	case !h.Fresh:
 		return Step{Query: QueryCluster}
 	case h.hasForeignEvacuations():
 		return h.reopenForOthers()
-	case !h.uncheckedQueue().IsZero():
-		return h.wait(h.uncheckedQueue())
+	case !h.Unreleased:
+	case h.hasQueuedRPC():
+		return withoutRequest(h.wait(h.queuedRPC()))
+	default:
+		if wait, blocked := h.awaitQueuedRebuilds(); blocked {
+			return wait
+		}
 	}
 	s := h.claimFor(PowerOn)
 	s.Log = "the host is recorded as on, but is unreachable: powering it on again"
 	return s
-}
-
-// uncheckedQueue returns a blocker if no supervisor has released the host, and its queue may hold a harmful request.
-// That is so if the cluster's own reboot has left the host off. An operator's admit overrules it, after the purge that
-// the blocker asks for.
-func (h *State) uncheckedQueue() blocker {
-	switch {
-	case !h.Unreleased, h.admitRequested():
-		return blocker{}
-	case h.mayHaveQueuedRPCs() && !h.queuedRPC().IsZero():
-		return h.queuedRPC()
-	}
-	return h.queuedRebuild()
 }
