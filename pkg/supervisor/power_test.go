@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -67,10 +69,10 @@ func (h *fakePower) begin() error {
 	return h.switchErr
 }
 
-func (h *fakePower) On(_ context.Context, node string) error { return h.on(node, nil) }
+func (h *fakePower) On(ctx context.Context, node string) error { return h.on(ctx, node, nil) }
 
-func (h *fakePower) on(node string, p *process) error {
-	if err := errors.Join(h.begin(), p.aliveOrNil()); err != nil {
+func (h *fakePower) on(ctx context.Context, node string, p *process) error {
+	if err := errors.Join(h.begin(), p.aliveOrNil(), ctx.Err()); err != nil {
 		return err
 	}
 	h.set(func() { h.ons = append(h.ons, node) })
@@ -202,7 +204,9 @@ type mortalPower struct {
 	p *process
 }
 
-func (m mortalPower) On(_ context.Context, node string) error  { return m.on(node, m.p) }
+// On fails if ctx has ended meanwhile: stonith_admin is killed then, whatever becomes of the host.
+func (m mortalPower) On(ctx context.Context, node string) error { return m.on(ctx, node, m.p) }
+
 func (m mortalPower) Off(_ context.Context, node string) error { return m.off(node, m.p) }
 
 func (m mortalPower) BanRemote(ctx context.Context, node string) error {
@@ -1180,5 +1184,70 @@ func TestWhenItsOwnerDiesBeforeTheGuardHasJudgedTheNextOneAsks(t *testing.T) {
 		if w.accepted() > 0 {
 			w.Errorf("%d were sent, and nobody asked the guard: %s", w.accepted(), w.record().Encode())
 		}
+	})
+}
+
+// The watch writes its claim while the main loop waits for records that were read before that.
+func TestRecordsFromBeforeAClaimDoNotEndIt(t *testing.T) {
+	simulateWithPower(t, 12, func(w *world, h *fakePower) {
+		h.set(func() { h.switchTime = 20 * time.Second })
+		p := w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitOwner()
+		w.members.set(func(v *cluster.View) { v.Maintenance = true })
+		w.awaitReason(record.ReasonMaintenance)
+		p.delayReads(15 * time.Second)
+		before := p.queries()
+		p.OnClusterEvent(true)
+		w.awaitRecord("queried", func(record.Record) bool { return p.queries() > before })
+		p.delayReads(0)
+		w.members.set(func(v *cluster.View) { v.Maintenance = false })
+		w.awaitReturn()
+		if tries := h.callTimes(); len(tries) != 1 {
+			w.Errorf("power-ons began at %v", tries)
+		}
+	})
+}
+
+func TestAnInterruptedPowerOnCallsNoOperator(t *testing.T) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		p := w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("being powered on", func(record.Record) bool { return len(h.callTimes()) > 0 })
+		p.stop()
+		<-p.ended
+		if r := w.record(); r.Owner != "" || r.Status.Reason == record.ReasonPowerOn {
+			w.Errorf("%s", r.Encode())
+		}
+		w.start("ctl2")
+		w.awaitReturn()
+	})
+}
+
+// contestedRecords fails the first claim of a host that is recorded as on, as if another supervisor had just written.
+type contestedRecords struct {
+	cib.Records
+	contested atomic.Bool
+}
+
+func (c *contestedRecords) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+	if old.Owner == "" && r.Owner != "" && r.Power == record.PowerOn && c.contested.CompareAndSwap(false, true) {
+		return cib.Stored{}, cib.ErrConflict
+	}
+	return c.Records.Replace(ctx, old, r)
+}
+
+func TestAFailedClaimDoesNotUseUpTheSecondPowerOn(t *testing.T) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		w.options = func(o *supervisor.Options) { o.Records = &contestedRecords{Records: o.Records} }
+		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
+		w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitReason(record.ReasonPowerOn)
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
+		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+		w.must(err)
+		h.set(func() { h.switchErr = nil })
+		w.awaitRecord("powered on again", func(record.Record) bool { ons, _, _ := h.calls(); return len(ons) > 0 })
 	})
 }

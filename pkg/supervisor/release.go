@@ -49,7 +49,7 @@ func (c *claim) powerOn(host string) {
 		c.log.Info(why + ": powering the host on")
 		err = c.s.Power.On(c.ctx, node)
 	}
-	message := wasPoweredOn(node)
+	message, interrupted := wasPoweredOn(node), err != nil && c.ctx.Err() != nil
 	if err != nil {
 		c.log.Warnf("power the host on: %v", err)
 		message = powerOnError(node, err)
@@ -63,7 +63,8 @@ func (c *claim) powerOn(host string) {
 		if err == nil && !again { // planPowerOn has checked the conditions of a start
 			markReleased(r)
 		}
-		if !again && (r.Skipped == 0 || err != nil) {
+		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
+		if !again && !interrupted && (r.Skipped == 0 || err != nil) {
 			r.Status = record.Join(message, lifecycle.InstancesWait(*r))
 		}
 	})

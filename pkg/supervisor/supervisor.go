@@ -234,7 +234,8 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 	if s.claims.count() > 0 && s.ensureQuorum(ctx) != nil {
 		return retryTick
 	}
-	queriedAt := s.Now()
+	// The watch may add a claim during the query. Records from before it would show it as lost.
+	claimed, queriedAt := s.claims.all(), s.Now()
 	records, err := s.Records.Query(ctx)
 	if err != nil {
 		s.revokeLease(ctx, err)
@@ -244,7 +245,7 @@ func (s *Supervisor) round(ctx context.Context) time.Duration {
 	if s.Observer != nil {
 		s.Observer.OnRecords(records)
 	}
-	for _, c := range s.claims.all() {
+	for _, c := range claimed {
 		c.follow(cib.Find(records, c.host))
 	}
 	delay := s.takeover.consider(ctx, slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {

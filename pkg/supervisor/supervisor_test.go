@@ -120,6 +120,7 @@ type process struct {
 	dead       bool
 	isolated   bool          // it cannot reach Nova
 	writeDelay time.Duration // how long the answer to a write of a record takes
+	readDelay  time.Duration // how old the records are when a query returns them
 	apiDelay   time.Duration // how long Nova's API takes until an evacuation begins
 	// loginTime is how long the login takes that each request needs.
 	loginTime     time.Duration
@@ -180,6 +181,13 @@ func (p *process) delayWrites(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.writeDelay = d
+}
+
+// delayReads has each query of the records return so long after it has read them.
+func (p *process) delayReads(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.readDelay = d
 }
 
 func (n mortalNova) Ready(ctx context.Context) error {
@@ -249,10 +257,12 @@ func (r mortalRecords) Subscribe(ctx context.Context, told func(changed bool)) {
 func (r mortalRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 	r.p.mu.Lock()
 	r.p.recordQueries++
+	late := r.p.readDelay
 	r.p.mu.Unlock()
 	if err := r.p.alive(); err != nil {
 		return nil, err
 	}
+	defer time.Sleep(late)
 	return r.Records.Query(ctx)
 }
 

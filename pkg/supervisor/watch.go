@@ -262,16 +262,15 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s lifecycl
 		return w.s.change(ctx, r, s.Next)
 	}
 	if s.Action == lifecycle.PowerOn {
-		m := w.memoryOf(r.Host)
-		m.tried.PowerOn = w.s.Now()
-		if r.Power != record.PowerOff {
-			m.retried = fencingOf(r.Record)
-		}
+		w.memoryOf(r.Host).tried.PowerOn = w.s.Now()
 	}
 	c, err := w.s.claim(ctx, r, s.Next)
 	switch {
 	case c == nil:
 	case s.Action == lifecycle.PowerOn:
+		if r.Power != record.PowerOff {
+			w.memoryOf(r.Host).retried = fencingOf(r.Record)
+		}
 		go c.perform(func() { c.powerOn(host) })
 	case s.Action == lifecycle.ReleaseGate:
 		go c.perform(func() { c.releaseGate(host) })
