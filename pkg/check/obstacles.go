@@ -192,7 +192,7 @@ func (o *Obstacle) explanation() string {
 	if len(o.Evidence) == 0 {
 		return o.Cause
 	}
-	return o.Cause + ". Found: " + hostname.Abridged(o.Evidence, 3)
+	return o.Cause + ". Found: " + hostname.Abridged(o.Evidence, hostname.MaxNamed)
 }
 
 // Obstacles returns the obstacle of each instance on the hosts that has one, by the instance's ID.

@@ -44,7 +44,7 @@ func (ck *checker) checkWatchdogGate(c cibconfig.Config, nodes []node, refence b
 		}
 	}
 	const reboots = "The watchdog reboots a host, so nova-compute would start during the evacuation"
-	about, gates := hostname.Abridged(names, 3), c.OfType(agents.Gate.Name)
+	about, gates := hostname.Abridged(names, hostname.MaxNamed), c.OfType(agents.Gate.Name)
 	switch {
 	case len(names) == 0:
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/fence"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
 // eventSinks delivers a supervisor's events to the journal that `report` reads, the log, systemd's journal and the
@@ -84,15 +85,8 @@ func (e *eventSinks) run(ctx context.Context) {
 	if e.webhook != nil {
 		webhook.Go(func() { e.webhook.Run(ctx) })
 	}
-	tick := time.NewTicker(announceInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			e.announcer.Observe(e.snapshots.Snapshot(), e.snapshots.Degraded(), time.Now())
-		}
+	for range loop.Every(ctx, announceInterval, loop.AfterInterval) {
+		e.announcer.Observe(e.snapshots.Snapshot(), e.snapshots.Degraded(), time.Now())
 	}
 }
 

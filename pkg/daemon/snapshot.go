@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -63,17 +64,12 @@ func (s *snapshots) inCluster() bool { return s.asked != nil }
 
 // run queries the cluster until ctx ends.
 func (s *snapshots) run(ctx context.Context) {
-	tick := time.NewTicker(refreshInterval)
-	defer tick.Stop()
-	for refreshed := (time.Time{}); ctx.Err() == nil; {
+	var refreshed time.Time
+	for range loop.Every(ctx, refreshInterval, loop.Immediately) {
 		if s.stale.Swap(false) || !s.inCluster() || time.Since(refreshed) >= idleRefreshInterval ||
 			changesWithoutNotice(s.Snapshot()) {
 			s.refresh(ctx)
 			refreshed = time.Now()
-		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
 		}
 	}
 }

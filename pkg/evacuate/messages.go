@@ -644,7 +644,7 @@ func errorText(err error) string {
 }
 
 // abridged lists up to three names, and counts the others.
-func abridged(names []string) string { return hostname.Abridged(names, 3) }
+func abridged(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
 // formatClock formats the time of day in UTC.
 func formatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -49,7 +50,7 @@ type Webhook struct {
 	// standing returns the notifications that describe the current state.
 	standing func() []Notification
 	client   http.Client
-	wake     chan struct{}
+	wake     loop.Wakeup
 
 	mu      sync.Mutex
 	inbox   queue
@@ -86,7 +87,7 @@ const (
 // describe the current state. A change of that state must be enqueued before standing reflects it.
 func NewWebhook(to Receiver, standing func() []Notification) *Webhook {
 	return &Webhook{
-		Receiver: to, standing: standing, wake: make(chan struct{}, 1), settled: map[string]bool{},
+		Receiver: to, standing: standing, wake: make(loop.Wakeup, 1), settled: map[string]bool{},
 		client: http.Client{
 			Timeout: requestTimeout,
 			// Following a redirect would send a GET without the notification.
@@ -112,10 +113,7 @@ func (w *Webhook) Enqueue(n Notification) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.dropped += w.inbox.push(queued{n, time.Now()})
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	w.wake.Signal()
 }
 
 // Run sends notifications until ctx ends. It then logs how many it has failed to deliver.

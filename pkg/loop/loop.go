@@ -9,7 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// Values for the parameter first of every.
+// Values for the parameter first of Every.
 const (
 	Immediately   = true
 	AfterInterval = false

@@ -126,7 +126,7 @@ func attemptEntries(instances []Instance) []TimelineEntry {
 }
 
 // abridged lists the first three names, and counts the rest.
-func abridged(names []string) string { return hostname.Abridged(names, 3) }
+func abridged(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
 // holdLabels describes the reasons of holds.
 var holdLabels = map[record.Reason]string{

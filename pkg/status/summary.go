@@ -163,7 +163,7 @@ func instancesOf(n int) string {
 	return fmt.Sprintf("%d instances", n)
 }
 
-func some(hosts []string) string { return hostname.Abridged(hosts, 3) }
+func some(hosts []string) string { return hostname.Abridged(hosts, hostname.MaxNamed) }
 
 // roughly formats an estimate, rounded to 5 seconds or, from a minute on, to minutes.
 func roughly(d time.Duration) string {
