@@ -88,6 +88,10 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.putInTiers(&cfg)
 		w.wrapComputes(&cfg)
 		w.bootGuests(&cfg)
+		script, scripted := g.scenario()
+		if script.prepare != nil {
+			script.prepare(w, &cfg)
+		}
 		w.cloud = novasim.New(cfg)
 		w.declareShared()
 		w.noteTiers()
@@ -109,17 +113,11 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 				do()
 			}()
 		}
-		schedule("first", time.Second, func() { w.hostDies("first", w.hosts[0]) })
-		for n := range 3 {
-			if about := fmt.Sprint("by hand ", n); w.hasAliases {
-				schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime/3)), func() { w.evacuateManually(w.hosts[int(w.chance(about)*2)]) })
-			}
+		if scripted {
+			schedule("scenario", time.Second, func() { script.play(w) })
+		} else {
+			w.beginFaults(schedule)
 		}
-		for n := range *faultFactor * (1 + int(w.chance("troubles")*12)) {
-			about := fmt.Sprint("trouble ", n)
-			schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.injectFault(about) })
-		}
-		w.env.begin(schedule)
 		w.boots.Go(w.watchHeadline)
 		for time.Since(w.began) < chaosTime {
 			time.Sleep(time.Second + 17*time.Nanosecond)
@@ -173,6 +171,21 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(2 * apiTime) // requests of dead processes are still on their way
 	})
 	return o
+}
+
+// beginFaults has the first host die, and injects the schedule's random faults.
+func (w *world) beginFaults(schedule func(about string, after time.Duration, do func())) {
+	schedule("first", time.Second, func() { w.hostDies("first", w.hosts[0]) })
+	for n := range 3 {
+		if about := fmt.Sprint("by hand ", n); w.hasAliases {
+			schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime/3)), func() { w.evacuateManually(w.hosts[int(w.chance(about)*2)]) })
+		}
+	}
+	for n := range *faultFactor * (1 + int(w.chance("troubles")*12)) {
+		about := fmt.Sprint("trouble ", n)
+		schedule(about, time.Duration(w.chance("when "+about)*float64(chaosTime*2/3)), func() { w.injectFault(about) })
+	}
+	w.env.begin(schedule)
 }
 
 // digest is a hash of all that happened in a run. One more request makes another run, since

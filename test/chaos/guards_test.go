@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -91,9 +92,13 @@ func (g guards) requiredFaults() string {
 		return "results"
 	case g.noLostHosts:
 		return "racks"
-	case g.noQueue:
-		return "queue"
-	case g.noStaysOff:
+	case g.noNames:
+		return twoRecords
+	case g.noNeighbourCheck:
+		return neighbourTakesRest
+	case g.noOtherEvacuations:
+		return neighbourOvertakes
+	case g.noStaysOff, g.noQueue:
 		return slowReboot
 	case g.noEarlyForceUp:
 		return "wrapper"
@@ -118,7 +123,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the takeover rule", guards{noTakeover: true}, "double_send", 1},
 		{"the look before a second send", guards{noUnconfirmed: true}, "double_send", 26},
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 24},
-		{"the look at a host's other names", guards{noNames: true}, "lost", 25},
+		{"the look at a host's other names", guards{noNames: true, config: "off,nogate"}, "double_send", 4},
 		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 60},
 		{"what a fencing is known by", guards{noIDs: true}, "not finished", 816},
 		{"the look at whose a fenced host is", guards{noClusterScope: true}, "does not belong to the cluster, is evacuated", 53},
@@ -135,10 +140,10 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"an operator's command after the last instance", guards{noCommand: true}, "for evacuated before the operator's command", 1},
 		{"whose clock says when they are armed again", guards{oneClock: true}, "too early", 36},
 		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
-		{"whether somebody else evacuates from a host that is to be powered on", guards{noNeighbourCheck: true}, "lost", 525},
+		{"whether somebody else evacuates from a host that is to be powered on", guards{noNeighbourCheck: true, config: "off,nogate"}, "lost", 1},
 		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 102},
-		{"the wait for a message that a dead destination may still take", guards{noQueue: true}, "sent again while a message waited", 520},
-		{"the look at evacuations between other hosts", guards{noOtherEvacuations: true}, "split_brain", 198},
+		{"the wait for a message that a dead destination may still take", guards{noQueue: true, config: "nogate"}, "double_send", 4},
+		{"the look at evacuations between other hosts", guards{noOtherEvacuations: true, config: "off,nogate"}, "split_brain", 1},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
 		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noQueuedRPCCheck: true}, "is stopped by a message", 98},
@@ -158,7 +163,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at ephemeral disks", guards{noEphemeral: true}, "destroys the disk", 10},
 		{"where ports and volumes are bound", guards{noBindings: true}, "whose port or volume", 3},
 		{"a command's report that it has purged the queue", guards{noPurgeProof: true}, "is stopped by a message", 312},
-		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true}, "is stopped by a message", 6},
+		{"whether an operator was shown the purge that admit confirms", guards{noPurgeShown: true, config: "off,nogate,nopurge"}, "is stopped by a message", 6},
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 8},
@@ -183,8 +188,12 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 				t.Logf("%s: found with seed %d", c.name, seed)
 			}
 			// With the guard on, the seed has to pass. It fails if somebody breaks the guard in the product.
-			for _, b := range run(t, seed, c.off.allOn(), verbose).violations {
+			on := run(t, seed, c.off.allOn(), verbose)
+			for _, b := range on.violations {
 				t.Errorf("seed %d, with all guards on: %s", seed, b)
+			}
+			if on.shows(c.want, c.off) {
+				t.Errorf("seed %d has %q with all guards on, too", seed, c.want)
 			}
 		})
 	}
@@ -194,12 +203,20 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 func findViolation(t *testing.T, off guards, want string, known uint64) uint64 {
 	for n := range *search + 1 {
 		seed := cmp.Or(n, known)
-		if strings.Contains(strings.Join(run(t, seed, off, false).violations, "\n"), want) {
+		if run(t, seed, off, false).shows(want, off) {
 			return seed
 		}
 	}
 	t.Fatalf("%d schedules found nothing", *search+1)
 	return 0
+}
+
+// shows reports whether a run has a violation with the wanted text. In a scenario, exempted harm counts too: the guards
+// prevent some of the harm that another evacuator can cause.
+func (o outcome) shows(want string, g guards) bool {
+	_, scripted := g.scenario()
+	return slices.ContainsFunc(o.violations, func(v string) bool { return strings.Contains(v, want) }) ||
+		scripted && slices.ContainsFunc(o.harms, func(h harm) bool { return strings.Contains(h.String(), want) })
 }
 
 // allOn returns the same kind of run with all guards on.

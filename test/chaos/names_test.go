@@ -24,6 +24,9 @@ type names struct {
 // ones, capitals, a host map, or a host map that changes.
 func (w *world) assignNames(hosts int) {
 	kind := w.chance("names")
+	if w.guards.requiredFaults() == twoRecords {
+		kind = 0.8
+	}
 	for n := range hosts {
 		host := fmt.Sprintf("compute-%d", n+1)
 		of, full := names{host, []string{host}}, host+".x.org"

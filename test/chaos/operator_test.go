@@ -22,8 +22,6 @@ const (
 	repeatLimit = 90 * time.Minute
 	// repeatInterval is the pause between two tries.
 	repeatInterval = 15 * time.Second
-	// slowAnswer names the runs in which an operator takes minutes to answer the question that admit asks.
-	slowAnswer = "slow answer"
 )
 
 // shell is what an operator's command reaches from a controller.

@@ -23,7 +23,7 @@ func (w *world) slowRebuilds(cfg *novasim.Config) {
 // destinationReboots has a destination die when the first instances are sent, so that the scheduler still chooses it.
 // Somebody switches it on soon, and its nova-compute finds the requests.
 func (w *world) destinationReboots(injector) {
-	if kind := w.guards.requiredFaults(); kind != "queue" && kind != slowReboot && w.chance("destination reboots") >= 0.03 {
+	if w.guards.requiredFaults() != slowReboot && w.chance("destination reboots") >= 0.03 {
 		return
 	}
 	w.boots.Go(func() {

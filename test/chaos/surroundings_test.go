@@ -64,7 +64,7 @@ func (w *world) addSurroundings(cfg *novasim.Config) {
 	if w.staleService.Host != "" {
 		w.count("a service of before a renaming")
 	}
-	if w.chance("second cluster") < 0.1 && !w.restoresNova() {
+	if _, scripted := w.guards.scenario(); w.chance("second cluster") < 0.1 && !w.restoresNova() && !scripted {
 		w.addCluster(cfg)
 	}
 }
@@ -102,16 +102,8 @@ func (s *surroundings) begin(schedule func(about string, after time.Duration, do
 		}
 	}
 	some("neighbour", 0.25, 1, 4, w.neighbourEvacuates)
-	takes := 0.1
-	if w.guards.noNeighbourCheck { // the run looks for nothing else
-		takes = 1
-	}
-	some("neighbour takes what was left", takes, 1, 1, w.neighbourTakesSkipped)
-	overtakes := 0.05
-	if w.guards.noOtherEvacuations { // the run looks for nothing else
-		overtakes = 1
-	}
-	some("neighbour overtakes", overtakes, 1, 1, w.neighbourTakesArriving)
+	some("neighbour takes what was left", 0.1, 1, 1, w.neighbourTakesSkipped)
+	some("neighbour overtakes", 0.05, 1, 1, w.neighbourTakesArriving)
 	masakari := 0.1
 	if w.guards.noMasakari { // the run looks for nothing else
 		masakari = 1

@@ -1,0 +1,93 @@
+package chaos
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- scenarios for the guards whose harm random faults hardly ever show
+
+// scenario replaces a schedule's random faults with one sequence of events. The seed still draws the cloud and all
+// delays.
+type scenario struct {
+	prepare func(w *world, cfg *novasim.Config) // optional
+	play    func(w *world)
+}
+
+// The names of the scenarios, as guards.requiredFaults returns them.
+const (
+	// slowAnswer: an operator takes minutes to answer the question that admit asks.
+	slowAnswer = "slow answer"
+	// twoRecords: a host is recorded under two names at once.
+	twoRecords = "two records"
+	// neighbourTakesRest: a neighbour evacuates an instance that stayed on its host, and its destination dies.
+	neighbourTakesRest = "neighbour takes the rest"
+	// neighbourOvertakes: a neighbour evacuates an instance that is arriving, and its first destination dies.
+	neighbourOvertakes = "neighbour overtakes"
+)
+
+// scenario returns the scenario of a run, and whether it has one.
+func (g guards) scenario() (scenario, bool) {
+	s, found := map[string]scenario{
+		slowAnswer:         {play: (*world).admitDuringEvacuation},
+		twoRecords:         {slowDown, (*world).recordTwice},
+		neighbourTakesRest: {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
+		neighbourOvertakes: {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
+	}[g.requiredFaults()]
+	return s, found
+}
+
+// slowDown has a rebuild outlast a fencing and a boot, and Nova take seconds to note an arrival.
+func slowDown(_ *world, cfg *novasim.Config) {
+	cfg.RebuildTime, cfg.RebuildLimit, cfg.SettleTime = 90*time.Second, 0, 5*time.Second
+}
+
+// sendOnlyOne is slowDown in a cloud with one instance. Each of its evacuations gets another destination, the emptiest.
+func sendOnlyOne(w *world, cfg *novasim.Config) {
+	slowDown(w, cfg)
+	cfg.Instances = []novasim.Batch{{Count: 1, Host: w.hosts[0]}}
+}
+
+// leaveOneBehind is sendOnlyOne with a rule that keeps the instance on its host.
+func leaveOneBehind(w *world, cfg *novasim.Config) {
+	sendOnlyOne(w, cfg)
+	w.disks.rules, cfg.Instances[0].Tags = rules.Set{Instances: leaveTagged}, []string{stayTag}
+}
+
+func afterFirstDeath(fault func(w *world, about string)) func(*world) {
+	return func(w *world) {
+		w.hostDies("first", w.hosts[0])
+		fault(w, "scenario")
+	}
+}
+
+// admitDuringEvacuation has users stop the instances of a dead host. An operator then runs admit, before the record asks
+// for a purge.
+func (w *world) admitDuringEvacuation() {
+	host := w.hosts[0]
+	w.hostDies("first", host)
+	for _, i := range w.cloud.Servers(host) {
+		if w.cloud.Stop(i.ID, "req-user-"+i.ID) == nil {
+			w.env.ledger.update(func(l *ledger) { l.userRequests[i.ID] = append(l.userRequests[i.ID], "stop") })
+		}
+	}
+	w.log("an operator admits %s: %v", host, w.admit("scenario", host, w.shell("scenario")))
+}
+
+// recordTwice has a hook of an older version record a dead host under each of its names.
+func (w *world) recordTwice() {
+	host := w.hosts[0]
+	w.cutPower(host)
+	w.switchOff("first", host)
+	for _, plug := range w.names[host].plugs {
+		at := w.randomController("older hook " + plug)
+		s, _, err := recordAsOlderHook(context.Background(), w.records, plug, w.names[host].node,
+			record.Stamp{At: w.clock(at)(), By: w.stampName(at)})
+		w.log("an older hook records %s %s: %v", plug, s.Encode(), err)
+		w.noteSplitRecord(host, s.Record)
+	}
+}
