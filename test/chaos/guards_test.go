@@ -167,7 +167,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"Nova's heartbeats after a watchdog's fencing", guards{noHeartbeats: true}, "its watchdog has not reset it", 28},
 		{"the end of forced_down for a nova-compute that waits for it", guards{noEarlyForceUp: true}, "not let in", 2},
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 8},
-		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 18},
+		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 15},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
 		{"the stored verifications", guards{noStoredVerifications: true}, "works, and is still stored as needs_look", 2},
