@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -237,7 +238,11 @@ func (s *site) shutDown(host, command string) {
 func (s *site) awaitPowerOff(node string) {
 	s.Helper()
 	s.await(node+" to shut down", func() error {
-		if _, err := s.try(node, "true"); err == nil {
+		// systemd stops all processes before it kills them. nsenter then stops too, and holds the shutdown up until it is
+		// killed.
+		ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
+		defer cancel()
+		if _, err := s.Exec(ctx, node, "true"); err == nil || ctx.Err() != nil {
 			return errors.New("it runs")
 		}
 		if h := s.host(node); len(h.Guests) > 0 {
