@@ -185,6 +185,8 @@ func TestDecide(t *testing.T) {
 		{"and an operator wants it back", on + wish, silent(2*powerOnTimeout, -time.Second), nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},
 		{"it boots, and its record says why instances stay", on + skipped, silent(powerOnTimeout-time.Second, -time.Second), nil, "", Write, blocker{}},
 		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Second), nil, "", Write, notMember("compute-1")},
+		{"it is silent, and another supervisor has called an operator", on + " skipped=2 waiting_for=" + stored(record.Join(found(record.ReasonInstancesSkipped))),
+			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Updated = h.Now }, nil, "", Write, blocker{}},
 		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[Query]Result{}), "", Write, awaitsBoot(record.Record{Host: "compute-1"})},
 		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(QueryBootOverdue)), "", FenceAgain, blocker{}},
 		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,

@@ -46,13 +46,21 @@ const (
 )
 
 // waitQuietly is like wait, but keeps a status that explains why instances were skipped. That status is more useful
-// while the host is off or booting.
+// while the host is off or booting. If it calls an operator, no calmer one replaces it: supervisors may disagree on which
+// instances could move, and each write restarts the host's timeouts.
 func (h *State) waitQuietly(cause blocker) Step {
 	explainsSkipped := h.Status.Reason == record.ReasonInstancesSkipped && h.Skipped > 0
-	if explainsSkipped && !h.ComputeAlive && !h.longUnreachable() && h.Request == "" {
+	if !explainsSkipped || h.ComputeAlive || h.Request != "" {
+		return h.wait(cause)
+	}
+	if !h.longUnreachable() {
 		return Step{}
 	}
-	return h.wait(cause)
+	s := h.wait(cause)
+	if h.Status.Urgency == record.ActionRequired && s.Next.Status.Urgency != record.ActionRequired {
+		return Step{}
+	}
+	return s
 }
 
 // wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
