@@ -103,6 +103,9 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
 			remedy, why = ByWaiting, notInspected(i, err)
 		}
+		if remedy != 0 && i.TaskState == taskReverting {
+			remedy, why = ByWaiting, beingReverted(i)
+		}
 		healthy[i.ID] = remedy == 0
 		if remedy != 0 {
 			down = append(down, Instance{i, remedy, why})

@@ -147,6 +147,9 @@ func (in Inspection) arrivalRemedy(ctx context.Context, i nova.Server) (Remedy, 
 	return lostRemedy(i, runs, false)
 }
 
+// taskReverting is an instance's task from the request to revert its resize until the source has taken it back.
+const taskReverting = "resize_reverting"
+
 // failureDetectionTime is an upper estimate of the time from a host's failure to its fencing.
 const failureDetectionTime = time.Hour
 
@@ -176,7 +179,7 @@ func (in Inspection) lostDecisions(ctx context.Context) ([]Instance, error) {
 
 // lostDecision returns the instance of one such resize. Its remedy is 0 if the host has begun its part.
 func (in Inspection) lostDecision(ctx context.Context, m nova.Migration) (Instance, error) {
-	action, task := "revertResize", "resize_reverting"
+	action, task := "revertResize", taskReverting
 	if m.Status == nova.StatusConfirming {
 		action, task = "confirmResize", ""
 	}

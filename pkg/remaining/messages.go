@@ -202,6 +202,16 @@ func revertLost(i nova.Server, m nova.Migration) record.Message {
 		Action: "To repeat the request, run " + repeatDecision(i, m, "revert")}
 }
 
+// beingReverted replaces the usual advice for a task that does not end. After a reset, the source would not finish the
+// revert, and a reboot would look for the disk on the destination.
+func beingReverted(i nova.Server) record.Message {
+	return record.NoActionNeeded(record.ReasonInstancesDown, "The resize of "+i.QuotedName()+" is being reverted.",
+		"nova-evac waits for that to end.",
+	).Unless(startTime, record.Steps(
+		"check the host that it came from: openstack server migration list --server "+i.ID,
+		"Do not reset or reboot it. Its disk on "+i.Host+" may be gone."))
+}
+
 func offAgain(i nova.Server) record.Message {
 	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " was started, and is off again.", Next: notStartedByUs,

@@ -36,6 +36,7 @@ func TestMessages(t *testing.T) {
 	c.Add("requestLost", requestLost(busy, "rebuild"))
 	c.Add("confirmationLost", confirmationLost(web, nova.Migration{ID: 17}))
 	c.Add("revertLost", revertLost(web, nova.Migration{ID: 17}))
+	c.Add("beingReverted", beingReverted(web))
 	c.Add("offAgain", offAgain(web))
 	c.Add("startRefused", startRefused(web, refused))
 	c.Add("notInspected", notInspected(web, refused))

@@ -160,6 +160,28 @@ func TestLostDecisionOnAResizeIsNamed(t *testing.T) {
 	}
 }
 
+// The destination has deleted its disk, and the source has yet to take the instance back.
+func TestNoResetIsAdvisedDuringARevert(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+		w.must(err)
+		id := ids[0]
+		w.must(w.cloud.Resize(id, "compute-1", "req-resize"))
+		time.Sleep(time.Hour)
+		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.RevertResize(id, "req-revert"))
+		w.loseRequest(id, func(*novasim.Cloud, string, string) error { return nil })
+		if r := w.awaitDownInstanceText(id); strings.Contains(r.Status.String(), "--state active") {
+			w.Errorf("%s", r.Encode())
+		}
+		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "on"}))
+		w.awaitReturn()
+		if i := w.instance(id); i.Condition != "running" || i.Host != "compute-2" {
+			w.Errorf("%+v", i)
+		}
+	})
+}
+
 // Nova starts the guest on the source at its boot, or the instance's user does so later.
 func TestInterruptedLiveMigrationIsReportedUntilForgotten(t *testing.T) {
 	for name, resumes := range map[string]bool{"started by Nova": true, "started by its user": false} {
