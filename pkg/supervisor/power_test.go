@@ -1224,6 +1224,23 @@ func TestAnInterruptedPowerOnCallsNoOperator(t *testing.T) {
 	})
 }
 
+func TestAnInterruptedReturnCallsNoOperator(t *testing.T) {
+	simulateWithPower(t, 5, func(w *world, h *fakePower) {
+		p := w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("being returned to service", func(r record.Record) bool {
+			return r.Phase == record.Returning && r.Owner != ""
+		})
+		p.stop()
+		<-p.ended
+		if r := w.record(); r.Host == "" || r.Owner != "" || r.Status.Reason == record.ReasonNovaUnavailable {
+			w.Errorf("%s", r.Encode())
+		}
+		w.start("ctl2")
+		w.awaitReturn()
+	})
+}
+
 // contestedRecords fails the first claim of a host that is recorded as on, as if another supervisor had just written.
 type contestedRecords struct {
 	cib.Records

@@ -20,6 +20,7 @@ const serviceUpdateTimeout = 2 * time.Minute
 // admit returns the claimed host to service. On failure it releases the claim and writes the cause to the record.
 func (c *claim) admit() {
 	err := c.returnToService()
+	interrupted := c.ctx.Err() != nil
 	c.cancel(nil) // from here on the main loop does not restore the record
 	if err == nil {
 		return
@@ -30,7 +31,7 @@ func (c *claim) admit() {
 	}
 	c.log.Warnf("the host could not return to service: %v", err)
 	c.release(anyGeneration, func(r *record.Record) {
-		if !r.Unfinished() {
+		if !r.Unfinished() && !interrupted { // an interruption is no failure, and the next claim continues
 			r.Status = record.Join(notAdmitted(r.Host, err))
 		}
 		if errors.Is(err, nova.ErrRefused) {
