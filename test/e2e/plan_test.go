@@ -137,7 +137,8 @@ func newPlanCloud(c *cluster) planCloud {
 	for _, host := range computes {
 		c.must(c.SetKnob(host, "fetch_image", "yes"))
 	}
-	c.must(c.SetKnob(failingHost, "traits", "COMPUTE_SECURITY_TPM_2_0 HW_CPU_X86_AVX512F"))
+	// Nova 31 also requires the trait of the TPM's model.
+	c.must(c.SetKnob(failingHost, "traits", "COMPUTE_SECURITY_TPM_2_0 COMPUTE_SECURITY_TPM_TIS HW_CPU_X86_AVX512F"))
 	c.must(c.SetKnob(failingHost, "huge_pages", "1024"))
 	c.must(c.ComputeStop(failingHost))
 	c.must(c.ComputeStart(failingHost))
