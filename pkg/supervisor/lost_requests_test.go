@@ -167,7 +167,7 @@ func TestNoResetIsAdvisedDuringARevert(t *testing.T) {
 		w.must(err)
 		id := ids[0]
 		w.must(w.cloud.Resize(id, "compute-1", "req-resize"))
-		time.Sleep(time.Hour)
+		w.awaitRecord("resized", func(record.Record) bool { return w.instance(id).VMState == "resized" })
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 		w.must(w.cloud.RevertResize(id, "req-revert"))
 		w.loseRequest(id, func(*novasim.Cloud, string, string) error { return nil })
