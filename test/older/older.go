@@ -14,10 +14,11 @@ const First = "be46dcd"
 // Peers are the versions whose supervisors may run beside today's, oldest first.
 var Peers = []string{
 	"2cb2d71",
-	"71f15b9", // 0.1.0
-	"5cef7e9", // 0.2.0
-	"a915e18", // a development build between 0.2.0 and 0.2.1
-	"264234b", // 0.2.1
+	"71f15b9",  // 0.1.0
+	"5cef7e9",  // 0.2.0
+	"a915e18",  // a development build between 0.2.0 and 0.2.1
+	"264234b",  // 0.2.1
+	"b3ec667b", // 0.3.0
 }
 
 // Commits are all versions from which an upgrade is supported.
