@@ -199,11 +199,12 @@ func TestARevertedResizeThatWaitsForADeadHostIsSeen(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.must(w.cloud.ChangeHost("d2", novasim.HostChange{Power: "off"}))
 		w.must(w.cloud.RevertResize(id, "req-2"))
-		for name, nova := range map[string]interface {
-			PendingActions(ctx context.Context, id, host string) ([]string, error)
+		for name, cloud := range map[string]interface {
+			PendingActions(ctx context.Context, id, host string) ([]nova.PendingAction, error)
 		}{"the client": w.nova, "the simulation": novasim.Direct{Cloud: w.cloud}} {
-			if names, err := nova.PendingActions(w.Context(), id, "d2"); err != nil || len(names) != 1 || names[0] != "revertResize" {
-				w.Errorf("%s: %v, %v", name, names, err)
+			found, err := cloud.PendingActions(w.Context(), id, "d2")
+			if err != nil || len(found) != 1 || found[0].Name != "revertResize" {
+				w.Errorf("%s: %v, %v", name, found, err)
 			}
 		}
 		if waits, err := w.nova.AwaitsCompute(w.Context(), id, "revertResize"); !waits || err != nil {

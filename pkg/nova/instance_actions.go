@@ -174,12 +174,40 @@ func awaitsCompute(name string, events []ActionEvent) bool {
 	})
 }
 
-// PendingActions returns the names of the actions whose RPC messages may still be queued for a host, newest first.
+// PendingAction is an action whose RPC message may still be queued. Its times are on Nova's clock.
+type PendingAction struct {
+	// Name is the operation, such as stop.
+	Name string
+	// Started is when Nova accepted the request.
+	Started time.Time
+	// Sent is when the last service before the host was done with the action, or zero if one is still at work. It is
+	// later than Started if the message comes from the conductor or from another host, as a resize's does.
+	Sent time.Time
+}
+
+// Precedes reports whether the action's message was sent before t. Nova's times are whole seconds, and the message
+// follows them by a moment, so the caller must allow a margin.
+func (p PendingAction) Precedes(t time.Time) bool { return !p.Sent.IsZero() && p.Sent.Before(t) }
+
+func pendingAction(one Action, events []ActionEvent) PendingAction {
+	pending := PendingAction{Name: one.Name, Started: one.Started, Sent: one.Started}
+	for _, e := range events {
+		if e.Finished.IsZero() {
+			return PendingAction{Name: one.Name, Started: one.Started}
+		}
+		if e.Finished.After(pending.Sent) {
+			pending.Sent = e.Finished
+		}
+	}
+	return pending
+}
+
+// PendingActions returns the actions whose RPC messages may still be queued for a host, newest first.
 // These are the actions that await a nova-compute, and that are newer than the last other one that the host began: it
 // consumes its messages in order. When the host restarts, such a message stops the instance on its new host, or
 // starts a second guest for it (nova/compute/manager.py, stop_instance and start_instance).
-func (a ActionLog) PendingActions(host string) ([]string, error) {
-	var pending []string
+func (a ActionLog) PendingActions(host string) ([]PendingAction, error) {
+	var pending []PendingAction
 	for n, one := range a.Actions {
 		events, err := a.Events(n)
 		if err != nil {
@@ -187,7 +215,7 @@ func (a ActionLog) PendingActions(host string) ([]string, error) {
 		}
 		switch {
 		case slices.Contains(toHost, one.Name) && awaitsCompute(one.Name, events):
-			pending = append(pending, one.Name)
+			pending = append(pending, pendingAction(one, events))
 		case slices.ContainsFunc(events, func(e ActionEvent) bool { return e.byCompute() && e.Host == host }):
 			return pending, nil
 		}
@@ -282,7 +310,7 @@ func (c *Client) EvacuateActions(ctx context.Context, id string, since time.Time
 
 // PendingActions returns the actions of an instance that may still be queued for a host; see
 // ActionLog.PendingActions. It costs one request, plus one per action since the last one that the host began.
-func (c *Client) PendingActions(ctx context.Context, id, host string) ([]string, error) {
+func (c *Client) PendingActions(ctx context.Context, id, host string) ([]PendingAction, error) {
 	log, err := c.actionLog(ctx, id)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package nova
 
 import (
-	"slices"
 	"testing"
 	"time"
 )
@@ -33,8 +32,8 @@ func TestPendingActions(t *testing.T) {
 	} {
 		t.Run(c.action+"/"+c.name, func(t *testing.T) {
 			log := ActionLog{[]Action{{Name: c.action}}, func(int) ([]ActionEvent, error) { return c.events, nil }}
-			if names, err := log.PendingActions(c.host); err != nil || slices.Contains(names, c.action) != c.pending {
-				t.Errorf("PendingActions: %v, %v", names, err)
+			if found, err := log.PendingActions(c.host); err != nil || (len(found) == 1) != c.pending {
+				t.Errorf("PendingActions: %v, %v", found, err)
 			}
 			if waits, err := log.AwaitsCompute(c.action); err != nil || waits != c.pending {
 				t.Errorf("AwaitsCompute: %v, %v", waits, err)

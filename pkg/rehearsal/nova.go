@@ -198,11 +198,13 @@ func (c client) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
 
 // These methods detect faults that a rehearsal does not simulate.
 
-func (client) Ready(context.Context) error                                      { return nil }
-func (client) Skew() nova.Skew                                                  { return nova.Skew{} }
-func (client) MissingServices(context.Context) ([]string, error)                { return nil, nil }
-func (client) IsGuestRunning(context.Context, string) (bool, error)             { return true, nil }
-func (client) PendingActions(context.Context, string, string) ([]string, error) { return nil, nil }
+func (client) Ready(context.Context) error                          { return nil }
+func (client) Skew() nova.Skew                                      { return nova.Skew{} }
+func (client) MissingServices(context.Context) ([]string, error)    { return nil, nil }
+func (client) IsGuestRunning(context.Context, string) (bool, error) { return true, nil }
+func (client) PendingActions(context.Context, string, string) ([]nova.PendingAction, error) {
+	return nil, nil
+}
 func (client) RebuildEvents(context.Context, string, time.Time) (nova.RebuildEvents, error) {
 	return nova.RebuildEvents{}, nil
 }

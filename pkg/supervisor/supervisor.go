@@ -43,7 +43,7 @@ type Nova interface {
 	MissingServices(ctx context.Context) ([]string, error)
 	Reboot(ctx context.Context, id string) error
 	AllocationsOn(ctx context.Context, host string) ([]string, error)
-	PendingActions(ctx context.Context, id, host string) ([]string, error)
+	PendingActions(ctx context.Context, id, host string) ([]nova.PendingAction, error)
 }
 
 // Observer receives a supervisor's observations, to report them to operators. Its methods must not block.

@@ -359,12 +359,12 @@ func (p *process) AllocationsOn(ctx context.Context, host string) (ids []string,
 	return ids, err
 }
 
-func (p *process) PendingActions(ctx context.Context, id, host string) (names []string, err error) {
+func (p *process) PendingActions(ctx context.Context, id, host string) (found []nova.PendingAction, err error) {
 	if p.w.guards.noQueuedRPCCheck {
 		return nil, nil
 	}
-	err = p.request(ctx, "account", id, func() (err error) { names, err = p.direct().PendingActions(ctx, id, host); return err })
-	return names, err
+	err = p.request(ctx, "account", id, func() (err error) { found, err = p.direct().PendingActions(ctx, id, host); return err })
+	return found, err
 }
 
 func (p *process) AwaitsCompute(ctx context.Context, id, action string) (waits bool, err error) {
