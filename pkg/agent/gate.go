@@ -376,7 +376,7 @@ func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Sto
 }
 
 // isFenced reports whether nova-evac has marked the service's host as fenced in Nova.
-func isFenced(service nova.Service) bool { return service.ForcedDown && service.Marked() }
+func isFenced(service nova.Service) bool { return service.Fenced() }
 
 // pollNova determines the gate's state from Nova. The gate is closed if nova-evac has forced the host down, and
 // instances still have to move.

@@ -111,7 +111,7 @@ func (ck *checker) checkNames(f Facts, h computeHosts) {
 	for _, s := range h.directory.Services {
 		switch {
 		case nodes[s.Host] != "" || candidates[s.Host]:
-		case s.Up && s.Enabled:
+		case s.Up && s.MeantToBeEnabled():
 			ck.add(Warning, Names, s.Host,
 				"This Nova host is not a cluster node: if it fails, it is neither fenced nor evacuated",
 				"add it as a remote node with a fence device, then run nova-evac setup --apply")
@@ -190,6 +190,10 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, h
 			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: "+
 				"'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
+	case s.Up && s.DisabledByNova():
+		ck.add(Hint, Down, s.Host,
+			"Its nova-compute has disabled it ("+s.OperatorReason()+"): no instances are evacuated to it",
+			"check libvirt there; nova-compute enables the host when it has reconnected")
 	case !s.Enabled && s.DisabledByUs():
 		ck.add(Warning, Down, s.Host,
 			"It was disabled when it failed, but nova-evac has no record of it: it accepts no instances",

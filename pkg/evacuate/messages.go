@@ -494,7 +494,7 @@ func returnCommand(service nova.Service) string {
 	switch {
 	case service.OutOfService():
 		return "nova-evac admit " + service.Host
-	case service.Up && !service.Enabled: // admit does not undo an operator's decision
+	case service.Up && service.DisabledByOperator(): // admit does not undo an operator's decision
 		return "openstack compute service set --enable " + service.Host + " nova-compute"
 	}
 	return ""

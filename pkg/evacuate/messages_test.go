@@ -95,6 +95,7 @@ func TestTheCommandThatReturnsAPeerToService(t *testing.T) {
 		{"nova-evac has disabled it", nova.Service{Up: true, DisabledReason: record.NovaMarker{Gen: 1}.DisabledReason()}, admit},
 		{"an operator has disabled it", nova.Service{Up: true, DisabledReason: "a faulty fan"}, enable},
 		{"it was forgotten and admitted", nova.Service{Up: true, DisabledReason: nova.DisownedReason}, enable},
+		{"it has lost libvirt", nova.Service{Up: true, DisabledReason: "AUTO: Connection to libvirt lost"}, ""},
 		{"it is disabled and down", nova.Service{DisabledReason: "a faulty fan"}, ""},
 	} {
 		c.service.Host = "c2"

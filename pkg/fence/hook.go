@@ -262,7 +262,7 @@ func (c *call) requireDown(ctx context.Context) error {
 		return errors.New("Nova does not know whether it is up: its cell is unreachable")
 	case service.Up:
 		return errors.New("Nova reports that it is up")
-	case service.Enabled && c.As.RequiresDown:
+	case service.MeantToBeEnabled() && c.As.RequiresDown:
 		return errors.New("it is not disabled in Nova, so nothing shows that it was fenced")
 	}
 	return nil
@@ -402,7 +402,7 @@ func (c *call) status(ctx context.Context) int {
 	down := false
 	err = c.withNovaTimeout(ctx, func(ctx context.Context) error {
 		service, err := c.service(ctx)
-		down = err == nil && service.ForcedDown && !service.Enabled
+		down = err == nil && service.ForcedDown && !service.MeantToBeEnabled()
 		return err
 	})
 	if err != nil {

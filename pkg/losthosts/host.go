@@ -145,7 +145,7 @@ func (h host) mayHaveRebooted() bool {
 // disabledByOperator reports whether an operator has taken the host out of Nova's scheduling.
 func (h host) disabledByOperator() bool {
 	s := h.nova.Service
-	return h.novaKnows() && !s.Enabled && !s.DisabledByUs() && s.DisabledReason != nova.ReserveReason
+	return h.novaKnows() && s.DisabledByOperator() && s.DisabledReason != nova.ReserveReason
 }
 
 // wasForgotten reports whether the host is as 'nova-evac forget' leaves it.

@@ -5,6 +5,9 @@ import "github.com/nova-evac/nova-evac/pkg/record"
 // ForceDownUpdate computes the arguments of Client.ForceDown for a fenced host. marker is the disabled_reason that
 // encodes its marker; if an operator has disabled the service, it is appended to the operator's reason. disable is the
 // disabled_reason to set, or "" to keep the current one. needed is false if the service is already in the desired state.
+//
+// The marker replaces nova-compute's own reason. Appended to that, it would be erased when nova-compute starts, and the
+// host would be enabled before its return to service.
 func (s Service) ForceDownUpdate(marker string) (disable string, needed bool) {
 	if reason, _ := s.reasonWith(marker); s.Enabled || s.DisabledReason != reason {
 		disable = reason
@@ -19,7 +22,7 @@ func (s Service) CanStore(marker string) bool {
 }
 
 func (s Service) reasonWith(marker string) (reason string, fits bool) {
-	if s.Enabled || s.DisabledByUs() {
+	if !s.DisabledByOperator() {
 		return marker, true
 	}
 	return record.AppendMarker(s.OperatorReason(), marker)
@@ -33,9 +36,17 @@ func (s Service) OperatorReason() string {
 
 // Marked reports whether the service is disabled with a trace of a fencing: nova-evac has disabled it, or has appended
 // a marker to an operator's reason.
-func (s Service) Marked() bool {
+func (s Service) Marked() bool { return !s.Enabled && (s.DisabledByUs() || s.hasNote()) }
+
+// hasNote reports whether a marker is appended to somebody else's disabled_reason.
+func (s Service) hasNote() bool {
 	_, _, appended := record.CutMarker(s.DisabledReason)
-	return !s.Enabled && (s.DisabledByUs() || appended)
+	return appended
+}
+
+// Fenced reports whether the service is forced down with a trace of a fencing that is not known to be over.
+func (s Service) Fenced() bool {
+	return s.ForcedDown && s.Marked() && s.DisabledReason != ReturnedReason
 }
 
 // Disowned returns the change that removes the marker from a service, which remains disabled. An operator's reason is
@@ -43,6 +54,15 @@ func (s Service) Marked() bool {
 func (s Service) Disowned() ServiceChange {
 	if s.DisabledByUs() {
 		return Disabled(DisownedReason)
+	}
+	return s.Unmarked()
+}
+
+// Unmarked returns the change that removes the marker of a fencing that is over. The service remains disabled, and
+// whoever has disabled it remains responsible for enabling it.
+func (s Service) Unmarked() ServiceChange {
+	if !s.hasNote() && s.DisabledByUs() {
+		return Disabled(ReturnedReason)
 	}
 	change := Disabled(s.OperatorReason())
 	if s.OperatorReason() == "" { // Nova refuses an empty reason

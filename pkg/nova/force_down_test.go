@@ -21,12 +21,56 @@ func TestNovaIsToldNothingThatTakesAnOperatorsDisableAway(t *testing.T) {
 		{"an operator's disable stays", Service{DisabledReason: "bad DIMM"}, "bad DIMM [nova-evac gen=2]", true},
 		{"a disable without a reason stays", Service{}, "[nova-evac gen=2]", true},
 		{"an appended marker is renewed", Service{DisabledReason: "x [nova-evac gen=1]"}, "x [nova-evac gen=2]", true},
+		{"nova-compute's own reason is replaced", Service{DisabledReason: "AUTO: lost"}, reason, true},
+		{"so it is with a marker of 0.3.0", Service{DisabledReason: "AUTO: lost [nova-evac gen=2]", ForcedDown: true}, reason, true},
 		{"Nova knows it all", Service{DisabledReason: reason, ForcedDown: true}, "", false},
 		{"Nova knows it, and the disable is an operator's", Service{DisabledReason: "bad DIMM [nova-evac gen=2]", ForcedDown: true}, "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if disable, needed := c.service.ForceDownUpdate(reason); disable != c.disable || needed != c.needed {
 				t.Errorf("%q, %v", disable, needed)
+			}
+		})
+	}
+}
+
+func TestWhoHasDisabledAService(t *testing.T) {
+	for _, c := range []struct {
+		reason                        string
+		operator, nova, us, fenced    bool
+		afterReturn, afterBeingForgot string // empty for a service without a marker
+	}{
+		{"", true, false, false, false, "", ""},
+		{"bad DIMM", true, false, false, false, "", ""},
+		{"AUTO:matic doors", true, false, false, false, "", ""},
+		{"see AUTO: below", true, false, false, false, "", ""},
+		{ReserveReason, true, false, false, false, "", ""},
+		{DisownedReason, true, false, false, false, "", ""},
+		{"bad DIMM [nova-evac gen=1]", true, false, false, true, "bad DIMM", "bad DIMM"},
+		{"AUTO: lost", false, true, false, false, "", ""},
+		{"AUTO: lost [nova-evac gen=1]", false, true, true, true, "AUTO: lost", DisownedReason},
+		{"nova-evac gen=1", false, false, true, true, ReturnedReason, DisownedReason},
+		{MasakariReason, false, false, true, true, ReturnedReason, DisownedReason},
+		{ReturnedReason, false, false, true, false, ReturnedReason, DisownedReason},
+	} {
+		t.Run(c.reason, func(t *testing.T) {
+			s := Service{DisabledReason: c.reason, ForcedDown: true}
+			got := [...]bool{s.DisabledByOperator(), s.DisabledByNova(), s.DisabledByUs(), s.Fenced(), s.MeantToBeEnabled()}
+			if want := [...]bool{c.operator, c.nova, c.us, c.fenced, c.nova && !c.us}; got != want {
+				t.Errorf("by an operator, by Nova, by us, fenced, meant to be enabled: %v, want %v", got, want)
+			}
+			if s.Marked() != (c.afterReturn != "") {
+				t.Fatalf("marked: %v", s.Marked())
+			}
+			if !s.Marked() {
+				return
+			}
+			returned, forgotten := *s.Unmarked().DisabledReason, *s.Disowned().DisabledReason
+			if returned != c.afterReturn || forgotten != c.afterBeingForgot {
+				t.Errorf("after its return: %q; forgotten: %q", returned, forgotten)
+			}
+			if _, restored := (Service{DisabledReason: returned, ForcedDown: true}).FencingMarker(); restored {
+				t.Errorf("a record would be restored from %q", returned)
 			}
 		})
 	}

@@ -35,12 +35,35 @@ type Service struct {
 	Partial bool
 }
 
-// DisabledByUs reports whether the service was disabled because its host was fenced, in which case nova-evac
-// re-enables it. It is false if an operator disabled it. Masakari's reason counts as ours, because it overwrites
-// nova-evac's.
-func (s Service) DisabledByUs() bool {
-	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason
+// AutoPrefix begins the reason with which nova-compute disables its own service when it loses libvirt. When it connects
+// again, as at each start, it enables a service with such a reason, and erases all of the reason
+// (nova/virt/libvirt/driver.py, _set_host_enabled).
+const AutoPrefix = "AUTO: "
+
+// DisabledByOperator reports whether somebody has decided that the host takes no instances. That includes reserved and
+// forgotten hosts. Neither a fencing nor a lost connection to libvirt is such a decision. The result means nothing
+// for a Partial service.
+func (s Service) DisabledByOperator() bool {
+	return !s.Enabled && !s.DisabledByUs() && !s.DisabledByNova()
 }
+
+// DisabledByNova reports whether nova-compute has disabled the service, and will enable it. Nobody else should do that:
+// nova-compute disables it only at the moment when it loses libvirt, so it would stay enabled without a hypervisor.
+func (s Service) DisabledByNova() bool {
+	return !s.Enabled && strings.HasPrefix(s.DisabledReason, AutoPrefix)
+}
+
+// DisabledByUs reports whether the service is disabled because its host was fenced, and not by an operator. Masakari's
+// reason counts as ours, because it overwrites nova-evac's. So does a marker that release 0.3.0 has appended to
+// nova-compute's own reason.
+func (s Service) DisabledByUs() bool {
+	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason ||
+		s.DisabledByNova() && s.hasNote()
+}
+
+// MeantToBeEnabled reports whether neither an operator nor a fencing has disabled the service. It says nothing about
+// whether the host can take instances: only Enabled does.
+func (s Service) MeantToBeEnabled() bool { return s.Enabled || s.DisabledByNova() && !s.DisabledByUs() }
 
 // OutOfService reports whether a fenced host has yet to return to service: it is forced down, or still disabled by us.
 // forced_down is cleared first for a nova-compute that waits for that, as TripleO's does.
@@ -158,6 +181,10 @@ const (
 	ReserveReason = "held in reserve by nova-evac"
 )
 
+// ReturnedReason replaces the marker of a host that is up again, and has no record. Service.DisabledByUs is true for it,
+// in older versions too, but it describes no fencing from which a record could be restored.
+const ReturnedReason = record.ReasonPrefix + ": the host has run since its fencing; 'nova-evac admit' enables it"
+
 // ForceDown sets forced_down on a service. Unless disable is empty, the same request disables the service with that
 // reason. It is idempotent; Services shows whether it took effect.
 func (c *Client) ForceDown(ctx context.Context, svc Service, disable string) error {
@@ -186,6 +213,11 @@ func (c *Client) HoldInReserve(ctx context.Context, svc Service) error {
 // remains disabled, and forced_down does not change.
 func (c *Client) Disown(ctx context.Context, svc Service) error {
 	return c.update(ctx, "disown "+svc.Host, svc, svc.Disowned())
+}
+
+// Unmark removes the marker of a fencing that is over. The host remains disabled, and forced_down does not change.
+func (c *Client) Unmark(ctx context.Context, svc Service) error {
+	return c.update(ctx, "remove the marker of "+svc.Host, svc, svc.Unmarked())
 }
 
 func (c *Client) update(ctx context.Context, op string, svc Service, change ServiceChange) error {

@@ -71,9 +71,9 @@ func (c client) ForceUp(_ context.Context, s nova.Service) error { return c.set(
 
 func (c client) Enable(_ context.Context, s nova.Service) error { return c.set(s, nova.Enabled()) }
 
-func (c client) Disown(_ context.Context, s nova.Service) error {
-	return c.set(s, nova.Disabled(nova.DisownedReason))
-}
+func (c client) Disown(_ context.Context, s nova.Service) error { return c.set(s, s.Disowned()) }
+
+func (c client) Unmark(_ context.Context, s nova.Service) error { return c.set(s, s.Unmarked()) }
 
 func (c client) HoldInReserve(_ context.Context, s nova.Service) error {
 	return c.set(s, nova.Disabled(nova.ReserveReason))

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Reserved hosts belong to one host aggregate, and are disabled in Nova until an evacuation runs out of capacity.
@@ -14,7 +13,7 @@ import (
 // IsReserved reports whether a host is disabled with a disabled_reason that contains "reserve", in any case.
 // nova-evac does not enable a host that an operator disabled for another reason.
 func IsReserved(s nova.Service) bool {
-	return !s.Enabled && !s.DisabledByUs() && strings.Contains(strings.ToLower(s.OperatorReason()), "reserve")
+	return s.DisabledByOperator() && strings.Contains(strings.ToLower(s.OperatorReason()), "reserve")
 }
 
 // InReserve reports whether a host is reserved and belongs to the named aggregate.
@@ -51,8 +50,8 @@ func ReserveInUse(name string, services []nova.Service, aggregates []nova.Aggreg
 
 // fenced reports whether the host is forced down with a Nova marker, from this cluster or another.
 func fenced(s nova.Service) bool {
-	marker, ours := record.ParseMarker(s.DisabledReason)
-	return ours && s.ForcedDown && marker.Gen > 0
+	_, fenced := s.FencingMarker()
+	return fenced
 }
 
 // upIn returns the services of the named aggregate that are up, sorted by host name.

@@ -35,6 +35,7 @@ func TestTheHostOfTheReserveThatIsEnabledNext(t *testing.T) {
 		{"an operator's own disable counts", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "new disks" }, "r1"},
 		{"another tool's word for it does, too", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "instanceha reserved" }, "r2"},
 		{"one that was fenced itself is not taken", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "nova-evac gen=1: reserve" }, "r1"},
+		{"nor is one without libvirt", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "AUTO: cannot reserve memory" }, "r1"},
 		{"other zones are other zones", func(s map[string]*nova.Service) { s["dead"].Zone = "b" }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -26,6 +26,7 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		return s
 	}
 	forced := func(s *nova.Service) { s.Up, s.Enabled, s.ForcedDown, s.DisabledReason = false, false, true, ours }
+	withoutLibvirt := func(s *nova.Service) { s.Enabled, s.DisabledReason = false, "AUTO: Connection to libvirt lost" }
 	fenced := func(back record.PowerSeen) []cib.Stored {
 		return []cib.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}}
 	}
@@ -43,6 +44,16 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		{"it does not answer Nova", service("a", func(s *nova.Service) { s.Up = false }), nil, cluster.View{}, false, 1, 2},
 		{"its cell is down", service("a", func(s *nova.Service) { s.Up, s.Partial = false, true }), nil, cluster.View{}, false, 0, 2},
 		{"an operator has disabled it", service("a", func(s *nova.Service) { s.Up, s.Enabled = false, false }), nil, node(cluster.Node{}), false, 0, 1},
+		{"it has lost libvirt", service("a", withoutLibvirt), nil, node(cluster.Node{Online: true}), false, 0, 2},
+		{"it has lost libvirt, and then the cluster", service("a", withoutLibvirt), nil, node(cluster.Node{}), false, 1, 2},
+		{"it lost libvirt a week ago, and was never deleted", service("a", func(s *nova.Service) {
+			withoutLibvirt(s)
+			s.Up, s.Updated = false, t0.Add(-7*24*time.Hour)
+		}), nil, cluster.View{}, false, 0, 1},
+		{"it has lost libvirt, and 0.3.0 has fenced it", service("a", func(s *nova.Service) {
+			forced(s)
+			s.DisabledReason, _ = record.AppendMarker("AUTO: Connection to libvirt lost", ours)
+		}), fenced(record.PowerOff), cluster.View{}, false, 1, 2},
 		{"the cluster has lost it", service("a", nil), nil, node(cluster.Node{}), false, 1, 2},
 		{"the cluster wants to fence it", service("a", nil), nil, node(cluster.Node{Online: true, Unclean: true}), false, 1, 2},
 		{"it is joining the cluster", service("a", nil), nil, node(cluster.Node{Online: true, Pending: true}), false, 1, 2},

@@ -50,11 +50,11 @@ func (s *Supervisor) snapshot(ctx context.Context, maxAge time.Duration) (snapsh
 	return n, nil
 }
 
-// downServices returns the sorted names of the hosts that are enabled but down in Nova.
+// downServices returns the sorted names of the hosts that are down in Nova, and that nobody has disabled.
 func (n snapshot) downServices() []string {
 	var hosts []string
 	for _, s := range n.cloud.Services {
-		if s.Enabled && !s.Up && !s.Partial {
+		if s.MeantToBeEnabled() && !s.Up && !s.Partial {
 			hosts = append(hosts, s.Host)
 		}
 	}

@@ -58,12 +58,11 @@ func (c *claim) returnToService() error {
 	if service, err = c.awaitService("is not up", func(s nova.Service) bool { return s.Up }); err != nil {
 		return err
 	}
-	disabled := !service.Enabled
 	switch {
-	case disabled && service.DisabledByUs():
+	case service.Marked() && service.DisabledByUs() && !service.DisabledByNova():
 		err = c.enable(service)
 	case service.Marked():
-		err = c.disown(service)
+		err = c.s.unmark(c.ctx, service)
 	}
 	if err != nil {
 		return err
@@ -93,9 +92,13 @@ func (c *claim) returnToService() error {
 	if err := c.deleteRecord(); err != nil {
 		return err
 	}
-	if disabled && !service.DisabledByUs() {
+	switch {
+	case service.DisabledByOperator():
 		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
-	} else {
+	case service.DisabledByNova():
+		c.log.Warnf("the host is back; it stays disabled until its nova-compute reaches libvirt (%q)",
+			service.OperatorReason())
+	default:
 		c.log.Info("the host is back in service")
 	}
 	return nil
@@ -112,7 +115,15 @@ func (c *claim) enable(service nova.Service) error {
 	return err
 }
 
-// disown removes the marker from a host that stays disabled.
+// unmark removes the marker from a host that is up, and stays disabled.
+func (s *Supervisor) unmark(ctx context.Context, service nova.Service) error {
+	if err := s.CheckQuorum(); err != nil {
+		return err
+	}
+	return s.Nova.Unmark(context.WithoutCancel(ctx), service)
+}
+
+// disown removes the marker from a forgotten host, and leaves it to the operator to enable it.
 func (c *claim) disown(service nova.Service) error {
 	if err := c.s.CheckQuorum(); err != nil {
 		return err

@@ -36,7 +36,7 @@ func (s *Supervisor) sources(cloud hostname.Directory) []source {
 	}
 	for _, service := range cloud.Services {
 		if service.ForcedDown && !recorded[service.Host] {
-			all = append(all, source{service.Host, service.Host, !service.Marked()})
+			all = append(all, source{service.Host, service.Host, !service.Fenced()})
 		}
 	}
 	return all

@@ -39,6 +39,7 @@ type Nova interface {
 	ForceUp(ctx context.Context, service nova.Service) error
 	Enable(ctx context.Context, service nova.Service) error
 	Disown(ctx context.Context, service nova.Service) error
+	Unmark(ctx context.Context, service nova.Service) error
 	HoldInReserve(ctx context.Context, service nova.Service) error
 	MissingServices(ctx context.Context) ([]string, error)
 	Reboot(ctx context.Context, id string) error

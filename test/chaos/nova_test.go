@@ -199,6 +199,10 @@ func (p *process) Disown(ctx context.Context, s nova.Service) error {
 	return p.request(ctx, "service", s.Host, func() error { return p.direct().Disown(ctx, s) })
 }
 
+func (p *process) Unmark(ctx context.Context, s nova.Service) error {
+	return p.request(ctx, "service", s.Host, func() error { return p.direct().Unmark(ctx, s) })
+}
+
 func (p *process) Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error) {
 	return p.direct().Hypervisor(ctx, host)
 }

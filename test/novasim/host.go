@@ -48,7 +48,7 @@ type host struct {
 	fail                    string
 	failLeft                int // how many rebuilds are still to fail; negative: all
 	hang, cutOff, noUplink  bool
-	burnt                   bool
+	burnt, noLibvirt        bool
 	capacity                int
 	syncDelay               time.Duration
 	storage, address        string
@@ -112,6 +112,8 @@ type HostChange struct {
 	// Compute is start, stop (nova-compute finishes its rebuilds first, as after a
 	// SIGTERM), kill, or held.
 	Compute string `json:"compute,omitempty"`
+	// Libvirt is false while libvirtd is stopped, until the next boot at most. Guests keep running, and rebuilds fail.
+	Libvirt *bool `json:"libvirt,omitempty"`
 	// RebuildTime and ClaimDelay are the host's own; "0s" restores the cloud's.
 	RebuildTime string `json:"rebuild_time,omitempty"`
 	ClaimDelay  string `json:"claim_delay,omitempty"`
@@ -191,6 +193,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	if change.Queue != "" { // before nova-compute can read it
 		h.purge()
 	}
+	if change.Libvirt != nil {
+		c.setLibvirt(h, *change.Libvirt)
+	}
 	c.changePower(h, change)
 	c.changeCompute(h, change.Compute)
 	return nil
@@ -240,7 +245,7 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 		}
 		h.guests = map[string]bool{}
 	case change.Power == "on" && !h.power && !h.burnt:
-		h.power, h.poweredOn = true, c.now
+		h.power, h.poweredOn, h.noLibvirt = true, c.now, false
 		if change.Compute == "" {
 			c.startLater(h, c.cfg.BootTime)
 		}
@@ -314,6 +319,12 @@ func (c *Cloud) startCompute(h *host) {
 		c.startLater(h, wrapperPoll)
 		return
 	}
+	if h.noLibvirt { // init_host fails, and systemd starts nova-compute again
+		c.disableItself(h, "Failed to connect to libvirt: Connection refused")
+		c.startLater(h, time.Second)
+		return
+	}
+	c.enableItself(h)
 	// nova/service.py starts the heartbeats after init_host, five seconds later.
 	h.compute, h.firstBeat = true, c.now.Add(min(firstBeat, c.cfg.ReportInterval/2))
 	h.boot++
