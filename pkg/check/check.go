@@ -123,7 +123,7 @@ const (
 	Down Topic = "down"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
-	// capacity in placement; the faults of failed evacuations; Octavia's amphorae.
+	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
 	// their disks.
@@ -269,6 +269,7 @@ func Findings(f Facts) []Finding {
 	ck.checkServices(f)
 	ck.checkQueues(f)
 	ck.checkMasakari(f, h)
+	ck.checkRules(f.Supervisor.Policy.Rules)
 	ck.checkInstances(f)
 	losses := Losses(f)
 	ck.checkNPlusOne(f, losses)

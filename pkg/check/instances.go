@@ -17,6 +17,16 @@ import (
 // not repeat on another host (nova/compute/api.py, evacuate: injected_files=None).
 const amphoraPrefix = "amphora-"
 
+// checkRules reports the rules that probably do not match what their author means.
+func (ck *checker) checkRules(set rules.Set) {
+	for _, warning := range set.Instances.Warnings() {
+		ck.add(Warning, Instances, "instance_rules", warning, "correct the rule, and try it: nova-evac plan HOST")
+	}
+	for _, warning := range set.Tiers.Warnings() {
+		ck.add(Warning, Instances, "instance_tiers", warning, "correct the rule, and try it: nova-evac plan HOST")
+	}
+}
+
 // checkInstances reports the instances that would not be recovered, or not intact.
 func (ck *checker) checkInstances(f Facts) {
 	c := f.Cloud

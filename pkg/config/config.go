@@ -182,9 +182,7 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 		}
 		invalid := p.set(text)
 		if invalid == nil {
-			if warning := p.warning(text); warning != "" {
-				warnings = append(warnings, warning)
-			}
+			warnings = append(warnings, p.warnings(text)...)
 			continue
 		}
 		_ = p.set(p.Default)     // cannot fail: a test parses every default

@@ -166,15 +166,17 @@ func (p Parameter) Limit() string {
 	return ""
 }
 
-// warning returns a warning if a valid text probably does not have the intended effect, and "" otherwise.
-func (p Parameter) warning(text string) string {
-	if p.Kind != Rules && p.Kind != Tiers {
-		return p.LimitWarning(text)
+// warnings returns the reasons why a text, which set has accepted, probably does not have the intended effect.
+func (p Parameter) warnings(text string) (warnings []string) {
+	if list, ok := p.dest.(interface{ Warnings() []string }); ok {
+		for _, warning := range list.Warnings() {
+			warnings = append(warnings, p.Name+": "+warning)
+		}
 	}
-	if rule := rules.RunOn(text); rule != "" {
-		return fmt.Sprintf("%s: %q is read as a part of the rule before it: separate rules with commas", p.Name, rule)
+	if warning := p.LimitWarning(text); warning != "" {
+		warnings = append(warnings, warning)
 	}
-	return ""
+	return warnings
 }
 
 // LimitWarning returns a warning if the value in text is lowered to the parameter's limit, and "" otherwise.

@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Names, tags and metadata in Nova may contain spaces, quotes and #, so the parsers take them literally. To strip them
+// would change which instances a rule protects, and supervisors of two versions would disagree about that. A rule
+// that was probably meant otherwise therefore gets a warning.
+
+// pitfall is a way to write a selector that parses, but rarely matches what its author means.
+type pitfall struct {
+	// sign matches the Name or the Value of such a selector.
+	sign *regexp.Regexp
+	// appliesTo tells the selectors in which the sign is suspect. If it is nil, they all are.
+	appliesTo func(Rule) bool
+	advice    string
+}
+
+const quotes = "[\"'`\\p{Pi}\\p{Pf}„‚]"
+
+// pitfalls are in the order in which to correct them.
+var pitfalls = []pitfall{
+	{sign: regexp.MustCompile(`(^|[\s*])#|\s(//|/\*|;)`), advice: "a comment is read as a part of the rule: remove it"},
+	{sign: regexp.MustCompile(`^\s|\s$`), advice: "a space next to : or = is significant: remove it"},
+	{sign: regexp.MustCompile(`^` + quotes + `|` + quotes + `$`), advice: "quotes are matched literally: remove them"},
+	{sign: regexp.MustCompile(`;$`), advice: "a semicolon is matched literally: separate rules with commas"},
+	{sign: regexp.MustCompile(`[^\pL\pM\pN\pP\pS ]`), advice: "it contains a line break or an invisible character"},
+	{sign: regexp.MustCompile(`^=`), advice: "this = is matched literally: remove it"},
+	{sign: regexp.MustCompile(`\*`), appliesTo: func(r Rule) bool { return !r.hasPattern() },
+		advice: "* is a wildcard only after name:"},
+	{sign: regexp.MustCompile(`^\^|\$$|(^|[-_])\.[*+]|\S\|\S`), appliesTo: Rule.hasPattern,
+		advice: "a pattern is not a regular expression: * matches any text, and ? one character"},
+	{sign: regexp.MustCompile(`\[!`), appliesTo: Rule.hasPattern, advice: "[!a] matches ! and a: write [^a]"},
+}
+
+func (r Rule) hasPattern() bool { return r.What == "name" }
+
+// Warnings returns a line for each rule that probably does not match what its author means.
+func (l List) Warnings() (warnings []string) {
+	for _, r := range l {
+		warnings = appendWarning(warnings, r.String(), r)
+	}
+	return warnings
+}
+
+// Warnings is like List.Warnings.
+func (t Tiers) Warnings() (warnings []string) {
+	for _, r := range t {
+		written := r.Selector
+		written.Action = cmp.Or(r.By, strconv.Itoa(r.Tier))
+		warnings = appendWarning(warnings, written.String(), r.Selector)
+	}
+	return warnings
+}
+
+// appendWarning appends the first warning about a rule, if there is one. text is the whole rule.
+func appendWarning(warnings []string, text string, selector Rule) []string {
+	if next := runOn(text); next != "" {
+		return append(warnings, fmt.Sprintf("%q is read as a part of the rule before it: separate rules with commas", next))
+	}
+	for _, p := range pitfalls {
+		applies := p.appliesTo == nil || p.appliesTo(selector)
+		if applies && slices.ContainsFunc([]string{selector.Name, selector.Value}, p.sign.MatchString) {
+			return append(warnings, fmt.Sprintf("%q may match nothing: %s", text, p.advice))
+		}
+	}
+	return warnings
+}
+
+// ruleStart matches the beginning of a rule or a tier rule after white space or a semicolon. Its groups are that
+// beginning and its subject.
+var ruleStart = regexp.MustCompile(`(?i)[\s;]((?:` +
+	strings.Join([]string{Evacuate, Leave, Stopped, ByTier, ByPriority}, "|") + `|\d+)\s+(\w+)[^\s;]*)`)
+
+// runOn returns the first rule within the text of another one, or "". It lacks the comma before it, and so neither of
+// them matches.
+func runOn(text string) string {
+	for _, match := range ruleStart.FindAllStringSubmatch(text, -1) {
+		if _, known := findSubject(strings.ToLower(match[2])); known {
+			return match[1]
+		}
+	}
+	return ""
+}

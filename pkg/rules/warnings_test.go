@@ -1,0 +1,89 @@
+package rules
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+func TestASuspectSelectorGetsAWarning(t *testing.T) {
+	for selector, want := range map[string]string{
+		"name: amphora-*":            "a space",
+		"name:\tamphora-*":           "a space",
+		"metadata:ha = no":           "a space",
+		"metadata:ha= no":            "a space",
+		"flavor:ha =no":              "a space",
+		`name:"amphora-*"`:           "quotes",
+		`name:\"amphora-*\"`:         "quotes",
+		"name:'amphora-*'":           "quotes",
+		"name:“amphora-*”":           "quotes",
+		"tag:`db`":                   "quotes",
+		`metadata:ha="no"`:           "quotes",
+		`metadata:"ha=no"`:           "quotes",
+		"name:amphora-* # Octavia":   "a comment",
+		"name:amphora-*# Octavia":    "a comment",
+		"tag:db\n# the databases":    "a comment",
+		"metadata:ha=no // tenants":  "a comment",
+		"project:p1 ; the lab":       "a comment",
+		"tag:db;":                    "a semicolon",
+		"name:\u00a0amphora-*":       "invisible",
+		"name:amphora-*\u200b":       "invisible",
+		"tag:db\nweb":                "line break",
+		"metadata:ha==no":            "this =",
+		"flavor:m1.*":                "wildcard",
+		"metadata:role=*":            "wildcard",
+		"name:^amphora-*":            "regular expression",
+		"name:amphora-.*":            "regular expression",
+		"name:db|web":                "regular expression",
+		"name:web-[!1]":              "write [^a]",
+		"name:a leave tag:b":         `"leave tag:b" is read as a part`,
+		"name:a\r\nLeave all\r\n":    `"Leave all" is read as a part`,
+		"tag:a;stopped tag:b":        `"stopped tag:b" is read as a part`,
+		"tag:db\n900 project:p":      `"900 project:p" is read as a part`,
+		"tag:db tier flavor:ha:tier": `"tier flavor:ha:tier" is read as a part`,
+
+		"all":                  "",
+		"name:amphora-*,\n":    "",
+		"name:do not leave me": "",
+		"name:web 2 east":      "",
+		"name:Bob's vm#2":      "",
+		"name:web.*":           "",
+		"name:bücher-[^1]?":    "",
+		"name:web [#]1":        "",
+		`name:["]web["]`:       "",
+		"metadata:a:b=c=d":     "",
+		"metadata:u=http://a/": "",
+	} {
+		list, listErr := Parse("leave tag:fine, leave " + selector)
+		tiers, tiersErr := ParseTiers("1 tag:fine, 2 " + selector)
+		if listErr != nil || tiersErr != nil {
+			t.Errorf("%q is rejected: %v, %v", selector, listErr, tiersErr)
+		}
+		for _, got := range [][]string{list.Warnings(), tiers.Warnings()} {
+			if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+				t.Errorf("%q: got %q, want %q", selector, got, want)
+			}
+		}
+	}
+}
+
+func TestEachSuspectRuleIsQuoted(t *testing.T) {
+	tiers, err := ParseTiers("priority metadata: order, 1 tag:db, 900 tag:'test'")
+	got := tiers.Warnings()
+	if err != nil || len(got) != 2 || !strings.HasPrefix(got[0], `"priority metadata: order" may match nothing`) ||
+		!strings.HasPrefix(got[1], `"900 tag:'test'" may match nothing`) {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestASuspectRuleStillProtectsWhatItSpells(t *testing.T) {
+	for pattern, name := range map[string]string{
+		"web #1": "web #1", "web [#]1": "web #1", `"web"`: `"web"`, `["]web["]`: `"web"`, " web": " web",
+	} {
+		list, err := Parse("leave name:" + pattern)
+		if got := (Set{Instances: list}).Of(nova.Server{Name: name}, HostFacts{}); err != nil || got.Skip != ByRule {
+			t.Errorf("%q does not protect %q: %v", pattern, name, err)
+		}
+	}
+}
