@@ -65,7 +65,9 @@ func TestAnnouncer(t *testing.T) {
 			var got []string
 			ids := map[string]bool{}
 			a := Announcer{Notify: func(n Notification) {
-				got = append(got, string(n.Name)+" "+n.Host)
+				if !n.isPart() {
+					got = append(got, string(n.Name)+" "+n.Host)
+				}
 				if len(n.Hosts) > 0 {
 					got[len(got)-1] += fmt.Sprint(len(n.Hosts))
 				}

@@ -1,6 +1,7 @@
 package event
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -9,8 +10,9 @@ import (
 // minGroup is the number of hosts from which they share one notification.
 const minGroup = 3
 
-// grouped replaces an Announcer's notifications that differ only in their host by one for all of them. A failure of the
-// network or of RabbitMQ then causes one message, however many hosts it concerns.
+// grouped adds one notification for each group of an Announcer's notifications that differ only in their host. A
+// failure of the network or of RabbitMQ then needs one message, however many hosts it concerns. The group's parts are
+// kept for receivers that read only Host. They come last, so that they crowd nothing else out of a queue.
 func grouped(all []Notification) []Notification {
 	keyOf := func(n Notification) [6]string {
 		return [6]string{string(n.Name), string(n.ended), string(n.Phase), string(n.Cause), string(n.ReasonCode),
@@ -20,16 +22,21 @@ func grouped(all []Notification) []Notification {
 	for _, n := range all {
 		groups[keyOf(n)] = append(groups[keyOf(n)], n)
 	}
-	var result []Notification
+	var result, parts []Notification
 	for _, n := range all {
 		switch group := groups[keyOf(n)]; {
 		case !n.announced || len(group) < minGroup:
 			result = append(result, n)
 		case group[0].ID == n.ID:
-			result = append(result, merge(group))
+			whole := merge(group)
+			result = append(result, whole)
+			for _, part := range group {
+				part.PartOf = whole.ID
+				parts = append(parts, part)
+			}
 		}
 	}
-	return result
+	return append(result, parts...)
 }
 
 func merge(group []Notification) Notification {
@@ -51,10 +58,31 @@ func (n Notification) hosts() []string {
 	return []string{n.Host}
 }
 
-// ids returns the IDs of the notifications that n stands for.
-func (n Notification) ids() []string {
-	if len(n.parts) > 0 {
-		return n.parts
-	}
-	return []string{n.ID}
+func (n Notification) isPart() bool { return n.PartOf != "" }
+
+// coverage records in which form notifications were queued or sent, by their IDs.
+type coverage map[string]forms
+
+// forms are the forms of one notification.
+type forms struct {
+	// alone and asPart are true for the notification itself, without and with PartOf.
+	alone, asPart bool
+	// group is the ID of a notification that has it among its parts.
+	group string
 }
+
+func (c coverage) add(n Notification) {
+	for _, id := range n.parts {
+		c[id] = c[id].with(forms{group: n.ID})
+	}
+	if len(n.parts) == 0 {
+		c[n.ID] = c[n.ID].with(forms{alone: !n.isPart(), asPart: n.isPart()})
+	}
+}
+
+func (f forms) with(newer forms) forms {
+	return forms{alone: f.alone || newer.alone, asPart: f.asPart || newer.asPart, group: cmp.Or(newer.group, f.group)}
+}
+
+// reachEveryone reports whether both a receiver that ignores parts and one that ignores groups get the notification.
+func (f forms) reachEveryone() bool { return f.alone || f.group != "" && f.asPart }

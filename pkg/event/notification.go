@@ -25,6 +25,8 @@ type Notification struct {
 	Generation int    `json:"generation"`
 	// Hosts are the hosts that Host stands for, if several share one notification. Host is record.AllHosts then.
 	Hosts []string `json:"hosts,omitempty"`
+	// PartOf is the ID of the notification that has this one's host among its Hosts, if there is one.
+	PartOf string `json:"part_of,omitempty"`
 	// Phase is that of the host's entry in `nova-evac status`, for the notifications of an Announcer. Cause says why
 	// the host has no record, or why its record is gone.
 	Phase record.Phase `json:"phase,omitempty"`

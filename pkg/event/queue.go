@@ -23,9 +23,14 @@ const (
 	hostFailure priority = iota
 	hostChange
 	instanceChange
+	// groupPart is last, because its group has said the same.
+	groupPart
 )
 
 func (n Notification) priority() priority {
+	if n.isPart() {
+		return groupPart
+	}
 	switch n.Name {
 	case Fenced, Unfenced:
 		return hostFailure
@@ -61,12 +66,20 @@ func (q queue) next(eligible func(Notification) bool) (at int, found bool) {
 		}
 	}
 	for n, earlier := range q[:at] {
-		if eligible(earlier.Notification) && earlier.priority() == hostChange &&
-			earlier.sharesHost(q[at].Notification) {
+		if eligible(earlier.Notification) && earlier.mustPrecede(q[at].Notification) {
 			return n, true
 		}
 	}
 	return at, found
+}
+
+// mustPrecede reports whether a later notification has to wait for n, however urgent it is. A group does not wait for
+// the parts of an earlier one: there may be hundreds, and its own parts follow them.
+func (n Notification) mustPrecede(later Notification) bool {
+	if n.isPart() {
+		return n.Host == later.Host
+	}
+	return n.priority() == hostChange && n.sharesHost(later)
 }
 
 // sharesHost reports whether two notifications are about a common host.

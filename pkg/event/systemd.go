@@ -42,6 +42,9 @@ func ToSystemd(n Notification) error {
 		n.Name == NeedsOperator {
 		priority = journal.PriWarning
 	}
+	if n.isPart() { // its group has alerted the reader; the part is for a search by host
+		priority = journal.PriDebug
+	}
 	fields := map[string]string{
 		"MESSAGE_ID": messageIDs[n.Name], "SYSLOG_IDENTIFIER": "nova-evac",
 		"NOVA_EVAC_ID": n.ID, "NOVA_EVAC_EVENT": string(n.Name),
@@ -50,7 +53,7 @@ func ToSystemd(n Notification) error {
 	}
 	for name, value := range map[string]string{
 		"NOVA_EVAC_NODE": n.Node, "NOVA_EVAC_INSTANCE": n.Instance, "NOVA_EVAC_HOSTS": strings.Join(n.Hosts, " "),
-		"NOVA_EVAC_CAUSE": string(n.Cause),
+		"NOVA_EVAC_CAUSE": string(n.Cause), "NOVA_EVAC_PART_OF": n.PartOf,
 		"NOVA_EVAC_OWNER": n.Owner, "NOVA_EVAC_REASON": n.Reason, "NOVA_EVAC_REASON_CODE": string(n.ReasonCode),
 	} {
 		if value != "" {

@@ -45,4 +45,14 @@ func TestSystemdsJournalGetsTheEventsByTheirMessageIDs(t *testing.T) {
 			t.Errorf("%s has the id %s, and the manual says %s", name, id[1], messageIDs[name])
 		}
 	}
+
+	if err := ToSystemd(Notification{Name: Unfenced, Host: "compute-1", PartOf: "group"}); err != nil {
+		t.Fatal(err)
+	}
+	buffer := make([]byte, 4096)
+	n, err := socket.Read(buffer)
+	if text := string(buffer[:n]); err != nil || !strings.Contains(text, "PRIORITY=7\n") ||
+		!strings.Contains(text, "NOVA_EVAC_PART_OF=group\n") {
+		t.Errorf("a part of a group: %s, %v", text, err)
+	}
 }

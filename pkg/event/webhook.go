@@ -59,8 +59,8 @@ type Webhook struct {
 	// Only Run uses the following fields.
 
 	queue queue
-	// settled has the IDs of the standing notifications that the receiver has accepted or rejected.
-	settled   map[string]bool
+	// settled has the standing notifications that the receiver has accepted or rejected.
+	settled   coverage
 	lastError string // of the last request; empty if it has succeeded
 	// isFirst caches the result of First, as of firstCheckedAt.
 	isFirst        bool
@@ -87,7 +87,7 @@ const (
 // describe the current state. A change of that state must be enqueued before standing reflects it.
 func NewWebhook(to Receiver, standing func() []Notification) *Webhook {
 	return &Webhook{
-		Receiver: to, standing: standing, wake: make(loop.Wakeup, 1), settled: map[string]bool{},
+		Receiver: to, standing: standing, wake: make(loop.Wakeup, 1), settled: coverage{},
 		client: http.Client{
 			Timeout: requestTimeout,
 			// Following a redirect would send a GET without the notification.
@@ -168,12 +168,10 @@ func (w *Webhook) review(ctx context.Context) {
 	// If the state changes from here on, the notification of that change follows the ones that are added below.
 	w.collect()
 	standing := w.standing()
-	settled, pending := map[string]bool{}, map[string]bool{}
+	settled, pending := coverage{}, coverage{}
 	w.mu.Lock()
 	for _, q := range slices.Concat(w.queue, w.inbox) {
-		for _, id := range q.ids() {
-			pending[id] = true
-		}
+		pending.add(q.Notification)
 	}
 	dropped := w.dropped
 	w.dropped = 0
@@ -181,18 +179,23 @@ func (w *Webhook) review(ctx context.Context) {
 	if dropped > 0 {
 		w.Log.Warnf("webhook: %d events were dropped: the receiver is too slow", dropped)
 	}
-	var missing []Notification
+	var missing, missingParts []Notification
 	for _, n := range standing {
-		switch {
-		case w.settled[n.ID]:
-			settled[n.ID] = true
-		case !pending[n.ID] && (n.localOnly || w.first(ctx, maxCacheAge)):
-			n.Late, pending[n.ID] = true, true
+		settled[n.ID] = w.settled[n.ID]
+		has := settled[n.ID].with(pending[n.ID])
+		if has.reachEveryone() || !n.localOnly && !w.first(ctx, maxCacheAge) {
+			continue
+		}
+		pending.add(n) // it may be listed twice
+		n.Late, n.PartOf = true, has.group
+		if n.isPart() { // a full queue has dropped it, which is no reason to repeat its group
+			missingParts = append(missingParts, n.withText())
+		} else {
 			missing = append(missing, n.withText())
 		}
 	}
 	w.settled = settled
-	for _, n := range grouped(missing) {
+	for _, n := range append(grouped(missing), missingParts...) {
 		w.queue.push(queued{n, time.Now()}) // what does not fit is found again
 	}
 	w.queue = slices.DeleteFunc(w.queue, func(q queued) bool { return w.expires(ctx, q) })
@@ -251,9 +254,7 @@ func (w *Webhook) sendNext(ctx context.Context) (sent bool, err error) {
 		w.Log.Info("webhook: the receiver accepts events again")
 	}
 	w.queue, w.lastError = slices.Delete(w.queue, at, at+1), ""
-	for _, id := range n.ids() {
-		w.settled[id] = true
-	}
+	w.settled.add(n)
 	return true, nil
 }
 

@@ -139,6 +139,7 @@ func TestWebhookOrder(t *testing.T) {
 		return Notification{ID: id, Name: name, Host: host}
 	}
 	finding := of("finding", NeedsLook, "c1")
+	part := func(host string) Notification { return Notification{ID: host, Name: Unfenced, Host: host, PartOf: "g"} }
 	for _, c := range []struct {
 		name   string
 		queued []Notification
@@ -150,6 +151,11 @@ func TestWebhookOrder(t *testing.T) {
 		{"but not its own host", []Notification{of("held", Held, "c1"), of("gone", ReturnedToService, "c2"),
 			of("fenced", Fenced, "c2")},
 			"gone fenced held"},
+		{"parts delay only their own host", []Notification{part("c2"), part("c3"), finding, of("fenced", Fenced, "c3"),
+			{ID: "group", Name: Cleared, Host: "*", Hosts: []string{"c2", "c3", "c4"}}},
+			"c3 fenced group finding c2"},
+		{"and are dropped first", append(slices.Repeat([]Notification{part("c2")}, queueSize), finding),
+			"finding" + strings.Repeat(" c2", queueSize-1)},
 		{"findings cannot crowd it out", append(slices.Repeat([]Notification{finding}, 2*queueSize),
 			of("fenced", Fenced, "c1")),
 			"fenced" + strings.Repeat(" finding", queueSize-1)},
@@ -181,6 +187,7 @@ func testWebhook(r *receiver, first func() bool, standing func() []Notification)
 
 func TestWebhookDeliversWhatStillHolds(t *testing.T) {
 	held := Notification{ID: "held", Name: Held, Host: "c1"}
+	group := digest("c1 c2 c3")
 	var many []Notification
 	for _, host := range []string{"c1", "c2", "c3"} {
 		many = append(many, Notification{ID: host, Name: Unprotected, Host: host, announced: true})
@@ -202,8 +209,10 @@ func TestWebhookDeliversWhatStillHolds(t *testing.T) {
 		{name: "after two hours without a receiver", queued: []Notification{{ID: "over"}, held},
 			standing: []Notification{held}, answers: slices.Repeat([]int{503}, 130), want: "held"},
 		{name: "not if the receiver has rejected it", standing: []Notification{held}, answers: []int{400}},
-		{name: "hosts in one message", standing: many, want: digest("c1 c2 c3")},
-		{name: "which covers each of them", queued: grouped(many), standing: many[1:], want: digest("c1 c2 c3")},
+		{name: "a group and its parts", standing: many, want: group + " c1 c2 c3"},
+		{name: "each of them once", queued: grouped(many), standing: many[1:], want: group + " c1 c2 c3"},
+		{name: "a lost part without its group", queued: grouped(many)[:1], standing: many, want: group + " c1 c2 c3"},
+		{name: "a lost group", queued: grouped(many)[1:], standing: many, want: "c1 c2 c3 " + group + " c1 c2 c3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
