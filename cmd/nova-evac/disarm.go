@@ -25,7 +25,12 @@ func disarmCommand() *cli.Command {
 			"A host that fails during the window is still fenced. It is\n" +
 			"evacuated when the window ends, or after 'nova-evac arm'; " +
 			"'nova-evac resume NAME' starts its evacuation\n" +
-			"immediately. Evacuations in progress continue.",
+			"immediately. Evacuations in progress continue.\n\n" +
+			"This does not keep a host's power on. If a remote node has left the cluster, or is about to,\n" +
+			"first stop its connection: 'crm resource stop NODE' or 'pcs resource disable NODE'. Otherwise\n" +
+			"Pacemaker may fence it, even because of this command. When the node is up again, run\n" +
+			"'crm resource start NODE' or 'pcs resource enable NODE', then 'nova-evac arm NAME'.\n" +
+			"A full member has no connection.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
 			&cli.StringFlag{Name: "until",
 				Usage: "when the window ends: a `TIME` from now, such as 90m or 2h, or a local time, " +

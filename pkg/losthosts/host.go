@@ -35,11 +35,23 @@ type host struct {
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
 	controllerLost            bool
 	acts, manualReturn, final bool // as in Facts
+	// departed are all compute hosts that have left the cluster without a fencing, and that await a transition.
+	departed []string
 }
 
 // hosts returns the compute hosts, ordered by node: the nodes that a hook covers, and those that Nova knows.
 func (f Facts) hosts() []host {
-	return slices.DeleteFunc(f.nodes(), func(h host) bool { return !h.isComputeHost() })
+	hosts := slices.DeleteFunc(f.nodes(), func(h host) bool { return !h.isComputeHost() })
+	var departed []string
+	for _, h := range hosts {
+		if h.awaitsTransition() && !h.isRecovering() {
+			departed = append(departed, h.name)
+		}
+	}
+	for n := range hosts {
+		hosts[n].departed = departed
+	}
+	return hosts
 }
 
 // nodes returns all nodes that may be compute hosts, ordered by name.

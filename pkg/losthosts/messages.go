@@ -104,13 +104,16 @@ func (s subject) names() (names []string) {
 // String names the hosts in a sentence.
 func (s subject) String() string { return hostname.Abridged(s.names(), manyHosts) }
 
-// arguments names the hosts in a command, unless that would make it too long for a status.
-func (s subject) arguments() string {
+// arguments names the hosts in a command.
+func (s subject) arguments() string { return argumentsOr("HOST...", s.names()) }
+
+// argumentsOr returns the names for a command, or the placeholder if they would make it too long for a status.
+func argumentsOr(placeholder string, names []string) string {
 	const longest = 60
-	if all := strings.Join(s.names(), " "); len(s) == 1 || len(all) <= longest {
+	if all := strings.Join(names, " "); len(names) == 1 || len(all) <= longest {
 		return all
 	}
-	return "HOST..."
+	return placeholder
 }
 
 // message returns the message for a condition of judgeEvidence, or noHook.
@@ -183,10 +186,31 @@ func (s subject) outlook(more string) string {
 		int(goneTimeout.Minutes()), more)
 }
 
-// evacuateOrWait returns an operator's two choices for hosts that are down.
+// evacuateOrWait returns an operator's two choices for hosts that are down. disarm writes to the CIB, and so starts a
+// transition: see wouldBeFencedByTransition. Hence it must not run unless the connections have been stopped.
 func (s subject) evacuateOrWait() string {
-	return record.Steps("To evacuate now: nova-evac host --fence "+s.arguments(),
-		"To wait: nova-evac disarm "+s.arguments()+" --until 2h --reason REASON")
+	evacuate := "To evacuate now: nova-evac host --fence " + s.arguments()
+	disarm := "nova-evac disarm " + s.arguments() + " --until 2h --reason REASON"
+	connections := s.connectionsToStop()
+	if len(connections) == 0 {
+		return record.Steps(evacuate, "To wait: "+disarm)
+	}
+	return record.Steps(evacuate, "To wait: crm resource stop "+argumentsOr("NODE...", connections)+" && "+disarm,
+		"With pcs, use 'pcs resource disable'. Disarming first risks a power cut. "+
+			"After the boot, start each connection and arm the host.")
+}
+
+// connectionsToStop returns the hosts' own connections, and those of all other nodes that have left: stopping a
+// connection starts a transition, too. A full member has no connection.
+func (s subject) connectionsToStop() []string {
+	nodes := slices.Clone(s[0].departed)
+	for _, h := range s {
+		if h.node.Remote && !h.cover.Connection.Stopped {
+			nodes = append(nodes, h.name)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 func (s subject) howToMonitor() string {

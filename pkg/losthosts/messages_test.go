@@ -2,6 +2,7 @@ package losthosts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,5 +31,40 @@ func TestEachNamedConditionHasAMessage(t *testing.T) {
 	}
 	for _, m := range []record.Message{fencingIsOff("stonith-enabled"), novaIsUnavailable(), clusterIsUnavailable()} {
 		wording.CheckMessage(t, m)
+	}
+}
+
+func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
+	const disarm = "nova-evac disarm c1 --until 2h --reason REASON"
+	left, online, member := cluster.Node{Remote: true}, cluster.Node{Remote: true, Online: true}, cluster.Node{}
+	for _, c := range []struct {
+		name    string
+		c1, c2  cluster.Node
+		stopped string
+		want    string
+	}{
+		{"a remote node", left, online, "", "crm resource stop c1 && " + disarm},
+		{"one that is still shown as online", online, online, "", "crm resource stop c1 && " + disarm},
+		{"one whose connection is stopped", left, online, "c1", disarm},
+		{"another one has left, too", left, left, "", "crm resource stop c1 c2 && " + disarm},
+		{"and its connection is stopped", left, left, "c2", "crm resource stop c1 && " + disarm},
+		{"a member", member, online, "", disarm},
+		{"a member, while a remote node has left", member, left, "", "crm resource stop c2 && " + disarm},
+	} {
+		var f Facts
+		f.View.Nodes = map[string]cluster.Node{"c1": c.c1, "c2": c.c2}
+		f.Coverage.Nodes = map[string]cluster.Cover{}
+		for node := range f.View.Nodes {
+			f.Coverage.Nodes[node] = cluster.Cover{
+				Plug: node, Hooked: true, Connection: cluster.Connection{Stopped: node == c.stopped},
+			}
+		}
+		for _, condition := range []condition{shutDown, lost} {
+			text := condition.entries(f.hosts()[:1])[0].WaitingFor
+			wording.Check(t, text)
+			if !slices.Contains(record.Lines(text), "To wait: "+c.want) || strings.Contains(text, "...") {
+				t.Errorf("%s: %s", c.name, text)
+			}
+		}
 	}
 }
