@@ -1,39 +1,34 @@
-// Package broker deletes the RPC queues of fenced compute hosts in RabbitMQ.
+// Package broker purges the RPC queues of fenced compute hosts in RabbitMQ.
 //
 // A request to a dead host waits in its queue, and nova-compute executes it when the host returns, although the
-// instance has moved. A purge misses the messages that the dead host's connection still holds; a deletion does not.
-// nova-compute declares its queues again when it starts.
+// instance has moved. A purge misses the messages that the dead host's connection still holds, so it counts only once
+// that connection has ended. A deletion would drop those too, but a node that is down keeps its member of a deleted
+// quorum queue, and later brings old requests back, or leaves the host deaf. So nothing here deletes a queue.
 //
 // The brokers' addresses and credentials come from files in the format of nova.conf, one for each cell. They are read
-// at each use, so a new password needs no restart. No error contains a password.
+// at each use, so a new password needs no restart. No error contains a password, or a part of a message.
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
-)
-
-const (
-	// maxSessions limits the concurrent deletions on one broker when many hosts fail together.
-	maxSessions = 16
-	// otherCellsGrace is how long the other cells may take to answer after one has confirmed. A host that has changed
-	// cells may have left a queue behind, which must not pass for its present one.
-	otherCellsGrace = 250 * time.Millisecond
 )
 
 // The kinds of error. That of an unusable file is a safefile.Error.
 var (
-	// ErrNoQueue means that a broker has answered, but nothing shows that it is the host's.
+	// ErrInUse means that a node has seen a consumer, or a message that the purge has missed. Waiting will probably help.
+	ErrInUse = errors.New("the queue is in use")
+	// ErrNoQueue means that no broker has the host's queue. That confirms nothing: it may be on another broker, or on a
+	// node that is down.
 	ErrNoQueue = errors.New("no such queue")
 	// ErrRefused means that the login or a permission was refused.
 	ErrRefused = errors.New("RabbitMQ refuses access")
-	// ErrUnavailable means that a broker did not answer, or could not carry out the request.
+	// ErrUnavailable means that too few nodes have answered, or could carry out the request.
 	ErrUnavailable = errors.New("RabbitMQ is unavailable")
 )
 
@@ -46,162 +41,138 @@ func altQueue(host string) string { return "compute-alt." + host }
 // Client reaches the brokers of all cells. It is safe for concurrent use.
 type Client struct {
 	files []string
-	// brokers maps IDs to *brokerState.
-	brokers sync.Map
-}
-
-// brokerState is what this process has learnt about a broker.
-type brokerState struct {
-	sessions chan struct{}
-	// lastNode is the address of the node that last accepted a login.
-	lastNode atomic.Value
-	// hosts is the set of hosts whose queue was found there.
-	hosts sync.Map
+	// nodes maps addresses to *nodeLimit.
+	nodes sync.Map
+	// turns maps hosts to a semaphore with one place. Its holder alone may count or consume on the host's queues, in
+	// all cells, because two files may describe one broker.
+	turns sync.Map
 }
 
 // New returns a client of the brokers that the files describe. It reads and connects only when it is used.
 func New(files []string) *Client { return &Client{files: files} }
 
-// progress is a report on the deletion in one cell.
-type progress struct {
-	// cell is the index of the file.
-	cell int
-	id   string
-	// owner is true if the broker is known to be the host's. Such a cell reports once before it is done.
-	owner, done bool
-	err         error
-}
-
-// DeleteQueues deletes the queues of a host, given by its name in Nova, and returns the ID of its broker.
+// PurgeQueues purges the queues of a host, given by its name in Nova, through every node of every cell. It does so even
+// if it cannot confirm the result. The caller must know that the host's nova-compute does not run.
 //
-// A nil error confirms that both queues are gone from the host's own broker. RabbitMQ also reports success for a queue
-// that never existed, so one of these must hold: the queue was there; this client has found it there before; or known,
-// the result of an earlier call on any controller, is that broker's ID. An ID consists of twelve hexadecimal digits.
+// The error is nil exactly if the purge is confirmed: one cell has found the queues empty and unused, and every other
+// has found the same, or no such queue. A URL with a single address confirms ByMajority at best, as it may be that of a
+// load balancer. With several failures, the error may be of several kinds, but ErrNoQueue is always alone.
 //
-// No deletion is sent after ctx has ended.
-func (c *Client) DeleteQueues(ctx context.Context, host, known string) (broker string, err error) {
-	cellCtx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	reports := make(chan progress, 2*len(c.files))
-	cells := make(cells, len(c.files))
-	for cell := range c.files {
-		go c.deleteIn(cellCtx, cell, host, known, reports)
-	}
-	var grace <-chan time.Time
-	for graceOver := false; !cells.allDone() && !(graceOver && cells.ownersDone()); {
-		select {
-		case p := <-reports:
-			cells[p.cell] = p
-			if grace == nil && p.done && p.err == nil {
-				grace = time.After(otherCellsGrace)
-			}
-		case <-grace:
-			graceOver = true
-		case <-ctx.Done():
-			for cell, file := range c.files {
-				if !cells[cell].done {
-					cells[cell].err = fmt.Errorf("%w: the broker of %s: %w", ErrUnavailable, file, ctx.Err())
-				}
-			}
-			return cells.outcome(known)
+// Nothing is sent after ctx has ended. The answers that have arrived by then count.
+func (c *Client) PurgeQueues(ctx context.Context, host string) (Purge, error) {
+	return judgeCells(inParallel(c.files, func(file string) verdict {
+		t, err := readTransport(file)
+		if err != nil {
+			return verdict{err: err}
 		}
-	}
-	return cells.outcome(known)
+		answers := inParallel(t.distinctNodes(), func(n node) answer { return c.purgeThrough(ctx, t, n, host) })
+		return judgeNodes(t.id(), answers)
+	}))
 }
 
-func (c *Client) deleteIn(ctx context.Context, cell int, host, known string, reports chan<- progress) {
-	t, err := readTransport(c.files[cell])
-	if err != nil {
-		reports <- progress{cell: cell, done: true, err: err}
-		return
-	}
-	p := progress{cell: cell, id: t.id()}
-	state := c.stateOf(p.id)
-	if _, foundBefore := state.hosts.Load(host); foundBefore || p.id == known {
-		p.owner = true
-		reports <- p
-	}
-	p.err = state.withSession(ctx, t, func(s *session) error {
-		exists, _, err := s.find(Queue(host))
+// answer is what one node says about a host's queues.
+type answer struct {
+	// found is true if the node has found one of them.
+	found bool
+	// err is nil if they are empty and unused, and ErrNoQueue if the main queue is missing and nothing else is amiss.
+	err error
+}
+
+// verdict is what the nodes of one cell say together.
+type verdict struct {
+	// broker is the cell's ID, if a node has found a queue.
+	broker string
+	// err is as in answer.
+	err error
+	// support says how many nodes agree that err is nil, or ErrNoQueue.
+	support Confirmation
+}
+
+// judgeNodes accepts what most nodes say, unless one contradicts them. A single node proves nothing: if it has lost its
+// peers, it may have purged its own copy of a mirrored queue.
+func judgeNodes(id string, answers []answer) (v verdict) {
+	var empty int
+	var inUse, missing, failures errorList
+	for _, a := range answers {
+		if a.found {
+			v.broker = id
+		}
 		switch {
-		case err != nil:
-			return err
-		case exists:
-			state.hosts.Store(host, nil)
-		}
-		// A concurrent call may have found the queue, and deleted it.
-		if _, found := state.hosts.Load(host); found && !p.owner {
-			p.owner = true
-			reports <- p
-		}
-		if !p.owner {
-			return fmt.Errorf("%w: %s in vhost %q of %s", ErrNoQueue, Queue(host), t.vhost, s.address)
-		}
-		return s.deleteQueues(host)
-	})
-	p.done = true
-	reports <- p
-}
-
-func (c *Client) stateOf(id string) *brokerState {
-	state, _ := c.brokers.LoadOrStore(id, &brokerState{sessions: make(chan struct{}, maxSessions)})
-	return state.(*brokerState)
-}
-
-// withSession calls use with a session, as soon as the broker has fewer than maxSessions.
-func (b *brokerState) withSession(ctx context.Context, t transport, use func(*session) error) error {
-	select {
-	case b.sessions <- struct{}{}:
-		defer func() { <-b.sessions }()
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %s: %w", ErrUnavailable, t.nodes[0].address, ctx.Err())
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the attempts on the other nodes
-	preferred, _ := b.lastNode.Load().(string)
-	s, err := t.connect(ctx, preferred)
-	if err != nil {
-		return err
-	}
-	defer s.close()
-	b.lastNode.Store(s.address)
-	return use(s)
-}
-
-// cells has the last report of each cell.
-type cells []progress
-
-func (all cells) allDone() bool {
-	return !slices.ContainsFunc(all, func(c progress) bool { return !c.done })
-}
-
-func (all cells) ownersDone() bool {
-	return !slices.ContainsFunc(all, func(c progress) bool { return c.owner && !c.done })
-}
-
-// outcome confirms the deletion if it has succeeded on a broker, and on each one that has the host's queue.
-func (all cells) outcome(known string) (broker string, err error) {
-	var confirmed []string
-	for _, c := range all {
-		if c.done && c.err == nil {
-			confirmed = append(confirmed, c.id)
+		case a.err == nil:
+			empty++
+		case errors.Is(a.err, ErrInUse):
+			inUse = append(inUse, a.err)
+		case errors.Is(a.err, ErrNoQueue):
+			missing = append(missing, a.err)
+		default:
+			failures = append(failures, a.err)
 		}
 	}
-	var failures errorList
-	for _, c := range all {
-		if len(confirmed) == 0 || c.owner && !slices.Contains(confirmed, c.id) {
-			failures = append(failures, c.err)
+	// A node that lacks the main queue may still have found the other one.
+	contradicted := slices.ContainsFunc(answers, func(a answer) bool { return a.found && !errors.Is(a.err, ErrNoQueue) })
+	switch {
+	case inUse != nil:
+		v.err = inUse
+	case support(empty, len(answers)) > Unconfirmed:
+		v.support = support(empty, len(answers))
+	case support(len(missing), len(answers)) > Unconfirmed && !contradicted:
+		v.support, v.err = support(len(missing), len(answers)), missing
+	case missing != nil:
+		v.err = append(failures, fmt.Errorf("%w: only some nodes report: %v", ErrUnavailable, missing))
+	default:
+		v.err = failures
+	}
+	return v
+}
+
+// support says what it proves that some of a URL's nodes agree.
+func support(agreeing, nodes int) Confirmation {
+	switch {
+	case 2*agreeing <= nodes:
+		return Unconfirmed
+	case agreeing < nodes, nodes == 1: // one address may hide a cluster, of which only one node has answered
+		return ByMajority
+	}
+	return ByAllNodes
+}
+
+// judgeCells needs an answer from every cell. A host that has changed cells may have left a queue behind, which must not
+// pass for its present one.
+func judgeCells(verdicts []verdict) (Purge, error) {
+	var found, confirmed string
+	var missing, failures errorList
+	weakest := ByAllNodes
+	for _, v := range verdicts {
+		found, weakest = cmp.Or(found, v.broker), min(weakest, v.support)
+		switch {
+		case v.err == nil:
+			confirmed = cmp.Or(confirmed, v.broker)
+		case errors.Is(v.err, ErrNoQueue):
+			missing = append(missing, v.err)
+		default:
+			failures = append(failures, v.err)
 		}
 	}
 	switch {
 	case failures != nil:
-		return "", failures
-	case len(confirmed) == 0:
-		return "", ErrNoQueue // there are no files
-	case slices.Contains(confirmed, known):
-		return known, nil
+		return Purge{Broker: found}, failures
+	case confirmed != "":
+		return Purge{Broker: confirmed, Confirmation: weakest}, nil
+	case missing != nil:
+		return Purge{Broker: found}, missing
 	}
-	return confirmed[0], nil
+	return Purge{}, ErrNoQueue // there are no files
+}
+
+// inParallel calls f for all items at once, and returns the results in their order.
+func inParallel[Item, Result any](items []Item, f func(Item) Result) []Result {
+	results := make([]Result, len(items))
+	var wg sync.WaitGroup
+	for i, item := range items {
+		wg.Go(func() { results[i] = f(item) })
+	}
+	wg.Wait()
+	return results
 }
 
 // errorList is errors.Join on one line, as records and findings need it.
@@ -214,6 +185,6 @@ func (l errorList) Error() string {
 	for _, err := range l {
 		texts = append(texts, err.Error())
 	}
-	slices.Sort(texts) // the order of arrival varies, and a changed text is logged again
+	slices.Sort(texts)
 	return strings.Join(slices.Compact(texts), "; ")
 }

@@ -18,6 +18,6 @@ const (
 	// ByMajority: most nodes have found the queues empty and without a consumer, and none has contradicted them. A node
 	// that has not answered may be isolated, and deliver a message later that was published through it.
 	ByMajority
-	// ByAllNodes: every node has found that.
+	// ByAllNodes: every node has found that, and there are several. A single address may be that of a load balancer.
 	ByAllNodes
 )

@@ -6,90 +6,91 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 const (
-	// dialStagger is the head start of each node over the next. The dead host may be a node itself, and never answer.
-	dialStagger = 100 * time.Millisecond
+	// maxSessions limits the concurrent sessions with one node when many hosts fail together.
+	maxSessions = 16
+	// nodeTimeout limits a node's part in a purge, and again in its verification.
+	nodeTimeout = 3 * time.Second
+	// loginTimeout is longer, because RabbitMQ takes three seconds to refuse a password.
+	loginTimeout = nodeTimeout + time.Second
+	// heartbeat makes RabbitMQ drop our consumer within three such intervals, if this process freezes or loses its power.
+	heartbeat = 5 * time.Second
 	// closeTimeout limits the farewell, which only spares RabbitMQ's log a warning.
 	closeTimeout = 200 * time.Millisecond
 )
 
-// session is a connection to one node. The end of its context resets the connection, which ends any request.
+var errSilent = errors.New("no answer in time")
+
+// nodeLimit limits the sessions with one node. Each node has its own, so that a silent one takes no places from others.
+type nodeLimit struct {
+	places semaphore
+	// timeouts counts the logins that the node has not answered.
+	timeouts atomic.Int64
+}
+
+// session is a connection to one node. The end of its context resets the connection, which ends any request, and
+// removes its consumer.
 type session struct {
 	ctx     context.Context
+	cancel  context.CancelCauseFunc
 	address string
 	conn    *amqp.Connection
 	channel *amqp.Channel
-	// release stops the watch on the context.
-	release func() bool
+	// reset closes the socket at once.
+	reset  func()
+	places semaphore
 }
 
-// connect returns a session with the node that is first to accept the login. It tries preferred first.
-func (t transport) connect(ctx context.Context, preferred string) (*session, error) {
-	type attempt struct {
-		*session
-		err error
-	}
-	var waiting []node
-	for _, n := range t.nodes {
-		if n.address == preferred {
-			waiting = append([]node{n}, waiting...)
-		} else {
-			waiting = append(waiting, n)
-		}
-	}
-	attempts, decided := make(chan attempt), make(chan struct{})
-	defer close(decided)
-	var failures errorList
-	for len(failures) < len(t.nodes) {
-		var next <-chan time.Time
-		if len(waiting) > 0 {
-			go func(n node) {
-				s, err := t.open(ctx, n)
-				select {
-				case attempts <- attempt{s, err}:
-				case <-decided:
-					if err == nil {
-						s.close()
-					}
-				}
-			}(waiting[0])
-			waiting, next = waiting[1:], time.After(dialStagger)
-		}
-		select {
-		case a := <-attempts:
-			if a.err == nil {
-				return a.session, nil
-			}
-			failures = append(failures, a.err)
-		case <-next:
-		}
-	}
-	return nil, failures
-}
-
-// open logs in to one node.
-func (t transport) open(ctx context.Context, n node) (*session, error) {
-	s := &session{ctx: ctx, address: n.address}
-	socket, err := new(net.Dialer).DialContext(ctx, "tcp", n.address)
-	if err != nil {
+// open logs in to a node, as soon as it has fewer than maxSessions.
+func (c *Client) open(ctx context.Context, t transport, n node) (*session, error) {
+	stored, _ := c.nodes.LoadOrStore(n.address, &nodeLimit{places: make(semaphore, maxSessions)})
+	limit := stored.(*nodeLimit)
+	s := &session{ctx: ctx, address: n.address, places: limit.places, reset: func() {}}
+	timeouts := limit.timeouts.Load()
+	if err := s.places.acquire(ctx); err != nil {
 		return nil, s.failure("connect", err)
 	}
-	s.release = context.AfterFunc(ctx, func() {
-		// Without this, the kernel would keep retransmitting a deletion, which might arrive after the host's return.
-		_ = socket.(*net.TCPConn).SetLinger(0)
-		socket.Close()
-	})
-	if err := s.login(t, n, socket); err != nil {
-		s.release()
-		socket.Close()
+	// Otherwise each batch of sessions would wait for a silent node in turn.
+	if limit.timeouts.Load() > timeouts {
+		s.places.release()
+		return nil, s.failure("connect", errSilent)
+	}
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	defer s.limit(loginTimeout)()
+	if err := s.connect(t, n); err != nil {
+		if errors.Is(err, errSilent) {
+			limit.timeouts.Add(1)
+		}
+		s.end()
 		return nil, err
 	}
 	return s, nil
+}
+
+// limit ends the session after a time, unless stop is called before.
+func (s *session) limit(d time.Duration) (stop func() bool) {
+	return time.AfterFunc(d, func() { s.cancel(errSilent) }).Stop
+}
+
+func (s *session) connect(t transport, n node) error {
+	socket, err := new(net.Dialer).DialContext(s.ctx, "tcp", n.address)
+	if err != nil {
+		return s.failure("connect", err)
+	}
+	s.reset = func() {
+		// Without this, the kernel would keep retransmitting a purge, which might arrive after the host's return.
+		_ = socket.(*net.TCPConn).SetLinger(0)
+		socket.Close()
+	}
+	context.AfterFunc(s.ctx, s.reset)
+	return s.login(t, n, socket)
 }
 
 func (s *session) login(t transport, n node, socket net.Conn) (err error) {
@@ -103,7 +104,7 @@ func (s *session) login(t transport, n node, socket net.Conn) (err error) {
 		socket = secured
 	}
 	config := amqp.Config{Vhost: t.vhost, Locale: "en_US", Properties: amqp.Table{"connection_name": "nova-evac"},
-		SASL: []amqp.Authentication{
+		Heartbeat: heartbeat, SASL: []amqp.Authentication{
 			&amqp.PlainAuth{Username: n.user, Password: n.password},
 			&amqp.AMQPlainAuth{Username: n.user, Password: n.password},
 		}}
@@ -117,13 +118,22 @@ func (s *session) login(t transport, n node, socket net.Conn) (err error) {
 }
 
 func (s *session) close() {
-	_ = s.conn.CloseDeadline(time.Now().Add(closeTimeout))
-	s.release()
+	if s.ctx.Err() == nil {
+		_ = s.conn.CloseDeadline(time.Now().Add(closeTimeout))
+	}
+	s.end()
 }
 
-// request runs f on an open channel, unless the context has ended. RabbitMQ closes a channel after each error.
+func (s *session) end() {
+	s.reset()
+	s.cancel(nil)
+	s.places.release()
+}
+
+// request runs f, which makes one request, on an open channel, unless the context has ended. RabbitMQ closes a channel
+// after each error.
 func (s *session) request(f func(*amqp.Channel) error) (err error) {
-	if s.channel == nil {
+	if s.channel == nil && s.ctx.Err() == nil {
 		if s.channel, err = s.conn.Channel(); err != nil {
 			return err
 		}
@@ -137,40 +147,47 @@ func (s *session) request(f func(*amqp.Channel) error) (err error) {
 	return err
 }
 
-// find reports whether a queue exists, and how many consumers it has. A queue whose node is down counts as missing.
-func (s *session) find(queue string) (exists bool, consumers int, err error) {
-	err = s.request(func(c *amqp.Channel) error {
-		q, err := c.QueueDeclarePassive(queue, false, false, false, false, nil)
-		consumers = q.Consumers
-		return err
-	})
-	if err != nil && replyCode(err) != amqp.NotFound {
-		return false, 0, s.failure("look up "+queue, err)
+// closeChannel removes the session's consumer, and requeues what it holds.
+func (s *session) closeChannel() {
+	if s.channel != nil {
+		_ = s.request((*amqp.Channel).Close)
+		s.channel = nil
 	}
-	return err == nil, consumers, nil
 }
 
-// deleteQueues deletes a host's queues with all their messages, whether acknowledged or not. It succeeds for a missing
-// queue, and fails for one whose node is down.
-func (s *session) deleteQueues(host string) error {
-	// The main queue goes last: until then, it proves to the next attempt that this is the host's broker.
-	for _, queue := range []string{altQueue(host), Queue(host)} {
-		err := s.request(func(c *amqp.Channel) error {
-			_, err := c.QueueDelete(queue, false, false, false)
-			return err
-		})
-		if err != nil {
-			return s.failure("delete "+queue, err)
-		}
+// look returns a queue's numbers of consumers and of ready messages.
+func (s *session) look(queue string) (q amqp.Queue, err error) {
+	err = s.request(declarePassively(queue, &q))
+	return q, err
+}
+
+func declarePassively(queue string, result *amqp.Queue) func(*amqp.Channel) error {
+	return func(c *amqp.Channel) (err error) {
+		*result, err = c.QueueDeclarePassive(queue, false, false, false, false, nil)
+		return err
 	}
-	return nil
+}
+
+// purge drops the messages of a queue that no consumer holds.
+func (s *session) purge(queue string) error {
+	return s.request(func(c *amqp.Channel) error {
+		_, err := c.QueuePurge(queue, false)
+		return err
+	})
+}
+
+// isMissing reports whether RabbitMQ says that a queue does not exist. It has the same code for a queue that it cannot
+// reach, such as a durable one whose node is down, and which keeps its messages. Only the text differs.
+func isMissing(err error) bool {
+	reply, ok := errors.AsType[*amqp.Error](err)
+	return ok && reply.Code == amqp.NotFound && strings.HasPrefix(reply.Reason, "NOT_FOUND - no queue ")
 }
 
 // failure gives an error its type, and names the node.
 func (s *session) failure(action string, err error) error {
 	kind := ErrUnavailable
 	if code := replyCode(err); s.ctx.Err() != nil {
-		err = s.ctx.Err()
+		err = context.Cause(s.ctx)
 	} else if code == amqp.AccessRefused || code == amqp.NotAllowed {
 		kind = ErrRefused
 	}

@@ -46,6 +46,16 @@ func (t transport) id() string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
+// distinctNodes returns the first entry for each address, so that no node has two votes.
+func (t transport) distinctNodes() (nodes []node) {
+	for _, n := range t.nodes {
+		if !slices.ContainsFunc(nodes, func(m node) bool { return strings.EqualFold(m.address, n.address) }) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
 // CheckFile returns an error if a file does not describe a broker. It does not touch the network.
 func CheckFile(path string) error {
 	_, err := readTransport(path)
