@@ -62,7 +62,8 @@ func (t Tiers) Warnings() (warnings []string) {
 // appendWarning appends the first warning about a rule, if there is one. text is the whole rule.
 func appendWarning(warnings []string, text string, selector Rule) []string {
 	if next := runOn(text); next != "" {
-		return append(warnings, fmt.Sprintf("%q is read as a part of the rule before it: separate rules with commas", next))
+		return append(warnings,
+			fmt.Sprintf("%q is read as a part of the rule before it: separate rules with commas", next))
 	}
 	for _, p := range pitfalls {
 		applies := p.appliesTo == nil || p.appliesTo(selector)

@@ -197,7 +197,7 @@ func TestGoneHostIsFencedAfterTenMinutes(t *testing.T) {
 				if text := hosts[0].WaitingFor; !strings.Contains(text, "host --fence compute-1") || !strings.Contains(text, "disarm compute-1") {
 					s.Errorf("status lacks a command: %s", text)
 				}
-				stops := strings.Contains(hosts[0].WaitingFor, "To wait: crm resource stop compute-1 && nova-evac disarm")
+				stops := strings.Contains(hosts[0].WaitingFor, "crm resource stop compute-1 && nova-evac disarm")
 				if stops == strings.Contains(name, "member") {
 					s.Errorf("a remote node, and only that, needs its connection stopped first: %s", hosts[0].WaitingFor)
 				}
