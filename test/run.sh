@@ -119,7 +119,7 @@ long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBo
 part "compile" tended go list -export -test -f '{{""}}' ./...
 # Before all else: beside the other tests, its RabbitMQ does not start within five minutes.
 if [ -n "$all" ] && command -v gcc >/dev/null; then broker=("${race[@]}"); else broker=("${plain[@]}"); fi
-part "the deletion of queues on the real RabbitMQ" tended "${broker[@]}" ./pkg/broker
+part "the purge of queues on a real RabbitMQ cluster" tended "${broker[@]}" ./pkg/broker
 if [ -n "$root" ] && [ -n "$all" ]; then
     begin_tests TestClusterWithRealNova TestBadDays
 elif [ -n "$root" ]; then

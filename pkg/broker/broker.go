@@ -21,7 +21,7 @@ import (
 
 // The kinds of error. That of an unusable file is a safefile.Error.
 var (
-	// ErrInUse means that a node has seen a consumer, or a message that the purge has missed. Waiting will probably help.
+	// ErrInUse means that a node has seen a consumer, or a message that the purge has missed. Waiting usually helps.
 	ErrInUse = errors.New("the queue is in use")
 	// ErrNoQueue means that no broker has the host's queue. That confirms nothing: it may be on another broker, or on a
 	// node that is down.
@@ -136,7 +136,7 @@ func support(agreeing, nodes int) Confirmation {
 	return ByAllNodes
 }
 
-// judgeCells needs an answer from every cell. A host that has changed cells may have left a queue behind, which must not
+// judgeCells needs an answer from every cell. A host that has changed cells may have left a queue, which must not
 // pass for its present one.
 func judgeCells(verdicts []verdict) (Purge, error) {
 	var found, confirmed string

@@ -30,8 +30,8 @@ import (
 // sbin has RabbitMQ's programs. For another installation, set RABBITMQ_SBIN, and put its Erlang first in PATH.
 var sbin = cmp.Or(os.Getenv("RABBITMQ_SBIN"), "/usr/lib/rabbitmq/bin")
 
-// definitions has Nova's user, the user of the manual, that of the manual of 0.3.0, and one that may purge only the main
-// queue.
+// definitions has Nova's user, the user of the manual, that of the manual of 0.3.0, and one that may purge only the
+// main queue.
 const definitions = `{
 "vhosts": [{"name": "/"}, {"name": "cell2"}, {"name": "other"}],
 "users": [{"name": "nova", "password": "s3cret", "tags": ""}, {"name": "least", "password": "s3cret", "tags": ""},
@@ -467,7 +467,7 @@ var (
 
 func isMethod(frame, method []byte) bool { return len(frame) > 7 && bytes.HasPrefix(frame[7:], method) }
 
-// tap is a way to a node that shows each of the client's frames to onSend first. Once that returns false, the client has
+// tap is a way to a node that shows each of the client's frames to onSend first. If that returns false, the client has
 // lost its power: the node receives nothing more, not even the end of the connection.
 func (r *rabbit) tap(t *testing.T, node int, onSend func(frame []byte) bool) string {
 	const greeting, header, trailer = 8, 7, 1 // sizes in bytes

@@ -20,7 +20,7 @@ const (
 	nodeTimeout = 3 * time.Second
 	// loginTimeout is longer, because RabbitMQ takes three seconds to refuse a password.
 	loginTimeout = nodeTimeout + time.Second
-	// heartbeat makes RabbitMQ drop our consumer within three such intervals, if this process freezes or loses its power.
+	// heartbeat makes RabbitMQ drop our consumer within three intervals, if this process freezes or loses power.
 	heartbeat = 5 * time.Second
 	// closeTimeout limits the farewell, which only spares RabbitMQ's log a warning.
 	closeTimeout = 200 * time.Millisecond
