@@ -24,6 +24,8 @@ type Report struct {
 	NodeErr error
 	// SingleAddress is true if the URL has one address, so that no purge is confirmed ByAllNodes.
 	SingleAddress bool
+	// NameUnverified is true if the file has a CA, but does not say whether to verify the broker's name.
+	NameUnverified bool
 	// Consumers has the number of consumers of each host whose queue exists there.
 	Consumers map[string]int
 }
@@ -56,7 +58,7 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 		return err
 	}
 	nodes := t.distinctNodes()
-	r.ID, r.SingleAddress = t.id(), len(nodes) == 1
+	r.ID, r.SingleAddress, r.NameUnverified = t.id(), len(nodes) == 1, t.nameUnverified
 	var usable []node
 	var failures errorList
 	for i, err := range inParallel(nodes, func(n node) error { return c.tryNode(ctx, t, n) }) {

@@ -94,42 +94,57 @@ func unquote(value string) string {
 // reference matches $$ and \$, which stand for a dollar sign, and $name, ${name} and ${section.name}.
 var reference = regexp.MustCompile(`(?i)[$\\]\$|\$[_a-z][._a-z0-9]*|\$\{[_a-z][._a-z0-9]*\}`)
 
+// statePath stands in for a state_path that the files do not set. Nova's own default is the directory of its Python
+// modules, which packages replace with this one, some of them in a file of their own.
+const statePath = "/var/lib/nova"
+
+var (
+	// errUnset does not name the option, because a stray $ is followed by a part of a password.
+	errUnset = errors.New("refers with $ to an option that is not set here: set it, or write $$ for a dollar sign")
+	// errMyIP: Nova's default is the machine's own address, which would give each controller another broker.
+	errMyIP = errors.New("refers to $my_ip, which is not set here: set my_ip in [DEFAULT], or write the address")
+)
+
 // get returns an option with its references to other options replaced. It is empty if the option is not set.
 func (o options) get(section, name string) (string, error) {
-	value, ok := o.expand(option{section, name}, maxReferenceDepth)
-	if !ok {
-		return "", fmt.Errorf("%s refers with $ to an option that is not set here: write $$ for a dollar sign", name)
+	value, err := o.expand(option{section, name}, maxReferenceDepth)
+	if err != nil {
+		return "", fmt.Errorf("%s %w", name, err)
 	}
 	return value, nil
 }
 
-func (o options) expand(of option, depth int) (value string, ok bool) {
-	ok = true
-	value = reference.ReplaceAllStringFunc(o[of], func(match string) string {
+func (o options) expand(of option, depth int) (value string, err error) {
+	value = reference.ReplaceAllStringFunc(o[of], func(match string) (replacement string) {
 		if match[1] == '$' {
 			return "$"
 		}
-		other, found := o.resolve(of.section, strings.Trim(match, "${}"))
-		if ok = ok && found && depth > 0; !ok {
-			return ""
+		switch other, set := o.resolve(of.section, strings.Trim(match, "${}")); {
+		case err != nil:
+		case set && depth > 0:
+			replacement, err = o.expand(other, depth-1)
+		case !set && other == option{defaultSection, "state_path"}:
+			replacement = statePath
+		case !set && other == option{defaultSection, "my_ip"}:
+			err = errMyIP
+		default:
+			err = errUnset
 		}
-		var replacement string
-		replacement, ok = o.expand(other, depth-1)
 		return replacement
 	})
-	return value, ok
+	return value, err
 }
 
-// resolve finds the option that a reference within a section means.
-func (o options) resolve(section, name string) (option, bool) {
+// resolve finds the option that a reference within a section means, and reports whether it is set.
+func (o options) resolve(section, name string) (meant option, set bool) {
 	candidates := []option{{section, name}, {defaultSection, name}}
 	if section, name, qualified := strings.Cut(name, "."); qualified {
 		candidates = []option{{section, name}}
 	}
-	for _, candidate := range candidates {
-		if _, set := o[candidate]; set {
-			return candidate, true
+	for _, meant = range candidates {
+		if _, set = o[meant]; set {
+			break
 		}
 	}
-	return option{}, false
+	return meant, set
 }

@@ -9,8 +9,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
 
-// tls verifies what oslo.messaging verifies, so that a file that works for Nova works here. That is nothing without
-// ssl_ca_file, and the broker's name only with ssl_enforce_hostname_verification.
+const enforceName = "ssl_enforce_hostname_verification"
+
+// tls verifies no more than any oslo.messaging does, so that a file that works for Nova works here. That is nothing
+// without ssl_ca_file, and the broker's name only if the file asks for it. oslo.messaging verifies the name by default
+// after 2026.1, but the file does not tell its version.
 func (d *driverOptions) tls() (*tls.Config, error) {
 	config := &tls.Config{InsecureSkipVerify: true}
 	if file := d.text("ssl_cert_file", "kombu_ssl_certfile"); file != "" {
@@ -31,7 +34,7 @@ func (d *driverOptions) tls() (*tls.Config, error) {
 	if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("ssl_ca_file %s has no PEM certificate", file)
 	}
-	if d.boolean("ssl_enforce_hostname_verification") {
+	if d.boolean(enforceName) {
 		config.InsecureSkipVerify = false
 	} else {
 		config.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s, config.RootCAs) }

@@ -104,6 +104,13 @@ func TestBadFileIsExplainedWithoutItsPassword(t *testing.T) {
 		{"a comma in the password", conf("rabbit://u:1,s3cret@h"), "write %2F"},
 		{"an at sign and a comma", conf("rabbit://u:a@s3cret,b@h"), "write %2F"},
 		{"a dollar sign in the password", conf("rabbit://u:$s3cret@h"), "write $$"},
+		{"Nova's default for my_ip", conf("rabbit://u:s3cret@$my_ip"), "set my_ip in [DEFAULT], or write the address"},
+		{"my_ip by way of another option", conf("rabbit://u:s3cret@$a", "a = ${DEFAULT.my_ip}"), "set my_ip"},
+		{"another of Nova's defaults", conf("rabbit://u:s3cret@$host"), "not set here: set it"},
+		{"the usual state_path", conf(url, rabbitSection, "ssl = 1", "ssl_ca_file = $state_path/missing"),
+			"open /var/lib/nova/missing"},
+		{"another state_path", conf(url, "state_path = /x", rabbitSection, "ssl = 1", "ssl_ca_file = $state_path/missing"),
+			"open /x/missing"},
 		{"circular references", conf("$a", "a = $transport_url"), "refers with $"},
 		{"a bad boolean", conf(url + "?ssl=s3cret"), "ssl is neither true nor false"},
 		{"an empty boolean", conf(url, rabbitSection, "ssl ="), "ssl is neither true nor false"},
@@ -119,6 +126,22 @@ func TestBadFileIsExplainedWithoutItsPassword(t *testing.T) {
 				t.Errorf("got %v, want %s", err, c.want)
 			}
 		})
+	}
+}
+
+func TestUnverifiedNameIsReportedUnlessTheFileDecides(t *testing.T) {
+	ca := "&ssl_ca_file=" + writeFile(t, certificates()["ca.pem"])
+	for query, want := range map[string]bool{
+		"ssl=1" + ca: true,
+		"ssl=1" + ca + "&" + enforceName + "=true":  false,
+		"ssl=1" + ca + "&" + enforceName + "=false": false,
+		"ssl=0" + ca: false,
+		"ssl=1":      false,
+	} {
+		file := writeFile(t, conf("rabbit://"+hangsUp(t)+"?"+query))
+		if got := newClient(file).Inspect(t.Context(), nil)[0]; got.NameUnverified != want {
+			t.Errorf("%s: got %+v", query, got)
+		}
 	}
 }
 
