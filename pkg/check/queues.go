@@ -1,9 +1,11 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	agents "github.com/nova-evac/nova-evac/ocf"
@@ -66,30 +68,62 @@ func (ck *checker) checkNoBroker(f Facts) {
 		waits = "waits behind the gate"
 	}
 	ck.add(Hint, Queues, "",
-		"nova-evac cannot delete a failed host's RPC queues. A host with a queued request "+waits+" until they are "+
-			"purged. If it executes a stale request, it may stop an instance, or start a second guest (split brain)",
+		"nova-evac cannot purge a failed host's RPC queues. A host with a queued request "+waits+" until they are "+
+			"purged by hand. If it executes a stale request, it may stop an instance, or start a second guest "+
+			"(split brain)",
 		"set transport_url_file on "+agents.Supervisor.Name+" (docs/configuring.md, \"Queued RPC messages\")")
 }
 
 func (ck *checker) checkBrokerAccess(r broker.Report) {
-	const found = "RPC queues cannot be deleted with transport_url_file: "
-	switch {
+	const found = "RPC queues cannot be purged with transport_url_file: "
+	switch lack, lacksPermission := errors.AsType[*broker.PermissionError](r.Err); {
+	case lacksPermission:
+		ck.add(Broken, Queues, "",
+			"The RabbitMQ user of "+r.File+" lacks the permission to purge RPC queues. Until it has that, the rules "+
+				`without broker access apply (docs/reference/broker.md, "Without access to the broker")`,
+			"if only nova-evac has this user, replace its permissions on a node of RabbitMQ: "+grantCommand(lack))
 	case errors.Is(r.Err, broker.ErrRefused):
 		ck.add(Broken, Queues, "", found+oneLine(r.Err),
-			"correct transport_url in "+r.File+`, or give its user the permission to configure ^compute(-alt)?\.`)
+			"correct transport_url in "+r.File+", or give its user access to that vhost "+
+				`(docs/reference/broker.md, "A RabbitMQ user for nova-evac")`)
 	case errors.Is(r.Err, broker.ErrUnavailable):
 		ck.add(Warning, Queues, "", found+oneLine(r.Err),
-			"check RabbitMQ, and the addresses and TLS options in "+r.File)
+			"check RabbitMQ, and the addresses and TLS options in "+r.File+"; a purge needs most of its nodes")
 	case r.Err != nil:
 		ck.add(Broken, Queues, "", found+oneLine(r.Err), "correct or install that file on every controller")
 	case r.NodeErr != nil:
 		ck.add(Warning, Queues, "", "Some nodes of the broker cannot be used: "+oneLine(r.NodeErr),
 			"check those nodes, and their entries in "+r.File)
+	case r.SingleAddress:
+		ck.add(Hint, Queues, "",
+			"The transport_url of "+r.File+" has one address, which may hide a cluster. So nova-evac cannot "+
+				"notice an isolated node, and a fenced host may wait longer for its return",
+			"if RabbitMQ has several nodes, name each of them in a file for transport_url_file")
+	}
+	if r.Err == nil && r.NameUnverified {
+		ck.add(Hint, Queues, "",
+			"nova-evac does not verify the broker's name in its TLS certificate. Nova does by default after 2026.1",
+			"if the certificates name the addresses of transport_url, set ssl_enforce_hostname_verification = true in "+
+				r.File+", and check again")
 	}
 }
 
+// grantCommand returns the command that leaves a user with the least permissions for a purge.
+func grantCommand(lack *broker.PermissionError) string {
+	const nothing = "^$"
+	configure := nothing
+	if lack.NeedsConfigure {
+		configure = broker.QueuePattern
+	}
+	command := "rabbitmqctl set_permissions --vhost"
+	for _, word := range []string{lack.Vhost, cmp.Or(lack.User, "USER"), configure, nothing, broker.QueuePattern} {
+		command += " '" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return command
+}
+
 // checkHostQueues verifies that each host's queue is on exactly one broker, and that the host listens there. A queue of
-// that name anywhere else could make a deletion count as confirmed while the real queue remains.
+// that name anywhere else could make a purge count as confirmed while the real queue keeps its requests.
 func (ck *checker) checkHostQueues(q RPCQueues) {
 	var missing, unused, ambiguous, fine []string
 	for _, host := range q.Hosts {
@@ -119,16 +153,20 @@ func (ck *checker) checkHostQueues(q RPCQueues) {
 	if len(unused) > 0 {
 		ck.add(Warning, Queues, soleName(unused),
 			"Nothing listens on the RPC queue of "+abridged(unused)+". If nova-compute uses another broker or vhost, "+
-				"nova-evac deletes the wrong queue, and trusts that (split brain)",
-			"check that nova-compute is running there, and has a transport_url of transport_url_file")
+				"nova-evac purges the wrong queue, and trusts that (split brain). Or nova-evac 0.3.0 has harmed the "+
+				"queue by deleting it, and the host receives no request",
+			"check that nova-compute is running there, and has a transport_url of transport_url_file. If so, stop it, "+
+				"delete the host's queues while all nodes of RabbitMQ are up, and start it "+
+				`(docs/reference/broker.md)`)
 	}
 	if len(ambiguous) > 0 {
 		ck.add(Warning, Queues, soleName(ambiguous),
 			"Several brokers of transport_url_file have an RPC queue of "+abridged(ambiguous)+
-				", and all would be deleted",
-			"name one file for each cell of this cloud, and delete queues that a host has left in a former cell")
+				", and all would be purged",
+			"name one file for each cell of this cloud, and delete queues that a host has left in a former cell, "+
+				"while all its nodes are up")
 	}
 	if len(fine) > 0 {
-		ck.add(Fine, Queues, "", "The RPC queues of "+count(len(fine), "host")+" can be deleted after a fencing", "")
+		ck.add(Fine, Queues, "", "The RPC queues of "+count(len(fine), "host")+" can be purged after a fencing", "")
 	}
 }

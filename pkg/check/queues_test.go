@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/broker"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 func TestQueues(t *testing.T) {
@@ -31,6 +32,14 @@ func TestQueues(t *testing.T) {
 			[]string{"warning queues b", "fine queues "}, "Several brokers"},
 		{"a bad file", []broker.Report{{Err: errors.New("/f: no such file")}}, []string{"broken queues "}, "/f: no such"},
 		{"refused", []broker.Report{{Err: broker.ErrRefused}}, []string{"broken queues "}, "refuses"},
+		{"one address", []broker.Report{{ID: "1", Consumers: both.Consumers, SingleAddress: true}},
+			[]string{"hint queues ", "fine queues "}, "one address"},
+		{"an unverified name", []broker.Report{{ID: "1", Consumers: both.Consumers, NameUnverified: true}},
+			[]string{"hint queues ", "fine queues "}, "TLS certificate"},
+		{"a harmed queue", []broker.Report{{ID: "1", Consumers: consumers{"a": 1, "b": 0}}},
+			[]string{"warning queues b", "fine queues "}, "0.3.0 has harmed"},
+		{"no permission", []broker.Report{{Err: &broker.PermissionError{Err: broker.ErrRefused}}},
+			[]string{"broken queues "}, "rules without broker access"},
 		{"unavailable", []broker.Report{{Err: broker.ErrUnavailable}}, []string{"warning queues "}, "unavailable"},
 		{"a node is down", []broker.Report{{ID: "1", Consumers: both.Consumers, NodeErr: broker.ErrUnavailable}},
 			[]string{"warning queues ", "fine queues "}, "Some nodes"},
@@ -48,6 +57,25 @@ func TestQueues(t *testing.T) {
 				t.Errorf("got %+v, want %q and %q", findings, c.want, c.says)
 			}
 		})
+	}
+}
+
+func TestAMissingPermissionIsAnsweredWithItsCommand(t *testing.T) {
+	for _, c := range []struct {
+		lack broker.PermissionError
+		want string
+	}{
+		{broker.PermissionError{User: "nova-evac", Vhost: "/"}, `'/' 'nova-evac' '^$' '^$' '^compute(-alt)?\.'`},
+		{broker.PermissionError{Vhost: "it's", NeedsConfigure: true},
+			`'it'\''s' 'USER' '^compute(-alt)?\.' '^$' '^compute(-alt)?\.'`},
+	} {
+		f := sound(t, nil)
+		c.lack.Err = broker.ErrRefused
+		f.Queues = &RPCQueues{Brokers: []broker.Report{{Err: errors.Join(broker.ErrUnavailable, &c.lack)}}}
+		want := screen.Span{Text: "rabbitmqctl set_permissions --vhost " + c.want, Command: true}
+		if got := screen.Spans(queueFindings(f)[0].Remedy); !slices.Contains(got, want) {
+			t.Errorf("got %+v, want %s", got, want.Text)
+		}
 	}
 }
 

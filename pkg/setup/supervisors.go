@@ -63,7 +63,7 @@ func (b *builder) planSupervisors() {
 		b.overrideDefaults(existing[0], enclosing.Meta)
 		if files != "" {
 			b.setParameter(existing[0], TransportParameter, files,
-				"delete a fenced host's RPC queues, so that it executes no stale request when it returns")
+				"purge a fenced host's RPC queues, so that it executes no stale request when it returns")
 		}
 		if limit := b.cloneMax(); b.cfg.NeedsCloneMax(enclosing) {
 			b.addStep(Step{
