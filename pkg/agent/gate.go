@@ -37,7 +37,7 @@ func (s suspectedFencing) Unwrap() error { return s.error }
 // those that have not arrived elsewhere yet (nova/compute/manager.py, _destroy_evacuated_instances). It then executes
 // the requests in its RPC queue.
 //
-// The gate reads the records. If they are unavailable it queries Nova, which shows the instances but not the release.
+// The gate reads the records. If they are unavailable it queries Nova, and checks the queued requests itself.
 type Gate struct {
 	// Host is any name of the host: Nova's, the cluster's, or the machine's own.
 	Host string
@@ -52,7 +52,7 @@ type Gate struct {
 	// Nova may be nil.
 	Nova interface {
 		Services(ctx context.Context) ([]nova.Service, error)
-		Servers(ctx context.Context, host string) ([]nova.Server, error)
+		nova.StartReader
 	}
 	// OpenIfUnknown is the time after which the gate opens even though neither the records nor Nova could be queried.
 	// Zero keeps the gate closed.
@@ -69,6 +69,11 @@ type Gate struct {
 	Attest func(ctx context.Context, holds bool) error
 	// Notify is called with the reason for waiting whenever it changes, and with warnings.
 	Notify func(string)
+
+	// Wait sets the following fields on its copy of the gate.
+
+	joinDeadline time.Time // see joinTimeout
+	lastCheck    *startCheck
 }
 
 // lostRecordDelay returns how long a gate stays closed after the record that held it has disappeared. Unless an operator
@@ -93,7 +98,7 @@ func (g Gate) Wait(ctx context.Context) error {
 	ticker := time.NewTicker(g.PollInterval)
 	defer ticker.Stop()
 	lastMessage, unknownSince := "", time.Now()
-	joinDeadline := unknownSince.Add(joinTimeout)
+	g.joinDeadline, g.lastCheck = unknownSince.Add(joinTimeout), new(startCheck)
 	lastAttestFailure := ""
 	var lastErr error
 	var heldBy *cib.Stored // the record that last held the gate, at heldAt
@@ -108,9 +113,6 @@ func (g Gate) Wait(ctx context.Context) error {
 		} else if err == nil && reason == "" && heldBy != nil && time.Since(heldAt) < lostRecordDelay(heldBy) &&
 			g.recordLost(ctx, heldBy) {
 			reason = fmt.Sprintf("its record has disappeared, and may be restored within %v", lostRecordDelay(heldBy))
-		} else if state.unreleased && time.Now().Before(joinDeadline) {
-			reason = "Nova has the host as fenced, and only the cluster knows whether it is released; " +
-				"the gate waits up to two minutes for the cluster"
 		}
 		blocked := reason != "" || errors.As(err, new(suspectedFencing))
 		if blocked && !stampRevoked {
@@ -150,7 +152,7 @@ func (g Gate) Wait(ctx context.Context) error {
 		}
 		if text := err.Error(); text != lastMessage && ctx.Err() == nil {
 			lastMessage = text
-			g.Notify(strings.TrimSuffix(text, ".") + ". " + g.advice(err, heldBy))
+			g.Notify(strings.TrimSuffix(text, ".") + ". " + g.advice(err, heldBy, state))
 		}
 		lastErr = err
 		select {
@@ -194,7 +196,7 @@ func (g Gate) removeStamp() bool {
 }
 
 // advice returns instructions for getting past a gate that is waiting because of err. heldBy may be nil.
-func (g Gate) advice(err error, heldBy *cib.Stored) string {
+func (g Gate) advice(err error, heldBy *cib.Stored, state gateState) string {
 	const ifSafe = "nova-compute waits until the cluster or Nova responds. " +
 		"If 'nova-evac status' on a controller shows no evacuation of this host, "
 	host := g.Host
@@ -202,6 +204,10 @@ func (g Gate) advice(err error, heldBy *cib.Stored) string {
 		host = heldBy.Host
 	}
 	switch {
+	case state.awaitsRelease != "":
+		return fmt.Sprintf("nova-compute waits until a supervisor has released the host. 'nova-evac status' on a "+
+			"controller shows what that takes. If no supervisor runs, run 'nova-evac admit %s' there.",
+			state.awaitsRelease)
 	case errors.Is(err, ErrHeld) && heldBy != nil && heldBy.Err == nil && !heldBy.Unfinished():
 		return fmt.Sprintf("nova-compute waits until a supervisor has checked that its start is harmless. "+
 			"If none runs, run 'nova-evac admit %s' on a controller.", host)
@@ -248,8 +254,8 @@ func (g Gate) Check(ctx context.Context) (reason string, err error) {
 type gateState struct {
 	reason string      // why the gate is closed
 	record *cib.Stored // nil if the reason comes from Nova
-	// unreleased is true if Nova would open the gate of a fenced host, whose cluster may yet become reachable.
-	unreleased bool
+	// awaitsRelease is Nova's name of the host, if checkStart keeps its gate closed.
+	awaitsRelease string
 }
 
 // poll determines the gate's state from the records, and falls back to Nova.
@@ -258,12 +264,11 @@ func (g Gate) poll(ctx context.Context) (gateState, error) {
 	if err == nil || g.Nova == nil {
 		return state, err
 	}
-	state, novaErr := g.pollNova(ctx)
+	hasCluster := g.Attest != nil && !errors.Is(err, exec.ErrNotFound)
+	state, novaErr := g.pollNova(ctx, hasCluster && time.Now().Before(g.joinDeadline))
 	if novaErr != nil {
 		return gateState{}, errors.Join(err, novaErr)
 	}
-	hasCluster := g.Attest != nil && !errors.Is(err, exec.ErrNotFound)
-	state.unreleased = state.unreleased && hasCluster
 	return state, nil
 }
 
@@ -283,7 +288,11 @@ func (g Gate) pollRecords(ctx context.Context) (gateState, error) {
 	if err != nil {
 		return gateState{}, err
 	}
-	return g.match(ctx, view, all)
+	state, err := g.match(ctx, view, all)
+	if err != nil || state.reason != "" || g.Nova == nil {
+		return state, err
+	}
+	return g.checkLostRecord(ctx, all)
 }
 
 // staleRecordsSuggestFencing reports whether records that cannot be trusted would keep the gate closed. They prove
@@ -379,8 +388,8 @@ func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Sto
 func isFenced(service nova.Service) bool { return service.Fenced() }
 
 // pollNova determines the gate's state from Nova. The gate is closed if nova-evac has forced the host down, and
-// instances still have to move.
-func (g Gate) pollNova(ctx context.Context) (gateState, error) {
+// instances still have to move or checkStart finds a hazard. joining is true while the cluster may yet become reachable.
+func (g Gate) pollNova(ctx context.Context, joining bool) (gateState, error) {
 	services, err := g.Nova.Services(ctx)
 	if err != nil {
 		return gateState{}, err
@@ -396,8 +405,11 @@ func (g Gate) pollNova(ctx context.Context) (gateState, error) {
 	case service.Partial:
 		return gateState{}, fmt.Errorf("the cell of %s is down, so Nova has no data about the host", service.Host)
 	}
-	if !isFenced(service) {
+	if !service.ForcedDown || service.DisabledReason == nova.DisownedReason { // `forget` overrides the gate
 		return gateState{}, nil
+	}
+	if !isFenced(service) {
+		return g.checkStart(ctx, service, services)
 	}
 	servers, err := g.Nova.Servers(ctx, service.Host)
 	if err != nil {
@@ -414,5 +426,8 @@ func (g Gate) pollNova(ctx context.Context) (gateState, error) {
 		reason := fmt.Sprintf("Nova has %d instances on %s that still have to move", remaining, service.Host)
 		return gateState{reason: reason}, nil
 	}
-	return gateState{unreleased: true}, nil
+	if joining {
+		return gateState{reason: "Nova has the host as fenced, and the gate waits up to two minutes for the cluster"}, nil
+	}
+	return g.checkStart(ctx, service, services)
 }

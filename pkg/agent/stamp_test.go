@@ -19,6 +19,7 @@ import (
 
 // fakeNova has fixed services, and one active instance on every host.
 type fakeNova struct {
+	nova.StartReader
 	services                []nova.Service
 	servicesErr, serversErr error
 }

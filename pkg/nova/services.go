@@ -204,6 +204,11 @@ func (c *Client) Enable(ctx context.Context, svc Service) error {
 	return c.update(ctx, "enable "+svc.Host, svc, Enabled())
 }
 
+// Disable keeps the scheduler from using a host, and replaces its disabled_reason. forced_down does not change.
+func (c *Client) Disable(ctx context.Context, svc Service, reason string) error {
+	return c.update(ctx, "disable "+svc.Host, svc, Disabled(reason))
+}
+
 // HoldInReserve disables a host with ReserveReason, until Enable is called.
 func (c *Client) HoldInReserve(ctx context.Context, svc Service) error {
 	return c.update(ctx, "hold "+svc.Host+" in reserve", svc, Disabled(ReserveReason))

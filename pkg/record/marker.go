@@ -27,6 +27,9 @@ type NovaMarker struct {
 	// Node is the host's name in the cluster, or empty if it is the record's name. If the record is lost, nothing else
 	// shows which node a host map has mapped to Nova's name.
 	Node string
+	// Released is true if a supervisor has released the host after the evacuation under Claim. It is for a gate that
+	// cannot read the record, and is written only if that gate would stay closed otherwise.
+	Released bool
 }
 
 // NovaMarker returns the marker that Nova should hold for this record.
@@ -78,6 +81,9 @@ func (m NovaMarker) DisabledReason() string {
 	}
 	if node := " node=" + m.Node; m.Node != "" && len(text+node+explanation) <= maxReason {
 		text += node
+	}
+	if m.Released { // in place of the explanation, which is longer
+		return text + " released=yes"
 	}
 	return text + explanation
 }
@@ -139,6 +145,8 @@ func ParseMarker(reason string) (m NovaMarker, ours bool) {
 			m.Claim = value
 		case "node":
 			m.Node = value
+		case "released":
+			m.Released = value == "yes"
 		}
 	}
 	return m, true

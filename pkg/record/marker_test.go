@@ -29,3 +29,14 @@ func TestAppendMarker(t *testing.T) {
 		}
 	}
 }
+
+func TestReleaseFitsWhereverTheMarkerDoes(t *testing.T) {
+	for length := range maxReason {
+		marker := NovaMarker{Gen: 1, ID: "id", Since: time.Unix(1e9, 0).UTC(), Claim: "ctl1/a/1", Node: strings.Repeat("n", length)}
+		want, _ := ParseMarker(marker.DisabledReason())
+		marker.Released, want.Released = true, true
+		if got, _ := ParseMarker(marker.DisabledReason()); got != want || len(marker.DisabledReason()) > maxReason {
+			t.Fatalf("%s", marker.DisabledReason())
+		}
+	}
+}

@@ -67,6 +67,10 @@ func (c client) ForceDown(_ context.Context, s nova.Service, reason string) erro
 	return c.set(s, nova.Down(reason))
 }
 
+func (c client) Disable(_ context.Context, s nova.Service, reason string) error {
+	return c.set(s, nova.Disabled(reason))
+}
+
 func (c client) ForceUp(_ context.Context, s nova.Service) error { return c.set(s, nova.Up()) }
 
 func (c client) Enable(_ context.Context, s nova.Service) error { return c.set(s, nova.Enabled()) }

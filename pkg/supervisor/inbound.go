@@ -67,7 +67,7 @@ func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
 		for _, m := range open {
 			inbound := m.Dest == host
 			if m.Dest == "" { // no destination has taken it yet
-				inbound, err = s.hasAllocation(ctx, m.Instance, host)
+				inbound, err = nova.HasAllocation(ctx, s.Nova, m.Instance, host)
 			}
 			switch {
 			case err != nil:

@@ -2,9 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -42,26 +39,7 @@ func (s *Supervisor) sources(cloud hostname.Directory) []source {
 	return all
 }
 
-// evacuationsInProgress returns the evacuations from a host that are open, and whose instance Nova may be rebuilding.
+// evacuationsInProgress is nova.EvacuationsInProgress.
 func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]nova.Migration, error) {
-	evacuations, err := s.Nova.Evacuations(ctx, host, time.Time{})
-	open := slices.DeleteFunc(evacuations, func(m nova.Migration) bool { return m.Source != host || !m.Open() })
-	if err != nil || len(open) == 0 {
-		return nil, err
-	}
-	servers, err := s.Nova.Servers(ctx, host)
-	return slices.DeleteFunc(open, func(m nova.Migration) bool {
-		return !slices.ContainsFunc(servers, func(i nova.Server) bool {
-			return i.ID == m.Instance && (i.Partial || i.Rebuilding())
-		})
-	}), err
-}
-
-// hasAllocation reports whether an instance has an allocation on host, which means that the scheduler chose that host.
-func (s *Supervisor) hasAllocation(ctx context.Context, instance, host string) (bool, error) {
-	hosts, err := s.Nova.AllocatedHosts(ctx, instance)
-	if errors.Is(err, nova.ErrNotFound) {
-		return false, nil
-	}
-	return slices.Contains(hosts, host), err
+	return nova.EvacuationsInProgress(ctx, s.Nova, host)
 }

@@ -36,6 +36,7 @@ type Membership interface {
 type Nova interface {
 	evacuate.Nova
 	remaining.Nova
+	Disable(ctx context.Context, service nova.Service, reason string) error
 	ForceUp(ctx context.Context, service nova.Service) error
 	Enable(ctx context.Context, service nova.Service) error
 	Disown(ctx context.Context, service nova.Service) error
@@ -198,6 +199,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.watchHosts(ctx) })
+	watching.Go(func() { s.watchReleases(ctx) })
 	if !s.inShell() {
 		watching.Go(func() { s.watchMarkers(ctx) })
 	}
@@ -220,6 +222,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	for s.awaitWakeup(ctx, s.round(ctx)) {
 	}
 	s.stop()
+	if s.inShell() {
+		s.markLastReleases(ctx)
+	}
 	s.Log.Infof("supervisor of %s has stopped", s.Owner)
 	return nil
 }

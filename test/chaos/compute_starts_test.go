@@ -6,6 +6,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -110,6 +112,11 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	endWithBoot := func() {
+		if w.ended.Load() || !w.inBoot(host, boot, func() {}) {
+			cancel()
+		}
+	}
 	gate := agent.Gate{
 		Host:    w.names[host].node + ".internal", // the machine has the cluster's name, and a domain of its own
 		Records: gateRecords{w.records, w}, Members: w,
@@ -119,12 +126,53 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 			return nil
 		},
 		Node: func(context.Context) string { // the gate calls it in each poll
-			if w.ended.Load() || !w.inBoot(host, boot, func() {}) {
-				cancel()
-			}
+			endWithBoot()
 			return ""
 		}}
+	if w.config.novaGate {
+		late := lateCluster{w, time.Now().Add(lateClusterTime)}
+		attest := gate.Attest
+		gate.Host, gate.Members, gate.Nova = host, late, gateNova{novasim.Direct{Cloud: w.cloud}, w, endWithBoot}
+		gate.Attest = func(ctx context.Context, holds bool) error { return attest(ctx, holds && late.responds()) }
+	}
 	return gate.Wait(ctx) == nil
+}
+
+// lateClusterTime is how long a gate of the setting novagate cannot reach the cluster. It is longer than the gate waits.
+const lateClusterTime = 3 * time.Minute
+
+// lateCluster is a cluster that a gate reaches only from some time on.
+type lateCluster struct {
+	w    *world
+	from time.Time
+}
+
+func (c lateCluster) responds() bool { return time.Now().After(c.from) }
+
+func (c lateCluster) View(ctx context.Context) (cluster.View, error) {
+	if !c.responds() {
+		return cluster.View{}, cluster.ErrUnavailable
+	}
+	return c.w.View(ctx)
+}
+
+// gateNova is Nova as a gate reads it. onPoll is called for each list of services.
+type gateNova struct {
+	novasim.Direct
+	w      *world
+	onPoll func()
+}
+
+func (g gateNova) Services(ctx context.Context) ([]nova.Service, error) {
+	g.onPoll()
+	return g.Direct.Services(ctx)
+}
+
+func (g gateNova) PendingActions(ctx context.Context, id, host string) ([]nova.PendingAction, error) {
+	if g.w.guards.noGateCheck {
+		return nil, nil
+	}
+	return g.Direct.PendingActions(ctx, id, host)
 }
 
 // gateRecords is the CIB as a gate reads it.

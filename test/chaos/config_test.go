@@ -13,6 +13,7 @@ import (
 type config struct {
 	reboot       bool // stonith-action=reboot: Pacemaker powers a fenced host on again
 	gate         bool // every host has the gate, as a systemd drop-in
+	novaGate     bool // a gate reaches only Nova for its first minutes; never drawn
 	refence      bool // refence=yes
 	purge        bool // after_evacuation is purge-queue.sh
 	broker       bool // the supervisors have access to the broker
@@ -24,7 +25,7 @@ var forcedConfig string
 
 func init() {
 	const usage = "force settings, such as broker,gate: off or reboot, [no]gate, [no]refence, [no]purge, [no]broker, " +
-		"poweron or never, autoreturn or manualreturn (by default each schedule draws them)"
+		"[no]novagate, poweron or never, autoreturn or manualreturn (by default each schedule draws them)"
 	flag.Func("config", usage, func(text string) error {
 		forcedConfig = text
 		return new(config).set(text)
@@ -39,7 +40,7 @@ func (c *config) set(words string) error {
 	}
 	settings := []setting{{"reboot", "off", &c.reboot}, {"gate", "nogate", &c.gate}, {"refence", "norefence", &c.refence},
 		{"purge", "nopurge", &c.purge}, {"broker", "nobroker", &c.broker}, {"never", "poweron", &c.neverOn},
-		{"manualreturn", "autoreturn", &c.manualReturn}}
+		{"manualreturn", "autoreturn", &c.manualReturn}, {"novagate", "nonovagate", &c.novaGate}}
 	for word := range strings.FieldsFuncSeq(words, func(r rune) bool { return r == ',' }) {
 		at := slices.IndexFunc(settings, func(s setting) bool { return word == s.on || word == s.off })
 		if at < 0 {

@@ -173,6 +173,13 @@ func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) 
 	})
 }
 
+func (p *process) Disable(ctx context.Context, s nova.Service, reason string) error {
+	return p.request(ctx, "service", s.Host, func() error {
+		p.w.log("%s disables %s: %s", p.id, s.Host, reason)
+		return p.direct().Disable(ctx, s, reason)
+	})
+}
+
 func (p *process) ForceUp(ctx context.Context, s nova.Service) error {
 	return p.request(ctx, "service", s.Host, func() error {
 		if p.w.guards.noEarlyForceUp && !p.w.computeRuns(s.Host) {

@@ -22,6 +22,8 @@ type scenario struct {
 const (
 	// slowAnswer: an operator takes minutes to answer the question that admit asks.
 	slowAnswer = "slow answer"
+	// buttonAfterEvacuation: somebody powers on an evacuated host whose queue holds users' requests.
+	buttonAfterEvacuation = "button after the evacuation"
 	// twoRecords: a host is recorded under two names at once.
 	twoRecords = "two records"
 	// neighbourTakesRest: a neighbour evacuates an instance that stayed on its host, and its destination dies.
@@ -33,10 +35,11 @@ const (
 // scenario returns the scenario of a run, and whether it has one.
 func (g guards) scenario() (scenario, bool) {
 	s, found := map[string]scenario{
-		slowAnswer:         {play: (*world).admitDuringEvacuation},
-		twoRecords:         {slowDown, (*world).recordTwice},
-		neighbourTakesRest: {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
-		neighbourOvertakes: {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
+		slowAnswer:            {play: (*world).admitDuringEvacuation},
+		buttonAfterEvacuation: {play: (*world).pressButtonAfterEvacuation},
+		twoRecords:            {slowDown, (*world).recordTwice},
+		neighbourTakesRest:    {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
+		neighbourOvertakes:    {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
 	}[g.requiredFaults()]
 	return s, found
 }
@@ -65,16 +68,33 @@ func afterFirstDeath(fault func(w *world, about string)) func(*world) {
 	}
 }
 
-// admitDuringEvacuation has users stop the instances of a dead host. An operator then runs admit, before the record asks
-// for a purge.
-func (w *world) admitDuringEvacuation() {
-	host := w.hosts[0]
+// dieWithQueuedStops has users stop the instances of a dead host.
+func (w *world) dieWithQueuedStops(host string) {
 	w.hostDies("first", host)
 	for _, i := range w.cloud.Servers(host) {
 		if w.cloud.Stop(i.ID, "req-user-"+i.ID) == nil {
 			w.env.ledger.update(func(l *ledger) { l.userRequests[i.ID] = append(l.userRequests[i.ID], "stop") })
 		}
 	}
+}
+
+// pressButtonAfterEvacuation powers on a host that the supervisors keep off for its queued requests.
+func (w *world) pressButtonAfterEvacuation() {
+	host := w.hosts[0]
+	w.dieWithQueuedStops(host)
+	for time.Since(w.began) < chaosTime {
+		if r, recorded := w.recordOf(host); recorded && !r.Unfinished() {
+			break
+		}
+		time.Sleep(time.Second + 29*time.Nanosecond)
+	}
+	w.switchOn("scenario", host, byOperator, false)
+}
+
+// admitDuringEvacuation has an operator run admit for a host with queued requests, before the record asks for a purge.
+func (w *world) admitDuringEvacuation() {
+	host := w.hosts[0]
+	w.dieWithQueuedStops(host)
 	w.log("an operator admits %s: %v", host, w.admit("scenario", host, w.shell("scenario")))
 }
 

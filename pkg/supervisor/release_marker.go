@@ -1,0 +1,133 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file adds a host's release to its Nova marker, for a gate that reaches only Nova. That gate runs
+// nova.CheckStart, which still finds a request that a purge has dropped, or that an operator has overruled.
+//
+// The marker is written only if that check finds something. So most recoveries need no further write, which would
+// advance the service's updated_at, and could arrive after the host's return to service. Nothing has to withdraw the
+// release: every owner replaces the marker with its own before it requests an evacuation.
+
+// releaseKey identifies one release of a host. A reopened record has another claim.
+type releaseKey struct {
+	fencing fencing
+	claim   string
+}
+
+// watchReleases marks the releases in Nova until ctx ends.
+func (s *Supervisor) watchReleases(ctx context.Context) {
+	due := map[releaseKey]time.Time{}
+	var failures loop.FailureLog
+	for range loop.Every(ctx, watchInterval, loop.AfterInterval) {
+		next := map[releaseKey]time.Time{}
+		for _, r := range s.released(s.cache.all()) {
+			key := releaseKey{fencingOf(r.Record), r.Claim}
+			at, known := due[key]
+			if !known { // the supervisors take turns: a repeated write would look like a heartbeat
+				at = s.Now().Add(time.Duration(supervisorsBefore(s.Owner, s.cluster.last())) * markerInterval)
+			}
+			if !s.Now().Before(at) {
+				err := s.markRelease(ctx, r.Record)
+				// The check is repeated, because the gate cannot tell for which host a later request is queued.
+				at = s.Now().Add(lifecycle.ComputeStartTime)
+				if err != nil && ctx.Err() == nil {
+					at = s.Now().Add(markerInterval)
+				}
+				if ctx.Err() == nil {
+					failures.Observe(err, s.Log.WithField("host", r.Host), "mark the release in Nova")
+				}
+			}
+			next[key] = at
+		}
+		due = next
+	}
+}
+
+// markLastReleases is for a command in a shell, which ends as soon as it has released its hosts.
+func (s *Supervisor) markLastReleases(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markerInterval)
+	defer cancel()
+	all, err := s.Records.Query(ctx)
+	if err != nil {
+		return // the command reports that the cluster does not respond
+	}
+	for _, r := range s.released(all) {
+		if err := s.markRelease(ctx, r.Record); err != nil {
+			s.Log.WithField("host", r.Host).Warnf("mark the release in Nova: %v. "+
+				"If the host's gate stays closed, run: nova-evac admit %s", err, r.Host)
+		}
+	}
+}
+
+// released returns the records of this supervisor's hosts that are released. A rebooted host was never held.
+func (s *Supervisor) released(all []cib.Stored) []cib.Stored {
+	return slices.DeleteFunc(slices.Clone(all), func(r cib.Stored) bool {
+		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !s.handles(r.Record)
+	})
+}
+
+// markRelease adds the release to the marker of r's host, if its gate needs that.
+func (s *Supervisor) markRelease(ctx context.Context, r record.Record) error {
+	services, err := s.Nova.Services(ctx)
+	if err != nil {
+		return err
+	}
+	before := s.cloud(services).Of(r)
+	marker, marked := record.ParseMarker(before.Service.DisabledReason)
+	if before.State != hostname.Unique || !before.Service.ForcedDown || marker.Released ||
+		!stillCurrent(r, before.Service) {
+		return nil
+	}
+	hazard, err := nova.CheckStart(ctx, s.Nova, before.Service, services)
+	if err != nil || hazard.IsZero() || hazard.Leaving != "" {
+		return err
+	}
+	if !marked { // Masakari has overwritten it
+		marker = r.NovaMarker()
+	}
+	marker.Released = true
+	if !before.Service.CanStore(marker.DisabledReason()) {
+		s.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release to it. " +
+			"If the host's gate reaches only Nova, shorten that reason, and keep the marker in brackets")
+		return nil
+	}
+	// The check may have taken a while, and the write must not replace a later claim or an operator's reason.
+	if current, err := s.isStillReleased(ctx, r, before.Service); err != nil || !current {
+		return err
+	}
+	if err := s.ensureQuorum(ctx); err != nil {
+		return err
+	}
+	reason, _ := before.Service.ForceDownUpdate(marker.DisabledReason())
+	return s.Nova.Disable(ctx, before.Service, reason)
+}
+
+// isStillReleased queries Nova and the records again. It reports whether the service has the same state and reason,
+// and none of the host's records has an owner or holds its gate.
+func (s *Supervisor) isStillReleased(ctx context.Context, r record.Record, service nova.Service) (bool, error) {
+	services, err := s.Nova.Services(ctx)
+	if err != nil {
+		return false, err
+	}
+	all, err := s.Records.Query(ctx)
+	if err != nil {
+		return false, err
+	}
+	cloud := s.cloud(services)
+	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
+	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
+	busy := slices.ContainsFunc(records, func(r cib.Stored) bool { return r.Err != nil || r.HoldsGate() || r.Owner != "" })
+	return unchanged && len(records) > 0 && !busy, nil
+}
