@@ -83,6 +83,7 @@ func (c *Cloud) gaps() (gaps []gap) {
 		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
 		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
 		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
+		{"migrations", "Live migrations", c.Migrated.Err},
 		{"shares", "Manila shares", c.Shares.Err},
 	} {
 		if query.err != nil {

@@ -123,7 +123,8 @@ const (
 	Down Topic = "down"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
-	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped.
+	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped; instances
+	// whose guest a live migration may have left on another host.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
 	// their disks.
@@ -236,6 +237,8 @@ type Cloud struct {
 	Instances   map[string]Result[[]nova.Server]
 	NoPlacement bool
 	Placement   Result[Placement]
+	// Migrated holds the live migrations that may have left a guest on another host, by source and instance ID.
+	Migrated Result[map[string]map[string]nova.Migration]
 	// Images are the images of the instances, by ID.
 	Images Result[map[string]nova.Image]
 	// RootOnVolume is as in rules.HostFacts. An instance whose query failed counts as having a local disk.

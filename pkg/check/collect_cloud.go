@@ -38,6 +38,10 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 		}
 	}
 	cloud.QueryInventory(ctx, client, set)
+	cloud.Migrated = result(queryEach(ctx, slices.Collect(maps.Keys(cloud.Instances)),
+		func(ctx context.Context, host string) (map[string]nova.Migration, error) {
+			return client.LiveMigrations(ctx, host, cloud.Instances[host].Value, time.Now())
+		}))
 	cloud.ActionsErr = probeActions(ctx, client, listedInstances(cloud))
 	cloud.Masakari = result(client.MasakariHosts(ctx, time.Now().Add(-MasakariReportMaxAge)))
 	cloud.Skew = client.Skew()

@@ -92,6 +92,9 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 		default:
 			p.Position, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
 			p.setOutcome(loss, o)
+			if i.MayRunOn != "" {
+				p.Outcome, p.Obstacle, p.Rule = Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
+			}
 			c.Instances = append(c.Instances, p)
 		}
 	}

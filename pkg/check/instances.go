@@ -34,6 +34,7 @@ func (ck *checker) checkInstances(f Facts) {
 		return
 	}
 	ck.checkUnlistedHosts(c)
+	ck.checkMigratedGuests(c, f.Now)
 	ck.checkFailedQueries(c, f.Supervisor.Policy.Rules)
 	inState := map[string][]string{}          // skipped because of their state
 	skipped := map[evacuate.Reason][]string{} // skipped for another reason

@@ -1406,3 +1406,18 @@ func TestTheWaitForNovasLastRecordBeginsAnewWhereMoreWasToDo(t *testing.T) {
 		t.Error("it does not wait again")
 	}
 }
+
+// An older supervisor has sent the instance to d1, unaware of its live migration to d2. Then d1 has died.
+func TestADeadDestinationDoesNotHideAMigratedGuest(t *testing.T) {
+	s := newScene(func(s *scene) {
+		s.ForcedDownConfirmed, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(2*time.Minute), map[string]string{"a": "d2"}
+		markDead(s, "d1")
+		s.Snapshot.Services[1].DisabledReason = "nova-evac gen=1 since=2026-03-01T03:00:20Z at=2026-03-01T03:00:20Z: fenced"
+		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
+		s.Snapshot.Evacuations[0].Updated = t0.Add(10 * time.Second)
+		s.Snapshot.Servers = []nova.Server{inError("a")}
+	})
+	if plan := s.decide(policy); len(plan.Send) != 1 || plan.Send[0].Dest != "d2" {
+		t.Errorf("%+v", plan)
+	}
+}

@@ -32,7 +32,9 @@ type Nova interface {
 	Rebuilding(ctx context.Context, host string) ([]string, error)
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	EvacuationsOf(ctx context.Context, id string) ([]nova.Migration, error)
-	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	LiveMigrations(
+		ctx context.Context, host string, servers []nova.Server, died time.Time,
+	) (map[string]nova.Migration, error)
 	Evacuate(ctx context.Context, id, dest string) error
 	CanEvacuateStopped(ctx context.Context) (bool, error)
 	EvacuateStopped(ctx context.Context, id, dest string) error
@@ -133,8 +135,8 @@ type Engine struct {
 	writes              history.WriteTracker   // to Nova's database
 	inFlight            history.InFlightWindow // for an earlier owner's requests
 	poweredOnSince      map[string]time.Time   // see history.Snapshot
-	liveMigrations      map[string]string      // destinations, by instance; nil until fetched
-	events              map[int]fetchedEvents  // by the ids of evacuation records
+	liveMigrations      fetchedMigrations
+	events              map[int]fetchedEvents // by the ids of evacuation records
 	queryFailures       map[query]queryFailure
 	cloud               rules.CloudFacts
 	aggregatesFetchedAt time.Time // zero until the aggregates are fetched

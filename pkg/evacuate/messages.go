@@ -259,6 +259,11 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		}
 		return waitsAfterFailures(fmt.Sprintf(problem, args...), inst, host, s.failingFor(inst))
 	}
+	if guest := s.guest(inst); i.State == Skipped && i.Reason != BeingDeleted && guest.LiveMigrating && guest.MayRun() {
+		return record.Message{Reason: record.ReasonInstancesSkipped, Problem: mayHaveMigrated(name, guest.Host),
+			Next:   fmt.Sprintf("It is not evacuated (%s), and nova-evac does not start it on %s.", i.Reason, host),
+			Action: nova.FindGuestAdvice(guest.Host, i.ID)}
+	}
 	switch i.Reason {
 	case KeepsFailing, VolumeInError:
 		return failed("%s", notEvacuated(i, inst, s))
@@ -322,6 +327,11 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		)
 	}
 	return failureMessage(i, inst, s)
+}
+
+// mayHaveMigrated is the problem of an instance whose guest a live migration may have left on dest.
+func mayHaveMigrated(name, dest string) string {
+	return fmt.Sprintf("A live migration may have moved the guest of %s to %s without Nova's knowledge.", name, dest)
 }
 
 // windowEnd returns a phrase for when an in-flight window closes.
@@ -396,7 +406,16 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 					inst.Guest.Host, name)
 			}
 		}
-		if inst.Guest.Exists && inst.Last.Dest != "" {
+		switch {
+		case !inst.Guest.Exists || inst.Last.Dest == "":
+		case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
+			m.Problem = fmt.Sprintf("A live migration has moved the guest of %s to %s without Nova's knowledge.",
+				name, inst.MigratedTo)
+			m.Next = "nova-evac starts no second guest, and rebuilds the instance there once that one is gone."
+			m = m.Requiring(fmt.Sprintf(
+				"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
+				inst.MigratedTo, i.ID))
+		default:
 			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
 			m = m.Requiring(fmt.Sprintf("On %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[2]s",
 				inst.Last.Dest, i.ID))
@@ -438,6 +457,9 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m.Problem = fmt.Sprintf("%s lost the request to start %s.", inst.Last.Target, name)
 	case NoResult:
 		m.Problem = fmt.Sprintf("Nova shows no result for the rebuild of %s on %s.", name, inst.Guest.Host)
+		if inst.Guest.LiveMigrating {
+			m.Problem, m.Next = mayHaveMigrated(name, inst.Guest.Host), "nova-evac evacuates it only to that host."
+		}
 	}
 	if i.GuestAt != "" {
 		m.Next = fmt.Sprintf(
@@ -445,6 +467,11 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			i.GuestAt,
 		)
 		m = m.Requiring(fmt.Sprintf("Start nova-compute on %s, or power it off: nova-evac host --fence %[1]s", i.GuestAt))
+		if service, _ := s.History.ServiceOf(i.GuestAt); service.Up && !service.OutOfService() { // it is only disabled
+			m.Next = fmt.Sprintf("It may be running on %s, which is disabled: nova-evac evacuates it to no other host.",
+				i.GuestAt)
+			m.Action = "To let it be evacuated there: " + returnCommand(service)
+		}
 	}
 	if m.NeedsOperator() && intact(inst, s) {
 		purpose := "start it on %s instead"

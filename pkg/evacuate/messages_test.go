@@ -63,6 +63,15 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	exists := of
 	exists.Guest.Exists = true
 	says("a guest exists", instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
+	exists.MigratedTo, exists.Guest.State = "compute-2", history.GuestHostUsable
+	says("a migrated guest exists",
+		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
+	migrated := of
+	migrated.Guest = history.Guest{State: history.GuestHostUnusable, Host: "compute-2", LiveMigrating: true}
+	says("it may have migrated, and stays",
+		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", State: Skipped, Reason: LocalDisk}, migrated, s))
+	says("it may have migrated to a host that is down",
+		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: NoResult, GuestAt: "compute-2"}, migrated, s))
 	for name, err := range map[string]error{
 		"Nova is away": &nova.Error{Op: "list compute services", Kind: nova.ErrNotSent,
 			Message: "connection refused"},

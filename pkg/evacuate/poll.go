@@ -252,14 +252,46 @@ func (e *Engine) pollInstances(ctx context.Context, s *history.Snapshot) (err er
 	if s.Evacuations, err = e.Nova.Evacuations(ctx, e.Host, s.Fenced.RecordsSince()); err != nil {
 		return err
 	}
-	if e.liveMigrations == nil { // once: no live migration begins from a dead host
-		if e.liveMigrations, err = e.Nova.LiveMigrations(ctx, e.Host, s.Fenced.LiveMigrationsSince()); err != nil {
-			return err
-		}
+	if s.Servers, err = e.Nova.Servers(ctx, e.Host); err != nil {
+		return err
 	}
-	s.LiveMigrations = e.liveMigrations
-	s.Servers, err = e.Nova.Servers(ctx, e.Host)
+	s.LiveMigrations, err = e.fetchLiveMigrations(ctx, s.Servers, s.Fenced)
 	return err
+}
+
+// fetchedMigrations is the cached result of Nova.LiveMigrations.
+type fetchedMigrations struct {
+	at       time.Time
+	examined map[string]bool   // the instances that it covers
+	dests    map[string]string // by instance
+}
+
+// fetchLiveMigrations returns the value of history.Snapshot.LiveMigrations. No live migration begins from a dead host,
+// so one query is usually enough. It is repeated for an instance that is new to the list, and for one that is in doubt:
+// a failed query may have withheld the evidence, or an operator may have provided it.
+func (e *Engine) fetchLiveMigrations(
+	ctx context.Context, servers []nova.Server, fenced history.FencingTime,
+) (map[string]string, error) {
+	known := e.liveMigrations
+	stale := e.Now().Sub(known.at) > queryRetryInterval
+	if !slices.ContainsFunc(servers, func(s nova.Server) bool {
+		return !known.examined[s.ID] || stale && known.dests[s.ID] != ""
+	}) {
+		return known.dests, nil
+	}
+	found, err := e.Nova.LiveMigrations(ctx, e.Host, servers, fenced.LiveMigrationsSince())
+	if err != nil {
+		return nil, err
+	}
+	known = fetchedMigrations{at: e.Now(), examined: map[string]bool{}, dests: map[string]string{}}
+	for _, s := range servers {
+		known.examined[s.ID] = true
+	}
+	for id, m := range found {
+		known.dests[id] = m.Dest
+	}
+	e.liveMigrations = known
+	return known.dests, nil
 }
 
 // each runs one kind of query for several instances, and returns the results by instance.

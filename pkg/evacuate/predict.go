@@ -24,6 +24,8 @@ type Prediction struct {
 	Turn int
 	// To is the destination that the request would name, or empty if the scheduler would choose.
 	To string
+	// MayRunOn is the host on which a live migration may have left a running guest of it, or empty.
+	MayRunOn string
 	// Rule explains why the instance would be evacuated, or why not.
 	Rule string
 }
@@ -83,6 +85,9 @@ func predictions(plan Plan, s Situation) []Prediction {
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
 		f := Prediction{Verdict: i, Server: inst.Server}
+		if guest := s.guest(inst); guest.Host == inst.MigratedTo && guest.MayRun() {
+			f.MayRunOn = guest.Host
+		}
 		if turn := len(sent); turn < len(plan.Send) && plan.Send[turn].ID == i.ID {
 			f.Turn, f.To, f.Rule = turn+1, plan.Send[turn].Dest, evacuateExplanation(i, inst, s)
 			sent = append(sent, f)

@@ -100,7 +100,7 @@ func TestPostCopyMigrationIsSentToItsGuest(t *testing.T) {
 		w.must(w.cloud.LiveMigrate(ids[0], "d3", "req-operator"))
 		time.Sleep(2 * time.Second)
 		w.changeHost(dead, novasim.HostChange{Power: "off"})
-		seen := w.captureReport("On d3, remove the leftover guest")
+		seen := w.captureReport("on d3: virsh shutdown")
 		w.run(func() {
 			time.Sleep(time.Minute)
 			w.cloud.DestroyGuest("vm-1", "d3")

@@ -19,7 +19,8 @@ type Guest struct {
 	// the evacuation that may have created the guest.
 	Host          string
 	RecordUpdated Time
-	// LiveMigrating is true if the instance may have been live-migrated to Host when its own host died.
+	// LiveMigrating is true if the instance may have been live-migrated to Host, and no evacuation has reached that host
+	// since.
 	LiveMigrating bool
 	// Exists is true if the hypervisor has reported that the guest exists (nova/exception.py, InstanceExists).
 	Exists bool
@@ -61,9 +62,14 @@ func (r *reader) guest(i Instance) Guest {
 	}
 	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
 		g.State = r.guestState(last)
-	} else if to := r.LiveMigrations[i.Server.ID]; to != "" {
-		g.Host, g.LiveMigrating, g.State = to, true,
-			r.guestState(Evacuation{Migration: nova.Migration{Dest: to, Status: nova.StatusDone}})
+	}
+	if i.MigratedTo == "" || i.MigratedTo == g.Host || g.MayRun() {
+		return g
+	}
+	migrated := Guest{Host: i.MigratedTo, LiveMigrating: true, Exists: g.Exists && g.Host == "",
+		State: r.guestState(Evacuation{Migration: nova.Migration{Dest: i.MigratedTo, Status: nova.StatusDone}})}
+	if g.Host == "" || migrated.MayRun() { // the death of an evacuation's guest does not end this one
+		return migrated
 	}
 	return g
 }

@@ -61,7 +61,7 @@ type Snapshot struct {
 	// AllRecords holds, by instance, all its evacuation records regardless of host. Only queried instances have an
 	// entry; see Instance.Queries.
 	AllRecords map[string][]nova.Migration
-	// LiveMigrations holds, by instance, the destination of a live migration that was running when the host died.
+	// LiveMigrations holds, by instance, the host on which a live migration may have left its guest.
 	LiveMigrations map[string]string
 	// Events holds the events fetched for some evacuations, by record id.
 	Events map[int]nova.RebuildEvents
@@ -138,6 +138,9 @@ type Instance struct {
 	StaleRequestOn string
 	// Guest is where the instance may have a guest. It is set only if no evacuation is in progress.
 	Guest Guest
+	// MigratedTo is the host on which a live migration may have left its guest, or "". Unlike Guest.LiveMigrating, it
+	// remains after an evacuation to that host has failed.
+	MigratedTo string
 	// NeedsInspection is true if an operator must check the instance when the host returns to service without an
 	// evacuation: it is in error, has a task, or may have been off since the host lost power.
 	NeedsInspection bool

@@ -98,6 +98,7 @@ func (s Snapshot) records() []nova.Migration {
 func (r *reader) instance(server nova.Server) Instance {
 	i := Instance{
 		Server: server, Evacuations: r.byInstance[server.ID], NeedsInspection: r.needsInspection(server), reader: r,
+		MigratedTo: r.LiveMigrations[server.ID],
 	}
 	i.Last = r.last(i.Evacuations)
 	if server.Partial {

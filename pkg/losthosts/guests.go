@@ -212,12 +212,16 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 		}
 		g.outage, g.states = o, map[guestVersion]guestState{}
 	}
-	off, err := m.guestsOff(ctx, h)
+	servers, err := m.Nova.Servers(ctx, h.novaName())
+	if err != nil {
+		return err
+	}
+	off, err := m.guestsOff(ctx, h, servers)
 	if err != nil {
 		return err
 	}
 	if len(off) > 0 {
-		if g.migrating, err = m.hasOpenMigrations(ctx, h); err != nil {
+		if g.migrating, err = m.hasOpenMigrations(ctx, h, servers); err != nil {
 			return err
 		}
 	}
@@ -238,11 +242,18 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 }
 
 // hasOpenMigrations reports whether the outage may have interrupted a live migration or an evacuation from the host.
-func (m *Monitor) hasOpenMigrations(ctx context.Context, h host) (bool, error) {
+// An earlier live migration concerns only its own instance, which package remaining reports instead of starting it.
+func (m *Monitor) hasOpenMigrations(ctx context.Context, h host, servers []nova.Server) (bool, error) {
 	o := h.guests.outage
-	moving, err := m.Nova.LiveMigrations(ctx, h.novaName(), history.Outage(o.from, o.to).LiveMigrationsSince())
-	if err != nil || len(moving) > 0 {
+	died := history.Outage(o.from, o.to).LiveMigrationsSince()
+	moving, err := m.Nova.LiveMigrations(ctx, h.novaName(), servers, died)
+	if err != nil {
 		return true, err
+	}
+	for _, migration := range moving {
+		if migration.InterruptedAt(died) {
+			return true, nil
+		}
 	}
 	evacuations, err := m.Nova.Evacuations(ctx, h.novaName(), time.Time{})
 	return slices.ContainsFunc(evacuations, func(e nova.Migration) bool {
@@ -278,13 +289,8 @@ func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
 
 // guestsOff returns the instances that the outage has left off. A boot spares no guest, so it asks the hypervisor only
 // until one runs. Nova's power sync shows the others later.
-func (m *Monitor) guestsOff(ctx context.Context, h host) ([]status.Instance, error) {
+func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) (off []status.Instance, err error) {
 	g := &h.guests
-	servers, err := m.Nova.Servers(ctx, h.novaName())
-	if err != nil {
-		return nil, err
-	}
-	var off []status.Instance
 	oneRuns := false
 	for _, i := range servers {
 		known := slices.ContainsFunc(g.off, func(was status.Instance) bool { return was.ID == i.ID })

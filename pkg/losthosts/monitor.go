@@ -53,7 +53,9 @@ type Nova interface {
 	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Actions(ctx context.Context, id string) ([]nova.Action, error)
-	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	LiveMigrations(
+		ctx context.Context, host string, servers []nova.Server, died time.Time,
+	) (map[string]nova.Migration, error)
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	IsGuestRunning(ctx context.Context, id string) (bool, error)
 }

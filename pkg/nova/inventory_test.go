@@ -38,6 +38,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 		{"id": "a", "name": "vm-a", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "error",
 			"OS-EXT-STS:task_state": "rebuilding",
 			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk"},
+			"created": "2026-03-01T03:00:00Z",
 			"updated": "2026-03-01T03:00:20Z", "OS-SRV-USG:launched_at": "2026-03-01T03:00:10.000000",
 			"tenant_id": "p", "metadata": {"role": "web"}, "tags": ["ha"], "image": {"id": "i", "links": []},
 			"flavor": {"original_name": "big", "vcpus": 8, "ephemeral": 200, "extra_specs": {"trait:HW_GPU": "required"}},
@@ -51,7 +52,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	}
 	want := []Server{
 		{ID: "a", Name: "vm-a", Host: "one", VMState: "error", TaskState: "rebuilding",
-			Fault: "libvirtError", FaultDetail: "no disk",
+			Fault: "libvirtError", FaultDetail: "no disk", Created: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC),
 			Updated: time.Date(2026, 3, 1, 3, 0, 20, 0, time.UTC), Launched: time.Date(2026, 3, 1, 3, 0, 10, 0, time.UTC),
 			Project: "p", Metadata: map[string]string{"role": "web"}, Tags: []string{"ha"}, FromImage: true, Image: "i",
 			Flavor: "big", ExtraSpecs: map[string]string{"trait:HW_GPU": "required"},

@@ -47,6 +47,8 @@ const (
 type Migration struct {
 	ID       int
 	Instance string
+	// Live is true for a live migration.
+	Live bool
 	// Source and Dest are the compute hosts. Dest is empty until the destination has begun, and always if a policy
 	// hides it.
 	Source  string
@@ -112,21 +114,28 @@ func (c *Client) EvacuationsOf(ctx context.Context, id string) ([]Migration, err
 }
 
 // evacuations lists the evacuation records of a host or of an instance.
-//
-// If the cell's database is unavailable, Nova returns an empty page with status 200 (see Listing). A non-empty page
-// is complete, because all records of a host or instance are in one cell. After an empty page, evacuations repeats
-// the query with a microversion below 2.59, at which Nova returns an error if the database is unavailable
-// (nova/compute/api.py, get_migrations; seen on Nova 26.2).
 func (c *Client) evacuations(ctx context.Context, op string, query url.Values, since time.Time) ([]Migration, error) {
 	query.Set("migration_type", "evacuation")
+	return c.completeMigrations(ctx, op, query, since, allPages)
+}
+
+// completeMigrations is migrations for the records of a host or of an instance, and never omits one silently.
+//
+// If the cell's database is unavailable, Nova returns an empty page with status 200 (see Listing). A non-empty page
+// is complete, because all records of a host or instance are in one cell. After an empty page, the query is
+// repeated with a microversion below 2.59, at which Nova returns an error if the database is unavailable
+// (nova/compute/api.py, get_migrations; seen on Nova 26.2).
+func (c *Client) completeMigrations(
+	ctx context.Context, op string, query url.Values, since time.Time, enough func(page []migration) bool,
+) ([]Migration, error) {
 	paged, unpaged := request{op: op, query: query}, request{op: op, query: query, maxVersion: noPages}
-	records, empty, err := c.migrations(ctx, paged, since, false)
+	records, empty, err := c.migrations(ctx, paged, since, enough)
 	if err != nil || !empty {
 		return records, err
 	}
-	records, _, err = c.migrations(ctx, unpaged, since, false)
+	records, _, err = c.migrations(ctx, unpaged, since, allPages)
 	if host := query.Get("host"); host != "" && c.failedElsewhere(ctx, err, host) {
-		records, _, err = c.migrations(ctx, paged, since, false)
+		records, _, err = c.migrations(ctx, paged, since, allPages)
 	}
 	return records, err
 }
@@ -135,37 +144,8 @@ func (c *Client) evacuations(ctx context.Context, op string, query url.Values, s
 // omits unavailable cells, so no decision may depend on it.
 func (c *Client) LatestEvacuations(ctx context.Context, limit int) ([]Migration, error) {
 	r := request{op: "list the latest evacuation records", query: url.Values{"migration_type": {"evacuation"}}}
-	records, _, err := c.migrations(ctx, r, time.Time{}, true)
+	records, _, err := c.migrations(ctx, r, time.Time{}, func([]migration) bool { return true })
 	return records[:min(limit, len(records))], err
-}
-
-// maxLiveMigrationAge is how long a live migration may take. An older record is from an earlier failure of the host.
-const maxLiveMigrationAge = 24 * time.Hour
-
-// LiveMigrations returns the destination, by instance ID, of each live migration that was in progress from a host
-// when it failed. died is the earliest possible time of the failure, on Nova's clock.
-//
-// Nova still has such an instance on the source, but its guest may already run on the destination
-// (nova/compute/manager.py, _post_live_migration). The record remains running until the source's nova-compute
-// restarts and sets it to error (_reset_live_migration). In post-copy it keeps its status even then.
-func (c *Client) LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error) {
-	moving, newest := map[string]string{}, map[string]int{}
-	for _, status := range []Status{StatusRunning, StatusPostCopy, StatusError} {
-		r := request{
-			op: "list live migrations of " + host, maxVersion: noPages, // see evacuations
-			query: url.Values{"host": {host}, "migration_type": {"live-migration"}, "status": {string(status)}},
-		}
-		records, _, err := c.migrations(ctx, r, died.Add(-maxLiveMigrationAge), false)
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range records {
-			if m.Source == host && (status != StatusError || !m.Updated.Before(died)) && m.ID > newest[m.Instance] {
-				moving[m.Instance], newest[m.Instance] = m.Dest, m.ID
-			}
-		}
-	}
-	return moving, nil
 }
 
 // DecidedResizes lists the resizes and cold migrations whose DecisionHost is host.
@@ -173,10 +153,10 @@ func (c *Client) DecidedResizes(ctx context.Context, host string) ([]Migration, 
 	var decided []Migration
 	for _, status := range []Status{StatusConfirming, StatusReverting, StatusReverted} { // no other type has these
 		r := request{
-			op: "list resizes of " + host, maxVersion: noPages, // see evacuations
+			op: "list resizes of " + host, maxVersion: noPages, // see completeMigrations
 			query: url.Values{"host": {host}, "status": {string(status)}},
 		}
-		records, _, err := c.migrations(ctx, r, time.Time{}, false)
+		records, _, err := c.migrations(ctx, r, time.Time{}, allPages)
 		if err != nil {
 			return nil, err
 		}
@@ -188,17 +168,19 @@ func (c *Client) DecidedResizes(ctx context.Context, host string) ([]Migration, 
 // noPages is the highest microversion at which Nova returns all migration records in one response.
 const noPages microversion = 58
 
-// migrations lists the records that match a query and were created at or after since, newest first. With onePage it
-// reads only the first page. empty is true if the last page read was empty.
+func allPages([]migration) bool { return false }
+
+// migrations lists the records that match a query and were created at or after since, newest first. It reads no page
+// after one for which enough returns true. empty is true if the last page read was empty.
 func (c *Client) migrations(
-	ctx context.Context, r request, since time.Time, onePage bool,
+	ctx context.Context, r request, since time.Time, enough func(page []migration) bool,
 ) (found []Migration, empty bool, err error) {
 	since = since.Truncate(time.Second)
 	r.path = "os-migrations"
-	r.query.Set("limit", pageSize) // it has no effect before 2.59
+	r.query.Set("limit", cmp.Or(r.query.Get("limit"), pageSize)) // it has no effect before 2.59
 	all, err := listUntil(ctx, c, r, "migrations", func(page []migration) bool {
 		empty = len(page) == 0
-		return onePage || slices.ContainsFunc(page, func(m migration) bool { return m.Created.Before(since) })
+		return enough(page) || slices.ContainsFunc(page, func(m migration) bool { return m.Created.Before(since) })
 	})
 	for _, m := range all {
 		switch {
@@ -210,7 +192,7 @@ func (c *Client) migrations(
 		}
 		found = append(found, Migration{
 			ID: m.ID, Instance: m.Instance, Source: m.Source, Dest: m.Dest, Status: m.Status,
-			Created: m.Created.Time, Updated: m.Updated.Time,
+			Live: m.Type == "live-migration", Created: m.Created.Time, Updated: m.Updated.Time,
 		})
 	}
 	slices.SortStableFunc(found, func(a, b Migration) int {

@@ -16,7 +16,8 @@ const actionQueryConcurrency = 8
 // ActionReader is the part of Client that a QueueCheck uses.
 type ActionReader interface {
 	Evacuations(ctx context.Context, host string, since time.Time) ([]Migration, error)
-	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	Servers(ctx context.Context, host string) ([]Server, error)
+	LiveMigrations(ctx context.Context, host string, servers []Server, died time.Time) (map[string]Migration, error)
 	PendingActions(ctx context.Context, id, host string) ([]PendingAction, error)
 }
 
@@ -52,7 +53,11 @@ func (c QueueCheck) Run(ctx context.Context, cloud ActionReader) (QueuedRequest,
 	if err != nil || !found.IsZero() || c.Died.IsZero() {
 		return found, err
 	}
-	migrated, err := cloud.LiveMigrations(ctx, c.Host, c.Died)
+	servers, err := cloud.Servers(ctx, c.Host)
+	if err != nil {
+		return QueuedRequest{}, err
+	}
+	migrated, err := cloud.LiveMigrations(ctx, c.Host, servers, c.Died)
 	if err != nil {
 		return QueuedRequest{}, err
 	}

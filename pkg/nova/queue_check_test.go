@@ -22,11 +22,15 @@ func (o oneInstance) Evacuations(context.Context, string, time.Time) ([]Migratio
 	return []Migration{{ID: 1, Instance: "vm", Source: "a", Dest: "b", Status: o.evacuation}}, nil
 }
 
-func (o oneInstance) LiveMigrations(context.Context, string, time.Time) (map[string]string, error) {
+func (o oneInstance) Servers(context.Context, string) ([]Server, error) {
+	return []Server{{ID: "vm"}}, nil
+}
+
+func (o oneInstance) LiveMigrations(context.Context, string, []Server, time.Time) (map[string]Migration, error) {
 	if o.evacuation != "" {
 		return nil, nil
 	}
-	return map[string]string{"vm": "b"}, nil
+	return map[string]Migration{"vm": {Dest: "b"}}, nil
 }
 
 func (o oneInstance) PendingActions(_ context.Context, _, host string) ([]PendingAction, error) {

@@ -27,8 +27,8 @@ type Server struct {
 	Fault string
 	// FaultDetail is the exception's text, if Fault is only its class name. See FaultCause.
 	FaultDetail string
-	// Updated is when Nova last modified the instance.
-	Updated time.Time
+	// Created is when Nova created the instance, and Updated when it last modified it.
+	Created, Updated time.Time
 	// Launched is when the guest was last spawned: when the instance was created, evacuated or otherwise rebuilt,
 	// unshelved, or resized. It is on the clock of the guest's host, in whole seconds (nova/compute/manager.py,
 	// _update_instance_after_spawn).
@@ -87,6 +87,7 @@ type server struct {
 	Host      optionalString `json:"OS-EXT-SRV-ATTR:host"` // null for an instance without a host
 	VMState   string         `json:"OS-EXT-STS:vm_state"`
 	TaskState string         `json:"OS-EXT-STS:task_state"`
+	Created   timestamp      `json:"created"`
 	Updated   timestamp      `json:"updated"`
 	Launched  timestamp      `json:"OS-SRV-USG:launched_at"`
 	Project   string         `json:"tenant_id"`
@@ -131,8 +132,8 @@ func (s server) server() Server {
 	}
 	return Server{
 		ID: s.ID, Name: s.Name, Host: s.Host.text, VMState: s.VMState, TaskState: s.TaskState, Fault: s.Fault.Message,
-		FaultDetail: s.Fault.detail(),
-		Updated:     s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
+		FaultDetail: s.Fault.detail(), Created: s.Created.Time,
+		Updated: s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
 		FromImage: image.ID != "", Image: image.ID, Flavor: s.Flavor.Name, ExtraSpecs: s.Flavor.Specs,
 		Ephemeral: s.Flavor.Ephemeral > 0, Volumes: volumes, RootDevice: s.RootDevice,
 	}

@@ -257,11 +257,13 @@ func (n faultyNova) Services(ctx context.Context) ([]nova.Service, error) {
 	return n.Direct.Services(ctx)
 }
 
-func (n faultyNova) LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error) {
+func (n faultyNova) LiveMigrations(
+	ctx context.Context, host string, servers []nova.Server, died time.Time,
+) (map[string]nova.Migration, error) {
 	if n.method == "LiveMigrations" {
 		return nil, n.err
 	}
-	return n.Direct.LiveMigrations(ctx, host, died)
+	return n.Direct.LiveMigrations(ctx, host, servers, died)
 }
 
 func (n faultyNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {

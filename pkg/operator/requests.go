@@ -118,17 +118,21 @@ func (o Commands) checkPurge(host string, r cib.Stored, request record.OperatorR
 	return nil
 }
 
-// checkLiveMigrations returns an error if an instance was being live-migrated from host when host died. The instance
-// may run on the destination, and booting the dead host would start a second copy (split brain).
+// checkLiveMigrations returns an error if a live migration may have left the guest of one of host's instances on its
+// destination. Booting the dead host would start a second copy (split brain).
 func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
-	migrations, err := o.Nova.LiveMigrations(ctx, host, o.Now())
+	servers, err := o.Nova.Servers(ctx, host)
+	if err != nil {
+		return err
+	}
+	migrations, err := o.Nova.LiveMigrations(ctx, host, servers, o.Now())
 	if err != nil || len(migrations) == 0 {
 		return err
 	}
 	id := slices.Min(slices.Collect(maps.Keys(migrations)))
-	return fmt.Errorf("host %s: instance %s was being live-migrated to %s when the host failed, and may be running "+
+	return fmt.Errorf("host %s: instance %s was being live-migrated to %s, and may be running "+
 		"there. Booting the host would start a second copy (split brain). Evacuate the host first: nova-evac host "+
-		"--fence %[1]s", host, id, migrations[id])
+		"--fence %[1]s", host, id, migrations[id].Dest)
 }
 
 // store writes a request into all records of a host, and creates one if there is none. waits is false, without an

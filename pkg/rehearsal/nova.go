@@ -224,6 +224,6 @@ func (client) Hypervisor(context.Context, string) (nova.Hypervisor, error) {
 	return nova.Hypervisor{}, nil
 }
 
-func (client) LiveMigrations(context.Context, string, time.Time) (map[string]string, error) {
+func (client) LiveMigrations(context.Context, string, []nova.Server, time.Time) (map[string]nova.Migration, error) {
 	return nil, nil
 }

@@ -23,7 +23,9 @@ type Nova interface {
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Server(ctx context.Context, id string) (nova.Server, error)
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
-	LiveMigrations(ctx context.Context, host string, died time.Time) (map[string]string, error)
+	LiveMigrations(
+		ctx context.Context, host string, servers []nova.Server, died time.Time,
+	) (map[string]nova.Migration, error)
 	DecidedResizes(ctx context.Context, host string) ([]nova.Migration, error)
 	Actions(ctx context.Context, id string) ([]nova.Action, error)
 	EvacuateActions(ctx context.Context, id string, since time.Time) ([]nova.EvacuateAction, error)
@@ -47,7 +49,7 @@ type Inspection struct {
 	Now func() history.Time
 
 	evacuations map[string][]nova.Migration // from the host, by instance
-	moving      map[string]string           // the destinations of live migrations that the host's death interrupted
+	moving      map[string]nova.Migration   // the live migrations that may have left a guest elsewhere, by instance
 }
 
 // Down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
@@ -82,7 +84,8 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 			in.evacuations[m.Instance] = append(in.evacuations[m.Instance], m)
 		}
 	}
-	if in.moving, err = in.Nova.LiveMigrations(ctx, in.Host, in.Fencing.LiveMigrationsSince()); err != nil {
+	unknown := slices.DeleteFunc(slices.Clone(servers), func(i nova.Server) bool { return healthy[i.ID] })
+	if in.moving, err = in.Nova.LiveMigrations(ctx, in.Host, unknown, in.Fencing.LiveMigrationsSince()); err != nil {
 		return nil, err
 	}
 	if !in.First {
@@ -122,7 +125,7 @@ func ByUrgency(down []Instance) []Instance {
 
 // instance returns the remedy for one instance, or 0 if it needs none.
 func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, record.Message, error) {
-	movedTo := in.moving[i.ID]
+	movedTo := in.moving[i.ID].Dest
 	switch {
 	case i.Partial:
 		return 0, record.Message{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))

@@ -144,11 +144,12 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) record.Message {
 	}
 }
 
-// mayHaveMigrated reports an instance whose live migration from host to dest was interrupted. Nova never learns whether
-// a guest runs on dest, so nothing but an operator's forget ends this message.
+// mayHaveMigrated reports an instance whose guest a live migration from host may have left on dest. Nova never learns
+// whether a guest runs there, so an operator has to end this message.
 func mayHaveMigrated(i nova.Server, dest, host string) record.Message {
 	m := mayRunOn(i, dest, false)
-	m.Action = record.Steps(m.Action, "Then end this warning: nova-evac forget "+host)
+	m.Action = record.Steps(nova.FindGuestAdvice(dest, i.ID), "Only if it finds none, "+restoreCommand(i, false),
+		"Then end this warning: nova-evac forget "+host)
 	return m
 }
 

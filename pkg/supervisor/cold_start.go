@@ -24,12 +24,15 @@ func (s *Supervisor) coldStart(ctx context.Context, r record.Record, service nov
 		slices.ContainsFunc(evacuations, func(m nova.Migration) bool { return m.Source == host && m.AwaitsSource() }) {
 		return lifecycle.Result{}, err
 	}
-	moving, err := s.Nova.LiveMigrations(ctx, host, r.FirstFenced().Add(-record.MaxClockSkew))
+	servers, err := s.Nova.Servers(ctx, host)
+	if err != nil {
+		return lifecycle.Result{}, err
+	}
+	moving, err := s.Nova.LiveMigrations(ctx, host, servers, r.FirstFenced().Add(-record.MaxClockSkew))
 	if err != nil || len(moving) > 0 {
 		return lifecycle.Result{}, err
 	}
-	servers, err := s.Nova.Servers(ctx, host)
-	return lifecycle.Result{OK: err == nil, Count: len(servers)}, err
+	return lifecycle.Result{OK: true, Count: len(servers)}, nil
 }
 
 // coldStartFencingBlocker returns why a host that has not come back from a cold start must not be fenced again. It was

@@ -202,7 +202,7 @@ func TestInterruptedLiveMigrationIsReportedUntilForgotten(t *testing.T) {
 				if on := w.guests(id); len(on) != 2 {
 					w.Fatalf("its guests are on %v", on)
 				}
-				if r := w.awaitDownInstanceText("On compute-2: virsh destroy " + id); r.Status.Urgency != record.ActionRequired {
+				if r := w.awaitDownInstanceText("On compute-2: virsh domstate " + id); r.Status.Urgency != record.ActionRequired {
 					w.Errorf("%s", r.Encode())
 				}
 				w.must(w.operator().Forget(w.Context(), "compute-1"))

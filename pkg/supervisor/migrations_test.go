@@ -34,7 +34,7 @@ func TestAnInstanceThatWasLiveMigratedWhenItsHostDiedRunsOnce(t *testing.T) {
 					if i.ID == id && (len(i.GuestsOn) != 1 || i.GuestsOn[0] != "compute-2") {
 						w.Errorf("%+v; the record: %s", i, w.record().Encode())
 					}
-					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Status.String(), "remove the leftover guest") {
+					if i.ID == id && i.Condition != "running" && !strings.Contains(w.record().Status.String(), "on compute-2: virsh shutdown "+id) {
 						w.Errorf("it runs where Nova does not have it, and the record says: %s", w.record().Status)
 					}
 				}

@@ -23,7 +23,7 @@ type advice struct {
 }
 
 var (
-	leftoverGuest = regexp.MustCompile(`On (\S+), remove the leftover guest: virsh destroy ([0-9a-f-]{36})`)
+	leftoverGuest = regexp.MustCompile(`[Oo]n (\S+?)(?:, remove the leftover guest: virsh destroy|: virsh shutdown) ([0-9a-f-]{36})`)
 	purgeWanted   = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 )
 

@@ -40,6 +40,7 @@ type guards struct {
 	noOtherEvacuations    bool // a supervisor does not ask for an instance's evacuations between other hosts
 	noQueuedRPCCheck      bool // a supervisor powers a host on without asking whether users' messages wait for it
 	noLiveMigrationCheck  bool // a supervisor does not ask whether an instance was being live-migrated
+	noEndedMigrations     bool // a supervisor sees only the live migrations that the host's death has interrupted
 	noMachineProbe        bool // a supervisor sends instances without asking the fenced machine whether it is on
 	noListProof           bool // a supervisor takes each list from Nova for complete
 	noReset               bool // a supervisor does not reset an instance to active that runs and is in error
@@ -83,6 +84,8 @@ func (g guards) requiredFaults() string {
 		return slowAnswer
 	case g.noLiveMigrationCheck, g.noPostCopy:
 		return "moves"
+	case g.noEndedMigrations:
+		return lostMigrations
 	case g.noMachineProbe:
 		return "fences"
 	case g.noHeartbeats:
@@ -153,6 +156,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"whether users' messages wait for a host that is to be powered on: a start", guards{noQueuedRPCCheck: true}, "split_brain", 108},
 		{"the look at a machine whose fence device may have lied", guards{noMachineProbe: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noLiveMigrationCheck: true}, "split_brain", 203},
+		{"where an instance runs whose live migration ended long ago", guards{noEndedMigrations: true}, "split_brain", 1},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
 		{"the wait for Nova to write again", guards{noWriteStallCheck: true}, "double_send", 3},
 		{"whether an instance runs that an old request has put in error", guards{noReset: true}, leftInError, 14},

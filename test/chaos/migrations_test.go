@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -89,6 +90,36 @@ func (w *world) migrateOne(about string) {
 	}
 	w.count("an instance is " + what + ", and " + end + " dies")
 	w.hostDies(about, dies)
+}
+
+// loseMigrations has two guests live-migrated, while Nova keeps their instances on the source: one migration ends as
+// completed, the other in error. The source dies half an hour later.
+func (w *world) loseMigrations() {
+	from, statuses := w.hosts[0], []nova.Status{nova.StatusCompleted, nova.StatusError}
+	for n, i := range w.cloud.Servers(from) {
+		err := w.cloud.LiveMigrateAndLose(i.ID, w.hosts[1], "req-operator-"+i.ID, statuses[n])
+		w.log("%s is live-migrated to %s, and Nova misses that (%s): %v", i.ID[:8], w.hosts[1], statuses[n], err)
+	}
+	time.Sleep(30 * time.Minute)
+	w.hostDies("first", from)
+	time.Sleep(5 * time.Minute) // a run without a guard ends with its scenario
+}
+
+// fillDestination prepares loseMigrations. The scheduler prefers any other host to the migrations' destination.
+func fillDestination(w *world, cfg *novasim.Config) {
+	cfg.Instances = []novasim.Batch{{Count: 2, Host: w.hosts[0]}, {Count: 3, Host: w.hosts[1]}}
+}
+
+// mayHaveMigrated returns the instances of a host whose guests a live migration may have left elsewhere.
+func (w *world) mayHaveMigrated(host string) map[string]bool {
+	moving := map[string]bool{}
+	for _, m := range w.cloud.Migrations(host) {
+		unknown := m.Copying() || m.Status == nova.StatusError
+		if m.Source == host && m.Live && (unknown || slices.Contains(w.cloud.Instance(m.Instance).GuestsOn, m.Dest)) {
+			moving[m.Instance] = true
+		}
+	}
+	return moving
 }
 
 // endResizes has users confirm, or revert, all cold migrations for which Nova can do that now. If a destination has died,

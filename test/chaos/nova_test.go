@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -252,16 +253,18 @@ func (p *process) EvacuationsOf(ctx context.Context, id string) (records []nova.
 	return records, err
 }
 
-func (p *process) LiveMigrations(ctx context.Context, host string, since time.Time) (moving map[string]string, err error) {
-	err = p.request(ctx, "migrations", host, func() (err error) { moving, err = p.direct().LiveMigrations(ctx, host, since); return err })
-	if p.w.guards.noLiveMigrationCheck {
-		moving = map[string]string{}
-	}
-	for _, m := range p.w.cloud.Migrations(host) {
-		if p.w.guards.noPostCopy && m.Status == nova.StatusPostCopy {
-			delete(moving, m.Instance)
-		}
-	}
+func (p *process) LiveMigrations(
+	ctx context.Context, host string, servers []nova.Server, died time.Time,
+) (moving map[string]nova.Migration, err error) {
+	err = p.request(ctx, "migrations", host, func() (err error) {
+		moving, err = p.direct().LiveMigrations(ctx, host, servers, died)
+		return err
+	})
+	g := p.w.guards
+	maps.DeleteFunc(moving, func(_ string, m nova.Migration) bool {
+		return g.noLiveMigrationCheck || g.noPostCopy && m.Status == nova.StatusPostCopy ||
+			g.noEndedMigrations && !m.InterruptedAt(died)
+	})
 	return moving, err
 }
 

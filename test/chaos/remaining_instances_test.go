@@ -45,7 +45,7 @@ func (w *world) repairBrokenInstances() {
 
 // advisedCommand finds the commands in the text of a record.
 var advisedCommand = regexp.MustCompile(`openstack server (set --state active|reboot --hard|stop|resize confirm) ([0-9a-f-]{36})|` +
-	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh destroy ([0-9a-f-]{36})`)
+	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh (?:destroy|domstate) ([0-9a-f-]{36})`)
 
 // repairInstances has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
 func (w *world) repairInstances(r cib.Stored) {
@@ -74,7 +74,7 @@ func (w *world) repairInstances(r cib.Stored) {
 			err = w.cloud.BindPort(m[4], m[3])
 		case m[5] != "":
 			err = w.cloud.RefreshVolumes(id)
-		case m[7] != "":
+		case m[7] != "": // after domstate, the manual offers this for shared disks
 			w.cloud.Undefine(id, m[7])
 		case m[1] == "set --state active":
 			err = w.cloud.ResetState(id, "active", "")

@@ -30,6 +30,8 @@ const (
 	neighbourTakesRest = "neighbour takes the rest"
 	// neighbourOvertakes: a neighbour evacuates an instance that is arriving, and its first destination dies.
 	neighbourOvertakes = "neighbour overtakes"
+	// lostMigrations: Nova keeps instances on the source of their live migrations, and that host dies much later.
+	lostMigrations = "lost migrations"
 )
 
 // scenario returns the scenario of a run, and whether it has one.
@@ -40,6 +42,7 @@ func (g guards) scenario() (scenario, bool) {
 		twoRecords:            {slowDown, (*world).recordTwice},
 		neighbourTakesRest:    {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
 		neighbourOvertakes:    {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
+		lostMigrations:        {fillDestination, (*world).loseMigrations},
 	}[g.requiredFaults()]
 	return s, found
 }

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"strconv"
@@ -106,7 +105,7 @@ func (p *process) checkTier(id string) {
 	if w.hasOperatorRequest(host) {
 		return // an operator wants the host back: only what was on its way is sent again
 	}
-	moving, _ := novasim.Direct{Cloud: w.cloud}.LiveMigrations(context.Background(), host, time.Time{})
+	moving := w.mayHaveMigrated(host)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if tier := w.tiers.of[id]; tier > 1 && p.tiered {
@@ -129,7 +128,7 @@ func (p *process) checkTier(id string) {
 			if len(asked) > 0 && w.longOutage.Load() {
 				continue // a tier waits five minutes for an instance that has failed once, and waits for a service
 			}
-			if moving[i.ID] != "" {
+			if moving[i.ID] {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}
 			if len(asked) < 2 && i.Accepted < 2 && (len(asked) == 0 || time.Since(asked[0]) < maxTierWait) {

@@ -75,7 +75,8 @@ func diesMigrating(c *cluster) {
 	}))
 	c.must(c.Kill(c.Context(), source, "power"))
 	c.watchForSplitBrain(ids)
-	c.removeLeftoverGuest(source, dest, ids[0])
+	c.awaitStatusText(source, "on "+dest+": virsh shutdown "+ids[0])
+	c.must(c.SetKnob(dest, "undefine", ids[0]))
 	c.awaitReturnOnNova(source)
 	c.requireOnlyOn(ids, dest)
 }

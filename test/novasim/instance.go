@@ -22,7 +22,7 @@ type instance struct {
 	bootVolume, dataVolume, ephemeral bool // as in Batch
 	rebuildFault, rebootFault         string
 	deleted                           bool
-	updated, launched                 time.Time
+	created, updated, launched        time.Time
 
 	attempts []*attempt // its accepted evacuations
 	actions  []*action
@@ -79,7 +79,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			specs: batch.ExtraSpecs, metadata: batch.Metadata, tags: batch.Tags,
 			bootVolume: batch.BootVolume, dataVolume: batch.DataVolume, ephemeral: batch.Ephemeral,
 			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
-			updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
+			created: c.now, updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
 		}
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""

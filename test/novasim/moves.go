@@ -12,9 +12,10 @@ import (
 type move struct {
 	*migration
 	from, to *host
-	vmState  string  // of the instance before
-	running  bool    // its guest ran before
-	asked    *action // the user's latest request for it; nil if actions do not list it
+	vmState  string      // of the instance before
+	running  bool        // its guest ran before
+	asked    *action     // the user's latest request for it; nil if actions do not list it
+	loses    nova.Status // see LiveMigrateAndLose
 }
 
 // beginStep records that h begins a step of a move, and returns the function that ends the step. The step has failed if
@@ -93,6 +94,17 @@ func (c *Cloud) next(h *host, after time.Duration, step func()) {
 
 // LiveMigrate moves an instance to another host while it runs.
 func (c *Cloud) LiveMigrate(id, target, request string) error {
+	return c.LiveMigrateAndLose(id, target, request, "")
+}
+
+// LiveMigrateAndLose is a live migration after whose switch-over Nova keeps the instance on the source. loses is the
+// status in which its record ends:
+//
+//   - completed: post_live_migration_at_destination fails before it changes the host, which Zed only logs. The instance
+//     keeps its task;
+//   - error: _post_live_migration fails, before the fix of bug 1628606. The instance is in error;
+//   - empty: nothing fails.
+func (c *Cloud) LiveMigrateAndLose(id, target, request string, loses nova.Status) error {
 	return c.ask(id, request, "live-migration", func(i *instance) error {
 		to, err := c.destination(i, "os-migrateLive", target, "active", "paused")
 		if err != nil {
@@ -102,10 +114,19 @@ func (c *Cloud) LiveMigrate(id, target, request string) error {
 		c.move(LiveMigration, i, to, nova.StatusAccepted, func(m *move) {
 			// The source has to answer a check before it gets the message (nova/conductor/tasks/live_migrate.py,
 			// _check_host_is_up and _call_livem_checks_on_host).
-			if !c.up(m.from) || !c.up(m.to) || !m.from.compute {
+			refused := !c.up(m.from) || !c.up(m.to) || !m.from.compute
+			if refused {
 				c.rollBack(m, "error")
+			}
+			if m.asked != nil {
+				e := c.begin(m.asked, "conductor_live_migrate_instance", "")
+				e.Started = m.Created
+				c.finish(m.asked, e, m.failure())
+			}
+			if refused {
 				return
 			}
+			m.loses = loses
 			m.from.cast(func() { c.copyMemory(m) }, nil)
 		})
 		return nil
@@ -167,6 +188,16 @@ func (c *Cloud) giveBack(m *move) {
 func (c *Cloud) land(m *move) {
 	i := m.of
 	if i.deleted {
+		return
+	}
+	switch m.loses {
+	case nova.StatusCompleted:
+		delete(m.from.allocated, m.UUID)
+		c.set(m.migration, m.loses)
+		return
+	case nova.StatusError:
+		c.set(m.migration, m.loses)
+		i.err(c, "", "ConnectFailure")
 		return
 	}
 	if !m.to.compute {

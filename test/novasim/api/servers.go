@@ -18,6 +18,7 @@ func serverBody(r *request, i novasim.Server) object {
 	body := object{
 		"id": i.ID, "name": i.Name, "status": i.Status, "tenant_id": tenant, "metadata": orEmpty(i.Metadata),
 		"image": "", "flavor": object{"id": "1"}, "updated": i.Updated.UTC().Format("2006-01-02T15:04:05Z"),
+		"created":              i.Created.UTC().Format("2006-01-02T15:04:05Z"),
 		"OS-EXT-SRV-ATTR:host": nullable(i.Host), "OS-SRV-USG:launched_at": dbTime(i.Launched),
 		"OS-EXT-STS:vm_state": i.VMState, "OS-EXT-STS:task_state": nullable(i.TaskState),
 	}
