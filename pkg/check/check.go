@@ -118,8 +118,8 @@ const (
 	Hosts Topic = "hosts"
 	// Heartbeats: nova-compute services without a recent heartbeat.
 	Heartbeats Topic = "silent"
-	// Down: hosts that are forced down, or disabled by nova-evac, without a record; hosts that are disabled or being
-	// evacuated; unreadable records.
+	// Down: hosts that are forced down, or disabled by nova-evac, without a record; notes of past fencings; hosts that
+	// are disabled or being evacuated; unreadable records.
 	Down Topic = "down"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their

@@ -700,7 +700,15 @@ func TestFindings(t *testing.T) {
 			s := f.Cloud.service("compute-1")
 			s.Enabled, s.DisabledReason = false, "new disks"
 		}, []string{"hint down compute-1"}},
-		{"unless it stands by", nil, func(f *Facts) {
+		{"nor does one that has lost libvirt", nil, func(f *Facts) {
+			s := f.Cloud.service("compute-1")
+			s.Enabled, s.DisabledReason = false, "AUTO: Connection to libvirt lost: 1 [nova-evac gen=1]"
+		}, []string{"hint down compute-1"}},
+		{"the note of a past fencing is a hazard", nil, func(f *Facts) {
+			s := f.Cloud.service("compute-1")
+			s.Enabled, s.DisabledReason = false, "new disks [nova-evac gen=1]"
+		}, []string{"warning down compute-1"}},
+		{"a host that stands by is disabled on purpose", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
 			s.Enabled, s.DisabledReason, f.Supervisor.Reserve = false, nova.ReserveReason, "reserve"
 			f.Cloud.Aggregates.Value = []nova.Aggregate{{Name: "reserve", Hosts: []string{"compute-1"}}}

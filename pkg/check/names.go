@@ -172,6 +172,7 @@ func (ck *checker) checkServices(f Facts) {
 // checkService checks one nova-compute service. heartbeatAge is the time since its last heartbeat.
 func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, heartbeatAge time.Duration) {
 	lastHeartbeat := "Its last heartbeat in Nova was at " + s.Updated.UTC().Format(time.RFC3339)
+	_, outlived := s.OutlivedMarker()
 	switch {
 	case s.Partial:
 		ck.add(Warning, NovaAPI, s.Host,
@@ -198,6 +199,11 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, h
 		ck.add(Warning, Down, s.Host,
 			"It was disabled when it failed, but nova-evac has no record of it: it accepts no instances",
 			"if it is running: 'openstack compute service set --enable "+s.Host+" nova-compute'")
+	case outlived:
+		ck.add(Warning, Down, s.Host,
+			"Its disabled_reason has the note of a past fencing: if you force it down, it may count as fenced",
+			"a supervisor removes the note, or: 'openstack compute service set --disable --disable-reason REASON "+
+				s.Host+" nova-compute'")
 	case !s.Up && heartbeatAge > timing.StaleService:
 		ck.add(Warning, Heartbeats, s.Host, lastHeartbeat,
 			"if the host was decommissioned: 'openstack compute service delete "+s.ID+"'; otherwise start nova-compute")

@@ -344,6 +344,10 @@ func TestStatus(t *testing.T) {
 	if r := hook(t, dir, down, "action=status\nplug=compute-9\n"+cloudParams); r.code != 2 {
 		t.Errorf("a host that somebody forced down: %+v", r)
 	}
+	down.services[0].DisabledReason = "AUTO: Connection to libvirt lost: 1"
+	if r := hook(t, dir, down, "action=status\nplug=compute-9\n"+cloudParams); r.code != 0 {
+		t.Errorf("a host that only its nova-compute has disabled: %+v", r)
+	}
 }
 
 func TestMonitorAsksTheRecordsAndNotNova(t *testing.T) {

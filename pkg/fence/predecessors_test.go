@@ -13,6 +13,7 @@ import (
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -76,6 +77,22 @@ func TestItAnswersAsItsPredecessor(t *testing.T) {
 				t.Errorf("it answers\n%s, expected\n%s", got, want)
 			}
 		})
+	}
+}
+
+func TestFenceEvacuateTakesALostLibvirtForNoFencing(t *testing.T) {
+	for reason, want := range map[string]int{"AUTO: Connection to libvirt lost: 1": 1, "": 0} {
+		n := &cloud{services: []nova.Service{{Host: "compute-1", DisabledReason: reason}}}
+		records := &cib.Memory{}
+		a := Hook{
+			Protocol: Protocol{As: agents.FenceEvacuate, Stdout: t.Output(), Stderr: t.Output()},
+			Records:  func(string) (cib.Records, error) { return records, nil },
+			Nova:     func(config.Config) (Nova, error) { return n, nil },
+			Now:      time.Now, CloudsDirs: []string{t.TempDir()},
+		}
+		if code := a.Run(t.Context(), nil, strings.NewReader("action=off\nport=compute-1\n"+cloudParams)); code != want {
+			t.Errorf("disabled with %q: exit %d, want %d", reason, code, want)
+		}
 	}
 }
 

@@ -168,6 +168,14 @@ func (c Clock) fencedBy(disabledReason string) (FencingTime, bool) {
 	return fenced, ours && !marker.Since.IsZero()
 }
 
+// UntouchedSinceFencing reports whether Nova proves that a host has not run since the fencing in its marker: the
+// service has not changed since a moment at which the host cannot have been back yet. False does not prove that it has
+// run, because API requests advance updated_at too.
+func (c Clock) UntouchedSinceFencing(service nova.Service) bool {
+	fenced, known := c.fencedBy(service.DisabledReason)
+	return known && fenced.proven && !fenced.CertainlyBeforeBy(record.RepeatedFencingWindow, Stamp(service.Updated))
+}
+
 // recent reports whether an evacuation began after the fencing, or not long before.
 func (f FencingTime) recent(e Evacuation) bool { return e.Created.After(f.from.Add(-refencingWindow)) }
 

@@ -81,6 +81,13 @@ func (s Service) HookUpdate(marker record.NovaMarker) (disable string, needed bo
 	return s.ForceDownUpdate(marker.DisabledReason())
 }
 
+// OutlivedMarker returns the marker in the service's disabled_reason. outlived is true if the host has run since that
+// fencing: Nova has it up, which takes a heartbeat, and the end of forced_down. updated_at would prove neither.
+func (s Service) OutlivedMarker() (marker record.NovaMarker, outlived bool) {
+	marker, _ = record.ParseMarker(s.DisabledReason)
+	return marker, marker.Gen > 0 && s.Up && !s.ForcedDown
+}
+
 // FencingMarker returns the marker in the service's disabled_reason. fenced is false unless the host is also forced down.
 func (s Service) FencingMarker() (marker record.NovaMarker, fenced bool) {
 	marker, ours := record.ParseMarker(s.DisabledReason)

@@ -56,7 +56,8 @@ const (
 	ReasonHostUnknown Reason = "host_unknown"
 	// ReasonDuplicateRecord: the host is also recorded under another name, and that record is processed first.
 	ReasonDuplicateRecord Reason = "duplicate_record"
-	// ReasonOperatorHold: an operator has run `nova-evac hold`.
+	// ReasonOperatorHold: an operator has run `nova-evac hold`, or has to confirm a record that was restored from an
+	// old note in Nova.
 	ReasonOperatorHold Reason = "operator_hold"
 	// ReasonMaintenance: the host is disarmed, or the cluster is in maintenance mode.
 	ReasonMaintenance Reason = "maintenance"

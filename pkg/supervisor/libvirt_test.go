@@ -38,6 +38,7 @@ func TestAHostThatNovaHasDisabledIsFencedWhenItIsGone(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()
 		s.setLibvirt("compute-1", false)
+		time.Sleep(time.Minute + time.Second)
 		s.shutDown("compute-1")
 		time.Sleep(20 * time.Minute)
 		s.expectPower(nil, []string{"compute-1"})

@@ -26,18 +26,23 @@ const (
 	restoreDelay = 2 * claimTick
 )
 
-// watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, until ctx ends.
+// watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, and removes the markers
+// that their hosts have outlived, until ctx ends.
 func (s *Supervisor) watchMarkers(ctx context.Context) {
-	compared, foreign := s.Fencings == nil, map[string]record.NovaMarker{}
+	compared, foreign, sent := s.Fencings == nil, map[string]record.NovaMarker{}, removals{}
 	var failures loop.FailureLog
 	for ctx.Err() == nil {
 		compared = compared || s.compareHistory(ctx) == nil // once, at the start
 		vanished := s.cache.vanishedRecords()
-		err := s.compareMarkers(ctx, vanished, foreign)
+		services, err := s.Nova.Services(ctx)
+		if err == nil {
+			err = s.compareMarkers(ctx, services, vanished, foreign)
+		}
 		switch {
 		case err == nil:
 			s.cache.dropVanished(vanished)
 			s.probes.forget(vanished)
+			err = s.removeOutlivedMarkers(ctx, services, sent)
 		case len(vanished) > 0:
 			s.cache.onVanish.Signal()
 		}
@@ -92,16 +97,13 @@ func (s *Supervisor) compareHistory(ctx context.Context) error {
 	return nil
 }
 
-// compareMarkers compares the records with the Nova markers once, and restores what was lost. It queries Nova first:
-// the hook writes the record before the marker, so every marker in Nova had a record. vanished are the records that
-// this supervisor saw disappear. foreign holds, by host, the markers of other clusters that were already logged.
+// compareMarkers compares the records with the Nova markers once, and restores what was lost. It reads the records
+// after services were listed: the hook writes the record before the marker, so every marker in Nova had a record.
+// vanished are the records that this supervisor saw disappear. foreign holds, by host, the markers of other clusters
+// that were already logged.
 func (s *Supervisor) compareMarkers(
-	ctx context.Context, vanished []cib.Stored, foreign map[string]record.NovaMarker,
+	ctx context.Context, services []nova.Service, vanished []cib.Stored, foreign map[string]record.NovaMarker,
 ) error {
-	services, err := s.Nova.Services(ctx)
-	if err != nil {
-		return err
-	}
 	cloud := s.cloud(services)
 	lastSeen := cloud.ByHost(vanished)
 	// If the cached records agree with Nova, the store need not be queried.
@@ -138,7 +140,7 @@ func (s *Supervisor) compareMarkers(
 			}
 			continue
 		}
-		err = s.restore(ctx, lost, view)
+		err = s.restore(ctx, lost, view, cloud.Clock)
 		switch {
 		case errors.Is(err, cib.ErrExists), errors.Is(err, cib.ErrConflict), errors.Is(err, errReturned):
 			continue // another supervisor was faster, or the host returned to service
@@ -162,10 +164,10 @@ func ownMarker(marker record.NovaMarker, host string, nodes []string) bool {
 
 // lostRecord is a record that is missing from the store, or is behind its Nova marker.
 type lostRecord struct {
-	host   string // Nova's name
-	reason string // the disabled_reason of its service
-	marker record.NovaMarker
-	stored *cib.Stored // nil if the store has no record of the host
+	host    string // Nova's name
+	service nova.Service
+	marker  record.NovaMarker
+	stored  *cib.Stored // nil if the store has no record of the host
 	// lastSeen is the record before it vanished; nil if this supervisor did not see that, or the marker is more recent.
 	lastSeen *cib.Stored
 }
@@ -176,7 +178,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 	var lost []lostRecord
 	for _, service := range services {
 		marker, fenced := service.FencingMarker()
-		one, hostRecords := lostRecord{host: service.Host, reason: service.DisabledReason, marker: marker}, records[service.Host]
+		one, hostRecords := lostRecord{host: service.Host, service: service, marker: marker}, records[service.Host]
 		if last := vanished[service.Host]; len(hostRecords) == 0 && len(last) > 0 && stillCurrent(last[0].Record, service) {
 			one.marker, one.lastSeen = last[0].NovaMarker(), &last[0]
 			lost = append(lost, one)
@@ -217,9 +219,27 @@ func laterInNova(marker record.NovaMarker, r record.Record) bool {
 	return marker.LaterThan(r.NovaMarker()) || marker.OtherRecord(r.NovaMarker()) && !r.Unfinished()
 }
 
-func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.View) error {
+// mayBeOver reports whether only a marker speaks for the record, and the host may have outlived that. Releases before
+// 0.3.0 return a host to service without removing a marker that follows an operator's reason. If that operator later
+// forces the host down, only updated_at differs from a host whose record was lost.
+func (l lostRecord) mayBeOver(clock history.Clock) bool {
+	corroborated := l.lastSeen != nil || l.stored != nil && l.stored.Unfinished()
+	return !corroborated && l.service.DisabledByOperator() && !clock.UntouchedSinceFencing(l.service)
+}
+
+// heldIfUnproven returns the record r that restores l, on hold if its fencing may be over. Such a record moves no
+// instance and switches no power, but keeps the host's gate closed in case it was really lost.
+func (l lostRecord) heldIfUnproven(r record.Record, clock history.Clock) record.Record {
+	if !l.mayBeOver(clock) {
+		return r
+	}
+	return r.Held(record.HeldByOperator, record.Join(fencingUnproven(r.Host, r.Since)), r.Updated)
+}
+
+func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.View, clock history.Clock) error {
 	if lost.stored != nil {
-		_, err := s.Records.Replace(ctx, *lost.stored, lost.stored.CorrectedFrom(lost.marker, s.Now()))
+		corrected := lost.stored.CorrectedFrom(lost.marker, s.Now())
+		_, err := s.Records.Replace(ctx, *lost.stored, lost.heldIfUnproven(corrected, clock))
 		return err
 	}
 	if err := s.stillFenced(ctx, lost); err != nil {
@@ -233,7 +253,7 @@ func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
 		r.Node = hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}
-	_, err := s.Records.Create(ctx, r)
+	_, err := s.Records.Create(ctx, lost.heldIfUnproven(r, clock))
 	return err
 }
 
@@ -251,7 +271,7 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	if m.State != hostname.Unique {
 		return m.Err()
 	}
-	if !m.Service.ForcedDown && lost.lastSeen == nil || m.Service.DisabledReason != lost.reason {
+	if !m.Service.ForcedDown && lost.lastSeen == nil || m.Service.DisabledReason != lost.service.DisabledReason {
 		return errReturned
 	}
 	return nil

@@ -62,7 +62,7 @@ func (c *claim) returnToService() error {
 	case service.Marked() && service.DisabledByUs() && !service.DisabledByNova():
 		err = c.enable(service)
 	case service.Marked():
-		err = c.s.unmark(c.ctx, service)
+		err = c.unmark(service)
 	}
 	if err != nil {
 		return err
@@ -116,11 +116,11 @@ func (c *claim) enable(service nova.Service) error {
 }
 
 // unmark removes the marker from a host that is up, and stays disabled.
-func (s *Supervisor) unmark(ctx context.Context, service nova.Service) error {
-	if err := s.CheckQuorum(); err != nil {
+func (c *claim) unmark(service nova.Service) error {
+	if err := c.s.CheckQuorum(); err != nil {
 		return err
 	}
-	return s.Nova.Unmark(context.WithoutCancel(ctx), service)
+	return c.s.Nova.Unmark(context.WithoutCancel(c.ctx), service)
 }
 
 // disown removes the marker from a forgotten host, and leaves it to the operator to enable it.

@@ -55,6 +55,8 @@ type guards struct {
 	noEphemeral           bool // a supervisor does not see that an instance has an ephemeral disk
 	noBindings            bool // a supervisor does not ask where ports and volumes are bound
 	noMasakari            bool // a supervisor takes the reason with which Masakari disables a host for an operator's
+	noNoteRemoval         bool // a supervisor leaves the marker on a host that is up
+	noNoteDoubt           bool // a supervisor does not see that a service has changed since the fencing in its marker
 	noPurgeProof          bool // a supervisor believes that any command after an evacuation has purged the queue
 	noPurgeShown          bool // admit confirms a purge that the record asked for only after the command began
 	noLostHosts           bool // a supervisor does not see that the cluster has lost a host that Nova has up
@@ -98,6 +100,10 @@ func (g guards) requiredFaults() string {
 		return "results"
 	case g.noLostHosts:
 		return "racks"
+	case g.noNoteRemoval:
+		return oldNote
+	case g.noNoteDoubt:
+		return oldNoteUnseen
 	case g.noNames:
 		return twoRecords
 	case g.noNeighbourCheck:
@@ -177,6 +183,8 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 15},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
+		{"the removal of an old note", guards{noNoteRemoval: true}, "nobody has fenced it", 1},
+		{"the doubt about an old note", guards{noNoteDoubt: true}, "never was on a host of the cluster that died", 1},
 		{"the stored verifications", guards{noStoredVerifications: true}, "works, and is still stored as needs_look", 2},
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
 		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},

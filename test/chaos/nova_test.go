@@ -147,6 +147,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 			told.ID = ""
 			services[n].DisabledReason = told.DisabledReason()
 		}
+		if marker, fenced := s.FencingMarker(); fenced && p.w.guards.noNoteDoubt && marker.Since.Before(p.w.novaBegan) {
+			services[n].Updated = marker.FencedAt
+		}
 		if p.w.guards.noSource && s.ForcedDown {
 			services[n].Updated = p.w.novaBegan
 		}
@@ -208,6 +211,9 @@ func (p *process) Disown(ctx context.Context, s nova.Service) error {
 }
 
 func (p *process) Unmark(ctx context.Context, s nova.Service) error {
+	if p.w.guards.noNoteRemoval {
+		return nil
+	}
 	return p.request(ctx, "service", s.Host, func() error { return p.direct().Unmark(ctx, s) })
 }
 

@@ -31,6 +31,7 @@ var ordinaryFaults = []struct {
 	{"cib", (*world).restoreOlderCIB},
 	{"broker", (*world).brokerFails},
 	{"drains", (*world).operatorsDrain},
+	{"libvirt", (*world).firstLosesLibvirt},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes
 	{"nova", func(*world, injector) {}},     // it has worlds of its own: see restoresNova

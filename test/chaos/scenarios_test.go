@@ -32,6 +32,10 @@ const (
 	neighbourOvertakes = "neighbour overtakes"
 	// lostMigrations: Nova keeps instances on the source of their live migrations, and that host dies much later.
 	lostMigrations = "lost migrations"
+	// oldNote: an operator takes a host down that had the note of a past fencing. With oldNoteUnseen, no supervisor has
+	// seen it up with that note.
+	oldNote       = "old note"
+	oldNoteUnseen = "old note unseen"
 )
 
 // scenario returns the scenario of a run, and whether it has one.
@@ -43,6 +47,8 @@ func (g guards) scenario() (scenario, bool) {
 		neighbourTakesRest:    {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
 		neighbourOvertakes:    {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
 		lostMigrations:        {fillDestination, (*world).loseMigrations},
+		oldNote:               {play: (*world).repairAfterOldNote},
+		oldNoteUnseen:         {play: (*world).repairBeforeUpgrade},
 	}[g.requiredFaults()]
 	return s, found
 }

@@ -60,9 +60,11 @@ func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.da
 // site is one run of TestChaosOutages. It uses a world for its chance, its clocks, its trace, its cloud and its CIB.
 type site struct {
 	*world
-	blind, noProbes bool // guards that are off: see TestOutagesFindTheViolation
-	noUptime        bool
-	gated           bool
+	blind, noProbes, noAuto bool // guards that are off: see TestOutagesFindTheViolation
+	noUptime                bool
+	gated                   bool
+
+	libvirtFirst bool // libvirtd stops before nova-compute, as where both are containers
 
 	stamps sync.Map // see stamp
 

@@ -112,7 +112,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 	s := &site{world: w, gated: w.chance("gated") < 0.4, noUptime: w.chance("no uptime") < 0.15, running: map[string]*siteProcess{},
 		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}}
 	cfg := novasim.Config{Seed: seed, Now: w.clock(novaClock), RebuildTime: 10 * time.Second, ResumeGuests: w.chance("resume") < 0.3}
-	s.startedAt = w.began.Add(-24 * time.Hour)
+	s.startedAt, s.libvirtFirst = w.began.Add(-24*time.Hour), w.chance("libvirt first") < 0.3
 	for n := range 4 + int(w.chance("hosts")*2) {
 		h := &siteHost{name: fmt.Sprint("compute-", n+1), member: n == 0 && w.chance("member") < 0.5, power: true, computeStarted: true,
 			link: connected, linkSince: w.began, connectedAt: s.startedAt}
@@ -189,6 +189,7 @@ func (s *site) leave(h *siteHost, then func()) (left bool) {
 
 func (s *site) shutDown(_ string, h *siteHost) {
 	s.leave(h, func() {
+		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		h.shutDownAt = time.Now()
 	})
@@ -196,6 +197,7 @@ func (s *site) shutDown(_ string, h *siteHost) {
 
 func (s *site) reboot(about string, h *siteHost) {
 	s.leave(h, func() {
+		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		s.setPower(h, true, s.firmware(about))
 	})
@@ -231,6 +233,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 				were = append(were, h)
 			}
 			s.abandonStopped(h.name)
+			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)
 			h.connectedAt = time.Time{}
@@ -340,6 +343,7 @@ func (s *site) watchStatus() {
 			}
 		}
 		downSince = since
+		s.checkNoOperatorIsBlamed()
 	}
 }
 
@@ -500,6 +504,7 @@ func TestOutagesFindTheViolation(t *testing.T) {
 	}{
 		{"the account of all hosts", func(s *site) { s.blind = true }, "is down, and status", 2},
 		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 25},
+		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := c.seed; seed <= c.seed+*search; seed++ {
