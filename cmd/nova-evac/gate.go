@@ -35,10 +35,15 @@ func gateCommand() *cli.Command {
 		Flags: append(parameterFlags(config.Login, "records", "host"), newFlag(stateDir),
 			durationFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
 			durationFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
-				"queried; 0 means never")),
+				"queried; 0 means never"),
+			&cli.BoolFlag{Name: "announce", DisableDefaultText: true,
+				Usage: "only tell the cluster that this host has a gate of this version, for 'nova-evac check'"}),
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return misuse("gate: unexpected argument %q: set the host's name with --host NAME", c.Args().First())
+			}
+			if c.Bool("announce") {
+				return cluster.AnnounceGate(c.Context, version)
 			}
 			for _, name := range []string{"timeout", "open-if-unknown"} {
 				if durationOf(c, name) < 0 {
@@ -117,7 +122,7 @@ func newGate(c *cli.Context, host string) (agent.Gate, error) {
 func (b backend) gate(host string) agent.Gate {
 	g := agent.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePollInterval}
 	if b.power != nil {
-		g.Node, g.Attest = thisNode, attestGate
+		g.Node, g.Attest = thisNode, newAttestation()
 	}
 	return g
 }
@@ -131,9 +136,27 @@ func thisNode(ctx context.Context) string {
 	return name
 }
 
-// attestGate reports to the cluster whether the gate on this node is holding nova-compute back.
-func attestGate(ctx context.Context, holds bool) error {
-	return cluster.AttestGate(ctx, holds, time.Now())
+// newAttestation returns the function that reports to the cluster whether the gate on this node is holding nova-compute
+// back. It also announces the gate's version, once the cluster responds. Only `check` needs that, so a failure is
+// no error.
+func newAttestation() func(ctx context.Context, holds bool) error {
+	announced := false
+	return func(ctx context.Context, holds bool) error {
+		err := cluster.AttestGate(ctx, holds, time.Now())
+		if err == nil && !announced {
+			announced = cluster.AnnounceGate(ctx, version) == nil
+		}
+		return err
+	}
+}
+
+// updateGateAttribute is agent.UpdateGateAttribute. A resource that stops also withdraws its version.
+func updateGateAttribute(ctx context.Context, value string) error {
+	err := agent.UpdateGateAttribute(ctx, value)
+	if err == nil && value == "" {
+		_ = cluster.AnnounceGate(ctx, "") // a failed stop would have the node fenced
+	}
+	return err
 }
 
 // runGateAgent runs the OCF agent nova-evac-gate. It queries only the cluster, never Nova.
@@ -143,7 +166,7 @@ func runGateAgent(ctx context.Context, args []string) int {
 			b, _ := openBackend("") // only a records file can fail to open
 			return b.gate(host).Check(ctx)
 		},
-		Parameters: agent.ParametersFromEnv(os.Environ()), Update: agent.UpdateGateAttribute, Attest: attestGate,
+		Parameters: agent.ParametersFromEnv(os.Environ()), Update: updateGateAttribute, Attest: newAttestation(),
 		Stdout: sanitizer{os.Stdout}, Stderr: sanitizer{os.Stderr},
 	}
 	return a.Run(ctx, args)

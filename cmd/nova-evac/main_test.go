@@ -258,8 +258,14 @@ esac
 		versions += fmt.Sprintf("name=%q host=%q value=%q\n", cluster.VersionAttribute, name, version)
 	}
 	ts.Check(os.WriteFile(ts.MkAbs("versions"), []byte(versions), 0o600))
+	var gates string
+	for _, name := range []string{"compute-1", "compute-2", "compute-3"} {
+		gates += fmt.Sprintf("name=%q host=%q value=%q\n", cluster.GateVersionAttribute, name, version)
+	}
+	ts.Check(os.WriteFile(ts.MkAbs("gates"), []byte(gates), 0o600))
 	ts.Check(os.WriteFile(filepath.Join(tools, "attrd_updater"), []byte(`#!/bin/sh
 case "$*" in
+*nova-evac-gate-version*) exec cat "$CIB_dir/gates";;
 *nova-evac-version*) exec cat "$CIB_dir/versions";;
 esac
 cat "$CIB_dir/clocks" 2>/dev/null || exit 78

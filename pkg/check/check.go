@@ -91,8 +91,8 @@ const (
 	// Patching: Pacemaker 2.1.5, where restarting pacemaker_remote powers a compute host off. The check sees only the
 	// controllers' version, so this is a hint.
 	Patching Topic = "patching"
-	// Gate: a missing gate where one is needed; a refence setting that conflicts with it. The check cannot see a
-	// systemd drop-in.
+	// Gate: a host on which no gate of release 0.3.1 or later has announced itself; a refence setting that conflicts
+	// with the gate.
 	Gate Topic = "gate"
 	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or
 	// refuses the login or a deletion; a healthy host whose RPC queue is missing, unused, or on several brokers. The
@@ -194,6 +194,8 @@ type Cluster struct {
 	// result of each resource, by node and then by ID.
 	Versions map[string]string
 	Results  map[string]map[string]cluster.Result
+	// GateVersions holds the versions of the gates that have announced themselves, by node.
+	GateVersions map[string]string
 }
 
 // Credentials describes an account with which an agent logs in to the cloud.

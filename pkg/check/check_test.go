@@ -76,7 +76,8 @@ func sound(t *testing.T, change edits) Facts {
 	}
 	versions := map[string]string{"ctl1": "1.0", "ctl2": "1.0", "ctl3": "1.0"}
 	return Facts{Now: noon, Cluster: &Cluster{Config: configuration, View: view, Resources: resources,
-		Versions: versions, Results: map[string]map[string]cluster.Result{"ctl1": {}, "ctl2": {}}},
+		GateVersions: map[string]string{"compute-1": "1.0", "compute-2": "1.0", "compute-3": "1.0"},
+		Versions:     versions, Results: map[string]map[string]cluster.Result{"ctl1": {}, "ctl2": {}}},
 		Cloud: c, Supervisor: settings.Settings{Refence: true}, Version: "1.0"}
 }
 
@@ -141,8 +142,8 @@ func readable(t *testing.T, f Finding) {
 
 func TestNothingIsFoundWhereAllIsWell(t *testing.T) {
 	findings := Findings(sound(t, nil))
-	if len(findings) != 2 || Worst(findings) != Fine ||
-		findings[0].Found != "The supervisors of ctl1, ctl2, ctl3 are healthy (version 1.0)" || findings[1].Topic != NPlusOne {
+	if len(findings) != 3 || Worst(findings) != Fine || findings[0].Topic != Gate ||
+		findings[1].Found != "The supervisors of ctl1, ctl2, ctl3 are healthy (version 1.0)" || findings[2].Topic != NPlusOne {
 		t.Errorf("%+v", findings)
 	}
 }
@@ -401,15 +402,15 @@ func TestFindings(t *testing.T) {
 		{"a level may name a device that is not there", edits{level, `devices="ipmi,bmc,fence-nova" id="fencing-2"`}, nil,
 			[]string{"broken level compute-1"}},
 		{"a watchdog needs the gate", sbd("watchdog"), nil, []string{"broken gate compute-1"}},
-		{"a watchdog with refence=no may have it", sbd("watchdog"), gated, []string{"warning gate compute-1"}},
+		{"a watchdog with refence=no has it", sbd("watchdog"), gated, nil},
 		{"a hook behind the watchdog is never called", sbd("watchdog,fence-nova"), gated,
-			[]string{"broken level compute-1", "warning gate compute-1"}},
+			[]string{"broken level compute-1"}},
 		{"a hook before the watchdog comes too early", sbd("fence-nova,watchdog"), gated,
-			[]string{"broken level compute-1", "warning gate compute-1"}},
+			[]string{"broken level compute-1"}},
 		{"a watchdog's host that no hook is for is not recorded", append(sbd("watchdog"), "compute-1:compute-1;", ""), gated,
-			[]string{"broken level compute-1", "warning gate compute-1"}},
+			[]string{"broken level compute-1"}},
 		{"a watchdog on which the cluster does not rely fails", edits{level, `devices="watchdog" id="fencing-2"`}, gated,
-			[]string{"broken level compute-1", "warning gate compute-1"}},
+			[]string{"broken level compute-1"}},
 		{"a hook that is not for a node fails its level", edits{"compute-1:compute-1;", ""}, nil,
 			[]string{"broken level compute-1"}},
 		{"a power device that is not for a node fails its level",
@@ -511,11 +512,11 @@ func TestFindings(t *testing.T) {
 		{"an older Pacemaker ignores that name", edits{`"stonith-action"`, `"fencing-action"`}, nil,
 			[]string{"warning power stonith-action"}},
 		{"without refence a gate has to be there", edits{`name="stonith-action"`, `name="other"`},
-			func(f *Facts) { f.Supervisor.Refence = false }, []string{"warning gate "}},
+			func(f *Facts) { f.Supervisor.Refence, f.Cluster.GateVersions = false, nil }, []string{"warning gate "}},
 		{"a gate in the cluster is seen, and wants refence=no", edits{`name="stonith-action"`, `name="other"`,
 			`<primitive id="bmc" `, `<primitive id="gate" class="ocf" provider="openstack" type="nova-evac-gate"/>` +
 				`<primitive id="bmc" `}, nil,
-			[]string{"hint gate gate", "fine gate gate"}},
+			[]string{"hint gate gate"}},
 		{"a compute host's device must not switch it on again",
 			edits{`<nvpair name="pcmk_host_list" value="compute-1`,
 				`<nvpair name="pcmk_off_action" value="reboot"/><nvpair name="pcmk_host_list" value="compute-1`}, nil,
@@ -665,7 +666,7 @@ func TestFindings(t *testing.T) {
 			f.Cloud.Services.Value = append(f.Cloud.Services.Value,
 				nova.Service{Host: "ctl1", Zone: "nova", Up: true, Enabled: true, Updated: noon})
 			f.Cloud.addHost("ctl1", nil)
-		}, []string{"broken level ctl1", "warning power bmc-ctl"}},
+		}, []string{"broken level ctl1", "warning power bmc-ctl", "warning gate ctl1"}},
 		{"a host map may have other capitals than the cluster", edits{"compute-1:compute-1;", "COMPUTE-1:compute-1;"},
 			nil, nil},
 		{"a remote node may be something else",
@@ -825,7 +826,7 @@ func TestFindings(t *testing.T) {
 				if !slices.Contains(topics, finding.Topic) {
 					t.Errorf("%s has no place in the order", finding.Topic)
 				}
-				if finding.Severity != Fine || finding.Topic == Gate {
+				if finding.Severity != Fine {
 					got = append(got, brief(finding))
 					readable(t, finding)
 				}

@@ -145,34 +145,24 @@ func (ck *checker) checkPower(c Cluster, h computeHosts, configured settings.Set
 				"set pcmk_off_action=reboot on a fence device that serves only controllers")
 		}
 	}
-	if !ck.checkWatchdogGate(c.Config, h.nodes, configured.Refence) && !off && len(h.nodes) > 0 {
-		ck.checkImmediateReboot(c, option, action, configured.Refence)
+	if !ck.checkWatchdogRefence(c.Config, h.nodes, configured.Refence) && !off && len(h.nodes) > 0 && configured.Refence {
+		ck.checkRefenceAfterReboot(c, option, action)
 	}
+	ck.checkGates(c, h.nodes, configured.Refence)
 }
 
-// checkImmediateReboot checks a cluster that powers fenced hosts back on immediately.
-func (ck *checker) checkImmediateReboot(c Cluster, option, action string, refence bool) {
-	gates := c.Config.OfType(agents.Gate.Name)
-	switch {
-	case len(gates) > 0:
-		ck.add(Fine, Gate, gates[0].ID,
-			"It keeps nova-compute of a fenced host from starting until its instances have moved", "")
-		if refence {
-			ck.add(Hint, Gate, gates[0].ID,
-				"refence=yes: a fenced host is fenced again before it reaches the gate",
-				"set refence=no on "+agents.Supervisor.Name)
-		}
-	case refence:
-		ck.add(Warning, Power, option,
-			"It is "+action+": a fenced host reboots immediately, "+
-				"and must be fenced a second time before it is evacuated",
-			"crm_attribute --name "+option+" --update off")
-	default:
-		ck.add(Warning, Gate, "",
-			"A fenced host reboots immediately ("+option+"="+action+"), and refence=no. "+
-				"Its evacuation then needs the gate, and the cluster has none",
-			"verify that each compute host has nova-compute-gate.conf (check cannot see it), or set "+option+"=off")
+// checkRefenceAfterReboot reports a cluster with refence=yes that powers fenced hosts back on immediately.
+func (ck *checker) checkRefenceAfterReboot(c Cluster, option, action string) {
+	if gates := c.Config.OfType(agents.Gate.Name); len(gates) > 0 {
+		ck.add(Hint, Gate, gates[0].ID,
+			"refence=yes: a fenced host is fenced again before it reaches the gate",
+			"set refence=no on "+agents.Supervisor.Name)
+		return
 	}
+	ck.add(Warning, Power, option,
+		"It is "+action+": a fenced host reboots immediately, "+
+			"and must be fenced a second time before it is evacuated",
+		"crm_attribute --name "+option+" --update off")
 }
 
 // bmcAgents are the fence agents of devices that are part of the machine, and lose power with it.

@@ -34,30 +34,20 @@ func (ck *checker) checkWatchdogLevel(c cibconfig.Config, n node, level cibconfi
 	}
 }
 
-// checkWatchdogGate checks that hosts which fence themselves have the gate. It returns false if there are no such
-// hosts.
-func (ck *checker) checkWatchdogGate(c cibconfig.Config, nodes []node, refence bool) bool {
+// checkWatchdogRefence checks that hosts which fence themselves may reach their gate. It returns false if there are no
+// such hosts.
+func (ck *checker) checkWatchdogRefence(c cibconfig.Config, nodes []node, refence bool) bool {
 	var names []string
 	for _, n := range nodes {
 		if cluster.ByWatchdog(c, n.name) {
 			names = append(names, n.name)
 		}
 	}
-	const reboots = "The watchdog reboots a host, so nova-compute would start during the evacuation"
-	about, gates := hostname.Abridged(names, hostname.MaxNamed), c.OfType(agents.Gate.Name)
-	switch {
-	case len(names) == 0:
-		return false
-	case refence:
-		ck.add(Broken, Gate, about, reboots+". That needs the gate, and refence=no: a watchdog cannot keep a host off",
-			"install the gate (docs/configuring.md, \"The gate\"), then set refence=no on "+agents.Supervisor.Name+
-				"; with transport_url_file, the gate needs no operator to purge RPC queues")
-	case len(gates) == 0:
-		ck.add(Warning, Gate, about, reboots+". That needs the gate, and the cluster has none",
-			"verify that each of these hosts has nova-compute-gate.conf (check cannot see it)")
-	default:
-		ck.add(Fine, Gate, gates[0].ID, "It keeps nova-compute of a host that its watchdog has rebooted from starting "+
-			"until its instances have moved", "")
+	if len(names) > 0 && refence {
+		ck.add(Broken, Gate, hostname.Abridged(names, hostname.MaxNamed),
+			"The watchdog reboots a host, so nova-compute would start during the evacuation. "+
+				"That needs the gate, and refence=no: a watchdog cannot keep a host off",
+			"install the gate (docs/configuring.md, \"The gate\"), then set refence=no on "+agents.Supervisor.Name)
 	}
-	return true
+	return len(names) > 0
 }

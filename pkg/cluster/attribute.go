@@ -29,3 +29,16 @@ func (a Attribute) Set(ctx context.Context, node, value string) error {
 		"--private", "--delay", "0")
 	return err
 }
+
+// setHere sets the attribute's value on this node, which may be a remote one. An empty value deletes it.
+//
+// The first request for a name decides whether the attribute is private on all nodes, even if that request is a
+// deletion (seen on Pacemaker 2.1.5).
+func (a Attribute) setHere(ctx context.Context, value string) error {
+	args := []string{"--name", string(a), "--delete", "--private"}
+	if value != "" {
+		args = append(args[:2], "--update", value, "--private", "--delay", "0")
+	}
+	_, _, err := run(ctx, 0, "attrd_updater", args...)
+	return err
+}

@@ -327,12 +327,10 @@ func parseAttributes(out []byte) map[string]string {
 
 // AttestGate renews the lease of the gate on this node. If holds is false, it deletes the lease.
 func AttestGate(ctx context.Context, holds bool, now time.Time) error {
-	args := []string{"--name", string(leaseAttribute), "--delete"}
-	if holds {
-		args = append(args[:2], "--update", fmt.Sprint(now.UnixMilli(), awaitsRelease), "--private", "--delay", "0")
+	if !holds {
+		return leaseAttribute.setHere(ctx, "")
 	}
-	_, _, err := run(ctx, 0, "attrd_updater", args...)
-	return err
+	return leaseAttribute.setHere(ctx, fmt.Sprint(now.UnixMilli(), awaitsRelease))
 }
 
 // MinProbes is how many probes in a row must fail before a machine counts as off: a single packet may be lost.

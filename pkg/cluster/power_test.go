@@ -406,7 +406,7 @@ func TestAGateAttests(t *testing.T) {
 	}
 	update := "attrd_updater --name nova-evac-gate-holds --update %dr --private --delay 0"
 	want := []string{fmt.Sprintf(update, at.UnixMilli()), fmt.Sprintf(update, at.UnixMilli()+10_000),
-		"attrd_updater --name nova-evac-gate-holds --delete"}
+		"attrd_updater --name nova-evac-gate-holds --delete --private"}
 	if diff := cmp.Diff(want, tool.called()); diff != "" {
 		t.Error(diff)
 	}

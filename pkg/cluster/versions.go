@@ -15,6 +15,15 @@ const (
 	ClockAttribute Attribute = "nova-evac-clock"
 )
 
+// GateVersionAttribute holds the version of a compute host's gate, from release 0.3.1 on. The cluster forgets it when
+// the node leaves, so the package nova-evac-compute has a timer that sets it again.
+const GateVersionAttribute Attribute = "nova-evac-gate-version"
+
+// AnnounceGate sets GateVersionAttribute on this node. An empty version deletes it.
+func AnnounceGate(ctx context.Context, version string) error {
+	return GateVersionAttribute.setHere(ctx, version)
+}
+
 // Versions returns the supervisors' versions by node. Commit 2cb2d71 and some later ones set only ClockAttribute,
 // and are all reported as 2cb2d71. be46dcd sets neither attribute and is omitted.
 func Versions(ctx context.Context) (map[string]string, error) {

@@ -14,7 +14,6 @@ import (
 // StartReader is the part of Client that the checks of this file use.
 type StartReader interface {
 	ActionReader
-	Servers(ctx context.Context, host string) ([]Server, error)
 	AllocatedHosts(ctx context.Context, id string) ([]string, error)
 }
 

@@ -380,6 +380,10 @@ var (
 	}
 	compute = []string{
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evac-gate -> ../../../../sbin/nova-evac",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.service",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
+		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer -> " +
+			"../nova-evac-announce-gate.timer",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac-compute/examples/nova-compute-gate.crm",
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evac-gate.7.gz",
 	}

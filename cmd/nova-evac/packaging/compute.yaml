@@ -19,11 +19,14 @@ contents:
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evac-gate, type: symlink, file_info: {mode: 0o777}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/nova-compute.service.d/nova-evac-gate.conf, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/openstack-nova-compute.service.d/nova-evac-gate.conf, packager: rpm, file_info: {mode: 0o644}}
+  - {src: nova-evac-announce-gate.service, dst: /usr/lib/systemd/system/nova-evac-announce-gate.service, file_info: {mode: 0o644}}
+  - {src: nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/nova-evac-announce-gate.timer, file_info: {mode: 0o644}}
+  - {src: ../nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer, type: symlink, file_info: {mode: 0o777}}
   - {src: "${PAGES}/ocf_openstack_nova-evac-gate.7.gz", dst: /usr/share/man/man7/ocf_openstack_nova-evac-gate.7.gz, expand: true, file_info: {mode: 0o644}}
   - {src: copyright, dst: /usr/share/doc/nova-evac-compute/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compute/LICENSE, packager: rpm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.crm, dst: /usr/share/doc/nova-evac-compute/examples/nova-compute-gate.crm, file_info: {mode: 0o644}}
-scripts: {preinstall: stamp-gate.sh, postinstall: reload-units.sh, postremove: reload-units.sh}
+scripts: {preinstall: stamp-gate.sh, postinstall: announce-gate.sh, preremove: withdraw-gate.sh, postremove: reload-units.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)"], recommends: ["pacemaker-remote | pacemaker"]}
   rpm: {depends: ["nova-evac-common = ${PACKAGE_VERSION}-1"], recommends: [pacemaker-remote]}

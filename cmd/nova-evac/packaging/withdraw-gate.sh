@@ -1,0 +1,7 @@
+#!/bin/sh
+# The gate is removed, or replaced by one that may be older. A current one is announced again by its timer.
+# dpkg passes an action; rpm passes the number of versions that will remain, and has started the new timer by now.
+set -e
+[ -d /run/systemd/system ] || exit 0
+case ${1:-} in [1-9]*) ;; *) systemctl stop nova-evac-announce-gate.timer 2>/dev/null || :;; esac
+timeout 10 attrd_updater --name nova-evac-gate-version --delete --private >/dev/null 2>&1 || :

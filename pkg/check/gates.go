@@ -1,0 +1,57 @@
+package check
+
+import (
+	"slices"
+
+	agents "github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+// gateRemedy says how to get a current gate, and how to verify one that has not announced itself.
+const gateRemedy = "install or upgrade nova-evac-compute there. " +
+	"For a current gate without that package, run 'nova-evac gate --announce' on the host"
+
+// checkGates reports the compute hosts that are not known to have a gate of release 0.3.1 or later. An older gate
+// announces no version, so it cannot be told from a missing one. Broker access is no substitute: a purge may be
+// confirmed only after the host has booted, or never.
+func (ck *checker) checkGates(c Cluster, nodes []node, refence bool) {
+	var rebooting, others []string
+	current := 0
+	for _, n := range nodes {
+		switch {
+		case c.GateVersions[n.name] != "":
+			current++
+		case !c.View.Nodes[n.name].Live(): // a node that leaves the cluster loses its attributes
+		case rebootsByItself(c, n.name):
+			rebooting = append(rebooting, n.name)
+		default:
+			others = append(others, n.name)
+		}
+	}
+	const unknown = "No gate of release 0.3.1 or later is known on "
+	const harm = "nova-compute may execute stale requests, and start second guests (split brain)"
+	if len(rebooting) > 0 {
+		ck.add(Warning, Gate, soleName(rebooting),
+			unknown+abridged(rebooting)+". Such a host reboots by itself when it is fenced. "+
+				"Without a gate, or behind an older one, its "+harm,
+			gateRemedy)
+	}
+	if len(others) > 0 {
+		// A site that seems to rely on gates probably has older ones.
+		severity := Hint
+		if current > 0 || !refence || len(c.Config.OfType(agents.Gate.Name)) > 0 {
+			severity = Warning
+		}
+		ck.add(severity, Gate, soleName(others),
+			unknown+abridged(others)+". If somebody powers on such a host after its fencing, its "+harm, gateRemedy)
+	}
+	if current > 0 {
+		ck.add(Fine, Gate, "", "A current gate has announced itself on "+count(current, "host"), "")
+	}
+}
+
+// rebootsByItself reports whether a fencing may leave a node powered on.
+func rebootsByItself(c Cluster, node string) bool {
+	devices, _ := c.Config.PowerDevices(node)
+	return c.Config.Reboots() || cluster.ByWatchdog(c.Config, node) || slices.ContainsFunc(devices, staysOn)
+}
