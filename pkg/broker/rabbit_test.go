@@ -62,7 +62,6 @@ ssl_options.fail_if_no_peer_cert = false
 ssl_cert_login_from = common_name
 auth_mechanisms.1 = PLAIN
 auth_mechanisms.2 = EXTERNAL
-load_definitions = %[1]s/definitions.json
 `
 
 // The kinds of queue. A policy mirrors those that have the word in their name.
@@ -135,6 +134,13 @@ func (r *rabbit) start() (err error) {
 	if err := r.startNodes(0, 1, 2); err != nil {
 		return err
 	}
+	// Only now: a node that is still starting would miss a new vhost.
+	if err := r.ctl(0, "import_definitions", r.dir+"/definitions.json"); err != nil {
+		return err
+	}
+	if err := r.await(r.servesNova, 0, 1, 2); err != nil {
+		return err
+	}
 	conn, err := amqp.Dial("amqp://nova:s3cret@" + r.addresses[0])
 	if err != nil {
 		return err
@@ -164,16 +170,19 @@ func (r *rabbit) command(node int, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// startNodes returns when the nodes know the users and vhosts of the first, and so have joined it.
 func (r *rabbit) startNodes(nodes ...int) (err error) {
 	for _, node := range nodes {
 		if r.servers[node], err = launch(r.command(node, sbin+"/rabbitmq-server")); err != nil {
 			return err
 		}
 	}
+	return r.await(r.listens, nodes...)
+}
+
+func (r *rabbit) await(ready func(node int) bool, nodes ...int) error {
 	timeout := time.After(5 * time.Minute)
 	for _, node := range nodes {
-		for !r.accepts(node) {
+		for !ready(node) {
 			select {
 			case <-time.After(100 * time.Millisecond):
 				continue
@@ -187,9 +196,17 @@ func (r *rabbit) startNodes(nodes ...int) (err error) {
 	return nil
 }
 
-func (r *rabbit) accepts(node int) bool {
-	for _, vhost := range []string{"/", "cell2"} {
-		conn, err := amqp.DialConfig("amqp://nova:s3cret@"+r.addresses[node], amqp.Config{Vhost: vhost})
+func (r *rabbit) listens(node int) bool {
+	conn, err := net.Dial("tcp", r.addresses[node])
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+func (r *rabbit) servesNova(node int) bool {
+	for _, login := range []string{"nova:s3cret@%s", "nova:s3cret@%s/cell2", "least:s3cret@%s"} {
+		conn, err := amqp.Dial("amqp://" + fmt.Sprintf(login, r.addresses[node]))
 		if err != nil {
 			return false
 		}
