@@ -28,15 +28,13 @@ func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host str
 	var found []string
 	var failures errorList
 	stop := s.limit(nodeTimeout)
-	for _, queue := range []string{Queue(host), altQueue(host)} {
-		_, err := s.look(queue)
-		if err == nil {
-			found = append(found, queue)
-			// Even beside a consumer: one whose node is down holds nothing, but is counted until that node returns.
-			err = s.purge(queue)
+	queues := []string{Queue(host), altQueue(host)}
+	for i, a := range inParallel(queues, s.purgeIfFound) {
+		if a.found {
+			found = append(found, queues[i])
 		}
-		if err != nil && !isMissing(err) {
-			failures = append(failures, s.failure("purge "+queue, err))
+		if a.err != nil {
+			failures = append(failures, a.err)
 		}
 	}
 	stop()
@@ -48,9 +46,25 @@ func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host str
 	}
 	a := answer{found: found != nil}
 	if failures != nil {
-		a.err = failures[0] // the second is often its consequence
+		a.err = failures[0] // the second is usually the same
 	} else if !slices.Contains(found, Queue(host)) {
 		a.err = fmt.Errorf("%w: %s in vhost %q of %s", ErrNoQueue, Queue(host), t.vhost, s.address)
+	}
+	return a
+}
+
+// purgeIfFound purges a queue on a channel of its own. The host's other queue may be on a node that does not answer.
+func (s *session) purgeIfFound(queue string) (a answer) {
+	own := *s
+	own.channel = nil
+	_, err := own.look(queue)
+	a.found = err == nil
+	if a.found {
+		// Even beside a consumer: one whose node is down holds nothing, but is counted until that node returns.
+		err = own.purge(queue)
+	}
+	if err != nil && !isMissing(err) {
+		a.err = s.failure("purge "+queue, err)
 	}
 	return a
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,9 @@ import (
 // stale is a request that must not reach a returning host. Like a real one, it contains a secret.
 const stale = "stale, with the token s3cret"
 
+// unwanted matches a secret, a second line, and a local port, with which an error would be logged at each attempt.
+var unwanted = regexp.MustCompile(`s3cret|\n|:\d+->`)
+
 // purge makes one attempt with the supervisor's time limit, and checks what holds for every result.
 func purge(t *testing.T, c *Client, host string) (Purge, error) {
 	t.Helper()
@@ -27,7 +31,7 @@ func purge(t *testing.T, c *Client, host string) (Purge, error) {
 	defer cancel()
 	p, err := c.PurgeQueues(ctx, host)
 	if (err == nil) != (p.Confirmation > Unconfirmed) || err == nil && p.Broker == "" ||
-		strings.Contains(fmt.Sprint(err), "s3cret") || strings.Contains(fmt.Sprint(err), "\n") {
+		unwanted.MatchString(fmt.Sprint(err)) {
 		t.Errorf("%s: got %+v and the error %q", host, p, err)
 	}
 	return p, err
@@ -312,19 +316,24 @@ func TestNothingIsSentOrLeftAfterTheContextEnds(t *testing.T) {
 	r := realRabbit(t)
 	nova := r.nova(t, 0)
 	for name, method := range map[string][]byte{
-		"login": connectionOpen, "lookup": queueDeclare, "purge": queuePurge, "consume": basicConsume, "cancel": basicCancel,
+		"login": connectionOpen, "lookup": queueDeclare, "purge": queuePurge,
+		"consume": basicConsume, "cancel": basicCancel,
 	} {
 		t.Run(name, func(t *testing.T) {
 			host := "canceled-" + name
 			nova.declare(quorum, Queue(host))
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+			var last string // the channel on which the context has ended
 			address := r.tap(t, 0, func(frame []byte) bool {
 				const methodFrame = 1
-				if frame[0] == methodFrame && ctx.Err() != nil {
+				channel := string(frame[1:3])
+				otherQueue := channel != last && (name == "lookup" || name == "purge") // its frame may be under way
+				if frame[0] == methodFrame && ctx.Err() != nil && !otherQueue {
 					t.Errorf("the method % x was sent", frame[7:11])
 				}
-				if isMethod(frame, method) {
+				if isMethod(frame, method) && ctx.Err() == nil {
+					last = channel
 					cancel()
 				}
 				return true

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -183,7 +184,10 @@ func isMissing(err error) bool {
 	return ok && reply.Code == amqp.NotFound && strings.HasPrefix(reply.Reason, "NOT_FOUND - no queue ")
 }
 
-// failure gives an error its type, and names the node.
+// socketAddresses matches what net.OpError puts before its cause. The AMQP client passes some errors on as text.
+var socketAddresses = regexp.MustCompile(`^(read|write) tcp \S+: `)
+
+// failure gives an error its type, and names the node. It omits the local address, which differs at each attempt.
 func (s *session) failure(action string, err error) error {
 	kind := ErrUnavailable
 	if code := replyCode(err); s.ctx.Err() != nil {
@@ -192,9 +196,9 @@ func (s *session) failure(action string, err error) error {
 		kind = ErrRefused
 	}
 	if reply, ok := errors.AsType[*amqp.Error](err); ok {
-		err = errors.New(reply.Reason)
+		err = errors.New(socketAddresses.ReplaceAllString(reply.Reason, ""))
 	} else if op, ok := errors.AsType[*net.OpError](err); ok {
-		err = op.Err // without the addresses, of which the local one differs at each attempt
+		err = op.Err
 	}
 	return fmt.Errorf("%w: %s: cannot %s: %w", kind, s.address, action, err)
 }
