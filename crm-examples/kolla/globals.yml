@@ -12,7 +12,7 @@ hacluster_pacemaker_image: registry.example.org/kolla/hacluster-pacemaker
 hacluster_pacemaker_tag: nova-evac
 
 # /etc/nova-evac holds the credentials, and /var/lib/nova-evac the undo files of 'nova-evac setup'.
-# The conductor's nova.conf has the transport_url with which nova-evac deletes a host's RPC queues.
+# The conductor's nova.conf has the transport_url with which nova-evac purges a host's RPC queues.
 hacluster_pacemaker_extra_volumes: "{{ hacluster_extra_volumes + nova_evac_volumes }}"
 nova_evac_volumes:
   - /etc/nova-evac:/etc/nova-evac:ro

@@ -55,8 +55,8 @@ func New(files []string) *Client { return &Client{files: files} }
 // if it cannot confirm the result. The caller must know that the host's nova-compute does not run.
 //
 // The error is nil exactly if the purge is confirmed: one cell has found the queues empty and unused, and every other
-// has found the same, or no such queue. A URL with a single address confirms ByMajority at best, as it may be that of a
-// load balancer. With several failures, the error may be of several kinds, but ErrNoQueue is always alone.
+// has found the same, or no such queue. A URL with a single address confirms ByRunningNodes at best, as it may be that
+// of a load balancer. With several failures, the error may be of several kinds, but ErrNoQueue is always alone.
 //
 // Nothing is sent after ctx has ended. The answers that have arrived by then count.
 func (c *Client) PurgeQueues(ctx context.Context, host string) (Purge, error) {
@@ -74,6 +74,8 @@ func (c *Client) PurgeQueues(ctx context.Context, host string) (Purge, error) {
 type answer struct {
 	// found is true if the node has found one of them.
 	found bool
+	// down is true if the node has not answered the login.
+	down bool
 	// err is nil if they are empty and unused, and ErrNoQueue if the main queue is missing and nothing else is amiss.
 	err error
 }
@@ -91,11 +93,14 @@ type verdict struct {
 // judgeNodes accepts what most nodes say, unless one contradicts them. A single node proves nothing: if it has lost its
 // peers, it may have purged its own copy of a mirrored queue.
 func judgeNodes(id string, answers []answer) (v verdict) {
-	var empty int
+	var empty, down int
 	var inUse, missing, failures errorList
 	for _, a := range answers {
 		if a.found {
 			v.broker = id
+		}
+		if a.down {
+			down++
 		}
 		switch {
 		case a.err == nil:
@@ -113,10 +118,10 @@ func judgeNodes(id string, answers []answer) (v verdict) {
 	switch {
 	case inUse != nil:
 		v.err = inUse
-	case support(empty, len(answers)) > Unconfirmed:
-		v.support = support(empty, len(answers))
-	case support(len(missing), len(answers)) > Unconfirmed && !contradicted:
-		v.support, v.err = support(len(missing), len(answers)), missing
+	case support(empty, down, len(answers)) > Unconfirmed:
+		v.support = support(empty, down, len(answers))
+	case support(len(missing), down, len(answers)) > Unconfirmed && !contradicted:
+		v.support, v.err = support(len(missing), down, len(answers)), missing
 	case missing != nil:
 		v.err = append(failures, fmt.Errorf("%w: only some nodes report: %v", ErrUnavailable, missing))
 	default:
@@ -125,13 +130,15 @@ func judgeNodes(id string, answers []answer) (v verdict) {
 	return v
 }
 
-// support says what it proves that some of a URL's nodes agree.
-func support(agreeing, nodes int) Confirmation {
+// support says what it proves that some of a URL's nodes agree, while some are down.
+func support(agreeing, down, nodes int) Confirmation {
 	switch {
 	case 2*agreeing <= nodes:
 		return Unconfirmed
-	case agreeing < nodes, nodes == 1: // one address may hide a cluster, of which only one node has answered
+	case agreeing+down < nodes:
 		return ByMajority
+	case down > 0, nodes == 1: // one address may hide a cluster, of which only one node has answered
+		return ByRunningNodes
 	}
 	return ByAllNodes
 }

@@ -30,6 +30,7 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 		'm': {found: true, err: ErrNoQueue}, // only compute-alt exists
 		'R': {err: ErrRefused},
 		'U': {err: ErrUnavailable},
+		'D': {down: true, err: ErrUnavailable},
 		'u': {found: true, err: ErrUnavailable},
 	}
 	for _, c := range []struct {
@@ -40,7 +41,10 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 	}{
 		{"YYY", Purge{"0", ByAllNodes}, ""},
 		{"YY", Purge{"0", ByAllNodes}, ""},
-		{"Y", Purge{"0", ByMajority}, ""},
+		{"Y", Purge{"0", ByRunningNodes}, ""},
+		{"YDY", Purge{"0", ByRunningNodes}, ""},
+		{"YYYDU", Purge{"0", ByMajority}, ""},
+		{"YDD", Purge{Broker: "0"}, "U"},
 		{"YUY", Purge{"0", ByMajority}, ""},
 		{"RYY", Purge{"0", ByMajority}, ""},
 		{"YYM", Purge{"0", ByMajority}, ""},
@@ -66,7 +70,7 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 		{"mmm YYY", Purge{"1", ByAllNodes}, ""},
 		{"YYY YYY", Purge{"0", ByAllNodes}, ""},
 		{"MMU YYY", Purge{"1", ByMajority}, ""},
-		{"M YYY", Purge{"1", ByMajority}, ""},
+		{"M YYY", Purge{"1", ByRunningNodes}, ""},
 		{"YYU YYY", Purge{"0", ByMajority}, ""},
 		{"MMM MMM", Purge{}, "M"},
 		{"MMM UUU", Purge{}, "U"},

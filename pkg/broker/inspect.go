@@ -68,7 +68,7 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 			usable = append(usable, nodes[i])
 		}
 	}
-	if support(len(usable), len(nodes)) == Unconfirmed {
+	if support(len(usable), 0, len(nodes)) == Unconfirmed {
 		return failures
 	} else if failures != nil {
 		r.NodeErr = failures

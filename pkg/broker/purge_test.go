@@ -207,9 +207,9 @@ func TestEachAddressHasOneVote(t *testing.T) {
 	nova := r.nova(t, 0)
 	nova.declare(classic, Queue("votes"))
 	a, b, down := r.addresses[0], r.addresses[1], hangsUp(t)
-	confirm(t, newClient(fileFor(t, "least", "", a)), "votes", ByMajority)
-	confirm(t, newClient(fileFor(t, "least", "", a, a)), "votes", ByMajority)
-	confirm(t, newClient(fileFor(t, "least", "", a, b, down, down)), "votes", ByMajority)
+	confirm(t, newClient(fileFor(t, "least", "", a)), "votes", ByRunningNodes)
+	confirm(t, newClient(fileFor(t, "least", "", a, a)), "votes", ByRunningNodes)
+	confirm(t, newClient(fileFor(t, "least", "", a, b, down, down)), "votes", ByRunningNodes)
 	nova.cast(Queue("votes"), stale)
 	expectError(t, newClient(fileFor(t, "least", "", a, a, down)), "votes", ErrUnavailable)
 	nova.expectEmpty(Queue("votes"))
@@ -297,7 +297,7 @@ func TestManyHostsWithASilentNode(t *testing.T) {
 	c := newClient(fileFor(t, "least", "", silent, counted, r.addresses[1]))
 	inParallel(hosts, func(host string) error {
 		p, err := purge(t, c, host)
-		if p.Confirmation != ByMajority {
+		if p.Confirmation != ByRunningNodes {
 			t.Errorf("%s: got %+v, %v", host, p, err)
 		}
 		return err
@@ -371,7 +371,7 @@ func TestTLS(t *testing.T) {
 			options := append([]string{rabbitSection, "ssl = true"}, c.options...)
 			client := newClient(writeFile(t, conf("rabbit://"+c.url, options...)))
 			if c.want == nil {
-				confirm(t, client, "tls", ByMajority)
+				confirm(t, client, "tls", ByRunningNodes)
 			} else {
 				expectError(t, client, "tls", c.want)
 			}

@@ -15,9 +15,12 @@ type Confirmation int
 const (
 	// Unconfirmed: a message may remain, for example with the dead host's connection.
 	Unconfirmed Confirmation = iota
-	// ByMajority: most nodes have found the queues empty and without a consumer, and none has contradicted them. A node
-	// that has not answered may be isolated, and deliver a message later that was published through it.
+	// ByMajority: most nodes have found the queues empty and without a consumer, and none has contradicted them. Another
+	// one is running, but has not agreed. It may be isolated, and deliver a message at any later time.
 	ByMajority
+	// ByRunningNodes: the same, but no other node answers a login, or the URL names no other. Such a node is most likely
+	// down. If it has just lost its peers, it may still hold a message, and its clients may be about to repeat one.
+	ByRunningNodes
 	// ByAllNodes: every node has found that, and there are several. A single address may be that of a load balancer.
 	ByAllNodes
 )

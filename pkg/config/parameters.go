@@ -379,9 +379,9 @@ func table(c *Config) []Parameter {
 		{
 			Name: "transport_url_file", Group: Evacuation, Kind: Files, WhenUnset: "none", Placeholder: "files",
 			dest:  &c.TransportURLFiles,
-			Short: "files with Nova's transport_url, to delete a fenced host's RPC queues",
+			Short: "files with Nova's transport_url, to purge a fenced host's RPC queues",
 			Long: "A file on every controller that has Nova's transport_url, such as /etc/nova/nova.conf. Name one " +
-				"file for each cell, separated by commas. nova-evac then deletes a fenced host's RPC queues in " +
+				"file for each cell, separated by commas. nova-evac then purges a fenced host's RPC queues in " +
 				"RabbitMQ, so that the host executes no stale request when it returns.",
 		},
 		{

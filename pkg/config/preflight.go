@@ -42,7 +42,7 @@ func (c Config) FileWarnings() (warnings []string) {
 	for _, file := range c.TransportURLFiles {
 		if err := broker.CheckFile(file); err != nil {
 			warnings = append(warnings, "transport_url_file "+err.Error()+
-				"; hosts are evacuated, but no RPC queue is deleted on that broker until the file is corrected")
+				"; hosts are evacuated, but no RPC queue is purged on that broker until the file is corrected")
 		}
 	}
 	if filepath.IsAbs(c.Records) { // a relative path depends on the supervisor's working directory

@@ -89,7 +89,7 @@ type Engine struct {
 	Fenced func(clock history.Clock, marker record.NovaMarker) history.FencingTime
 
 	Nova Nova
-	// Queues deletes RPC queues. If it is nil, none is deleted.
+	// Queues purges the RPC queues of dead destinations. If it is nil, none is purged.
 	Queues Queues
 	Policy Policy
 	// PollInterval returns the minimum interval between polls while evacuations are in progress. Run calls it before
@@ -162,10 +162,10 @@ type Engine struct {
 	abandon context.CancelFunc
 	// sharedHeartbeat is a copy of heartbeat for the goroutines of those requests.
 	sharedHeartbeat *atomic.Int32
-	// deleting is the context of the deletions of queues, which end with Run. deletions has the last one, by host.
-	deleting  context.Context
-	deletions map[string]*deletion
-	dropped   map[history.QueuedRebuild]bool
+	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
+	purging context.Context
+	purges  map[string]*purge
+	dropped map[history.QueuedRebuild]bool
 
 	arrived     map[string]bool  // moved instances that must be stopped
 	stopKnown   map[string]bool  // instances moved by other processes whose wanted power state is known
@@ -264,7 +264,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
 	defer e.abandon()
 	e.sharedHeartbeat = new(atomic.Int32)
-	defer e.beginDeletions(ctx)()
+	defer e.beginPurges(ctx)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
 	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
@@ -331,7 +331,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 		e.BeforeFirstRequest = nil
 		return 0, false, nil // the callback may have taken long, so the plan is stale
 	}
-	e.deleteQueues(ctx, plan, s.History)
+	e.purgeQueues(plan, s.History)
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}

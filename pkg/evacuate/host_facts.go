@@ -17,7 +17,7 @@ import (
 
 // FencedHosts is what the cluster knows about fenced hosts, and Nova does not. The fields are as in history.Snapshot.
 type FencedHosts struct {
-	PoweredOn, MaybeRunning, KeptOff, QueueDeletable map[string]bool
+	PoweredOn, MaybeRunning, KeptOff, QueuePurgeable map[string]bool
 }
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
@@ -26,7 +26,7 @@ func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
 		hosts := e.OnPoll(snapshot.Services)
 		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
 		e.noteDropped()
-		snapshot.QueueDeletable, snapshot.Dropped = hosts.QueueDeletable, maps.Clone(e.dropped)
+		snapshot.QueuePurgeable, snapshot.Dropped = hosts.QueuePurgeable, maps.Clone(e.dropped)
 		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
 	}
 	if e.AbandonedUpTo != nil {

@@ -39,9 +39,9 @@ type Snapshot struct {
 	// KeptOff holds the hosts whose nova-compute nova-evac lets start only after the instances in their RPC queues have
 	// moved: a fence device has cut their power, or their gate holds. They are not in PoweredOn.
 	KeptOff map[string]bool
-	// QueueDeletable holds the fenced hosts whose RPC queues can be deleted now, and Dropped the requests that such a
-	// deletion has dropped (see History.DroppableRebuilds).
-	QueueDeletable map[string]bool
+	// QueuePurgeable holds the fenced hosts whose RPC queues can be purged now, and Dropped the requests that a
+	// confirmed purge has dropped (see History.DroppableRebuilds).
+	QueuePurgeable map[string]bool
 	Dropped        map[QueuedRebuild]bool
 	// AbandonedUpTo is as in record.Record.
 	AbandonedUpTo int

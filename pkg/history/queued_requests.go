@@ -14,7 +14,7 @@ import (
 // both hosts would rebuild the instance. So the retry waits:
 //
 //	the destination                         the retry waits for
-//	has had its queue deleted since         nothing
+//	has had a purge confirmed since         nothing
 //	is kept off, or held by its gate        keptOffTimeout after the request was sent
 //	may boot by itself                      redeliveryTimeout after the request was sent
 //	is on, and nothing holds nova-compute   timing.MaxBoot, or the host's return to service
@@ -26,17 +26,17 @@ type QueuedRebuild struct {
 	Host       string
 }
 
-// DroppableRebuilds returns the requests that a deletion of their host's queue would drop now. The conductor has sent
+// DroppableRebuilds returns the requests that a purge of their host's queue would drop now. The conductor has sent
 // each, and no nova-compute has begun it or can receive it. They include those in Snapshot.Dropped, to which the caller
-// adds them once such a deletion is confirmed.
+// adds them once such a purge is confirmed.
 func (h History) DroppableRebuilds() []QueuedRebuild {
 	var all []QueuedRebuild
 	r := h.reader
-	undeletable := func(host string) bool { return !r.dead(host) || !r.QueueDeletable[host] }
+	unpurgeable := func(host string) bool { return !r.dead(host) || !r.QueuePurgeable[host] }
 	for _, i := range h.Instances {
 		for _, e := range i.Evacuations {
 			hosts := r.possibleQueues(e)
-			if e.Source != r.Host || e.begun() || e.Events.Sent.IsZero() || slices.ContainsFunc(hosts, undeletable) {
+			if e.Source != r.Host || e.begun() || e.Events.Sent.IsZero() || slices.ContainsFunc(hosts, unpurgeable) {
 				continue
 			}
 			for _, host := range hosts {
@@ -85,9 +85,9 @@ func (r *reader) queued(e Evacuation) bool {
 }
 
 // diedSince reports whether the destination of e, which no destination has claimed, may be a host that is kept off or
-// whose queue can be deleted. The retry then need not wait long.
+// whose queue can be purged. The retry then need not wait long.
 func (r *reader) diedSince(e Evacuation) bool {
-	for _, hosts := range []map[string]bool{r.KeptOff, r.QueueDeletable} {
+	for _, hosts := range []map[string]bool{r.KeptOff, r.QueuePurgeable} {
 		for host, is := range hosts {
 			fenced, known := r.Clock.fencedBy(r.services.Of(host).DisabledReason)
 			if is && host != r.Host && cmp.Or(e.Dest, host) == host && !(known && fenced.CertainlyBefore(e.Created)) {

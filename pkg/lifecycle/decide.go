@@ -74,10 +74,10 @@ func (h *State) next() Step {
 }
 
 // recheckIsDue reports whether the instances that remain on a host that is off have to be checked again. Each failed
-// attempt to power it on, or to delete its queue, updates the record.
+// attempt to power it on updates the record.
 func (h *State) recheckIsDue() bool {
 	idle := h.Now.Sub(h.Updated)
-	if h.Status.Reason == record.ReasonPowerOn || h.Status.Reason == record.ReasonQueuedRPC {
+	if h.Status.Reason == record.ReasonPowerOn {
 		idle = h.Now.Sub(h.FencedAt)
 	}
 	return min(idle, h.Now.Sub(h.Tried.MovableCheck)) >= skippedRecheckInterval

@@ -67,6 +67,10 @@ func TestDecide(t *testing.T) {
 		facts[QueryStranded] = Result{Count: 2}
 		return facts
 	}
+	purging := func(p Purge, facts map[Query]Result) map[Query]Result {
+		facts[QueryPurge] = Result{Purge: p}
+		return facts
+	}
 	duplicate := func(h *State) { h.DuplicateOf, h.Unreleased, h.ComputeAlive = "node-1", true, false }
 	purge := stored(record.Join(found(record.ReasonQueuedRPC)))
 	const (
@@ -153,6 +157,14 @@ func TestDecide(t *testing.T) {
 		{"a command after the evacuation has not reported a purge", off + " claim=c1", nil,
 			because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
 		{"it has", off + " claim=c1 purged=c1", nil, because(QueryQueuedRPCs), by + " claim=c1 purged=c1", PowerOn, blocker{}},
+		{"release 0.3.0 has deleted the queue", off + " claim=c1 purged=c1 broker=b1", nil, because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
+		{"the purge is not confirmed yet", off, nil, purging(PurgePending, map[Query]Result{}), "", Write, purgePending("compute-1")},
+		{"admit waits for it too", off + wish, nil, purging(PurgePending, map[Query]Result{}), "", Write, purgePending("compute-1")},
+		{"but not after an operator's purge", off + wish + " waiting_for=" + purge, nil, purging(PurgePending, because(QueryQueuedRPCs)),
+			by + wish + " waiting_for=" + purge, PowerOn, blocker{}},
+		{"a node is down, and a request may be in transit", off, nil, purging(PurgeSettling, because(QueryQueuedRPCs)), "", Write, purgePending("compute-1")},
+		{"a node is down, and none is", off, nil, purging(PurgeSettling, map[Query]Result{}), by, PowerOn, blocker{}},
+		{"every node has confirmed the purge", off, nil, purging(PurgeComplete, because(QueryQueuedRPCs)), by, PowerOn, blocker{}},
 		{"it has, and an older version has evacuated more since", off + " claim=c2 purged=c1", nil, because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
 		{"it has been off for long, and instances can leave it", off, func(h *State) { h.Now = h.Now.Add(time.Hour) }, yes(QueryMovableInstances), again, Write, blocker{}},
 		{"this supervisor carries it", on, func(h *State) { h.HasClaim = true }, nil, "", Write, blocker{}},

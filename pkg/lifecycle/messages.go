@@ -71,6 +71,14 @@ func powerInMaintenance() blocker {
 	)
 }
 
+// purgePending reports that the host's nova-compute may not start before the broker has confirmed the purge.
+func purgePending(host string) blocker {
+	return record.NoActionNeeded(record.ReasonPurgePending,
+		"RabbitMQ has yet to confirm that no stale request is queued for "+host+".",
+		"That takes a few minutes after a failure, and nova-compute must not start before.",
+	).Unless(timing.MaxBoot, "check RabbitMQ with 'nova-evac check'.")
+}
+
 // notListed reports that the record matches no host in Nova, or several.
 func notListed(host string) blocker {
 	return blocker{

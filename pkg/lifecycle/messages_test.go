@@ -18,6 +18,7 @@ func TestMessages(t *testing.T) {
 	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
 	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
 	c.Add("powerInMaintenance", powerInMaintenance())
+	c.Add("purgePending", purgePending("compute-1"))
 	c.Add("notListed", notListed("compute-1"))
 	c.Add("cellDown", cellDown("compute-1"))
 	c.Add("notMember", notMember("compute-1"))

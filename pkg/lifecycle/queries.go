@@ -21,6 +21,7 @@ const (
 	QueryForeignEvacuations  Query = "foreign evacuations"  // whether a third party evacuates skipped instances
 	QueryLateArrivals        Query = "late arrivals"        // whether instances have arrived since the host's evacuation
 	QueryInboundMigrations   Query = "inbound migrations"   // a migration to the host that its death interrupted
+	QueryPurge               Query = "purge"                // how far the purge of the host's RPC queue has got
 	QueryQueuedRPCs          Query = "queued RPCs"          // a user's request in the host's RPC queue
 	QueryEvacuations         Query = "evacuations"          // all evacuations from and to the host
 	QueryInboundEvacuations  Query = "inbound evacuations"  // another host's open evacuation that targets the host
@@ -44,6 +45,7 @@ type Result struct {
 	// Count is a number of instances, and NewestID the ID of an evacuation.
 	Count, NewestID int
 	Evacuations     []nova.Migration
+	Purge           Purge
 }
 
 // resultOf returns the result of q. If q has not run yet, it returns the zero result and marks q as pending, so that
@@ -79,6 +81,7 @@ func (h *State) outboundEvacuation() blocker { return h.resultOf(QueryOutboundEv
 func (h *State) noBootBlocker() blocker      { return h.resultOf(QueryNoBootBlocker).Blocker }
 func (h *State) strandedMessage() blocker    { return h.resultOf(QueryStranded).Blocker }
 
+func (h *State) purge() Purge                  { return h.resultOf(QueryPurge).Purge }
 func (h *State) strandedCount() int            { return h.resultOf(QueryStranded).Count }
 func (h *State) keptCount() int                { return h.resultOf(QueryColdStart).Count }
 func (h *State) newestForeignID() int          { return h.resultOf(QueryForeignEvacuations).NewestID }

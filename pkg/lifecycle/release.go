@@ -21,8 +21,6 @@ const (
 	powerOnTimeout = 5 * time.Minute
 	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after one RPC timeout.
 	migrationTimeout = 5 * timing.RPCResponseTimeout
-	// blockingQueueRetryInterval is the interval between attempts to delete the queue of a host that waits for that.
-	blockingQueueRetryInterval = time.Minute
 )
 
 // planPowerOn powers on an evacuated host, if the operator's policy allows that.
@@ -99,7 +97,7 @@ func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
 		return h.waitQuietly(cause), true
 	case h.retriedRebuild().IsZero():
 		return Step{}, false
-	case h.requiresPurge():
+	case requiresPurge(h.Record):
 		return Step{}, true // another status would undo the operator's confirmation of the purge
 	}
 	return h.wait(h.retriedRebuild()), true
@@ -110,7 +108,7 @@ func (h *State) awaitSafeStart() (wait Step, blocked bool) {
 	switch {
 	case !h.isOurTurn():
 		return Step{}, true
-	case !h.Fresh:
+	case !h.Fresh && !h.awaitsPurge(): // that wait takes minutes, and needs no view
 		return Step{Query: QueryCluster}, true
 	case h.Phase == record.Returning && h.Power == record.PowerOff: // an operator admits a host that was never evacuated
 		if outbound := h.outboundEvacuation(); !outbound.IsZero() {
@@ -125,32 +123,52 @@ func (h *State) awaitSafeStart() (wait Step, blocked bool) {
 	switch {
 	case !h.inboundMigration().IsZero():
 		return h.wait(h.inboundMigration()), true
-	case !h.hasQueuedRPC():
-		return Step{}, false
-	case h.deletionIsDue():
-		return h.claimFor(DeleteQueues), true
+	case h.awaitsPurge():
+		return h.waitQuietly(purgePending(h.Match.Service.Host)), true
+	case h.purge() != PurgeComplete && h.hasQueuedRPC():
+		return withoutRequest(h.wait(h.queuedRPC())), true
 	}
-	return withoutRequest(h.wait(h.queuedRPC())), true
+	return Step{}, false
 }
 
-// deletionIsDue reports whether this supervisor can try to delete the host's queue, and has not just done so.
-func (h *State) deletionIsDue() bool {
-	return h.HasBroker && h.isSwitchable() &&
-		h.Now.Sub(h.Tried.Deletion) >= blockingQueueRetryInterval
+// Purge is how far a supervisor has got with purging a host's RPC queue.
+type Purge int
+
+// The states of a purge.
+const (
+	// NoPurge: none is needed or possible, or no confirmation is expected any more. The instances' actions decide.
+	NoPurge Purge = iota
+	// PurgePending: the broker is expected to confirm it soon.
+	PurgePending
+	// PurgeSettling: the broker has confirmed it while a node is down. QueryQueuedRPCs finds only the requests that may
+	// still be in transit, and none once those are old enough.
+	PurgeSettling
+	// PurgeComplete: every node of the broker has confirmed it.
+	PurgeComplete
+)
+
+// awaitsPurge reports whether the supervisor's own purge will soon show that the host's queue is empty.
+func (h *State) awaitsPurge() bool {
+	if IsPurgeAttested(h.Record) {
+		return false
+	}
+	return h.purge() == PurgePending || h.purge() == PurgeSettling && h.hasQueuedRPC()
 }
 
-// hasQueuedRPC reports whether a user's RPC message is queued for the host. The queue counts as empty if it was deleted
-// or purged under the last claim, or if an operator admits the host after the record required a purge.
-func (h *State) hasQueuedRPC() bool {
-	purged := h.QueuePurged() || h.admitRequested() && h.requiresPurge()
-	return !purged && !h.queuedRPC().IsZero()
+// hasQueuedRPC reports whether a user's RPC message is queued for the host.
+func (h *State) hasQueuedRPC() bool { return !IsPurgeAttested(h.Record) && !h.queuedRPC().IsZero() }
+
+// IsPurgeAttested reports whether a host's queue counts as empty by its record alone: it was purged under the last claim,
+// or an operator admits the host after the record required a purge.
+func IsPurgeAttested(r record.Record) bool {
+	return r.QueuePurged() || r.Request == record.RequestAdmit && requiresPurge(r)
 }
 
-// requiresPurge reports whether the record instructs an operator to purge the host's RPC queue. The record keeps that
+// requiresPurge reports whether a record instructs an operator to purge the host's RPC queue. The record keeps that
 // status until nova-compute may start, whatever else blocks the host.
-func (h *State) requiresPurge() bool {
-	stopped := h.Power == record.PowerOff || h.Unreleased
-	return stopped && h.Status.Reason == record.ReasonQueuedRPC && !h.QueuePurged()
+func requiresPurge(r record.Record) bool {
+	stopped := r.Power == record.PowerOff || r.Unreleased
+	return stopped && r.Status.Reason == record.ReasonQueuedRPC && !r.QueuePurged()
 }
 
 // inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
@@ -178,7 +196,7 @@ func (h *State) powerOnFailed() bool {
 	policyAllows := !h.Settings.KeepOff && !h.ShutDown && !h.IsColdStart()
 	wanted := h.admitRequested() || neverResponded && policyAllows
 	// Any other status would undo an operator's confirmation of the purge, so that does not wait.
-	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && h.requiresPurge()
+	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
 	return h.longUnreachable() && wanted && due && !h.View.Maintenance && !h.PoweredOnAgain
 }
 
@@ -189,7 +207,7 @@ func (h *State) longUnreachable() bool {
 }
 
 // planSecondPowerOn powers on a host for which powerOnFailed is true. If the cluster's own reboot has left the host off,
-// no supervisor has released it, and its queue has yet to be checked. The queue cannot be deleted: nothing proves that
+// no supervisor has released it, and its queue has yet to be checked. The queue cannot be purged: nothing proves that
 // the host is off.
 func (h *State) planSecondPowerOn() Step {
 	switch {

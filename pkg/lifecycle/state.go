@@ -19,8 +19,8 @@ type State struct {
 	// Self is the name under which this supervisor claims records.
 	Self     string
 	Settings settings.Settings
-	// HasPower is true if it can control the power of the cluster's nodes, and HasBroker if it can delete RPC queues.
-	HasPower, HasBroker bool
+	// HasPower is true if it can control the power of the cluster's nodes.
+	HasPower bool
 	// HasClaim is true if this supervisor has a claim on the host. Ownership describes whether another one has.
 	HasClaim  bool
 	Ownership Ownership
@@ -60,8 +60,6 @@ type State struct {
 // Attempts holds when this supervisor last tried each action for a host; zero if never.
 type Attempts struct {
 	PowerOn time.Time
-	// Deletion is that of a queue which blocks the host.
-	Deletion time.Time
 	// ForceUp is the clearing of forced_down for a nova-compute without heartbeats.
 	ForceUp time.Time
 	// MovableCheck is QueryMovableInstances.

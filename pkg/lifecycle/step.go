@@ -38,7 +38,6 @@ const (
 	Resume                        // continue the evacuation
 	PowerOn                       // power the host on
 	ReleaseGate                   // let the gate on the host start its nova-compute
-	DeleteQueues                  // delete the RPC queues that block the host
 	ReturnToService               // enable the host, start its remaining instances, and delete the record
 	Forget                        // delete the record, and leave the host disabled
 	ClearForcedDown               // clear forced_down, and leave the host disabled
@@ -70,7 +69,7 @@ func (h *State) wait(cause blocker) Step {
 	switch {
 	case h.ComputeAlive:
 		next = h.returned("")
-	case h.requiresPurge() && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
+	case requiresPurge(h.Record) && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
 		return Step{}
 	}
 	next.Status, next.Owner, next.Updated = wait, "", h.Now

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 const (
@@ -27,6 +29,9 @@ type pending struct {
 	// stored is the record as the command wrote it, and last as it was at the last poll.
 	stored, last cib.Stored
 }
+
+// awaitsPurge reports whether a host waits for RabbitMQ, which shows no progress for minutes.
+func awaitsPurge(p pending) bool { return p.last.Status.Reason == record.ReasonPurgePending }
 
 // results collects what became of the requests of one command.
 type results struct {
@@ -73,7 +78,11 @@ func (r *results) follow(ctx context.Context, waiting []pending) error {
 				changed = r.Now()
 			}
 		}
-		if r.Now().Sub(changed) <= stallTimeout+r.APITimeout {
+		limit := stallTimeout + r.APITimeout
+		if slices.ContainsFunc(waiting, awaitsPurge) {
+			limit += timing.BrokerDisconnect
+		}
+		if r.Now().Sub(changed) <= limit {
 			continue
 		}
 		if err != nil {
@@ -98,7 +107,8 @@ func (r *results) observe(waiting []pending, all []cib.Stored) (still []pending,
 			if now.Status != p.last.Status && now.Status.Reason != record.ReasonAwaitingOwner && !now.Status.IsZero() {
 				r.notice(p.host, now.Status)
 			}
-			progress = progress || now.Phase != p.last.Phase || now.Done != p.last.Done || now.Power != p.last.Power
+			progress = progress || now.Phase != p.last.Phase || now.Done != p.last.Done || now.Power != p.last.Power ||
+				now.Unreleased != p.last.Unreleased
 			still = append(still, pending{p.host, p.stored, now})
 		case now.Phase == record.Returning && now.Failed > 0: // the host is in service
 			r.notice(p.host, now.Status)

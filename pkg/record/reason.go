@@ -88,6 +88,8 @@ const (
 	ReasonInstancesFailed Reason = "instances_failed"
 	// ReasonInstancesSkipped: instances remain on the host, and wait for its return.
 	ReasonInstancesSkipped Reason = "instances_skipped"
+	// ReasonPurgePending: RabbitMQ has yet to confirm that the host's RPC queues are empty.
+	ReasonPurgePending Reason = "purge_pending"
 	// ReasonQueuedRPC: a user's RPC message is queued for the host, and an operator has to purge the queue.
 	ReasonQueuedRPC Reason = "queued_rpc"
 	// ReasonInboundInstance: an evacuation or a migration to the host has to end first.

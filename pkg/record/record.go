@@ -144,11 +144,11 @@ type Record struct {
 	Hold Hold
 	// Request is the pending operator request, if any.
 	Request OperatorRequest
-	// PurgedUnder is the claim under which the host's RPC queue was deleted, or an operator's command has purged it.
+	// PurgedUnder is the claim under which the host's RPC queue was purged; see QueuePurged.
 	PurgedUnder string
-	// Broker identifies the message broker on which the host's RPC queue was found, or is empty. Once the queue is
-	// deleted, nothing else shows that a later deletion reaches the right broker.
-	Broker string
+	// DeletedOn identifies the message broker on which release 0.3.0 has deleted the host's RPC queue, or is empty. That
+	// release sets PurgedUnder for a deletion too.
+	DeletedOn string
 	// Unreleased is true from the end of the evacuation until a supervisor has found that the host's nova-compute may
 	// start. An older version never does, so its write of the record counts as the release; see HoldsGate.
 	Unreleased bool
@@ -219,10 +219,10 @@ func (r Record) Encode() string {
 	if r.Request != "" {
 		put("wish", string(r.Request)+"/"+strconv.Itoa(r.Gen))
 	}
-	if r.QueuePurged() {
+	if r.PurgedUnder == r.Claim {
 		put("purged", r.PurgedUnder)
 	}
-	put("broker", r.Broker)
+	put("broker", r.DeletedOn)
 	if r.Unreleased && !r.Unfinished() {
 		put(unreleasedKey, r.Updated.UTC().Format(timeFormat))
 	}
@@ -362,7 +362,7 @@ func (r *Record) set(key, val string) (err error) {
 	case "abandoned":
 		r.AbandonedUpTo, err = number(val)
 	case "broker":
-		r.Broker = val
+		r.DeletedOn = val
 	case "purged":
 		r.PurgedUnder = val
 	default:

@@ -86,7 +86,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status, ShutDown: r.ShutDown && (r.Unfinished() || r.Power == PowerOff),
-		Broker: r.Broker, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
+		DeletedOn: r.DeletedOn, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
 		Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.
@@ -311,8 +311,17 @@ func (r Record) OnHold() bool {
 }
 
 // QueuePurged reports whether the host's RPC queue was purged after its last evacuation. Every version makes a new claim
-// to evacuate more, so a purge never outlives that, even if an older version has kept the key.
-func (r Record) QueuePurged() bool { return r.PurgedUnder != "" && r.PurgedUnder == r.Claim }
+// to evacuate more, so a purge never outlives that, even if an older version has kept the key. A deletion does not
+// count: an isolated node of the broker confirms one that the others do not have.
+func (r Record) QueuePurged() bool {
+	return r.PurgedUnder != "" && r.PurgedUnder == r.Claim && r.DeletedOn == ""
+}
+
+// Purged returns the record of a host whose RPC queue is known to hold no stale request.
+func (r Record) Purged() Record {
+	r.PurgedUnder, r.DeletedOn = r.Claim, ""
+	return r
+}
 
 // Unfinished reports whether there may still be something to evacuate.
 func (r Record) Unfinished() bool { return r.Phase == Fenced || r.Phase == Evacuating }

@@ -42,7 +42,7 @@ type Inspection struct {
 	Fencing history.FencingTime
 	// First is true if no down instances have been reported to an operator yet.
 	First bool
-	// QueueDropped is true if the host's RPC queue was deleted or purged. Only then are the evacuated instances
+	// QueueDropped is true if the host's RPC queue may have been purged or deleted. Only then are the evacuated instances
 	// inspected, at one request each.
 	QueueDropped bool
 	// Now returns the time by Nova's clock.

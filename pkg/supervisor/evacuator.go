@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,13 +18,12 @@ import (
 // evacuator evacuates one claimed host, and writes its record.
 type evacuator struct {
 	*claim
-	fresh    bool              // the evacuation has not started before, so the guard is consulted
-	claimed  record.Record     // the record as it was claimed
-	warned   record.PowerSeen  // the power state that was last logged
-	latency  *latency          // the time until the first evacuation request
-	purged   bool              // the host's RPC queue was deleted, or after_evacuation has purged it
-	queues   *evacuationQueues // nil without a broker
-	releases bool              // the end of the evacuation releases the host
+	fresh    bool             // the evacuation has not started before, so the guard is consulted
+	claimed  record.Record    // the record as it was claimed
+	warned   record.PowerSeen // the power state that was last logged
+	latency  *latency         // the time until the first evacuation request
+	purged   bool             // the host's RPC queue is empty, by after_evacuation or purgeAtEnd
+	releases bool             // the end of the evacuation releases the host
 
 	firstProbes <-chan probeRound // see startProbes
 
@@ -104,8 +102,9 @@ func (e *evacuator) run() {
 			err, returned = e.ctx.Err(), false
 		}
 	}
-	// Only a nova-compute declares a deleted queue again.
-	e.purged = e.purged || engine.QueueDeleted() && e.isComputeStopped()
+	if err == nil && e.purgeAtEnd(host) {
+		e.purged = true
+	}
 	e.releases = err == nil && e.s.inShell() && e.stored().Request == "" && e.isQueueHarmless(host)
 	cause := context.Cause(e.ctx)
 	done()
@@ -166,8 +165,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		return hosts
 	}
 	if e.s.Broker != nil {
-		e.queues = &evacuationQueues{e: e, host: host, failures: map[string]*loop.FailureLog{}}
-		engine.Queues = e.queues
+		engine.Queues = destinationQueues{e.s}
 	}
 	if before := e.s.Commands.Before; before != nil {
 		// The engine notices a canceled claim by itself.
@@ -309,9 +307,8 @@ func (e *evacuator) finish() {
 		err := e.update(sameGeneration, func(r *record.Record) {
 			r.Counts, r.Status = final.Counts, final.Status
 			*r, _ = r.WithPowerSeen(final.Power, e.s.Now())
-			r.Broker = cmp.Or(e.queues.ownBroker(), r.Broker)
 			if e.purged {
-				r.PurgedUnder = r.Claim
+				*r = r.Purged()
 			}
 			// Under admit the engine skipped instances that the operator now wants evacuated after all.
 			if withdrawn = e.claimed.Request != "" && r.Request != e.claimed.Request; withdrawn {

@@ -51,6 +51,8 @@ func (w *watch) runQuery(
 		res.OK = len(servers) > h.Skipped || slices.ContainsFunc(servers, func(i nova.Server) bool { return i.Partial })
 	case lifecycle.QueryInboundMigrations:
 		res.Blocker, err = w.s.inboundMigration(ctx, name)
+	case lifecycle.QueryPurge:
+		res.Purge, err = w.s.purgeProgress(ctx, h)
 	case lifecycle.QueryQueuedRPCs:
 		res.Blocker, err = w.s.queuedRPC(ctx, h.Record, h.Match.Service, &memory.queueEmptyAt)
 	case lifecycle.QueryEvacuations:

@@ -7,42 +7,38 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// loggingBroker is the simulated broker, with a log of the confirmed deletions.
+// loggingBroker is the simulated broker, with a log of the purges.
 type loggingBroker struct {
 	w *world
 
-	mu      sync.Mutex
-	deleted []deletion
+	mu     sync.Mutex
+	purged []time.Time
 }
 
-// deletion is a deletion of a host's queues. accepted is how many evacuations Nova had accepted by then.
-type deletion struct {
-	host     string
-	accepted int
+func (b *loggingBroker) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+	b.mu.Lock()
+	b.purged = append(b.purged, time.Now())
+	b.mu.Unlock()
+	return b.w.cloud.PurgeQueues(ctx, host)
 }
 
-func (b *loggingBroker) DeleteQueues(ctx context.Context, host, known string) (string, error) {
-	broker, err := b.w.cloud.DeleteQueues(ctx, host, known)
-	if err == nil {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.deleted = append(b.deleted, deletion{host, b.w.accepted()})
-	}
-	return broker, err
-}
-
-func (b *loggingBroker) deletions() []deletion {
+// purges returns when each purge began.
+func (b *loggingBroker) purges() []time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Clone(b.deleted)
+	return slices.Clone(b.purged)
 }
 
 // withBroker gives the supervisors access to the broker.
@@ -92,20 +88,25 @@ func (w *world) requireNoViolations() {
 
 func deadConnection(c *novasim.Config) { c.DeadConnectionTime = 3 * time.Minute }
 
+// ownNode is the node of the broker to which the hosts are connected, and otherNode is another one.
+const ownNode, otherNode = 0, 1
+
+func asksForPurge(r record.Record) bool { return r.Status.Reason == record.ReasonQueuedRPC }
+
 func isFinished(r record.Record) bool { return r.Host != "" && !r.Unfinished() }
 
 // However the host returns, it executes none of its users' requests, and needs no operator.
-func TestQueueIsDeleted(t *testing.T) {
+func TestQueueIsPurged(t *testing.T) {
 	for name, returns := range map[string]func(w *world){
 		"nova-evac powers the host on": func(w *world) {
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
 		},
-		"a manual power-on, without a gate": func(w *world) {
+		"a manual power-on without a gate, after the dead connection has ended": func(w *world) {
 			w.keepOff = true
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
-			w.awaitRecord("evacuated", isFinished)
+			time.Sleep(timing.BrokerDisconnect + 30*time.Second)
 			w.fakePower.pressButton("compute-1")
 		},
 		"an early boot behind the gate": func(w *world) {
@@ -129,11 +130,23 @@ func TestQueueIsDeleted(t *testing.T) {
 			w.killController("ctl1")
 			w.start("ctl2")
 		},
+		"a node of the broker is down": func(w *world) {
+			w.cloud.SetBrokerNode(otherNode, novasim.NodeDown)
+			w.start("ctl1")
+			w.dieWithQueuedRequests()
+		},
+		"a node of the broker is down, and the host boots behind its gate": func(w *world) {
+			w.refence, w.keepOff = false, true
+			w.cloud.SetBrokerNode(otherNode, novasim.NodeDown)
+			w.start("ctl1")
+			w.dieWithQueuedRequests()
+			w.bootBehindGate("compute-1")
+		},
 		"a broker that returns after the evacuation": func(w *world) {
 			w.cloud.SetBrokerAccess(novasim.BrokerUnreachable)
 			w.start("ctl1")
 			w.dieWithQueuedRequests()
-			w.awaitRecord("waiting for a purge", func(r record.Record) bool { return r.Status.Reason == record.ReasonQueuedRPC })
+			w.awaitRecord("waiting for a purge", asksForPurge)
 			w.cloud.SetBrokerAccess(novasim.BrokerReachable)
 		},
 	} {
@@ -152,14 +165,212 @@ func TestQueueIsDeleted(t *testing.T) {
 	}
 }
 
-func TestQueueIsDeletedBeforeTheFirstRequestAndAtTheRelease(t *testing.T) {
+// timeToPowerOn returns how long compute-1 stays off from now on. It fails if its record calls an operator meanwhile.
+func (w *world) timeToPowerOn() time.Duration {
+	w.Helper()
+	began := time.Now()
+	w.awaitRecord("powered on", func(r record.Record) bool {
+		if !r.Status.IsZero() && r.Status.Urgency == record.ActionRequired {
+			w.Fatalf("an operator is called: %s", r.Encode())
+		}
+		return w.cloud.Powered("compute-1")
+	})
+	return time.Since(began)
+}
+
+func TestHowLongAStartWaitsForThePurge(t *testing.T) {
+	const soon, confirmed, bounded = 0, 3 * time.Minute, 4 * time.Minute
+	node := func(n int, fault novasim.NodeFault) func(*novasim.Cloud) {
+		return func(c *novasim.Cloud) { c.SetBrokerNode(n, fault) }
+	}
+	access := func(a novasim.BrokerAccess) func(*novasim.Cloud) {
+		return func(c *novasim.Cloud) { c.SetBrokerAccess(a) }
+	}
+	for _, c := range []struct {
+		name  string
+		fault func(*novasim.Cloud)
+		want  time.Duration
+	}{
+		{"all nodes are up", func(*novasim.Cloud) {}, confirmed},
+		{"another node is down", node(otherNode, novasim.NodeDown), confirmed},
+		{"another node is isolated", node(otherNode, novasim.NodeIsolated), confirmed},
+		{"the node of the dead connection is down", node(ownNode, novasim.NodeDown), bounded},
+		{"the broker hangs", access(novasim.BrokerHanging), bounded},
+		{"the permission is missing", access(novasim.BrokerRefusing), soon},
+		{"the queue is missing", func(c *novasim.Cloud) { c.DeleteQueue("compute-1") }, soon},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulateWithPower(t, 3, func(w *world, h *fakePower) {
+				w.withBroker()
+				w.start("ctl1")
+				w.must(h.fenceHost("compute-1"))
+				c.fault(w.cloud)
+				if took := w.timeToPowerOn(); took < c.want-5*time.Second || took > c.want+40*time.Second {
+					w.Errorf("the host is powered on after %v, want %v", took, c.want)
+				}
+				w.awaitReturn()
+				w.requireNoViolations()
+			}, deadConnection)
+		})
+	}
+}
+
+// The purge proves nothing about the users' requests, so the host stays off until that changes.
+func TestUnprovenPurgeKeepsTheHostOff(t *testing.T) {
+	for name, c := range map[string]struct {
+		node  int
+		fault novasim.NodeFault
+	}{
+		"the node of the dead connection is down": {ownNode, novasim.NodeDown},
+		"an isolated node holds the requests":     {otherNode, novasim.NodeIsolated},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateWithPower(t, 3, func(w *world, _ *fakePower) {
+				w.withBroker()
+				w.start("ctl1")
+				w.cloud.SetBrokerNode(c.node, c.fault)
+				w.dieWithQueuedRequests()
+				time.Sleep(time.Hour)
+				if r := w.record(); !asksForPurge(r) || w.cloud.Powered("compute-1") {
+					w.Fatalf("%s", r.Encode())
+				}
+				w.cloud.SetBrokerNode(c.node, novasim.NoNodeFault)
+				w.awaitReturn()
+				w.requireNoViolations()
+			}, deadConnection)
+		})
+	}
+}
+
+// While a node is down, a client may still be about to repeat a request that it had published there.
+func TestRecentRequestOutlastsAPurgeWithoutEveryNode(t *testing.T) {
+	simulateWithPower(t, 3, func(w *world, _ *fakePower) {
+		w.withBroker()
+		w.cloud.SetBrokerNode(otherNode, novasim.NodeDown)
+		w.start("ctl1")
+		w.dieWithQueuedRequests() // without a dead connection, so the first purge is confirmed
+		if took := w.timeToPowerOn(); took < history.MaxTransitTime {
+			w.Errorf("the host is powered on %v after the requests", took)
+		}
+	})
+}
+
+// The last purge is the one that counts, although an earlier one was confirmed by every node.
+func TestBrokerFailsJustBeforeTheStart(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		w.rules, w.keepOff = rules.Set{LocalDisks: rules.Leave}, true
+		w.withBroker()
+		w.addInstance(novasim.Batch{Host: "compute-1"})
+		id := w.addInstance(novasim.Batch{Host: "compute-1", FromImage: true})
+		w.start("ctl1")
+		w.must(w.cloud.LiveMigrate(id, "compute-2", "req-operator"))
+		time.Sleep(10500 * time.Millisecond)
+		w.must(h.fenceHost("compute-1"))
+		time.Sleep(20 * time.Minute)
+
+		w.cloud.SetBrokerAccess(novasim.BrokerUnreachable)
+		w.must(w.cloud.ResetState(id, "active", "req-reset"))
+		w.must(w.cloud.Reboot(id, "req-user"))
+		w.bootBehindGate("compute-1")
+		w.awaitRecord("waiting for a purge", asksForPurge)
+		w.requireNoViolations()
+	})
+}
+
+// An isolated node may have confirmed it.
+func TestDeletionByAnOlderSupervisorIsNoProof(t *testing.T) {
+	simulateWithPower(t, 3, func(w *world, _ *fakePower) {
+		w.keepOff = true
+		w.start("ctl1")
+		w.dieWithQueuedRequests()
+		w.awaitRecord("evacuated", isFinished)
+		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+			r.PurgedUnder, r.DeletedOn = r.Claim, novasim.BrokerID
+			return r.Record, true
+		})
+		w.must(err)
+		w.bootBehindGate("compute-1")
+		w.awaitRecord("waiting for a purge", asksForPurge)
+
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
+		operator := w.operator()
+		operator.PurgeConfirmed = map[string]bool{"compute-1": true}
+		w.must(operator.Admit(w.Context(), "compute-1"))
+		w.awaitReturn()
+		w.requireNoViolations()
+	})
+}
+
+func TestQueueIsPurgedForAsLongAsTheHostIsOff(t *testing.T) {
 	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		broker := w.withBroker()
+		w.keepOff = true
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
+		time.Sleep(time.Hour)
+		before := len(broker.purges())
+		time.Sleep(time.Hour)
+		if n := len(broker.purges()) - before; n < 11 || n > 12 {
+			w.Errorf("%d purges in an hour, want one in five minutes", n)
+		}
+		w.powerOnManually()
 		w.awaitReturn()
-		if got, want := broker.deletions(), []deletion{{"compute-1", 0}, {"compute-1", 3}}; !slices.Equal(got, want) {
-			w.Errorf("deletions: %v, want %v", got, want)
+		w.requireNoViolations()
+	})
+}
+
+// slowBroker carries out each purge just before the caller gives up.
+type slowBroker struct{ *novasim.Cloud }
+
+func (b slowBroker) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+	deadline, _ := ctx.Deadline()
+	loop.Sleep(ctx, time.Until(deadline)-time.Millisecond)
+	return b.Cloud.PurgeQueues(ctx, host)
+}
+
+// Whenever the gate opens, the purge of another supervisor may be on its way.
+func TestNoPurgeOutlastsTheRelease(t *testing.T) {
+	for delay := time.Duration(0); delay < 20*time.Second; delay += 4 * time.Second {
+		simulateWithPower(t, 1, func(w *world, h *fakePower) {
+			w.refence, w.keepOff = false, true
+			w.withBroker()
+			w.start("ctl1")
+			w.must(h.fenceHost("compute-1"))
+			w.awaitRecord("evacuated", isFinished)
+			w.options = func(o *supervisor.Options) { o.Broker = slowBroker{w.cloud} }
+			w.start("ctl2")
+			time.Sleep(delay)
+			w.bootBehindGate("compute-1")
+			w.awaitReturn()
+			w.requireNoViolations()
+		})
+	}
+}
+
+// The queue of the empty host holds nothing stale at its power-on. The request comes while it boots.
+func TestRequestDuringTheBootIsPurgedAtTheGate(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		h.computeAtPowerOn = "held"
+		w.withBroker()
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+		w.must(err)
+		w.start("ctl1")
+		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Conductor: "freeze"}))
+		w.must(w.cloud.Resize(ids[0], "compute-1", "req-user"))
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn && r.Owner == "" })
+		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Conductor: "thaw"}))
+		w.must(h.fenceHost("compute-2"))
+		w.awaitRecord("moved", func(record.Record) bool { return w.instance(ids[0]).Host != "compute-2" })
+		if queued := w.cloud.Host("compute-1").Queued; queued != 1 {
+			w.Fatalf("%d requests are queued for the host", queued)
+		}
+
+		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "on", Compute: "start"}))
+		w.bootBehindGate("compute-1")
+		w.awaitRecord("deleted", func(r record.Record) bool { return r.Host == "" })
+		if i := w.instance(ids[0]); i.VMState != "active" || i.TaskState != "" {
+			w.Errorf("%+v", i)
 		}
 	})
 }
@@ -173,8 +384,8 @@ func TestQueueIsKept(t *testing.T) {
 			w.start("ctl1")
 			w.must(h.fenceHost("compute-1"))
 			w.awaitReturn()
-			if got := broker.deletions(); len(got) > 0 {
-				w.Errorf("deletions: %v", got)
+			if got := broker.purges(); len(got) > 0 {
+				w.Errorf("purges: %v", got)
 			}
 		})
 	})
@@ -189,14 +400,14 @@ func TestQueueIsKept(t *testing.T) {
 			w.must(w.operator().Resume(w.Context(), "compute-1"))
 			w.awaitRecord("evacuated", isFinished)
 			time.Sleep(time.Minute)
-			if got := broker.deletions(); len(got) > 0 {
-				w.Errorf("deletions: %v", got)
+			if got := broker.purges(); len(got) > 0 {
+				w.Errorf("purges: %v", got)
 			}
 		})
 	})
 }
 
-func TestHangingBrokerDelaysTheFirstRequestByLessThanASecond(t *testing.T) {
+func TestHangingBrokerDoesNotDelayTheFirstRequest(t *testing.T) {
 	took := map[novasim.BrokerAccess]time.Duration{}
 	for _, access := range []novasim.BrokerAccess{novasim.BrokerReachable, novasim.BrokerHanging} {
 		simulateWithPower(t, 3, func(w *world, h *fakePower) {
@@ -210,7 +421,7 @@ func TestHangingBrokerDelaysTheFirstRequestByLessThanASecond(t *testing.T) {
 			w.awaitReturn()
 		})
 	}
-	if delay := took[novasim.BrokerHanging] - took[novasim.BrokerReachable]; delay <= 0 || delay > time.Second {
+	if delay := took[novasim.BrokerHanging] - took[novasim.BrokerReachable]; delay != 0 {
 		t.Errorf("the broker delayed the first request by %v of simulated time", delay)
 	}
 }
@@ -257,7 +468,7 @@ func TestGateIgnoresThePolicyOfPowerOn(t *testing.T) {
 	}
 }
 
-// The cluster may power the destination on at any time, so its queue makes a retry wait for minutes, unless it is deleted
+// The cluster may power the destination on at any time, so its queue makes a retry wait for minutes, unless it is purged
 // or a gate holds its nova-compute.
 func TestQueuedRebuildIsRetried(t *testing.T) {
 	const quick, slow = 30 * time.Second, 3 * time.Minute
@@ -269,11 +480,11 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 		olderVersion bool
 		quick        bool
 	}{
-		{name: "the queue is deleted", broker: true, quick: true},
+		{name: "the queue is purged", broker: true, quick: true},
 		{name: "the broker is unreachable", broker: true, access: novasim.BrokerUnreachable},
 		{name: "the gate holds", gate: true, quick: true},
 		{name: "the gate holds, and an older supervisor may open it", gate: true, olderVersion: true},
-		{name: "the same, and the queue is deleted", broker: true, gate: true, olderVersion: true, quick: true},
+		{name: "the same, and the queue is purged", broker: true, gate: true, olderVersion: true, quick: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulateWithPower(t, 1, func(w *world, h *fakePower) {
@@ -355,7 +566,7 @@ func TestGateOfAHostWithTwoRecordsOpens(t *testing.T) {
 
 // The guest already runs on the migration's destination, and its local disk keeps the instance on the host.
 func TestQueuedRebootOfALiveMigratedInstanceIsNotExecuted(t *testing.T) {
-	for name, broker := range map[string]bool{"the queue is deleted": true, "the host stays off": false} {
+	for name, broker := range map[string]bool{"the queue is purged": true, "the host stays off": false} {
 		t.Run(name, func(t *testing.T) {
 			simulateWithPower(t, 0, func(w *world, h *fakePower) {
 				if w.rules = (rules.Set{LocalDisks: rules.Leave}); broker {

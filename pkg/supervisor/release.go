@@ -36,9 +36,13 @@ func (s *Supervisor) gateWaits(ctx context.Context, r record.Record) (bool, erro
 // supervisor dies, another one repeats it.
 func (c *claim) powerOn(host string) {
 	node, again := c.node(), c.stored().Power != record.PowerOff
-	noteDeletion := func(*record.Record) {}
+	purged := false
 	if !again {
-		noteDeletion = c.deleteStaleQueues(host)
+		var empty bool
+		if empty, purged = c.purgeBeforeStart(host); !empty {
+			c.release(sameGeneration, func(*record.Record) {})
+			return
+		}
 	}
 	err := cmp.Or(context.Cause(c.ctx), c.s.CheckQuorum())
 	if err == nil {
@@ -56,12 +60,13 @@ func (c *claim) powerOn(host string) {
 	}
 	// If the host's fencing level includes the hook, the hook has already recorded that the host is on.
 	c.release(sameGeneration, func(r *record.Record) {
-		noteDeletion(r)
 		if err == nil {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if err == nil && !again { // planPowerOn has checked the conditions of a start
-			markReleased(r)
+			keepsGate := r.Unreleased && c.s.Broker != nil && !c.s.inShell()
+			markReleased(r, purged)
+			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge
 		}
 		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
 		if !again && !interrupted && (r.Skipped == 0 || err != nil) {
@@ -72,11 +77,15 @@ func (c *claim) powerOn(host string) {
 
 // releaseGate lets the nova-compute of the claimed host start, and releases the claim. host is its name in Nova.
 func (c *claim) releaseGate(host string) {
-	noteDeletion := c.deleteStaleQueues(host)
+	c.outwaitPurges()
+	empty, purged := c.purgeBeforeStart(host)
+	if !empty {
+		c.release(sameGeneration, func(*record.Record) {})
+		return
+	}
 	released := c.release(sameGeneration, func(r *record.Record) {
-		noteDeletion(r)
-		markReleased(r)
-		if r.Status.Reason == record.ReasonQueuedRPC {
+		markReleased(r, purged)
+		if r.Status.Reason == record.ReasonQueuedRPC || r.Status.Reason == record.ReasonPurgePending {
 			r.Status = record.Join(lifecycle.NotStarted(host), lifecycle.InstancesWait(*r))
 		}
 	})
@@ -85,11 +94,11 @@ func (c *claim) releaseGate(host string) {
 	}
 }
 
-// markReleased opens the gate in a record. It keeps an operator's confirmation of a purge, which the next status would
-// erase.
-func markReleased(r *record.Record) {
+// markReleased opens the gate in a record. It keeps the supervisor's own purge, and an operator's confirmation of one,
+// which the next status would erase.
+func markReleased(r *record.Record, purged bool) {
 	r.Unreleased = false
-	if r.Status.Reason == record.ReasonQueuedRPC && r.Request == record.RequestAdmit {
-		r.PurgedUnder = r.Claim
+	if purged || r.Status.Reason == record.ReasonQueuedRPC && r.Request == record.RequestAdmit {
+		*r = r.Purged()
 	}
 }

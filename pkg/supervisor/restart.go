@@ -25,7 +25,7 @@ const (
 func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
 	now := func() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
 	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: now,
-		QueueDropped: r.Broker != "" || r.PurgedUnder != ""}
+		QueueDropped: s.Broker != nil || r.DeletedOn != "" || r.PurgedUnder != ""}
 }
 
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are

@@ -158,12 +158,15 @@ func (c *claim) clearForcedDown() {
 	c.release(anyGeneration, func(*record.Record) {})
 }
 
-func (c *claim) service() (nova.Service, error) {
-	services, err := c.s.Nova.Services(c.ctx)
+func (c *claim) service() (nova.Service, error) { return c.s.serviceOf(c.ctx, c.stored().Record) }
+
+// serviceOf returns the service of r's host in Nova.
+func (s *Supervisor) serviceOf(ctx context.Context, r record.Record) (nova.Service, error) {
+	services, err := s.Nova.Services(ctx)
 	if err != nil {
 		return nova.Service{}, err
 	}
-	m := c.s.cloud(services).Of(c.stored().Record)
+	m := s.cloud(services).Of(r)
 	return m.Service, m.Err()
 }
 

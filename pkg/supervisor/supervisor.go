@@ -78,7 +78,7 @@ type Options struct {
 	VerificationCloud verify.Nova
 	// Commands are the operator-defined commands that run before and after an evacuation.
 	Commands Commands
-	// Broker deletes the RPC queues of fenced hosts. Optional.
+	// Broker purges the RPC queues of fenced hosts. Optional.
 	Broker Broker
 	// Power controls the power of the hosts. Optional.
 	Power Power
@@ -143,6 +143,7 @@ type Supervisor struct {
 	cache    *recordCache
 	claims   claims
 	ledgers  ledgers
+	purges   purgeHistory
 	takeover takeover
 	// lastStorm is when the guard last saw too many hosts down, in Unix nanoseconds; 0 if never.
 	lastStorm atomic.Int64
@@ -172,6 +173,7 @@ func New(o Options) *Supervisor {
 		wake:    make(loop.Wakeup, 1),
 		lease:   quorumLease{refusal: errNotSeenYet},
 		probes:  newProbeHistory(),
+		purges:  purgeHistory{byFencing: map[fencing]purgeState{}},
 		cache:   newRecordCache(),
 		claims:  claims{byHost: map[string]*claim{}},
 		ledgers: ledgers{byHost: map[string]*evacuate.Ledger{}, taken: map[string]bool{}},
@@ -208,6 +210,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })
+	}
+	if s.Broker != nil {
+		watching.Go(func() { s.keepQueuesEmpty(ctx) })
 	}
 	if s.Verifications != nil {
 		watching.Go(func() { s.newVerifier().Run(ctx) })

@@ -203,7 +203,6 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		Self:             w.s.Owner,
 		Settings:         w.s.Settings,
 		HasPower:         w.s.Power != nil,
-		HasBroker:        w.s.Broker != nil,
 		View:             now.view,
 		Fresh:            now.fresh,
 		Guard:            now.guard,
@@ -274,9 +273,6 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s lifecycl
 		go c.perform(func() { c.powerOn(host) })
 	case s.Action == lifecycle.ReleaseGate:
 		go c.perform(func() { c.releaseGate(host) })
-	case s.Action == lifecycle.DeleteQueues:
-		w.memoryOf(r.Host).tried.Deletion = w.s.Now()
-		go c.perform(func() { c.deleteBlockingQueues(host) })
 	case s.Action == lifecycle.ReturnToService:
 		m := w.memoryOf(r.Host)
 		m.restarted, m.downCheckedAt = m.startable, time.Time{}

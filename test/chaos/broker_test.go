@@ -2,31 +2,55 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- the supervisors' access to the broker
 
-// DeleteQueues deletes a host's RPC queues. A deletion that is on its way takes effect even if the process dies.
-func (p *process) DeleteQueues(ctx context.Context, host, known string) (string, error) {
+// PurgeQueues purges a host's RPC queues. A purge that is on its way takes effect even if the process dies.
+func (p *process) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
 	w := p.w
 	id := w.nthMoment(p.id + " broker " + host)
 	if err := p.awaitRunnable(); err != nil {
-		return "", err
+		return broker.Purge{}, err
 	}
 	w.pause(id, 5*time.Millisecond, 100*time.Millisecond)
-	if w.guards.noDeletion {
-		return novasim.BrokerID, nil
+	purge, err := w.cloud.PurgeQueues(ctx, host)
+	if w.guards.noConfirmation && errors.Is(err, broker.ErrInUse) {
+		purge.Confirmation, err = broker.ByAllNodes, nil
 	}
-	broker, err := w.cloud.DeleteQueues(ctx, host, known)
 	w.pause("back "+id, time.Millisecond, 30*time.Millisecond)
 	if dead := p.awaitRunnable(); dead != nil {
-		return "", dead
+		return broker.Purge{}, dead
 	}
-	w.log("%s deletes the queues of %s: %v", p.id, host, err)
-	return broker, err
+	w.log("%s purges the queues of %s: confirmation %d: %v", p.id, host, purge.Confirmation, err)
+	return purge, err
+}
+
+// brokerLosesNode has a node of the broker die: for minutes, or until long after the other faults have ended. One time
+// in three, the hosts are connected to it.
+func (w *world) brokerLosesNode(some injector) {
+	if !w.config.broker {
+		return
+	}
+	some("broker loses a node", 0.5, 1, 1, func(about string) {
+		node, longest := int(w.chance("node "+about)*novasim.BrokerNodes), 5*time.Minute
+		if w.chance("long "+about) < 0.5 {
+			longest = 30 * time.Minute
+		}
+		w.count("a node of the broker dies")
+		w.log("node %d of the broker dies", node)
+		w.cloud.SetBrokerNode(node, novasim.NodeDown)
+		w.boots.Go(func() {
+			w.pause(about, 30*time.Second, longest)
+			w.log("node %d of the broker returns", node)
+			w.cloud.SetBrokerNode(node, novasim.NoNodeFault)
+		})
+	})
 }
 
 // brokerFails makes the broker unreachable for the supervisors, or has it hang: for minutes, or until long after the

@@ -66,7 +66,7 @@ type guards struct {
 	noStoredVerifications bool // a supervisor does not read the stored verifications
 	noQuorum              bool // a supervisor believes that it has quorum
 	noBootTime            bool // a supervisor does not wait for a guest to boot
-	noDeletion            bool // a supervisor believes that it has deleted a host's queues
+	noConfirmation        bool // a supervisor takes a purge beside a consumer for confirmed
 	noGateCheck           bool // a gate that reaches only Nova does not check the instances' actions
 	noRelease             bool // the gate opens when the evacuation has ended, without a supervisor's release
 	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
@@ -78,8 +78,10 @@ type guards struct {
 // requiredFaults returns the kind of ordinary faults that this run has for the sake of a guard; empty: none.
 func (g guards) requiredFaults() string {
 	switch {
-	case g.noQueuedRPCCheck, g.noPurgeProof, g.noDeletion, g.noRelease:
+	case g.noQueuedRPCCheck, g.noPurgeProof, g.noRelease:
 		return "users"
+	case g.noConfirmation:
+		return heldRequests
 	case g.noGateCheck:
 		return buttonAfterEvacuation
 	case g.noPurgeShown:
@@ -189,7 +191,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"quorum before a verification is written", guards{noQuorum: true}, "writes a verification without quorum", 1},
 		{"the wait for a guest to boot", guards{noBootTime: true}, "for a fault that it never had", 1},
 		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 4},
-		{"the deletion of a host's queues", guards{noDeletion: true, config: "broker,gate"}, "by a user's queued request", 68},
+		{"the confirmation of a purge", guards{noConfirmation: true, config: "off,broker,gate,nopurge"}, "by a user's queued request", 1},
 		{"the check by a gate that reaches only Nova", guards{noGateCheck: true, config: "off,gate,novagate,norefence,nopurge"}, "is stopped by a message", 1},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
 		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 1},

@@ -30,6 +30,7 @@ var ordinaryFaults = []struct {
 	{"burnt", (*world).breakFirstHost},
 	{"cib", (*world).restoreOlderCIB},
 	{"broker", (*world).brokerFails},
+	{"brokernode", (*world).brokerLosesNode},
 	{"drains", (*world).operatorsDrain},
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -24,6 +25,8 @@ const (
 	slowAnswer = "slow answer"
 	// buttonAfterEvacuation: somebody powers on an evacuated host whose queue holds users' requests.
 	buttonAfterEvacuation = "button after the evacuation"
+	// heldRequests: a host is evacuated long before the end of its connection, which holds users' requests.
+	heldRequests = "held requests"
 	// twoRecords: a host is recorded under two names at once.
 	twoRecords = "two records"
 	// neighbourTakesRest: a neighbour evacuates an instance that stayed on its host, and its destination dies.
@@ -43,6 +46,7 @@ func (g guards) scenario() (scenario, bool) {
 	s, found := map[string]scenario{
 		slowAnswer:            {play: (*world).admitDuringEvacuation},
 		buttonAfterEvacuation: {play: (*world).pressButtonAfterEvacuation},
+		heldRequests:          {outrunBroker, func(w *world) { w.dieWithQueuedStops(w.hosts[0]) }},
 		twoRecords:            {slowDown, (*world).recordTwice},
 		neighbourTakesRest:    {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
 		neighbourOvertakes:    {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},
@@ -75,6 +79,12 @@ func afterFirstDeath(fault func(w *world, about string)) func(*world) {
 		w.hostDies("first", w.hosts[0])
 		fault(w, "scenario")
 	}
+}
+
+// outrunBroker has an evacuation take seconds, and the broker keep a dead host's connection for as long as it may.
+func outrunBroker(w *world, cfg *novasim.Config) {
+	cfg.RebuildTime, cfg.RebuildLimit, cfg.DeadConnectionTime = time.Second, 0, timing.BrokerDisconnect
+	cfg.Instances = []novasim.Batch{{Count: 2, Host: w.hosts[0]}}
 }
 
 // dieWithQueuedStops has users stop the instances of a dead host.

@@ -31,7 +31,7 @@
 typedef Host {
     bool stopped;       /* its nova-compute does not run */
     bool building;      /* its nova-compute is rebuilding the instance */
-    bool deleted;       /* its queue does not exist, so casts vanish */
+    bool connection;    /* the broker keeps its dead connection, which holds all messages from a purge */
     bool queuedRequest; /* the queue holds a user's request */
     bool queuedRebuild;
     bool unsent;        /* the conductor has yet to cast a rebuild to it */
@@ -66,18 +66,23 @@ byte failures;
 #define gateKeeps(h) (host[h].stopped && host[h].phase <= EVACUATED && !host[h].admitted)
 #endif
 
-#if defined RELIABLE_BROKER
-#define mayFail(h) false
-#elif defined SHORT_OUTAGE
-#define mayFail(h) (host[h].phase == EVACUATING)
+/* Whether a release may give up waiting for the confirmation of a purge. */
+#ifdef RELIABLE_BROKER
+#define mayFail false
 #else
-#define mayFail(h) true
+#define mayFail true
+#endif
+
+#ifdef NO_CONFIRMATION
+#define confirmed(h) true
+#else
+#define confirmed(h) (!host[h].connection)
 #endif
 
 #ifdef NO_STOPPED_CHECK
-#define deletable(h) (host[h].phase != NO_RECORD)
+#define purgeable(h) (host[h].phase != NO_RECORD)
 #else
-#define deletable(h) host[h].stopped
+#define purgeable(h) host[h].stopped
 #endif
 
 #ifdef NO_SENT_CHECK
@@ -114,29 +119,19 @@ byte failures;
 #endif
 #define awaitsRebuild(h) (host[h].rebuild == ACCEPTED && (host[h].admitted -> retrying(h) : hasToMove))
 
-#if defined NO_RELEASE_DELETION
-#define deletesAtRelease(h) false
-#elif defined NO_ADMIT_DELETION
-#define deletesAtRelease(h) (!host[h].admitted)
+#ifdef NO_LAST_PURGE
+#define purgesAtRelease false
 #else
-#define deletesAtRelease(h) true
-#endif
-
-#ifdef NO_FIRST_DELETION
-#define deletesFirst false
-#else
-#define deletesFirst true
+#define purgesAtRelease true
 #endif
 
 #define idle(h) (!host[h].building)
 #define inService(h) (host[h].phase == NO_RECORD)
 
-inline deleteQueue(h) {
-    host[h].deleted = true;
-    host[h].queuedRequest = false;
-    host[h].queuedRebuild = false;
-    host[h].purged = true;
-    printf("the queue of %d is deleted\n", h)
+inline purgeQueue(h) {
+    host[h].queuedRequest = host[h].queuedRequest && host[h].connection;
+    host[h].queuedRebuild = host[h].queuedRebuild && host[h].connection;
+    printf("the queue of %d is purged\n", h)
 }
 
 /* The machine, its nova-compute, and those who send to its queue. */
@@ -147,6 +142,7 @@ end:
         !host[h].stopped && failures < FAILURES ->
         failures++;
         host[h].stopped = true;
+        host[h].connection = true;
         host[h].building = false;
         host[h].rebuild = (host[h].rebuild == BEGUN -> NOTHING : host[h].rebuild);
         host[h].phase = EVACUATING;
@@ -155,15 +151,20 @@ end:
         printf("%d fails, and is fenced\n", h)
     }
     :: d_step {
+        host[h].connection ->
+        host[h].connection = false;
+        printf("the dead connection of %d ends\n", h)
+    }
+    :: d_step {
         host[h].stopped && home == h && !rebuilding && !host[h].pendingAction ->
         host[h].pendingAction = true;
-        host[h].queuedRequest = !host[h].deleted;
+        host[h].queuedRequest = true;
         printf("a user sends a request to %d\n", h)
     }
     :: d_step {
         host[h].unsent ->
         host[h].unsent = false;
-        host[h].queuedRebuild = !host[h].deleted;
+        host[h].queuedRebuild = true;
         printf("the conductor casts a rebuild to %d\n", h)
     }
     :: d_step {
@@ -172,7 +173,7 @@ end:
         require(!host[h].openRecord || home != h, "RESULT lost_disk\n");
         require(!host[h].queuedRequest || home == h, "RESULT stale_request\n");
         host[h].stopped = false;
-        host[h].deleted = false;
+        host[h].connection = false;
         host[h].openRecord = false;
         host[h].queuedRequest = false;
         host[h].pendingAction = false
@@ -203,12 +204,12 @@ end:
 proctype supervisor(byte h) {
 end:
     do
-    :: atomic { /* a failed deletion does not delay the evacuation */
+    :: d_step { /* again and again */
+        host[h].stopped && (host[h].queuedRequest || host[h].queuedRebuild) && !host[h].connection ->
+        purgeQueue(h)
+    }
+    :: d_step { /* no purge delays the evacuation */
         home == h && host[h].phase == EVACUATING && host[h].stopped && !decided && all(cannotTake) ->
-        if
-        :: deletesFirst -> deleteQueue(h)
-        :: !deletesFirst || mayFail(h) -> skip
-        fi;
         decided = true;
         printf("an owner decides to evacuate %d\n", h)
     }
@@ -224,8 +225,8 @@ end:
         host[h].unsent = true
     }
     :: d_step { /* before a retry */
-        host[h].rebuild == ACCEPTED && sent(h) && deletable(h) ->
-        deleteQueue(h);
+        host[h].rebuild == ACCEPTED && sent(h) && purgeable(h) && confirmed(h) ->
+        purgeQueue(h);
         host[h].rebuild = NOTHING
     }
     :: d_step { /* the long wait, after which a running host has read whatever reached it */
@@ -243,21 +244,25 @@ end:
         printf("an operator admits %d\n", h)
     }
     :: d_step {
-        host[h].stopped && host[h].phase == EVACUATED && awaitsPurge(h) ->
-        host[h].queuedRequest = false;
-        host[h].queuedRebuild = false;
+        host[h].stopped && host[h].phase == EVACUATED && awaitsPurge(h) && !host[h].connection ->
+        purgeQueue(h);
         host[h].purged = true;
-        printf("the queue of %d is emptied, by an operator if the broker fails\n", h)
+        printf("an operator confirms that the queue of %d is empty\n", h)
     }
     :: d_step {
-        host[h].stopped && host[h].phase == EVACUATED && !awaitsPurge(h) && !awaitsRebuild(h) ->
+        host[h].stopped && host[h].phase == EVACUATED && !awaitsRebuild(h) ->
         host[h].phase = RELEASING
     }
+    :: d_step {
+        host[h].phase == RELEASING ->
+        host[h].phase = EVACUATED
+    }
     :: atomic {
-        host[h].stopped && host[h].phase == RELEASING ->
+        host[h].stopped && host[h].phase == RELEASING && (confirmed(h) || mayFail && !awaitsPurge(h)) ->
         if
-        :: deletesAtRelease(h) -> deleteQueue(h)
-        :: !deletesAtRelease(h) || mayFail(h) -> skip
+        :: confirmed(h) && purgesAtRelease -> purgeQueue(h)
+        :: confirmed(h) && !purgesAtRelease
+        :: mayFail && !awaitsPurge(h)
         fi;
         host[h].phase = RELEASED;
         printf("%d is released\n", h)

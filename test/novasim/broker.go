@@ -2,13 +2,17 @@ package novasim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/broker"
 )
 
-// BrokerID is the identity of the cloud's only broker.
-const BrokerID = "rabbitmq-cluster-id-novasim"
+// BrokerID is the identity of the cloud's only broker, a cluster with quorum queues.
+const BrokerID = "000000000001"
+
+// BrokerNodes is the number of its nodes. Nova's services need a majority of them, so only one can fail at a time.
+const BrokerNodes = 3
 
 // BrokerAccess is how the broker responds to the supervisors. Nova's own services always reach it.
 type BrokerAccess int
@@ -20,53 +24,108 @@ const (
 	BrokerUnreachable
 	// BrokerHanging answers no request. A request returns when its context ends, and has no effect.
 	BrokerHanging
+	// BrokerRefusing denies the permission to purge.
+	BrokerRefusing
 )
 
-// The errors of DeleteQueues.
-var (
-	ErrBrokerUnreachable = errors.New("the broker is unreachable")
-	ErrNoSuchQueue       = errors.New("unconfirmed: no such queue")
+// NodeFault is the way in which a node of the broker fails.
+type NodeFault int
+
+// The faults of a node.
+const (
+	NoNodeFault NodeFault = iota
+	// NodeDown: the node has died. The messages that its connections held return to their queues, which count its
+	// consumers until it is back.
+	NodeDown
+	// NodeIsolated: the node has lost its peers, and keeps running. In the worst case, which this is, every message for a
+	// host without a nova-compute is published through it, and arrives when it has rejoined.
+	NodeIsolated
 )
 
-// SetBrokerAccess changes how the broker responds to DeleteQueues.
-func (c *Cloud) SetBrokerAccess(access BrokerAccess) {
-	defer c.lock()()
-	c.brokerAccess = access
+// brokerState is the state of the broker, apart from the hosts' queues.
+type brokerState struct {
+	access BrokerAccess
+	// fault is that of the node faulty.
+	fault  NodeFault
+	faulty int
 }
 
-// DeleteQueues is AMQP's queue.delete for a host's RPC queues. It drops the queued and the unacknowledged messages.
-// Later casts to the host vanish until its nova-compute starts, and declares the queues again.
-//
-// It returns BrokerID if the queue existed. A missing queue proves nothing, since the name or the broker may be wrong.
-// So it is ErrNoSuchQueue, unless known is BrokerID: the caller has deleted the queue on this broker before.
-func (c *Cloud) DeleteQueues(ctx context.Context, host, known string) (broker string, err error) {
+// SetBrokerAccess changes how the broker responds to PurgeQueues.
+func (c *Cloud) SetBrokerAccess(access BrokerAccess) {
+	defer c.lock()()
+	c.broker.access = access
+}
+
+// BrokerNodeOf returns the node to which a host's nova-compute is connected, or last was. At first that is node 0.
+func (c *Cloud) BrokerNodeOf(host string) int {
+	defer c.lock()()
+	return c.host(host).brokerNode
+}
+
+// SetBrokerNode has a node fail, or recover with NoNodeFault. Any other node recovers first.
+func (c *Cloud) SetBrokerNode(node int, fault NodeFault) {
+	defer c.lock()()
+	c.broker.fault, c.broker.faulty = fault, node
+	for _, h := range c.hosts {
+		delayed := h.delayed
+		h.delayed, h.orphanedConsumer = nil, false
+		for _, l := range delayed {
+			h.deliver(l)
+		}
+		if fault == NodeDown && h.brokerNode == node {
+			h.orphanedConsumer = h.compute || h.deadConnection
+			h.deadConnection, h.unacknowledged = false, 0
+		}
+		if h.compute {
+			c.connect(h)
+		}
+	}
+}
+
+// connect has a host's nova-compute choose another node if its own has failed.
+func (c *Cloud) connect(h *host) {
+	if c.broker.fault != NoNodeFault && h.brokerNode == c.broker.faulty {
+		h.brokerNode = (h.brokerNode + 1) % BrokerNodes
+	}
+}
+
+// PurgeQueues is broker.Client.PurgeQueues.
+func (c *Cloud) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
 	if err := ctx.Err(); err != nil {
-		return "", err
+		return broker.Purge{}, fmt.Errorf("%w: %w", broker.ErrUnavailable, err)
 	}
 	unlock := c.lock()
-	if c.brokerAccess == BrokerHanging {
+	if c.broker.access == BrokerHanging {
 		unlock()
 		<-ctx.Done()
-		return "", ctx.Err()
+		return broker.Purge{}, fmt.Errorf("%w: %w", broker.ErrUnavailable, ctx.Err())
 	}
 	defer unlock()
-	if c.brokerAccess == BrokerUnreachable {
-		return "", ErrBrokerUnreachable
-	}
 	h := c.host(host)
-	if h == nil || h.queueDeleted {
-		if known != BrokerID {
-			return "", fmt.Errorf("compute.%s: %w", host, ErrNoSuchQueue)
-		}
-		return BrokerID, nil
+	switch {
+	case c.broker.access == BrokerUnreachable:
+		return broker.Purge{}, broker.ErrUnavailable
+	case c.broker.access == BrokerRefusing:
+		return broker.Purge{}, broker.ErrRefused
+	case h == nil || h.queueDeleted:
+		return broker.Purge{}, fmt.Errorf("%w: %s", broker.ErrNoQueue, broker.Queue(host))
+	case h.compute || h.draining:
+		c.breaches = append(c.breaches, Breach{Kind: LiveQueuePurged, At: c.now.UTC(),
+			What: fmt.Sprintf("the queue of %s was purged while its nova-compute ran", host)})
 	}
-	if h.compute || h.draining {
-		c.breaches = append(c.breaches, Breach{Kind: LiveQueueDeleted, At: c.now.UTC(),
-			What: fmt.Sprintf("the queue of %s was deleted while its nova-compute ran", host)})
+	h.purge()
+	purge := broker.Purge{Broker: BrokerID}
+	switch {
+	case h.compute || h.draining || h.deadConnection || h.orphanedConsumer:
+		return purge, fmt.Errorf("%s: %w", broker.Queue(host), broker.ErrInUse)
+	case c.broker.fault == NodeIsolated:
+		purge.Confirmation = broker.ByMajority
+	case c.broker.fault == NodeDown:
+		purge.Confirmation = broker.ByRunningNodes
+	default:
+		purge.Confirmation = broker.ByAllNodes
 	}
-	h.queueDeleted = !h.compute // a consumer declares its queue again within seconds
-	h.queue, h.unread, h.unacknowledged = h.lose(h.queue), h.lose(h.unread), 0
-	return BrokerID, nil
+	return purge, nil
 }
 
 // purge is rabbitmqctl purge_queue. It misses the messages that the broker has delivered to a dead host's connection.
@@ -74,6 +133,15 @@ func (h *host) purge() {
 	held := slices.Clone(h.queue[:h.unacknowledged])
 	h.lose(h.queue[h.unacknowledged:])
 	h.queue = held
+}
+
+// DeleteQueue deletes a host's queue with all its messages, as release 0.3.0 did. Later casts to the host vanish until
+// its nova-compute starts, and declares the queue again.
+func (c *Cloud) DeleteQueue(host string) {
+	defer c.lock()()
+	h := c.host(host)
+	h.queueDeleted = !h.compute
+	h.queue, h.unread, h.unacknowledged = h.lose(h.queue), h.lose(h.unread), 0
 }
 
 // keepConnection has the broker keep the connection of a nova-compute that has lost its power, for

@@ -6,16 +6,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/broker"
 )
 
 // A user starts an instance of a dead host. The instance is evacuated, and the host returns.
 func TestWhatRemovesAStaleStart(t *testing.T) {
 	purge := func(s *sim) { s.host("compute-1", HostChange{Queue: "purge"}) }
-	remove := func(s *sim) {
-		if _, err := s.cloud.DeleteQueues(s.t.Context(), "compute-1", ""); err != nil {
-			s.t.Fatal(err)
-		}
-	}
+	remove := func(s *sim) { s.cloud.DeleteQueue("compute-1") }
+	node := func(fault NodeFault) func(*sim) { return func(s *sim) { s.cloud.SetBrokerNode(0, fault) } }
 	nothing := func(*sim) {}
 	for _, c := range []struct {
 		name          string
@@ -25,6 +24,9 @@ func TestWhatRemovesAStaleStart(t *testing.T) {
 		{"nothing", nothing, nothing, SplitBrain},
 		{"a purge while the dead connection holds it", nothing, purge, SplitBrain},
 		{"a purge after the connection has closed", nothing, func(s *sim) { s.pass(3 * time.Minute); purge(s) }, ""},
+		{"a purge after the connection's node has died", nothing, func(s *sim) { node(NodeDown)(s); purge(s) }, ""},
+		{"a purge while an isolated node holds it", node(NodeIsolated),
+			func(s *sim) { s.pass(3 * time.Minute); purge(s); node(NoNodeFault)(s) }, SplitBrain},
 		{"a deletion while the dead connection holds it", nothing, remove, ""},
 		{"a deletion before the request", remove, nothing, ""},
 	} {
@@ -44,28 +46,45 @@ func TestWhatRemovesAStaleStart(t *testing.T) {
 	}
 }
 
-func TestDeleteQueuesConfirmsOnlyWhatItKnows(t *testing.T) {
-	s := newSim(t, nil)
-	expect := func(known string, want error) {
-		t.Helper()
-		broker, err := s.cloud.DeleteQueues(t.Context(), "compute-1", known)
-		if !errors.Is(err, want) || (broker == BrokerID) != (want == nil) {
-			t.Fatalf("DeleteQueues(%q) = %q, %v; want the error %v", known, broker, err, want)
-		}
+func TestWhatAPurgeConfirms(t *testing.T) {
+	const ownNode, otherNode = 0, 1
+	node := func(n int, fault NodeFault) func(*Cloud) { return func(c *Cloud) { c.SetBrokerNode(n, fault) } }
+	for _, c := range []struct {
+		name  string
+		fault func(*Cloud)
+		after time.Duration // since the host's death
+		want  broker.Confirmation
+		err   error
+	}{
+		{"the dead connection lasts", func(*Cloud) {}, time.Minute, broker.Unconfirmed, broker.ErrInUse},
+		{"it has ended", func(*Cloud) {}, 3 * time.Minute, broker.ByAllNodes, nil},
+		{"its node is down", node(ownNode, NodeDown), time.Hour, broker.Unconfirmed, broker.ErrInUse},
+		{"its node is back", func(c *Cloud) { c.SetBrokerNode(ownNode, NodeDown); c.SetBrokerNode(ownNode, NoNodeFault) },
+			time.Second, broker.ByAllNodes, nil},
+		{"another node is down", node(otherNode, NodeDown), 3 * time.Minute, broker.ByRunningNodes, nil},
+		{"another node is isolated", node(otherNode, NodeIsolated), 3 * time.Minute, broker.ByMajority, nil},
+		{"the queue is deleted", func(c *Cloud) { c.DeleteQueue("compute-1") }, time.Hour, broker.Unconfirmed, broker.ErrNoQueue},
+		{"the permission is missing", func(c *Cloud) { c.SetBrokerAccess(BrokerRefusing) }, time.Hour, broker.Unconfirmed, broker.ErrRefused},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSim(t, func(cfg *Config) { cfg.DeadConnectionTime = 3 * time.Minute })
+			s.host("compute-1", HostChange{Power: "off"})
+			c.fault(s.cloud)
+			s.pass(c.after)
+			if got, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); got.Confirmation != c.want || !errors.Is(err, c.err) {
+				t.Errorf("PurgeQueues = %v, %v; want %v, %v", got, err, c.want, c.err)
+			}
+			s.is("harm", s.breaches(), "")
+		})
 	}
-	s.host("compute-1", HostChange{Power: "off"})
-	s.cloud.SetBrokerAccess(BrokerUnreachable)
-	expect("", ErrBrokerUnreachable)
-	s.cloud.SetBrokerAccess(BrokerReachable)
-	expect("", nil)
-	expect("", ErrNoSuchQueue)
-	expect("another broker", ErrNoSuchQueue)
-	expect(BrokerID, nil)
-	s.is("harm", s.breaches(), "")
+}
 
-	s.host("compute-1", HostChange{Power: "on"})
-	expect("", nil)
-	s.is("harm", s.breaches(), LiveQueueDeleted)
+func TestPurgingALiveQueueIsHarm(t *testing.T) {
+	s := newSim(t, nil)
+	if _, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); !errors.Is(err, broker.ErrInUse) {
+		t.Errorf("PurgeQueues: %v", err)
+	}
+	s.is("harm", s.breaches(), LiveQueuePurged)
 }
 
 func TestAHangingBrokerAnswersNothing(t *testing.T) {
@@ -74,8 +93,8 @@ func TestAHangingBrokerAnswersNothing(t *testing.T) {
 		s.cloud.SetBrokerAccess(BrokerHanging)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := s.cloud.DeleteQueues(ctx, "compute-1", ""); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("DeleteQueues: %v; want the context's error", err)
+		if _, err := s.cloud.PurgeQueues(ctx, "compute-1"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("PurgeQueues: %v; want the context's error", err)
 		}
 		s.is("harm", s.breaches(), "")
 	})

@@ -39,10 +39,13 @@ type host struct {
 	unread        []letter  // messages that a nova-compute got while it was stopping
 	stopped       time.Time // when nova-compute was told to stop
 
-	queueDeleted   bool // casts vanish until nova-compute starts
-	deadConnection bool // the broker still delivers to a nova-compute that has lost its power
-	connections    int  // rises whenever a connection dies
-	unacknowledged int  // how many of the queue's first messages the dead connection holds
+	queueDeleted     bool     // casts vanish until nova-compute starts
+	deadConnection   bool     // the broker still delivers to a nova-compute that has lost its power
+	connections      int      // rises whenever a connection dies
+	unacknowledged   int      // how many of the queue's first messages the dead connection holds
+	brokerNode       int      // to which its nova-compute is connected, or last was
+	orphanedConsumer bool     // the queue counts a consumer on a node of the broker that is down
+	delayed          []letter // messages that an isolated node of the broker holds
 
 	rebuildTime, claimDelay time.Duration
 	fail                    string
@@ -329,6 +332,7 @@ func (c *Cloud) startCompute(h *host) {
 	h.compute, h.firstBeat = true, c.now.Add(min(firstBeat, c.cfg.ReportInterval/2))
 	h.boot++
 	h.queueDeleted, h.deadConnection, h.unacknowledged = false, false, 0
+	c.connect(h)
 	defer c.because(Cause{Action: ComputeStart, Host: h.name, Started: c.now})()
 	c.initInstances(h, c.destroyEvacuated(h))
 	if h.resume {
@@ -338,10 +342,16 @@ func (c *Cloud) startCompute(h *host) {
 	queue := h.queue
 	h.queue = nil
 	for _, l := range queue {
-		c.cause = l.cause
-		c.cause.Host, c.cause.Started, c.cause.Queued = h.name, c.now, l.sent
-		l.take()
+		h.takeQueued(l)
 	}
+}
+
+// takeQueued has nova-compute execute a message that has waited for it.
+func (h *host) takeQueued(l letter) {
+	c := h.cloud
+	c.cause = l.cause
+	c.cause.Host, c.cause.Started, c.cause.Queued = h.name, c.now, l.sent
+	l.take()
 }
 
 // startLater starts nova-compute after a while, unless it is started or killed meanwhile.
@@ -437,9 +447,21 @@ type letter struct {
 // is nil.
 func (h *host) cast(take, lost func()) {
 	l := letter{take, lost, h.cloud.cause, h.cloud.now}
+	if h.compute {
+		take()
+	} else {
+		h.deliver(l)
+	}
+}
+
+// deliver has the broker pass on a message that nova-compute has not taken at once.
+func (h *host) deliver(l letter) {
 	switch {
 	case h.compute:
-		take()
+		defer h.cloud.because(l.cause)()
+		h.takeQueued(l)
+	case h.cloud.broker.fault == NodeIsolated:
+		h.delayed = append(h.delayed, l)
 	case h.queueDeleted:
 		h.lose([]letter{l})
 	case h.draining:

@@ -25,8 +25,8 @@ const (
 	Stopped = "stopped"
 	// DeletedEarly: an instance's disk was deleted on its host before a guest ran elsewhere.
 	DeletedEarly = "deleted_early"
-	// LiveQueueDeleted: the queue of a running nova-compute was deleted, which drops its users' requests.
-	LiveQueueDeleted = "live_queue_deleted"
+	// LiveQueuePurged: the queue of a running nova-compute was purged, which may drop its users' requests.
+	LiveQueuePurged = "live_queue_purged"
 )
 
 // Breach is harm that must never happen.
