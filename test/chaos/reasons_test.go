@@ -65,8 +65,8 @@ func (w *world) repairBeforeUpgrade() {
 	})
 }
 
-// takeDownForRepair has an operator switch the first host off, force it down, and undo both. ifRecorded is called before
-// that if the host has got a record.
+// takeDownForRepair has an operator switch the first host off, force it down, and undo both. ifRecorded is called
+// before that if the host has got a record.
 func (w *world) takeDownForRepair(ifRecorded func(record.Record)) {
 	host := w.hosts[0]
 	w.losePower(host)
