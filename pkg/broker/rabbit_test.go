@@ -469,9 +469,6 @@ func relay(t *testing.T, serve func(net.Conn)) (address string) {
 	return l.Addr().String()
 }
 
-// deadNode accepts connections, and never answers.
-func deadNode(t *testing.T) string { return relay(t, func(net.Conn) {}) }
-
 // The methods of AMQP 0-9-1, as they appear in a frame.
 var (
 	connectionOpen  = []byte{0, 10, 0, 40}
