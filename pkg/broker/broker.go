@@ -10,7 +10,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,14 +58,14 @@ func New(files []string) *Client { return &Client{files: files} }
 // of a load balancer. With several failures, the error may be of several kinds, but ErrNoQueue is always alone.
 //
 // Nothing is sent after ctx has ended. The answers that have arrived by then count.
-func (c *Client) PurgeQueues(ctx context.Context, host string) (Purge, error) {
+func (c *Client) PurgeQueues(ctx context.Context, host string) (Confirmation, error) {
 	return judgeCells(inParallel(c.files, func(file string) verdict {
 		t, err := readTransport(file)
 		if err != nil {
 			return verdict{err: err}
 		}
 		answers := inParallel(t.distinctNodes(), func(n node) answer { return c.purgeThrough(ctx, t, n, host) })
-		return judgeNodes(t.id(), answers)
+		return judgeNodes(answers)
 	}))
 }
 
@@ -74,7 +73,7 @@ func (c *Client) PurgeQueues(ctx context.Context, host string) (Purge, error) {
 type answer struct {
 	// found is true if the node has found one of them.
 	found bool
-	// down is true if the node has not answered the login.
+	// down is true if the node has had its time to answer the login, and has not.
 	down bool
 	// err is nil if they are empty and unused, and ErrNoQueue if the main queue is missing and nothing else is amiss.
 	err error
@@ -82,8 +81,6 @@ type answer struct {
 
 // verdict is what the nodes of one cell say together.
 type verdict struct {
-	// broker is the cell's ID, if a node has found a queue.
-	broker string
 	// err is as in answer.
 	err error
 	// support says how many nodes agree that err is nil, or ErrNoQueue.
@@ -92,13 +89,10 @@ type verdict struct {
 
 // judgeNodes accepts what most nodes say, unless one contradicts them. A single node proves nothing: if it has lost its
 // peers, it may have purged its own copy of a mirrored queue.
-func judgeNodes(id string, answers []answer) (v verdict) {
+func judgeNodes(answers []answer) (v verdict) {
 	var empty, down int
 	var inUse, missing, failures errorList
 	for _, a := range answers {
-		if a.found {
-			v.broker = id
-		}
 		if a.down {
 			down++
 		}
@@ -145,30 +139,26 @@ func support(agreeing, down, nodes int) Confirmation {
 
 // judgeCells needs an answer from every cell. A host that has changed cells may have left a queue, which must not
 // pass for its present one.
-func judgeCells(verdicts []verdict) (Purge, error) {
-	var found, confirmed string
+func judgeCells(verdicts []verdict) (Confirmation, error) {
 	var missing, failures errorList
 	weakest := ByAllNodes
 	for _, v := range verdicts {
-		found, weakest = cmp.Or(found, v.broker), min(weakest, v.support)
-		switch {
-		case v.err == nil:
-			confirmed = cmp.Or(confirmed, v.broker)
-		case errors.Is(v.err, ErrNoQueue):
+		weakest = min(weakest, v.support)
+		if errors.Is(v.err, ErrNoQueue) {
 			missing = append(missing, v.err)
-		default:
+		} else if v.err != nil {
 			failures = append(failures, v.err)
 		}
 	}
 	switch {
 	case failures != nil:
-		return Purge{Broker: found}, failures
-	case confirmed != "":
-		return Purge{Broker: confirmed, Confirmation: weakest}, nil
+		return Unconfirmed, failures
+	case len(missing) < len(verdicts):
+		return weakest, nil
 	case missing != nil:
-		return Purge{Broker: found}, missing
+		return Unconfirmed, missing
 	}
-	return Purge{}, ErrNoQueue // there are no files
+	return Unconfirmed, ErrNoQueue // there are no files
 }
 
 // inParallel calls f for all items at once, and returns the results in their order.

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -36,52 +35,52 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 	for _, c := range []struct {
 		// cells has a word for each cell, and a letter for each node. F is an unusable file.
 		cells string
-		want  Purge
+		want  Confirmation
 		kinds string
 	}{
-		{"YYY", Purge{"0", ByAllNodes}, ""},
-		{"YY", Purge{"0", ByAllNodes}, ""},
-		{"Y", Purge{"0", ByRunningNodes}, ""},
-		{"YDY", Purge{"0", ByRunningNodes}, ""},
-		{"YYYDU", Purge{"0", ByMajority}, ""},
-		{"YDD", Purge{Broker: "0"}, "U"},
-		{"YUY", Purge{"0", ByMajority}, ""},
-		{"RYY", Purge{"0", ByMajority}, ""},
-		{"YYM", Purge{"0", ByMajority}, ""},
-		{"YYYUU", Purge{"0", ByMajority}, ""},
-		{"YYN", Purge{Broker: "0"}, "N"},
-		{"UNM", Purge{Broker: "0"}, "N"},
-		{"YU", Purge{Broker: "0"}, "U"},
-		{"YUU", Purge{Broker: "0"}, "U"},
-		{"YYUU", Purge{Broker: "0"}, "U"},
-		{"uuu", Purge{Broker: "0"}, "U"},
-		{"UUU", Purge{}, "U"},
-		{"RRR", Purge{}, "R"},
-		{"RRU", Purge{}, "RU"},
-		{"M", Purge{}, "M"},
-		{"MMU", Purge{}, "M"},
-		{"mmm", Purge{Broker: "0"}, "M"},
-		{"MUU", Purge{}, "U"},
-		{"MMY", Purge{Broker: "0"}, "U"},
-		{"MMu", Purge{Broker: "0"}, "U"},
+		{"YYY", ByAllNodes, ""},
+		{"YY", ByAllNodes, ""},
+		{"Y", ByRunningNodes, ""},
+		{"YDY", ByRunningNodes, ""},
+		{"YYYDU", ByMajority, ""},
+		{"YDD", Unconfirmed, "U"},
+		{"YUY", ByMajority, ""},
+		{"RYY", ByMajority, ""},
+		{"YYM", ByMajority, ""},
+		{"YYYUU", ByMajority, ""},
+		{"YYN", Unconfirmed, "N"},
+		{"UNM", Unconfirmed, "N"},
+		{"YU", Unconfirmed, "U"},
+		{"YUU", Unconfirmed, "U"},
+		{"YYUU", Unconfirmed, "U"},
+		{"uuu", Unconfirmed, "U"},
+		{"UUU", Unconfirmed, "U"},
+		{"RRR", Unconfirmed, "R"},
+		{"RRU", Unconfirmed, "RU"},
+		{"M", Unconfirmed, "M"},
+		{"MMU", Unconfirmed, "M"},
+		{"mmm", Unconfirmed, "M"},
+		{"MUU", Unconfirmed, "U"},
+		{"MMY", Unconfirmed, "U"},
+		{"MMu", Unconfirmed, "U"},
 
-		{"", Purge{}, "M"},
-		{"MMM YYY", Purge{"1", ByAllNodes}, ""},
-		{"mmm YYY", Purge{"1", ByAllNodes}, ""},
-		{"YYY YYY", Purge{"0", ByAllNodes}, ""},
-		{"MMU YYY", Purge{"1", ByMajority}, ""},
-		{"M YYY", Purge{"1", ByRunningNodes}, ""},
-		{"YYU YYY", Purge{"0", ByMajority}, ""},
-		{"MMM MMM", Purge{}, "M"},
-		{"MMM UUU", Purge{}, "U"},
-		{"MMM NNN", Purge{Broker: "1"}, "N"},
-		{"YYY NNN", Purge{Broker: "0"}, "N"},
-		{"MUU YYY", Purge{Broker: "1"}, "U"},
-		{"RRR YYY", Purge{Broker: "1"}, "R"},
-		{"F YYY", Purge{Broker: "1"}, "F"},
+		{"", Unconfirmed, "M"},
+		{"MMM YYY", ByAllNodes, ""},
+		{"mmm YYY", ByAllNodes, ""},
+		{"YYY YYY", ByAllNodes, ""},
+		{"MMU YYY", ByMajority, ""},
+		{"M YYY", ByRunningNodes, ""},
+		{"YYU YYY", ByMajority, ""},
+		{"MMM MMM", Unconfirmed, "M"},
+		{"MMM UUU", Unconfirmed, "U"},
+		{"MMM NNN", Unconfirmed, "N"},
+		{"YYY NNN", Unconfirmed, "N"},
+		{"MUU YYY", Unconfirmed, "U"},
+		{"RRR YYY", Unconfirmed, "R"},
+		{"F YYY", Unconfirmed, "F"},
 	} {
 		var verdicts []verdict
-		for i, cell := range strings.Fields(c.cells) {
+		for _, cell := range strings.Fields(c.cells) {
 			if cell == "F" {
 				verdicts = append(verdicts, verdict{err: CheckFile("/missing")})
 				continue
@@ -90,7 +89,7 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 			for _, letter := range cell {
 				nodes = append(nodes, answers[letter])
 			}
-			verdicts = append(verdicts, judgeNodes(fmt.Sprint(i), nodes))
+			verdicts = append(verdicts, judgeNodes(nodes))
 		}
 		if got, err := judgeCells(verdicts); got != c.want || kindsOf(err) != c.kinds || (err == nil) != (c.kinds == "") {
 			t.Errorf("%s: got %v, %v; want %v, %s", c.cells, got, err, c.want, c.kinds)

@@ -20,7 +20,7 @@ const (
 func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host string) answer {
 	s, err := c.open(ctx, t, n)
 	if err != nil {
-		return answer{down: errors.Is(err, ErrUnavailable), err: err}
+		return answer{down: errors.Is(err, ErrUnavailable) && ctx.Err() == nil, err: err}
 	}
 	defer s.close()
 

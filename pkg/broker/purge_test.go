@@ -25,46 +25,43 @@ const stale = "stale, with the token s3cret"
 var unwanted = regexp.MustCompile(`s3cret|\n|:\d+->`)
 
 // purge makes one attempt with the supervisor's time limit, and checks what holds for every result.
-func purge(t *testing.T, c *Client, host string) (Purge, error) {
+func purge(t *testing.T, c *Client, host string) (Confirmation, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	p, err := c.PurgeQueues(ctx, host)
-	if (err == nil) != (p.Confirmation > Unconfirmed) || err == nil && p.Broker == "" ||
-		unwanted.MatchString(fmt.Sprint(err)) {
+	if (err == nil) != (p > Unconfirmed) || unwanted.MatchString(fmt.Sprint(err)) {
 		t.Errorf("%s: got %+v and the error %q", host, p, err)
 	}
 	return p, err
 }
 
 // confirm repeats the purge as the supervisor does, because a busy node may miss an attempt. None may confirm more.
-func confirm(t *testing.T, c *Client, host string, want Confirmation) (p Purge) {
+func confirm(t *testing.T, c *Client, host string, want Confirmation) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	eventually(t, func() error {
 		t.Helper()
-		if p, err = purge(t, c, host); p.Confirmation < want {
+		if p, err := purge(t, c, host); p < want {
 			return fmt.Errorf("%s: got %+v, %v; want the confirmation %d", host, p, err, want)
-		} else if p.Confirmation > want {
+		} else if p > want {
 			t.Errorf("%s: got %+v, want the confirmation %d", host, p, want)
 		}
 		return nil
 	})
-	return p
 }
 
 // expectError repeats the purge until it fails in one way. No attempt may be confirmed.
-func expectError(t *testing.T, c *Client, host string, want error) (p Purge) {
+func expectError(t *testing.T, c *Client, host string, want error) {
 	t.Helper()
-	eventually(t, func() (err error) {
+	eventually(t, func() error {
 		t.Helper()
-		if p, err = purge(t, c, host); err == nil {
+		if p, err := purge(t, c, host); err == nil {
 			t.Fatalf("%s: got %+v, want %v", host, p, want)
 		} else if kindsOf(err) != kindsOf(want) {
 			return fmt.Errorf("%s: got %v, want %v", host, err, want)
 		}
 		return nil
 	})
-	return p
 }
 
 func newClient(files ...string) *Client { return New(files) }
@@ -99,9 +96,7 @@ func TestPurgeIsConfirmedWhenTheDeadConnectionHasEnded(t *testing.T) {
 			nova.cast(Queue(host), stale)
 			nova.cast(altQueue(host), stale)
 			compute.receive(compute.consume(holding(host)), stale)
-			if p := expectError(t, c, host, ErrInUse); p.Broker == "" {
-				t.Errorf("%s: no broker", host)
-			}
+			expectError(t, c, host, ErrInUse)
 		}
 	}
 	dead.Store(true)
@@ -120,9 +115,7 @@ func TestPurgeEmptiesOnlyTheHostsQueues(t *testing.T) {
 			nova.declare(kind, queue)
 			nova.cast(queue, stale, stale)
 		}
-		if p := confirm(t, c, host, ByAllNodes); p.Broker != must(readTransport(c.files[0])).id() {
-			t.Errorf("got %+v", p)
-		}
+		confirm(t, c, host, ByAllNodes)
 		nova.expectEmpty(Queue(host), altQueue(host))
 		nova.await(Queue(neighbour), 2, 0)
 	}
@@ -191,14 +184,10 @@ func TestConcurrentPurgesOfOneHost(t *testing.T) {
 func TestMissingQueueConfirmsNothing(t *testing.T) {
 	r := realRabbit(t)
 	nova, c := r.nova(t, 0), newClient(r.file(t, "least", ""))
-	if p := expectError(t, c, "missing", ErrNoQueue); p.Broker != "" {
-		t.Errorf("got %+v", p)
-	}
+	expectError(t, c, "missing", ErrNoQueue)
 	nova.declare(classic, altQueue("missing"))
 	nova.cast(altQueue("missing"), stale)
-	if p := expectError(t, c, "missing", ErrNoQueue); p.Broker == "" {
-		t.Error("a message was dropped on no broker")
-	}
+	expectError(t, c, "missing", ErrNoQueue)
 	nova.expectEmpty(altQueue("missing"))
 }
 
@@ -257,9 +246,7 @@ func TestSeveralCells(t *testing.T) {
 	cell1, cell2 := r.nova(t, 0), dialAsNova(t, r.addresses[0], amqp.Config{Vhost: "cell2"})
 	file1, file2 := r.file(t, "nova", ""), r.file(t, "nova", "cell2")
 	cell2.declare(classic, Queue("cells"))
-	if p := confirm(t, newClient(file1, file2), "cells", ByAllNodes); p.Broker != must(readTransport(file2)).id() {
-		t.Errorf("got %+v", p)
-	}
+	confirm(t, newClient(file1, file2), "cells", ByAllNodes)
 
 	// That queue may be a leftover. It is purged, but does not stand in for one in another cell.
 	cell2.cast(Queue("cells"), stale)
@@ -297,7 +284,7 @@ func TestManyHostsWithASilentNode(t *testing.T) {
 	c := newClient(fileFor(t, "least", "", silent, counted, r.addresses[1]))
 	inParallel(hosts, func(host string) error {
 		p, err := purge(t, c, host)
-		if p.Confirmation != ByRunningNodes {
+		if p != ByRunningNodes {
 			t.Errorf("%s: got %+v, %v", host, p, err)
 		}
 		return err

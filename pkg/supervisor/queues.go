@@ -22,7 +22,7 @@ import (
 // Broker is the message broker of Nova's cells. *broker.Client implements it.
 type Broker interface {
 	// PurgeQueues purges the RPC queues of a host, given its name in Nova. The error is nil if that is confirmed.
-	PurgeQueues(ctx context.Context, host string) (broker.Purge, error)
+	PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error)
 }
 
 // purgeTimeout limits a purge. With the age of the probe that found the host off, it is less than timing.MinBoot.
@@ -113,14 +113,14 @@ func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host strin
 		return broker.Unconfirmed, err
 	}
 	began := s.Now()
-	purge, err := s.Broker.PurgeQueues(limited, host)
+	confirmation, err := s.Broker.PurgeQueues(limited, host)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return broker.Unconfirmed, ctx.Err()
 	}
 	log := s.Log.WithField("host", r.Host)
-	switch news := s.purges.observe(r, began, purge.Confirmation, err); {
+	switch news := s.purges.observe(r, began, confirmation, err); {
 	case !news:
-	case purge.Confirmation == broker.ByAllNodes:
+	case confirmation == broker.ByAllNodes:
 		log.Info("its RPC queues are purged")
 	case err == nil:
 		log.Info("its RPC queues are purged, but not every node of RabbitMQ has confirmed it")
@@ -129,7 +129,7 @@ func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host strin
 	default:
 		log.Warnf("purge the RPC queues of %s: %v; retrying", host, err)
 	}
-	return purge.Confirmation, err
+	return confirmation, err
 }
 
 // mayBeStopped reports whether, by its record, a host has been off since its fencing, or may be behind its gate.

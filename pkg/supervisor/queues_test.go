@@ -27,7 +27,7 @@ type loggingBroker struct {
 	purged []time.Time
 }
 
-func (b *loggingBroker) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+func (b *loggingBroker) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
 	b.mu.Lock()
 	b.purged = append(b.purged, time.Now())
 	b.mu.Unlock()
@@ -285,7 +285,7 @@ func TestDeletionByAnOlderSupervisorIsNoProof(t *testing.T) {
 		w.dieWithQueuedRequests()
 		w.awaitRecord("evacuated", isFinished)
 		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
-			r.PurgedUnder, r.DeletedOn = r.Claim, novasim.BrokerID
+			r.PurgedUnder, r.DeletedOn = r.Claim, "0123456789ab"
 			return r.Record, true
 		})
 		w.must(err)
@@ -322,7 +322,7 @@ func TestQueueIsPurgedForAsLongAsTheHostIsOff(t *testing.T) {
 // slowBroker carries out each purge just before the caller gives up.
 type slowBroker struct{ *novasim.Cloud }
 
-func (b slowBroker) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+func (b slowBroker) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
 	deadline, _ := ctx.Deadline()
 	loop.Sleep(ctx, time.Until(deadline)-time.Millisecond)
 	return b.Cloud.PurgeQueues(ctx, host)

@@ -12,23 +12,23 @@ import (
 // ---- the supervisors' access to the broker
 
 // PurgeQueues purges a host's RPC queues. A purge that is on its way takes effect even if the process dies.
-func (p *process) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+func (p *process) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
 	w := p.w
 	id := w.nthMoment(p.id + " broker " + host)
 	if err := p.awaitRunnable(); err != nil {
-		return broker.Purge{}, err
+		return broker.Unconfirmed, err
 	}
 	w.pause(id, 5*time.Millisecond, 100*time.Millisecond)
-	purge, err := w.cloud.PurgeQueues(ctx, host)
+	confirmation, err := w.cloud.PurgeQueues(ctx, host)
 	if w.guards.noConfirmation && errors.Is(err, broker.ErrInUse) {
-		purge.Confirmation, err = broker.ByAllNodes, nil
+		confirmation, err = broker.ByAllNodes, nil
 	}
 	w.pause("back "+id, time.Millisecond, 30*time.Millisecond)
 	if dead := p.awaitRunnable(); dead != nil {
-		return broker.Purge{}, dead
+		return broker.Unconfirmed, dead
 	}
-	w.log("%s purges the queues of %s: confirmation %d: %v", p.id, host, purge.Confirmation, err)
-	return purge, err
+	w.log("%s purges the queues of %s: confirmation %d: %v", p.id, host, confirmation, err)
+	return confirmation, err
 }
 
 // brokerLosesNode has a node of the broker die: for minutes, or until long after the other faults have ended. One time

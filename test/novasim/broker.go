@@ -8,10 +8,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/broker"
 )
 
-// BrokerID is the identity of the cloud's only broker, a cluster with quorum queues.
-const BrokerID = "000000000001"
-
-// BrokerNodes is the number of its nodes. Nova's services need a majority of them, so only one can fail at a time.
+// BrokerNodes is the number of nodes of the cloud's only broker, which has quorum queues. Nova's services need a majority
+// of them, so only one can fail at a time.
 const BrokerNodes = 3
 
 // BrokerAccess is how the broker responds to the supervisors. Nova's own services always reach it.
@@ -90,42 +88,39 @@ func (c *Cloud) connect(h *host) {
 }
 
 // PurgeQueues is broker.Client.PurgeQueues.
-func (c *Cloud) PurgeQueues(ctx context.Context, host string) (broker.Purge, error) {
+func (c *Cloud) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
 	if err := ctx.Err(); err != nil {
-		return broker.Purge{}, fmt.Errorf("%w: %w", broker.ErrUnavailable, err)
+		return broker.Unconfirmed, fmt.Errorf("%w: %w", broker.ErrUnavailable, err)
 	}
 	unlock := c.lock()
 	if c.broker.access == BrokerHanging {
 		unlock()
 		<-ctx.Done()
-		return broker.Purge{}, fmt.Errorf("%w: %w", broker.ErrUnavailable, ctx.Err())
+		return broker.Unconfirmed, fmt.Errorf("%w: %w", broker.ErrUnavailable, ctx.Err())
 	}
 	defer unlock()
 	h := c.host(host)
 	switch {
 	case c.broker.access == BrokerUnreachable:
-		return broker.Purge{}, broker.ErrUnavailable
+		return broker.Unconfirmed, broker.ErrUnavailable
 	case c.broker.access == BrokerRefusing:
-		return broker.Purge{}, broker.ErrRefused
+		return broker.Unconfirmed, broker.ErrRefused
 	case h == nil || h.queueDeleted:
-		return broker.Purge{}, fmt.Errorf("%w: %s", broker.ErrNoQueue, broker.Queue(host))
+		return broker.Unconfirmed, fmt.Errorf("%w: %s", broker.ErrNoQueue, broker.Queue(host))
 	case h.compute || h.draining:
 		c.breaches = append(c.breaches, Breach{Kind: LiveQueuePurged, At: c.now.UTC(),
 			What: fmt.Sprintf("the queue of %s was purged while its nova-compute ran", host)})
 	}
 	h.purge()
-	purge := broker.Purge{Broker: BrokerID}
 	switch {
 	case h.compute || h.draining || h.deadConnection || h.orphanedConsumer:
-		return purge, fmt.Errorf("%s: %w", broker.Queue(host), broker.ErrInUse)
+		return broker.Unconfirmed, fmt.Errorf("%s: %w", broker.Queue(host), broker.ErrInUse)
 	case c.broker.fault == NodeIsolated:
-		purge.Confirmation = broker.ByMajority
+		return broker.ByMajority, nil
 	case c.broker.fault == NodeDown:
-		purge.Confirmation = broker.ByRunningNodes
-	default:
-		purge.Confirmation = broker.ByAllNodes
+		return broker.ByRunningNodes, nil
 	}
-	return purge, nil
+	return broker.ByAllNodes, nil
 }
 
 // purge is rabbitmqctl purge_queue. It misses the messages that the broker has delivered to a dead host's connection.

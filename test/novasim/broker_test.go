@@ -71,7 +71,7 @@ func TestWhatAPurgeConfirms(t *testing.T) {
 			s.host("compute-1", HostChange{Power: "off"})
 			c.fault(s.cloud)
 			s.pass(c.after)
-			if got, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); got.Confirmation != c.want || !errors.Is(err, c.err) {
+			if got, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); got != c.want || !errors.Is(err, c.err) {
 				t.Errorf("PurgeQueues = %v, %v; want %v, %v", got, err, c.want, c.err)
 			}
 			s.is("harm", s.breaches(), "")

@@ -1,13 +1,5 @@
 package broker
 
-// Purge is the result of an attempt to empty a host's RPC queues.
-type Purge struct {
-	// Broker is the ID of the broker that has the host's queue, twelve hexadecimal digits. It is set whenever a node has
-	// found the queue, because messages may then have been dropped, even if nothing confirms it.
-	Broker       string
-	Confirmation Confirmation
-}
-
 // Confirmation is how well a purge is known to have left nothing behind. A greater value proves more.
 type Confirmation int
 
