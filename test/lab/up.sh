@@ -1,5 +1,5 @@
 #!/bin/bash
-# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--clock SECONDS] [--owner PID]
+# up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--brokers 3] [--clock SECONDS] [--owner PID]
 # up.sh --systemd [--remotes N] [--ipmi] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up controllers ctl1.. and remote nodes compute-1.. (three of each by default) and, at NET.250, a
@@ -8,22 +8,24 @@
 # from there. With --clock the real Nova's own clock is ahead by so much, or behind, with --owner the
 # lab goes down by itself when that process ends. A lab of the same name still up is taken down.
 # --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
+# --brokers 3 gives the real Nova a RabbitMQ cluster with quorum queues.
 # With --systemd the nodes are Debian 13 machines that have no cluster software yet.
 . "$(dirname "$0")/cluster/lib.sh"
-controllers=3 remotes=3 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= image=
+controllers=3 remotes=3 brokers=1 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= image=
 while [ $# -gt 0 ]; do case $1 in
-    --cloud|--config|--controllers|--remotes|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
+    --cloud|--config|--controllers|--remotes|--brokers|--clock|--owner) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
     --systemd) systemd=1; shift;;
     --cloud-only) alone=1; shift;;
-    *) sed -n '2,11s/^# //p' "$0" >&2; exit 2;;
+    *) sed -n '2,12s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
 [[ $controllers =~ ^[1-9]$ ]] && { [ -z "$example" ] || [ "$controllers" = 3 ]; } || die "--controllers $controllers: it can be 1 to 9, and with the example 3"
 n=$controllers
 [[ $remotes =~ ^[1-9][0-9]?$ ]] && { [ "$cloud" != nova ] || [ "$remotes" = 3 ]; } || die "--remotes $remotes: it can be 1 to 99, and with the real Nova 3"
 [[ $clock =~ ^-?[0-9]+$ ]] && { [ "$cloud" = nova ] || [ "$clock" = 0 ]; } || die "--clock $clock: it is a number of seconds, and the real Nova's"
+[ "$brokers" = 1 ] || [ "$brokers $cloud" = "3 nova" ] || die "--brokers $brokers: it can be 1, and with the real Nova 3"
 [ "$(id -u)" = 0 ] || die "must be root"
 [ -x "$ROOT/bin/nova-evac" ] || die "bin/nova-evac is missing: make build"
 [ "$cloud" != novasim ] || [ -x "$ROOT/bin/novasim" ] || die "bin/novasim is missing: make build"
@@ -57,6 +59,7 @@ pid_save "$DIR/up.pid" $$
 export NOVA_EVAC_LAB_PART=$DIR              # whatever we start can be told by it
 echo "$cloud" >"$DIR/cloud"
 echo "$clock" >"$DIR/clock"
+echo "$brokers" >"$DIR/brokers"
 if [ -n "$owner" ]; then
     detached "$DIR/watchdog.log" "$LABDIR/cluster/watchdog" "$owner" "$start" "$LABDIR/down.sh"
     pid_save "$DIR/watchdog.pid" "$LAST"

@@ -21,6 +21,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -60,6 +61,8 @@ type Options struct {
 	Controllers int
 	// Remotes is how many remote nodes there are, 3 if 0. The cloud has one compute host more.
 	Remotes int
+	// Brokers is how many nodes the real Nova's RabbitMQ has, 1 if 0. With 3 its queues are quorum queues.
+	Brokers int
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
 	Clock time.Duration
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
@@ -154,6 +157,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.Remotes != 0 {
 		args = append(args, "--remotes", strconv.Itoa(o.Remotes))
+	}
+	if o.Brokers != 0 {
+		args = append(args, "--brokers", strconv.Itoa(o.Brokers))
 	}
 	if o.Clock != 0 {
 		args = append(args, "--clock", strconv.Itoa(int(o.Clock/time.Second)))
@@ -335,9 +341,18 @@ func (l *Lab) Guests(host string) (map[string]bool, error) {
 	return guests, err
 }
 
+// StoppedGuests lists those of [Lab.Guests] that Nova has had the hypervisor stop, pause or suspend.
+func (l *Lab) StoppedGuests(host string) ([]string, error) {
+	const running = 1 // in nova/compute/power_state.py
+	all, err := l.fakeGuests(host)
+	maps.DeleteFunc(all, func(_ string, g fakeGuest) bool { return g.State == running })
+	return slices.Sorted(maps.Keys(all)), err
+}
+
 // fakeGuest is a domain of a fake hypervisor. Cut means that a power cut has ended its guest.
 type fakeGuest struct {
 	Started float64
+	State   int
 	Cut     bool
 }
 
@@ -408,8 +423,8 @@ func hypervisor[T any](l *Lab, host, what string) (all map[string]T, err error) 
 }
 
 // SetKnob sets a knob of the fake hypervisor of a host of the real Nova, and "" removes
-// it: spawn_delay, claim_delay, spawn_fail, spawn_hang, no_evacuate, resume_guests, power_sync. They are
-// described in test/lab/nova/py/labdrv.py and compute.sh.
+// it: spawn_delay, claim_delay, spawn_fail, spawn_hang, no_evacuate, resume_guests, power_sync, silent_death.
+// They are described in test/lab/nova/py/labdrv.py and compute.sh.
 func (l *Lab) SetKnob(host, knob, value string) error {
 	if value == "" {
 		value = "-"

@@ -5,12 +5,13 @@
 # The driver's knobs are in py/labdrv.py. These are read when nova-compute starts:
 #   resume_guests  resume_guests_state_on_host_boot: the guests that a power cut has ended run again
 #   power_sync     Nova's first sync of power states comes "now", or "never"; otherwise within 60 s
+# With the knob silent_death, kill leaves the connections open, as a power cut does, until the next start.
 . "${0%/*}/env.sh"
 inside "$0" "$@"
 cmd=${1:-status} name=${2:-}
 [ -d "$RUN" ] || die "the lab $LAB has no real Nova"
 if [ "$cmd" != status ]; then
-    [ -n "$name" ] || { sed -n '2,7s/^# //p' "$0"; exit 2; }
+    [ -n "$name" ] || { sed -n '2,8s/^# //p' "$0"; exit 2; }
     case " $COMPUTES " in *" $name "*) ;; *) die "no such compute host: $name";; esac
 fi
 S=$RUN/state/$name
@@ -41,6 +42,7 @@ start_libvirt() {
 case $cmd in
 start)
     alive "$name" && { echo "$name already runs" >&2; exit 1; }
+    stop "$name-dead" KILL
     mkdir -p "$S/ctl"
     at=$(( $(stat -c %s "$RUN/log/$name.log" 2>/dev/null || echo 0) + 1 ))
     if [ ! -d "$REAL" ]; then start_fake
@@ -54,7 +56,10 @@ start)
     timeout 300 grep -qm1 'Looking for unclaimed instances' <&3; rc=$?
     kill $tail 2>/dev/null
     [ $rc = 0 ] || { echo "$name did not come up in 300 s, or has ended, its last lines:" >&2; tail -3 "$RUN/log/$name.log" >&2; exit 1; } ;;
-kill)   stop "$name" KILL ;;
+kill)   if [ -e "$S/ctl/silent_death" ] && alive "$name"; then     # the kernel would close those of a killed process
+            kill -STOP -- "-$ALIVE" && mv "$RUN/pid/$name" "$RUN/pid/$name-dead"
+        else stop "$name" KILL
+        fi ;;
 stop)   stop "$name" TERM 60 ;;
 cut)    [ ! -d "$S" ] || : >"$S/cut"
         if [ -d "$REAL" ]; then "$hypervisor" off "$name"
@@ -68,5 +73,5 @@ ctl)    mkdir -p "$S/ctl"
         if [ "${4:-}" = - ]; then rm -f "$S/ctl/${3:?knob}"
         else printf '%s\n' "${4:-}" >"$S/${3:?knob}.new" && mv "$S/$3.new" "$S/ctl/$3"; fi ;;
 status) for c in $COMPUTES; do if alive "$c"; then echo "$c up $(cat "$RUN/pid/$c")"; else echo "$c down"; fi; done ;;
-*)      sed -n '2,7s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,8s/^# //p' "$0"; exit 2 ;;
 esac

@@ -9,7 +9,9 @@ IMAGE=$RUN/state/image          # the bytes of Glance's image, which only real g
 PY=/usr/bin/python3             # Debian's python: another one on PATH has no nova
 
 P_KEYSTONE=15000 P_NOVA=18774 P_PLACEMENT=18778 P_GLANCE=19292 P_NEUTRON=19696 P_CINDER=18776
-P_RABBIT=15672 P_RABBIT_DIST=15673 P_EPMD=14369
+P_RABBIT=15672 P_EPMD=14369
+brokers() { cat "$DIR/brokers"; }                       # how many nodes RabbitMQ has
+broker_port() { echo $((P_RABBIT + 10 * ($1 - 1))); }   # of node N; the next port is for its peers
 
 ADMIN_PASS=secret
 

@@ -37,6 +37,9 @@ project_domain_name = Default
 region_name = RegionOne
 E
 }
+TRANSPORT_URL=rabbit://$(for n in $(seq "$(brokers)"); do echo "guest:guest@127.0.0.1:$(broker_port "$n")"; done | paste -sd,)/
+# With a delay of a second, the default, oslo.messaging 14.0 retries a dead node for ever and never tries the next.
+CLUSTER=; [ "$(brokers)" = 1 ] || CLUSTER=$'rabbit_quorum_queue = true\nkombu_reconnect_delay = 0.1'
 mkdir -p "$RUN/etc/keystone" "$RUN/etc/placement"
 cat >"$RUN/etc/keystone/keystone.conf" <<E
 [DEFAULT]
@@ -75,7 +78,7 @@ E
 cat >"$RUN/etc/nova.conf" <<E
 [DEFAULT]
 debug = ${NOVA_DEBUG:-false}
-transport_url = rabbit://guest:guest@127.0.0.1:$P_RABBIT/
+transport_url = $TRANSPORT_URL
 rpc_response_timeout = 60
 my_ip = 127.0.0.1
 host = controller
@@ -128,6 +131,7 @@ enabled = false
 lock_path = $RUN/lock
 [oslo_messaging_rabbit]
 heartbeat_timeout_threshold = 60
+$CLUSTER
 [oslo_messaging_notifications]
 driver = noop
 [key_manager]
@@ -159,28 +163,33 @@ innodb_flush_method = nosync
 performance_schema = off
 character-set-server = utf8mb3
 E
-cat >"$RUN/etc/rabbitmq.conf" <<E
-listeners.tcp.default = 0.0.0.0:$P_RABBIT
+cat >"$RUN/etc/rabbit-common.conf" <<E
 loopback_users.guest = false
 log.file.level = warning
 vm_memory_high_watermark.absolute = 1GB
 disk_free_limit.absolute = 50MB
 E
+[ "$(brokers)" = 1 ] || cat >>"$RUN/etc/rabbit-common.conf" <<E
+cluster_partition_handling = pause_minority
+cluster_formation.peer_discovery_backend = classic_config
+cluster_formation.classic_config.nodes.1 = novalab@localhost
+E
 
 # ---- RabbitMQ (as root, own node name, own epmd) ---------------------------------------------
 cat >"$RUN/etc/rabbit.sh" <<E
 export HOME=$RUN/rabbit RABBITMQ_NODENAME=novalab@localhost
-export RABBITMQ_CONFIG_FILE=$RUN/etc/rabbitmq RABBITMQ_CONF_ENV_FILE=/dev/null
-export RABBITMQ_MNESIA_BASE=$RUN/rabbit/mnesia RABBITMQ_LOG_BASE=$RUN/log RABBITMQ_LOGS=$RUN/log/rabbit-node.log
+export RABBITMQ_CONF_ENV_FILE=/dev/null
+export RABBITMQ_MNESIA_BASE=$RUN/rabbit/mnesia RABBITMQ_LOG_BASE=$RUN/log
 export RABBITMQ_ENABLED_PLUGINS_FILE=$RUN/rabbit/enabled_plugins
-export RABBITMQ_NODE_IP_ADDRESS=0.0.0.0 RABBITMQ_NODE_PORT=$P_RABBIT RABBITMQ_DIST_PORT=$P_RABBIT_DIST
+export RABBITMQ_NODE_IP_ADDRESS=0.0.0.0 RABBITMQ_NODE_PORT=$P_RABBIT
 export ERL_EPMD_ADDRESS=127.0.0.1 ERL_EPMD_PORT=$P_EPMD
 export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} +S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none"
 E
 echo '[].' >"$RUN/rabbit/enabled_plugins"
 start epmd /usr/bin/epmd -port "$P_EPMD" -address 127.0.0.1
 wait_port "$P_EPMD" 60 epmd || die epmd
-start rabbit bash -c ". '$RUN/etc/rabbit.sh'; exec /usr/lib/rabbitmq/bin/rabbitmq-server"
+# One after the other, since each joins the first.
+( for n in $(seq "$(brokers)"); do "$NOVA/broker.sh" start "$n" || exit; done ) 6>&- & rabbit=$!
 
 # ---- MariaDB (socket only) -------------------------------------------------------------------
 if [ $FRESH = 1 ]; then
@@ -192,9 +201,10 @@ fi
 start mariadb /usr/sbin/mariadbd --defaults-file="$RUN/etc/my.cnf"
 for i in $(seq 1200); do sql -e 'select 1' >/dev/null 2>&1 && break; alive mariadb || break; sleep 0.1; done
 sql -e 'select 1' >/dev/null || { tail -5 "$RUN/log/mariadb.log" >&2; die "mariadb does not answer in 120 s"; }
-# the seed names the socket and the address of the lab that made it
+# the seed names the socket, the brokers and the address of the lab that made it
 [ $FRESH = 1 ] || sql -e "
     update nova_api.cell_mappings set database_connection = if(name = 'cell0', '$(db nova_cell0)', '$(db nova)');
+    update nova_api.cell_mappings set transport_url = '$TRANSPORT_URL' where name != 'cell0';
     update keystone.endpoint set url = regexp_replace(url, '//[0-9.]+:', '//$CLOUD_IP:')" || die "what the seed names"
 sql -e "create or replace user cell@localhost identified by 'lab'; grant all on nova.* to cell@localhost" || die "account of the cell"
 say "mariadb up"
@@ -277,11 +287,11 @@ else                        # since Nova 34 its API has no server of its own
     wsgi nova-api "$P_NOVA" "--processes 2 --threads 32 --wsgi-file $NOVA/py/launch.py" \
         LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-db.conf"
 fi
+# A quorum queue has members only on the nodes that are in the cluster when it is declared.
+wait $rabbit || die rabbit
 for s in $servers; do
     spawn nova-$s nova-$s --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" || die nova-$s
 done
-# rabbit must listen before computes register through the conductor
-wait_port "$P_RABBIT" 240 rabbit || die rabbit
 wait_port "$P_NOVA" 240 nova-api || die nova-api
 say "nova-api answers"
 SINCE=$(date -u -d "$(cat "$DIR/clock") seconds" +%Y-%m-%dT%H:%M:%S)
