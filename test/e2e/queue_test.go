@@ -202,7 +202,9 @@ func (c *cluster) mustBesideNova(command ...string) string {
 
 func (c *cluster) rabbitmqctl(args ...string) string {
 	c.Helper()
-	return c.mustBesideNova(append([]string{"rabbitmqctl", "--silent"}, args...)...)
+	out, err := c.Rabbitmqctl(c.Context(), args...)
+	c.must(err)
+	return out
 }
 
 // purge runs purge-queue.sh for a host.
@@ -251,7 +253,13 @@ func (c *cluster) enqueue(vhost, host, kind string) {
 // queueLength counts the messages in a host's queue, unacknowledged ones included. It is -1 if there is no count.
 func (c *cluster) queueLength(vhost, host string) int {
 	c.Helper()
-	for line := range strings.Lines(c.rabbitmqctl("list_queues", "--vhost", vhost, "name", "messages")) {
+	return c.queueColumn(vhost, host, "messages")
+}
+
+// queueColumn returns a number that `rabbitmqctl list_queues` shows for a host's queue, or -1.
+func (c *cluster) queueColumn(vhost, host, column string) int {
+	c.Helper()
+	for line := range strings.Lines(c.rabbitmqctl("list_queues", "--vhost", vhost, "name", column)) {
 		if count, found := strings.CutPrefix(strings.TrimSpace(line), "compute."+host+"\t"); found {
 			n, err := strconv.Atoi(count)
 			c.must(err)

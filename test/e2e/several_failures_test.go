@@ -19,7 +19,7 @@ import (
 func TestSeveralFailures(t *testing.T) {
 	c := startLab(t, lab.Nova, 3)
 	c.scenario("a destination dies with requests in its queue", destinationDiesWithRequests)
-	c.scenario("a destination dies with requests in its queue, and reboots behind the gate", queuedRebuildsAreDeleted)
+	c.scenario("a destination dies with requests in its queue, and reboots behind the gate", queuedRebuildsArePurged)
 	c.scenario("two hosts die, then an owner's controller", twoHostsAndAnOwnerDie)
 	c.scenario("the database is away while the rebuilds in all slots end", databaseIsDown)
 }

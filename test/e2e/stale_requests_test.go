@@ -14,24 +14,28 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// transportFile gives the controllers a file with the manual's least-privilege RabbitMQ user, and returns its path.
-// The URL's first node never answers, like a broker that has died with the host.
-func (c *cluster) transportFile() string {
+// transportFile gives the controllers a file with the manual's least-privilege RabbitMQ user at these addresses,
+// and returns its path.
+func (c *cluster) transportFile(addresses ...string) string {
 	c.Helper()
 	const path, user = "/root/transport.conf", "nova-evac"
 	if !strings.Contains(c.rabbitmqctl("list_users"), user) {
 		c.rabbitmqctl("add_user", user, "s3cret")
-		c.rabbitmqctl("set_permissions", "--vhost", "/", user, `^compute(-alt)?\.`, "^$", "^$")
+		c.rabbitmqctl("set_permissions", "--vhost", "/", user, "^$", "^$", `^compute(-alt)?\.`)
 	}
-	url := fmt.Sprintf("rabbit://%[1]s:s3cret@%[2]s.249:15672,%[1]s:s3cret@cloud:15672/", user, c.Network())
+	const login = user + ":s3cret@"
+	url := "rabbit://" + login + strings.Join(addresses, ","+login) + "/"
 	for _, node := range lab.Controllers {
 		c.writeFile(node, path, "[DEFAULT]\ntransport_url = "+url+"\n")
 	}
 	return path
 }
 
-// withBroker lets the supervisors delete queues, for the time of the test.
-func (c *cluster) withBroker() { c.setParameter("transport_url_file", c.transportFile()) }
+// withBroker lets the supervisors purge queues on the lab's only broker, for the time of the test.
+func (c *cluster) withBroker() {
+	c.Helper()
+	c.setParameter("transport_url_file", c.transportFile(lab.BrokerAddress(1)))
+}
 
 // rebootsBehindTheGate has fenced hosts reboot immediately and wait behind the gate, for the time of the test.
 func (c *cluster) rebootsBehindTheGate() {
@@ -54,15 +58,18 @@ func brokerIsTried(c *cluster) {
 			}
 		}
 	}
-	file := c.transportFile()
+	file := c.transportFile(lab.BrokerAddress(1))
 	expect("check", `hint +queues `)
-	expect("check --transport-url-file "+file, `fine +queues .* 3 hosts`, `warning +queues .*\.249:15672`)
+	expect("check --transport-url-file "+file, `fine +queues .* 3 hosts`)
 	expect("setup --diff --for crmsh --transport-url-file "+file, `transport_url_file\W+root/transport.conf`)
+	file = c.transportFile(c.Network()+".249:15672", lab.BrokerAddress(1)) // the first node never answers
+	expect("check --transport-url-file "+file, `warning +queues .*\.249:15672`)
 }
 
 // staleRequests are what users have asked of a host that has died before it read the requests.
 type staleRequests struct {
 	*cluster
+	host                string
 	api                 novaAPI
 	stop, start, reboot guest
 	requests            map[string]string // their IDs, by instance
@@ -71,28 +78,30 @@ type staleRequests struct {
 
 const staleHost = "compute-1"
 
+func (c *cluster) newStaleRequests(host string) *staleRequests {
+	c.Helper()
+	return &staleRequests{cluster: c, host: host, api: c.nova(), requests: map[string]string{}}
+}
+
 // dieWithRequests has users stop, start and reboot instances of a host, and cuts its power. The cloud loses its
 // route to the host first, so that the requests cannot come after the evacuation. RabbitMQ assigns them to the host's
 // connection, which holds them until its heartbeat times out.
 func (c *cluster) dieWithRequests() *staleRequests {
 	c.Helper()
 	guests := c.bootGuests(staleHost, "stop", "start", "volume-reboot")
-	s := &staleRequests{cluster: c, api: c.nova(), stop: guests[0], start: guests[1], reboot: guests[2],
-		requests: map[string]string{}}
-	s.request(s.start, `{"os-stop":null}`)
+	s := c.newStaleRequests(staleHost)
+	s.stop, s.start, s.reboot = guests[0], guests[1], guests[2]
+	s.request(s.start.ID, `{"os-stop":null}`)
 	c.awaitGuestStatus(s.api, s.start, "SHUTOFF", staleHost)
 
 	address := c.Network() + ".101"
 	c.runAsOperator("ip", "route", "add", "blackhole", address)
 	defer c.runAsOperator("ip", "route", "delete", "blackhole", address)
-	s.requests[s.stop.ID] = s.request(s.stop, `{"os-stop":null}`)
-	s.requests[s.start.ID] = s.request(s.start, `{"os-start":null}`)
-	s.requests[s.reboot.ID] = s.request(s.reboot, `{"reboot":{"type":"HARD"}}`)
-	list := c.rabbitmqctl("list_queues", "name", "messages_unacknowledged")
-	_, count, _ := strings.Cut(list, "compute."+staleHost+"\t")
-	var held int
-	if _, err := fmt.Sscan(count, &held); err != nil || held < len(s.requests) {
-		c.Fatalf("the host's connection does not hold the requests:\n%s", list)
+	s.requests[s.stop.ID] = s.request(s.stop.ID, `{"os-stop":null}`)
+	s.requests[s.start.ID] = s.request(s.start.ID, `{"os-start":null}`)
+	s.requests[s.reboot.ID] = s.request(s.reboot.ID, `{"reboot":{"type":"HARD"}}`)
+	if held := c.queueColumn("/", staleHost, "messages_unacknowledged"); held < len(s.requests) {
+		c.Fatalf("the host's connection holds %d of the requests", held)
 	}
 	s.powerCut = time.Now()
 	c.must(c.Kill(c.Context(), staleHost, "power"))
@@ -100,10 +109,10 @@ func (c *cluster) dieWithRequests() *staleRequests {
 }
 
 // request sends a user's request, and returns its ID.
-func (s *staleRequests) request(g guest, body string) string {
+func (s *staleRequests) request(id, body string) string {
 	s.Helper()
-	s.expectEqual(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+g.ID+"/action", body), http.StatusAccepted)
-	return s.api.requests(s.cluster, g.ID)[0]
+	s.expectEqual(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+id+"/action", body), http.StatusAccepted)
+	return s.api.requests(s.cluster, id)[0]
 }
 
 func (s *staleRequests) reached(what string) {
@@ -117,7 +126,7 @@ func (s *staleRequests) awaitMoved() {
 	s.Helper()
 	s.must(lab.Wait(s.Context(), 5*time.Minute, "the instances to move", func(context.Context) error {
 		for id := range s.requests {
-			if i := s.api.server(s.cluster, id); i.Host == staleHost || i.Task != nil || i.Status != "ACTIVE" {
+			if i := s.api.server(s.cluster, id); i.Host == s.host || i.Task != nil || i.Status != "ACTIVE" {
 				return fmt.Errorf("%s: %+v", id, i)
 			}
 		}
@@ -127,13 +136,14 @@ func (s *staleRequests) awaitMoved() {
 }
 
 // awaitReturnUnaided waits until the host is in service, and fails if its status asks for a purge meanwhile.
+// nova-evac's own purge is confirmed only when RabbitMQ has ended the dead connection.
 func (s *staleRequests) awaitReturnUnaided() {
 	s.Helper()
-	s.must(lab.Wait(s.Context(), 5*time.Minute, staleHost+" to return by itself", func(context.Context) error {
-		if h, err := s.record(staleHost); err == nil && h.Reason == record.ReasonQueuedRPC {
+	s.must(lab.Wait(s.Context(), 8*time.Minute, s.host+" to return by itself", func(context.Context) error {
+		if h, err := s.record(s.host); err == nil && h.Reason == record.ReasonQueuedRPC {
 			return fmt.Errorf("%w: %+v", lab.ErrNever, h)
 		}
-		return s.checkStatusLacks(staleHost + " ")
+		return s.checkStatusLacks(s.host + " ")
 	}))
 	s.reached("the host is in service")
 }
@@ -141,23 +151,23 @@ func (s *staleRequests) awaitReturnUnaided() {
 // expectNoHarm checks that the host, now in service, has executed none of the requests, and that each guest runs once.
 func (s *staleRequests) expectNoHarm() {
 	s.Helper()
-	// This request follows any stale ones in the queue. It also shows that nova-compute has its queue again.
-	fresh := s.bootGuests(staleHost, "fresh")[0]
+	// This request follows any stale ones in the queue. It also shows that nova-compute receives requests.
+	fresh := s.bootGuests(s.host, "fresh")[0]
 	for _, g := range []guest{s.stop, s.start, s.reboot} {
 		if events := s.api.events(s.cluster, g.ID, s.requests[g.ID]); len(events) > 0 {
 			s.Errorf("%s: the stale request was executed: %+v", g.Name, events)
 		}
 		disk := s.awaitWrite(g)
 		last := disk.Boots[len(disk.Boots)-1]
-		onOldHost := slices.ContainsFunc(disk.Boots[1:], func(b lab.Boot) bool { return b.Host == staleHost })
+		onOldHost := slices.ContainsFunc(disk.Boots[1:], func(b lab.Boot) bool { return b.Host == s.host })
 		if disk.TwoWriters || onOldHost || last.Errors != 0 || !disk.Boots[0].First.Equal(g.before.Boots[0].First.Time) {
 			s.Errorf("%s: its disk was %+v, and is %+v", g.Name, g.before, disk)
 		}
 		s.awaitGuestStatus(s.api, g, "ACTIVE", last.Host)
 	}
-	running, err := s.Running(s.Context(), staleHost)
+	running, err := s.Running(s.Context(), s.host)
 	if s.must(err); !slices.Equal(running, []string{fresh.ID}) {
-		s.Errorf("%s runs the guests %v, and should run only %s", staleHost, running, fresh.ID)
+		s.Errorf("%s runs the guests %v, and should run only %s", s.host, running, fresh.ID)
 	}
 }
 
@@ -195,7 +205,7 @@ func staleRequestsAndEarlyBoot(c *cluster) {
 // awaitEarlyBoot waits until the host is on while its evacuation is unfinished.
 func (s *staleRequests) awaitEarlyBoot() {
 	s.Helper()
-	s.awaitHost(staleHost, 2*time.Minute, "to be on before its evacuation ends", func(h status.Host) bool {
+	s.awaitHost(s.host, 2*time.Minute, "to be on before its evacuation ends", func(h status.Host) bool {
 		return h.Power == "on" && h.Phase != record.Evacuated && h.Phase != record.Returning
 	})
 	s.reached("the host is on")
@@ -231,8 +241,8 @@ func staleRequestsAndNoBroker(c *cluster) {
 	s.expectNoHarm()
 }
 
-// queuedRebuildsAreDeleted: the rebuilds are retried elsewhere, and the destination returns without ever seeing them.
-func queuedRebuildsAreDeleted(c *cluster) {
+// queuedRebuildsArePurged: the rebuilds are retried elsewhere, and the destination returns without ever seeing them.
+func queuedRebuildsArePurged(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
 	c.withBroker()
 	c.rebootsBehindTheGate()
