@@ -158,8 +158,8 @@ func (h *State) awaitsPurge() bool {
 // hasQueuedRPC reports whether a user's RPC message is queued for the host.
 func (h *State) hasQueuedRPC() bool { return !IsPurgeAttested(h.Record) && !h.queuedRPC().IsZero() }
 
-// IsPurgeAttested reports whether a host's queue counts as empty by its record alone: it was purged under the last claim,
-// or an operator admits the host after the record required a purge.
+// IsPurgeAttested reports whether a host's queue counts as empty by its record alone: it was purged under the last
+// claim, or an operator admits the host after the record required a purge.
 func IsPurgeAttested(r record.Record) bool {
 	return r.QueuePurged() || r.Request == record.RequestAdmit && requiresPurge(r)
 }

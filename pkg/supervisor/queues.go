@@ -15,8 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file purges the RPC queues of fenced hosts, again and again, for as long as their nova-compute cannot run. A purge
-// misses what the dead host's connection holds, and later messages. It never deletes a queue: a node of the broker that
+// This file purges the RPC queues of fenced hosts repeatedly, for as long as their nova-compute cannot run: a purge
+// misses what the dead host's connection holds, and later messages. It never deletes a queue. A node of the broker that
 // is down meanwhile would bring the queue back, with requests that were executed long ago.
 
 // Broker is the message broker of Nova's cells. *broker.Client implements it.
@@ -123,7 +123,7 @@ func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host strin
 	case confirmation == broker.ByAllNodes:
 		log.Info("its RPC queues are purged")
 	case err == nil:
-		log.Info("its RPC queues are purged, but not every node of RabbitMQ has confirmed it")
+		log.Info("its RPC queues are purged, as far as the running nodes of transport_url can tell")
 	case errors.Is(err, broker.ErrInUse):
 		log.Infof("the purge of its RPC queues is not confirmed yet: %v", err)
 	default:

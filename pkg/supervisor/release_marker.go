@@ -128,6 +128,8 @@ func (s *Supervisor) isStillReleased(ctx context.Context, r record.Record, servi
 	cloud := s.cloud(services)
 	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
-	busy := slices.ContainsFunc(records, func(r cib.Stored) bool { return r.Err != nil || r.HoldsGate() || r.Owner != "" })
+	busy := slices.ContainsFunc(records, func(r cib.Stored) bool {
+		return r.Err != nil || r.HoldsGate() || r.Owner != ""
+	})
 	return unchanged && len(records) > 0 && !busy, nil
 }

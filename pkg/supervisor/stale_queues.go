@@ -13,8 +13,8 @@ import (
 )
 
 // This file decides whether a host's RPC queue is stale, and whether it is empty enough for nova-compute to start. A
-// queue is stale if it may hold a request for an instance that is elsewhere. Any other is kept: its messages are requests
-// that users still wait for.
+// queue is stale if it may hold a request for an instance that is elsewhere. Any other is kept: its messages are
+// requests that users still wait for.
 
 const (
 	// lateConfirmationTimeout is how long a start waits for a purge after confirmationTimeout, as when a host reaches its
@@ -49,7 +49,8 @@ func (s *Supervisor) purgeProgress(ctx context.Context, h *lifecycle.State) (lif
 }
 
 // purgeBeforeStart purges the stale queue of the claimed host a last time, and reports whether its nova-compute may
-// start. Unless every node of the broker confirms, the instances' actions decide. purged is true if that rests on a purge.
+// start. Unless every node of the broker confirms, the instances' actions decide. purged is true if the result
+// rests on a purge.
 func (c *claim) purgeBeforeStart(host string) (mayStart, purged bool) {
 	s, r := c.s, c.stored().Record
 	// If the queue is stale, the decision to start has found that, or rests on the record and has not asked.
