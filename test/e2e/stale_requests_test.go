@@ -179,8 +179,10 @@ func staleRequestsAndPowerOn(c *cluster) {
 	s.expectNoHarm()
 }
 
+// The operator is quicker than RabbitMQ's confirmation, so only the gate keeps the requests from being executed.
 func staleRequestsAndManualPowerOn(c *cluster) {
 	c.withBroker()
+	c.enableGate()
 	c.setParameter("power_on", "never")
 	s := c.dieWithRequests()
 	s.awaitMoved()
