@@ -19,6 +19,7 @@ var Peers = []string{
 	"a915e18",  // a development build between 0.2.0 and 0.2.1
 	"264234b",  // 0.2.1
 	"b3ec667b", // 0.3.0
+	"f87ef86d", // 0.3.1
 }
 
 // Commits are all versions from which an upgrade is supported.
