@@ -198,6 +198,16 @@ func digest(trace []event) string {
 	return hex.EncodeToString(hash.Sum(nil)[:8])
 }
 
+// writeDigests writes the schedules' lines to the file of -digests, if that is set.
+func writeDigests(t *testing.T, lines []string) {
+	if *digests == "" {
+		return
+	}
+	if err := os.WriteFile(*digests, []byte(strings.Join(lines, "")), 0o644); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestChaos runs many schedules, or with -seed one, and prints all harm.
 func TestChaos(t *testing.T) {
 	if *seed != 0 {
@@ -219,11 +229,7 @@ func TestChaos(t *testing.T) {
 				seed, o.config, strings.Join(o.violations, "\n"), seed, scheduleFlags())
 		}
 	})
-	if *digests != "" {
-		if err := os.WriteFile(*digests, []byte(strings.Join(hashes, "")), 0o644); err != nil {
-			t.Error(err)
-		}
-	}
+	writeDigests(t, hashes)
 	t.Logf("the faults:%s", faultsOf(r.faults))
 	fmt.Print(r)
 	if ceilingsApply() {

@@ -455,6 +455,7 @@ func TestChaosOutages(t *testing.T) {
 	staysStopped, limited := exemption{id: "stays-stopped", ceiling: 30}, []uint64(nil)
 	var mu sync.Mutex
 	schedules, attended, faults, reasons := 0, 0, map[string]int{}, map[string]int{}
+	hashes := make([]string, *seeds)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		if testing.Short() && seed >= *first+shortRun {
 			return
@@ -463,6 +464,7 @@ func TestChaosOutages(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		schedules++
+		hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
 		if o.staysStopped {
 			limited = append(limited, seed)
 		}
@@ -477,6 +479,7 @@ func TestChaosOutages(t *testing.T) {
 			t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaosOutages -v -seed %[1]d", seed, o.violations[0])
 		}
 	})
+	writeDigests(t, hashes)
 	t.Logf("%d schedules; in %d, guests were down until an operator acted:%s", schedules, attended, faultsOf(reasons))
 	t.Logf("the limit %s applied to the seeds %v", staysStopped.id, limited)
 	if *faultFactor == 1 && len(limited) > staysStopped.allowance(schedules) {
