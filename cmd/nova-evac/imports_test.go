@@ -16,6 +16,7 @@ func TestImports(t *testing.T) {
 		"metrics":   {"check"},
 		"lifecycle": {"supervisor", "loop"},
 		"losthosts": {"supervisor"},
+		"permit":    {"supervisor", "lifecycle", "losthosts"},
 		"remaining": {"supervisor"},
 		"verifier":  {"supervisor"},
 	} {

@@ -1,6 +1,9 @@
 package lifecycle
 
-import "github.com/nova-evac/nova-evac/pkg/record"
+import (
+	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
 
 // This file handles the hosts that the cluster has fenced at a cold start, and that a storm holds. They were most likely
 // booting, and the storm cannot end while they are off. Each becomes a returning host that has kept all its instances:
@@ -9,6 +12,7 @@ import "github.com/nova-evac/nova-evac/pkg/record"
 // mayColdStart reports whether a host that the guard holds for cause is to be powered on.
 func (h *State) mayColdStart(cause blocker) bool {
 	untouched := h.ColdStart == 0 && h.Owner == "" && !h.Unconfirmed && h.Done+h.Failed == 0 && h.Power == record.PowerOff
-	return h.FencedAtColdStart && cause.Reason == record.ReasonStorm && untouched && !h.ShutDown && !h.Settings.KeepOff &&
-		h.LeftAlone == "" && h.Match.Service.Host != "" && h.DuplicateOf == "" && h.canKeepInstances()
+	identified := h.Match.Service.Host != "" && h.DuplicateOf == ""
+	return h.FencedAtColdStart && cause.Reason == record.ReasonStorm && untouched && identified &&
+		h.vetoes().Allow(permit.ColdStart) && h.canKeepInstances()
 }

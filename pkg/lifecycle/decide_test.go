@@ -41,6 +41,7 @@ func TestDecide(t *testing.T) {
 	}
 	because := func(q Query) map[Query]Result { return map[Query]Result{q: {Blocker: cellDown("compute-1")}} }
 	yes := func(q Query) map[Query]Result { return map[Query]Result{q: {OK: true}} }
+	standby := func(h *State) { h.View.Nodes = map[string]cluster.Node{"compute-1": {Remote: true, Standby: true}} }
 	away := func(h *State) { h.View.Nodes = map[string]cluster.Node{"compute-1": {Remote: true}} }
 	// It is on by its record, and its machine has been silent since a moment before or after that.
 	silent := func(since, before time.Duration) func(*State) {
@@ -119,11 +120,11 @@ func TestDecide(t *testing.T) {
 		{"it had shut down before a cold start", "phase=fenced hold=guard shutdown=yes", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"no host is powered on at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Settings.KeepOff = true },
 			yes(QueryColdStart), "", Write, storm},
-		{"it is in standby at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.LeftAlone = "it is in standby" },
+		{"it is in standby at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); standby(h) },
 			yes(QueryColdStart), "", Write, storm},
 		{"no storm holds it at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Guard = found(record.ReasonMaintenance) },
 			yes(QueryColdStart), "", Write, found(record.ReasonMaintenance)},
-		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *State) { h.ComputeAlive, h.LeftAlone = false, "it is in standby" },
+		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *State) { h.ComputeAlive = false; standby(h) },
 			nil, "", Write, notPoweredOn(record.Record{Host: "compute-1"}, "it is in standby")},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"it has not booted after a cold start", on + " cold=1", func(h *State) { h.ComputeAlive = false }, nil, "", Write, awaitsCompute("compute-1")},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -28,8 +29,7 @@ func (h *State) showsNoLife() bool {
 // the machine, so each way in which an operator can say so prevents it.
 func (h *State) mayFenceForNoBoot() bool {
 	return h.showsNoLife() && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
-		!h.View.Maintenance && !h.View.Nodes[h.NodeName()].Maintenance &&
-		Maintenance(h.Disarmed, h.Record, h.Match.Service.Host).IsZero() && h.strandedCount() > 0
+		h.vetoes().Allow(permit.FenceNoBoot) && h.strandedCount() > 0
 }
 
 // planNoBoot fences a host whose boot time is over.

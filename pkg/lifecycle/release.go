@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -25,16 +26,16 @@ const (
 
 // planPowerOn powers on an evacuated host, if the operator's policy allows that.
 func (h *State) planPowerOn() Step {
-	switch {
-	case h.admitRequested(): // the operator overrules the policy
-	case h.ShutDown:
+	switch veto := h.vetoes().Against(h.powerOnAction()); {
+	case veto == permit.None, h.admitRequested(): // the operator overrules the policy
+	case veto == permit.ShutDown:
 		return h.wait(wasShutDown(h.Record))
-	case h.Settings.KeepOff:
+	case veto == permit.KeepOff:
 		return h.wait(manualPowerOn(h.Host, h.NodeName()))
-	case h.View.Maintenance:
+	case veto == permit.ClusterMaintenance:
 		return h.waitQuietly(powerInMaintenance())
-	case h.IsColdStart() && h.LeftAlone != "":
-		return h.wait(notPoweredOn(h.Record, h.LeftAlone))
+	default:
+		return h.wait(notPoweredOn(h.Record, veto.String()))
 	}
 	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
 		return wait
@@ -193,7 +194,7 @@ func (h *State) reopenForOthers() Step {
 // unreachable host is not touched, because somebody may be working on the machine.
 func (h *State) powerOnFailed() bool {
 	neverResponded := h.UnreachableSince.Before(h.Updated)
-	policyAllows := !h.Settings.KeepOff && !h.ShutDown && !h.IsColdStart()
+	policyAllows := h.vetoes().Allow(permit.PowerOn) && !h.IsColdStart()
 	wanted := h.admitRequested() || neverResponded && policyAllows
 	// Any other status would undo an operator's confirmation of the purge, so that does not wait.
 	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)

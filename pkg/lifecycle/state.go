@@ -6,6 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 )
@@ -47,9 +48,10 @@ type State struct {
 	ComputeSilent    bool      // Nova has received no heartbeat from it lately
 	UnreachableSince time.Time // zero if its machine is reachable, or is not being probed
 	FencedAt         time.Time // the earliest moment at which it can have been fenced
-	// FencedAtColdStart and LeftAlone are as in losthosts.Account.
+	// FencedAtColdStart is as in losthosts.Account.
 	FencedAtColdStart bool
-	LeftAlone         string
+	// OtherVetoes are the vetoes that the fields above do not show.
+	OtherVetoes permit.Vetoes
 
 	// Results are those of the queries that Decide has requested so far.
 	Results map[Query]Result

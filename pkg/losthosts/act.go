@@ -43,10 +43,6 @@ type veto string
 const (
 	noVeto           veto = ""
 	vetoVersions     veto = "the supervisors run different versions"
-	vetoMaintenance  veto = "it is in maintenance"
-	vetoConnection   veto = "its connection is stopped or unmanaged"
-	vetoStandby      veto = "it is in standby"
-	vetoDisabled     veto = "an operator has disabled it in Nova"
 	vetoNotSeen      veto = "no supervisor on this controller saw it leave"
 	vetoBeingFenced  veto = "its fencing is in progress"
 	vetoNoRecord     veto = "a fencing would not be recorded"

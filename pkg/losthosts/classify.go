@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -55,8 +56,8 @@ type Account struct {
 	ShutDown []string
 	// FencedAtColdStart has the nodes that the cluster fenced soon after its start, before it had ever connected to them.
 	FencedAtColdStart map[string]bool
-	// LeftAlone has, by node, how an operator has shown that a host must not be powered on or off, as a clause.
-	LeftAlone map[string]string
+	// Vetoes are the objections that the cluster and Nova show, by node.
+	Vetoes map[string]permit.Vetoes
 	// Plugs are the names under which the nodes are recorded.
 	Plugs map[string]string
 	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
@@ -79,7 +80,7 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{},
-		FencedAtColdStart: map[string]bool{}, LeftAlone: map[string]string{}}
+		FencedAtColdStart: map[string]bool{}, Vetoes: map[string]permit.Vetoes{}}
 	hosts := f.hosts()
 	named := map[condition][]host{}
 	found := map[condition]bool{}
@@ -96,12 +97,12 @@ func Classify(f Facts) Account {
 		if h.shutDown {
 			a.ShutDown = append(a.ShutDown, h.name)
 		}
-		a.FencedAtColdStart[h.name], a.LeftAlone[h.name] = h.wasFencedAtColdStart(f), string(h.operatorVeto())
+		a.FencedAtColdStart[h.name], a.Vetoes[h.name] = h.wasFencedAtColdStart(f), h.vetoes
 		a.Census.Hosts++
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
 		case protected:
-			if !h.disarmed { // it would not be evacuated, and status has an entry that says so
+			if !h.isDisarmed() { // it would not be evacuated, and status has an entry that says so
 				a.Census.Protected++
 				a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
 			}
@@ -145,7 +146,7 @@ func (h host) classify() condition {
 		return c
 	case (c != protected || h.cover.Gap) && h.isUnused():
 		return unused
-	case h.cover.Gap && !h.disarmed && !c.isNamed():
+	case h.cover.Gap && !h.isDisarmed() && !c.isNamed():
 		return noHook
 	case c == protected && h.fencingOff:
 		return sharesCause
@@ -193,7 +194,7 @@ func (h host) judgeEvidence() condition {
 		return h.afterGrace(notMonitored)
 	case !h.guests.complete:
 		return h.judgeUninspected()
-	case h.clusterMaintenance || h.node.Maintenance:
+	case h.vetoes.Has(permit.ClusterMaintenance | permit.NodeMaintenance):
 		return inMaintenance
 	case !h.quorum:
 		return h.afterGrace(withoutQuorum)

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -29,9 +30,11 @@ type host struct {
 	novaAnswered bool
 	clock        history.Clock
 	now          time.Time
+	// vetoes are the operators' objections that the cluster and Nova show.
+	vetoes permit.Vetoes
 	// maintenance is true if the host is disarmed, or it or the cluster is in maintenance mode.
-	maintenance, disarmed, clusterMaintenance bool
-	quorum, fencingOff                        bool
+	maintenance        bool
+	quorum, fencingOff bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
 	controllerLost            bool
 	acts, manualReturn, final bool // as in Facts
@@ -69,14 +72,16 @@ func (f Facts) nodes() []host {
 		h := host{
 			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
 			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
-			clusterMaintenance: f.View.Maintenance, quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
+			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
 			controllerLost: controllerLost, acts: f.Acts, manualReturn: f.ManualReturn, final: f.Final,
 		}
 		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
 		}
-		h.disarmed = isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)
-		h.maintenance = h.disarmed || h.clusterMaintenance || h.node.Maintenance
+		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |
+			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
+			permit.Disabled.If(h.disabledByOperator())
+		h.maintenance = h.vetoes.Has(permit.Maintenance)
 		all = append(all, h)
 	}
 	return all
@@ -86,6 +91,8 @@ func isDisarmed(windows []record.Disarmed, plug, node, novaName string) bool {
 	_, covered := hostname.Disarmed(windows, record.Record{Host: plug, Node: node}, novaName)
 	return covered
 }
+
+func (h host) isDisarmed() bool { return h.vetoes.Has(permit.Disarmed) }
 
 // isComputeHost reports whether the node is a compute host. While Nova is unavailable, its last answer counts.
 func (h host) isComputeHost() bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 )
 
 // This file decides what a monitor does about the hosts without a record. It does no I/O.
@@ -56,8 +57,7 @@ func (h host) nextAction() action {
 
 // awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.
 func (h host) awaitsTransition() bool {
-	c := h.cover.Connection
-	excluded := c.Stopped || c.Unmanaged || c.Banned || h.clusterMaintenance || h.node.Maintenance
+	excluded := h.cover.Connection.Banned || !h.vetoes.Allow(permit.Reconnect)
 	return h.node.Remote && !h.node.Online && !h.node.Unclean && !excluded
 }
 
@@ -81,8 +81,8 @@ func (h host) fencingVeto() veto {
 	switch {
 	case !h.acts || h.healthyAt.IsZero():
 		return vetoNotSeen
-	case h.operatorVeto() != noVeto:
-		return h.operatorVeto()
+	case !h.vetoes.Allow(permit.FenceGone):
+		return veto(h.vetoes.Against(permit.FenceGone).String())
 	case h.isRecovering(), h.node.Unclean, len(h.fencings) > 0:
 		return vetoBeingFenced
 	case h.cover.Gap, h.fencingOff:
@@ -106,29 +106,14 @@ func (h host) startVeto() veto {
 		return vetoNoUptime
 	case h.clock.Time(h.now).Sub(o.to) > recentBoot:
 		return vetoOldBoot
-	case h.maintenance:
-		return vetoMaintenance
+	case !h.vetoes.Allow(permit.StartGuests):
+		return veto(h.vetoes.Against(permit.StartGuests).String())
 	case h.manualReturn:
 		return vetoManualReturn
 	case h.guests.wasRecorded:
 		return vetoOnce
 	case h.guests.migrating:
 		return vetoMigration
-	}
-	return noVeto
-}
-
-// operatorVeto returns how an operator has shown that the host is to be left alone, if at all.
-func (h host) operatorVeto() veto {
-	switch c := h.cover.Connection; {
-	case h.maintenance:
-		return vetoMaintenance
-	case c.Stopped, c.Unmanaged:
-		return vetoConnection
-	case h.node.Standby:
-		return vetoStandby
-	case h.disabledByOperator():
-		return vetoDisabled
 	}
 	return noVeto
 }

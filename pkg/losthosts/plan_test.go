@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 )
 
 // TestGoneHostIsFencedOnlyWhereAllAgrees breaks each condition alone. In a running supervisor, one often implies another.
@@ -31,11 +32,11 @@ func TestGoneHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 		"its cell is down":                     func(h *host) { h.nova.Service.Partial = true },
 		"its name is ambiguous":                func(h *host) { h.nova.State = hostname.Ambiguous },
 		"it is forced down":                    func(h *host) { h.nova.Service.ForcedDown = true },
-		"it is disabled":                       func(h *host) { h.nova.Service.Enabled = false },
+		"it is disabled":                       func(h *host) { h.vetoes = permit.Disabled },
 		"Nova hears from no other host":        func(h *host) { h.othersAlive = false },
 		"its instances were not counted":       func(h *host) { h.count = instanceCount{} },
 		"it was never seen healthy":            func(h *host) { h.healthyAt = time.Time{} },
-		"it is in maintenance":                 func(h *host) { h.maintenance = true },
+		"it is in maintenance":                 func(h *host) { h.vetoes = permit.NodeMaintenance },
 		"it has a record":                      func(h *host) { h.record = &cib.Stored{} },
 		"its fencing has failed":               func(h *host) { h.fencings = tried(t, "F30") },
 		"fencing is disabled":                  func(h *host) { h.fencingOff = true },

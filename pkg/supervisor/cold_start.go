@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -39,8 +40,8 @@ func (s *Supervisor) coldStart(ctx context.Context, r record.Record, service nov
 // never evacuated, so the guard applies.
 func (s *Supervisor) coldStartFencingBlocker(ctx context.Context, r record.Record) (blocker, error) {
 	action := "Check its console. If it will not boot: nova-evac host --fence " + r.Host
-	if why := s.account().LeftAlone[r.NodeName()]; why != "" {
-		return notFencedForNoBoot(r, why, action), nil
+	if veto := s.account().Vetoes[r.NodeName()].Against(permit.FenceAfterColdStart); veto != permit.None {
+		return notFencedForNoBoot(r, veto.String(), action), nil
 	}
 	held, err := s.guardHolds(ctx)
 	if err != nil || !held {

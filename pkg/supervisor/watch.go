@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -219,7 +220,8 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		Results:          map[lifecycle.Query]lifecycle.Result{},
 	}
 	account := w.s.account()
-	h.FencedAtColdStart, h.LeftAlone = account.FencedAtColdStart[r.NodeName()], account.LeftAlone[r.NodeName()]
+	h.FencedAtColdStart = account.FencedAtColdStart[r.NodeName()]
+	h.OtherVetoes = account.Vetoes[r.NodeName()] & (permit.ConnectionStopped | permit.Disabled) // the rest is newer here
 	other, waits := now.precedingRecord(r.Record, h.Match.Service.Host)
 	if waits {
 		h.DuplicateOf = other.Host
