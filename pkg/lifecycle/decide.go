@@ -63,6 +63,8 @@ func (h *State) next() Step {
 		return Step{Next: h.Reopened(h.Now)}
 	case off && h.isSwitchable():
 		return h.planPowerOn()
+	case h.isLeftAlone():
+		return h.wait(leftAlone(h.Record, h.vetoes().Against(h.fencingAction())))
 	case h.mayFenceForNoBoot() && h.isBootOverdue():
 		return h.planNoBoot()
 	case h.powerOnFailed():

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 )
@@ -88,6 +89,11 @@ func TestDecide(t *testing.T) {
 		"it is joining the cluster", "an instance of another host is headed for it", "an operator lets it in",
 		"it was fenced too often", "it has not been well for long",
 	}
+	empty, occupied := record.Record{Host: "compute-1"}, record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}
+	justStopped := func(facts map[Query]Result) map[Query]Result {
+		facts[QueryVetoes] = Result{Vetoes: permit.ConnectionStopped}
+		return facts
+	}
 	storm := found(record.ReasonStorm)
 	coldStart := func(h *State) { h.FencedAtColdStart, h.Guard = true, storm }
 	again := "phase=evacuating waiting_for=" + free
@@ -125,7 +131,7 @@ func TestDecide(t *testing.T) {
 		{"no storm holds it at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Guard = found(record.ReasonMaintenance) },
 			yes(QueryColdStart), "", Write, found(record.ReasonMaintenance)},
 		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *State) { h.ComputeAlive = false; standby(h) },
-			nil, "", Write, notPoweredOn(record.Record{Host: "compute-1"}, "it is in standby")},
+			nil, "", Write, notPoweredOn(empty, permit.Standby)},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"it has not booted after a cold start", on + " cold=1", func(h *State) { h.ComputeAlive = false }, nil, "", Write, awaitsCompute("compute-1")},
 
@@ -141,10 +147,12 @@ func TestDecide(t *testing.T) {
 		{"it is powered on", off, nil, nil, by, PowerOn, blocker{}},
 		{"an operator powers it on", off, func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
 		{"it was shut down", off + " shutdown=yes", nil, nil, "", Write, wasShutDown(record.Record{Host: "compute-1"})},
-		{"the cluster is in maintenance mode", off, func(h *State) { h.View.Maintenance = true }, nil, "", Write, powerInMaintenance()},
+		{"the cluster is in maintenance mode", off, func(h *State) { h.View.Maintenance = true }, nil, "", Write, notPoweredOn(empty, permit.ClusterMaintenance)},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
 		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(QueryRetriedRebuilds), "", Write, blocker{}},
-		{"the reason for what was left is worth more", off + skipped, func(h *State) { h.View.Maintenance = true }, nil, "", Write, blocker{}},
+		{"the reason for what was left is worth more", off + skipped, nil, because(QueryQueuedRebuilds), "", Write, blocker{}},
+		{"but it does not hide a veto", off + skipped, standby, nil, "", Write, notPoweredOn(occupied, permit.Standby)},
+		{"its connection has just been stopped", off, nil, justStopped(map[Query]Result{}), "", Write, notPoweredOn(empty, permit.ConnectionStopped)},
 		{"a message waits that another host's evacuation has left", off, nil, because(QueryQueuedRebuilds), "", Write, cellDown("compute-1")},
 		{"it was tried a moment ago", off, func(h *State) { h.Tried.PowerOn = h.Now.Add(-PowerOnRetryInterval / 2) }, nil, "", Write, blocker{}},
 		{"another supervisor does it", off, nil, map[Query]Result{QueryTurn: {}}, "", Write, blocker{}},
@@ -215,7 +223,16 @@ func TestDecide(t *testing.T) {
 		{"an operator holds it, and it is off", off + " skipped=2 hold=operator", nil, nil, "", Write, blocker{}},
 		{"it was powered on again before", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnAgain = true }, nil, "", Write, notMember("compute-1")},
 		{"it is silent, and an operator powers it on", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Settings.KeepOff = true }, nil, "", Write, notMember("compute-1")},
-		{"it is silent during maintenance", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.View.Maintenance = true }, nil, "", Write, notMember("compute-1")},
+		{"it is silent during maintenance", on, func(h *State) {
+			silent(powerOnTimeout, time.Second)(h)
+			h.View.Maintenance, h.FencedAt = true, h.Updated
+		}, nil, "", Write, leftAlone(empty, permit.ClusterMaintenance)},
+		{"it is silent during maintenance, and an operator wants it back", on + wish, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.View.Maintenance = true },
+			nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},
+		{"it is silent, and its connection has just been stopped", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.FencedAt = h.Updated },
+			justStopped(map[Query]Result{}), "", Write, leftAlone(empty, permit.ConnectionStopped)},
+		{"it has not booted, and its connection has just been stopped", on + " skipped=2 powered=1", func(h *State) { burnt(h); h.FencedAt = h.Now.Add(-time.Hour) },
+			justStopped(stranded(yes(QueryBootOverdue))), "", Write, leftAlone(occupied, permit.ConnectionStopped)},
 		{"evacuations of it are not completed", on, nil, from("compute-1", nova.StatusDone, nova.StatusCompleted, nova.StatusAccepted, nova.StatusPreMigrating), "", Write,
 			evacuationsOpen("compute-1", record.PowerOn, []string{"a", "c", "d"})},
 		{"nova-compute has passed over an older evacuation", on, nil, map[Query]Result{QueryEvacuations: {Evacuations: []nova.Migration{
@@ -348,7 +365,7 @@ func TestEachBlockerHasACase(t *testing.T) {
 		}
 		return all
 	}
-	decisions := read("decide.go", "release.go", "return_to_service.go", "flapping.go", "hold.go")
+	decisions := read("decide.go", "release.go", "return_to_service.go", "flapping.go", "hold.go", "vetoes.go")
 	cases := read("decide_test.go")
 	for _, m := range regexp.MustCompile(`(?m)^func (\w+)\(`).FindAllStringSubmatch(read("messages.go"), -1) {
 		returned := regexp.MustCompile(`return .*\b` + m[1] + `\(`).MatchString(decisions)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -58,17 +59,32 @@ func fencedAtColdStart(node string) blocker {
 		"It keeps its instances, and is powered on again.")
 }
 
-// notPoweredOn reports why a host is not powered on after a cold start. why is a clause.
-func notPoweredOn(r record.Record, why string) blocker {
-	return blocker{Reason: record.ReasonPowerOn, Problem: "The cluster has fenced " + r.NodeName() + " at its own start.",
-		Next: "It is not powered on, because " + why + ".", Action: "To power it on: nova-evac admit " + r.Host}
+// notPoweredOn reports that a veto keeps a host off.
+func notPoweredOn(r record.Record, veto permit.Vetoes) blocker {
+	b := vetoed(r, veto)
+	b.Problem, b.Next = r.NodeName()+" was fenced, and is off.", "It is not powered on, because "+veto.String()+"."
+	return b.WithCommand("power it on", "nova-evac admit "+r.Host)
 }
 
-func powerInMaintenance() blocker {
-	return record.AsConfigured(record.ReasonMaintenance,
-		"The host is evacuated, and off.",
-		"It is powered on when the cluster leaves maintenance mode.",
-	)
+// leftAlone reports that a veto prevents both a second power-on and a fencing of a host that does not respond.
+func leftAlone(r record.Record, veto permit.Vetoes) blocker {
+	b := vetoed(r, veto)
+	b.Problem = r.NodeName() + " was powered on, and does not respond."
+	b.Next = "nova-evac switches it neither on nor off, because " + veto.String() + "."
+	return b.WithCommand("power it on", "nova-evac admit "+r.Host)
+}
+
+// vetoed returns the reason and the urgency of a wait for a veto's end. It pages if instances are down, unless an
+// operator has chosen that.
+func vetoed(r record.Record, veto permit.Vetoes) blocker {
+	b := blocker{Reason: record.ReasonPowerOn, Urgency: record.Deferred}
+	if veto.Has(permit.Maintenance) {
+		b.Reason = record.ReasonMaintenance
+	}
+	if r.Skipped+r.Failed > 0 && !veto.Has(permit.ChosenWait) {
+		b.Urgency = record.ActionRequired
+	}
+	return b
 }
 
 // purgePending reports that the host's nova-compute may not start before the broker has confirmed the purge.

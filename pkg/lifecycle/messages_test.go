@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/wording"
 )
@@ -17,7 +18,6 @@ func TestMessages(t *testing.T) {
 	c.Add("duringMaintenance", Resumable(duringMaintenance(record.Disarmed{Reason: "new PSU"}), "compute-1"))
 	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
 	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
-	c.Add("powerInMaintenance", powerInMaintenance())
 	c.Add("purgePending", purgePending("compute-1"))
 	c.Add("notListed", notListed("compute-1"))
 	c.Add("cellDown", cellDown("compute-1"))
@@ -32,10 +32,13 @@ func TestMessages(t *testing.T) {
 	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
 	c.Add("wasShutDown", wasShutDown(burnt))
 	c.Add("fencedAtColdStart", fencedAtColdStart("compute-1"))
-	c.Add("notPoweredOn", notPoweredOn(burnt, "it is in standby"))
+	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Standby))
+	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Disarmed))
+	c.Add("notPoweredOn", notPoweredOn(record.Record{Host: "compute-1"}, permit.ClusterMaintenance))
+	c.Add("leftAlone", leftAlone(burnt, permit.ConnectionStopped))
 	c.Add("awaitsCompute", awaitsCompute("compute-1"))
 	c.Add("InstancesWait", InstancesWait(burnt))
 	c.Add("awaitsBoot", awaitsBoot(burnt))
 	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
-	c.Check(t, "Resumable")
+	c.Check(t, "Resumable", "vetoed")
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -29,7 +28,7 @@ func (h *State) showsNoLife() bool {
 // the machine, so each way in which an operator can say so prevents it.
 func (h *State) mayFenceForNoBoot() bool {
 	return h.showsNoLife() && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
-		h.vetoes().Allow(permit.FenceNoBoot) && h.strandedCount() > 0
+		h.vetoes().Allow(h.fencingAction()) && h.strandedCount() > 0
 }
 
 // planNoBoot fences a host whose boot time is over.
@@ -39,6 +38,8 @@ func (h *State) planNoBoot() Step {
 		return Step{}
 	case !h.Fresh:
 		return Step{Query: QueryCluster}
+	case h.needsFreshVetoes():
+		return Step{Query: QueryVetoes}
 	case !h.noBootBlocker().IsZero():
 		s := h.wait(h.noBootBlocker())
 		s.Turn = nil // it is our turn already

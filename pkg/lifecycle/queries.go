@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -13,6 +14,7 @@ type Query string
 const (
 	QueryTurn                Query = "turn"                 // whether it is this supervisor's turn to act
 	QueryCluster             Query = "cluster"              // a fresh view of the cluster
+	QueryVetoes              Query = "vetoes"               // the vetoes in the cluster's configuration, read afresh
 	QueryNameConflict        Query = "name conflict"        // why the record matches no single host in Nova
 	QueryMovableInstances    Query = "movable instances"    // whether a skipped instance can be evacuated now
 	QueryGate                Query = "gate"                 // whether the host's gate waits for its release
@@ -46,6 +48,7 @@ type Result struct {
 	Count, NewestID int
 	Evacuations     []nova.Migration
 	Purge           Purge
+	Vetoes          permit.Vetoes
 }
 
 // resultOf returns the result of q. If q has not run yet, it returns the zero result and marks q as pending, so that

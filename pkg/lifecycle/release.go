@@ -24,18 +24,10 @@ const (
 	migrationTimeout = 5 * timing.RPCResponseTimeout
 )
 
-// planPowerOn powers on an evacuated host, if the operator's policy allows that.
+// planPowerOn powers on an evacuated host, unless a veto prevents that.
 func (h *State) planPowerOn() Step {
-	switch veto := h.vetoes().Against(h.powerOnAction()); {
-	case veto == permit.None, h.admitRequested(): // the operator overrules the policy
-	case veto == permit.ShutDown:
-		return h.wait(wasShutDown(h.Record))
-	case veto == permit.KeepOff:
-		return h.wait(manualPowerOn(h.Host, h.NodeName()))
-	case veto == permit.ClusterMaintenance:
-		return h.waitQuietly(powerInMaintenance())
-	default:
-		return h.wait(notPoweredOn(h.Record, veto.String()))
+	if veto := h.vetoes().Against(h.powerOnAction()); veto != permit.None {
+		return h.wait(h.keptOff(veto))
 	}
 	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
 		return wait
@@ -45,6 +37,9 @@ func (h *State) planPowerOn() Step {
 	}
 	if wait, blocked := h.awaitSafeStart(); blocked {
 		return wait
+	}
+	if h.needsFreshVetoes() {
+		return Step{Query: QueryVetoes}
 	}
 	next := h.WithOwner(h.Self, h.Now)
 	if h.InstancesWait() {
@@ -74,7 +69,7 @@ func (h *State) awaitsRelease() bool {
 	return h.admitRequested() || h.isLive() && h.isComputeOverdue()
 }
 
-// planRelease opens the gate of an evacuated host that nova-evac has not powered on. No policy applies: somebody wants
+// planRelease opens the gate of an evacuated host that nova-evac has not powered on. No veto applies: somebody wants
 // the host on.
 func (h *State) planRelease() Step {
 	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
@@ -198,7 +193,7 @@ func (h *State) powerOnFailed() bool {
 	wanted := h.admitRequested() || neverResponded && policyAllows
 	// Any other status would undo an operator's confirmation of the purge, so that does not wait.
 	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
-	return h.longUnreachable() && wanted && due && !h.View.Maintenance && !h.PoweredOnAgain
+	return h.longUnreachable() && wanted && due && !h.PoweredOnAgain
 }
 
 // longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
@@ -223,6 +218,9 @@ func (h *State) planSecondPowerOn() Step {
 		if wait, blocked := h.awaitQueuedRebuilds(); blocked {
 			return wait
 		}
+	}
+	if h.needsFreshVetoes() {
+		return Step{Query: QueryVetoes}
 	}
 	s := h.claimFor(PowerOn)
 	s.Log = "the host is recorded as on, but is unreachable: powering it on again"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -82,6 +83,9 @@ func (h *State) instancesDown() blocker {
 		return blocker{}
 	}
 	down := InstancesWait(h.Record)
+	if h.vetoes().Has(permit.ChosenWait) { // nothing about them may page
+		return down
+	}
 	if h.Request == "" && h.Match.State == hostname.Unique && h.DuplicateOf == "" {
 		down = cmp.Or(h.strandedMessage(), down)
 	}

@@ -14,6 +14,8 @@ const None Vetoes = 0
 const (
 	// Held is the hold of 'nova-evac hold'.
 	Held Vetoes = 1 << iota
+	// Disarmed is a window of 'nova-evac disarm'.
+	Disarmed
 	// ShutDown means that the host had shut down cleanly before it was fenced.
 	ShutDown
 	// KeepOff is power_on=never.
@@ -21,8 +23,6 @@ const (
 	// ClusterMaintenance and NodeMaintenance are Pacemaker's maintenance modes.
 	ClusterMaintenance
 	NodeMaintenance
-	// Disarmed is a window of 'nova-evac disarm'.
-	Disarmed
 	// ConnectionStopped means that an operator has stopped or unmanaged a remote node's connection.
 	ConnectionStopped
 	// Standby is Pacemaker's standby mode.
@@ -31,16 +31,23 @@ const (
 	Disabled
 )
 
-// Maintenance has the vetoes that declare a period of maintenance.
-const Maintenance = Disarmed | ClusterMaintenance | NodeMaintenance
+const (
+	// ChosenWait has the vetoes with which an operator chooses that instances wait. Instances that are down because of
+	// any other veto page. These come first in the order of the vetoes.
+	ChosenWait = Held | Disarmed
+	// Maintenance has the vetoes that declare a period of maintenance.
+	Maintenance = Disarmed | ClusterMaintenance | NodeMaintenance
+	// handsOff are the ways to say that somebody may be working on a machine.
+	handsOff = Held | Maintenance | ConnectionStopped | Standby
+)
 
 var clauses = map[Vetoes]string{
 	Held:               "an operator holds it",
 	ShutDown:           "it was shut down cleanly",
 	KeepOff:            "power_on=never is set",
-	ClusterMaintenance: "it is in maintenance",
-	NodeMaintenance:    "it is in maintenance",
-	Disarmed:           "it is in maintenance",
+	ClusterMaintenance: "the cluster is in maintenance mode",
+	NodeMaintenance:    "it is in maintenance mode",
+	Disarmed:           "it is disarmed",
 	ConnectionStopped:  "its connection is stopped or unmanaged",
 	Standby:            "it is in standby",
 	Disabled:           "an operator has disabled it in Nova",

@@ -15,6 +15,10 @@ const (
 	FenceNoBoot
 	// FenceAfterColdStart does the same after ColdStart.
 	FenceAfterColdStart
+	// Refence has a host fenced again that boots in the middle of its evacuation.
+	Refence
+	// RefenceEarly does the same before any evacuation from the host can have been requested.
+	RefenceEarly
 	// StartGuests starts the guests that a reboot has left off.
 	StartGuests
 	// Reconnect has the cluster connect to a remote node that answers again.
@@ -25,14 +29,29 @@ const (
 type row struct {
 	// vetoes prevent the action.
 	vetoes Vetoes
+	// exception says why vetoes lacks some of handsOff. It is empty if the row has them all.
+	exception string
 }
 
+// table has one rule: no machine is switched on or off under a veto of handsOff.
 var table = [...]row{
-	PowerOn:             {vetoes: Held | ClusterMaintenance | ShutDown | KeepOff},
-	ColdStart:           {vetoes: Held | Maintenance | ConnectionStopped | Standby | Disabled | ShutDown | KeepOff},
-	FenceGone:           {vetoes: Maintenance | ConnectionStopped | Standby | Disabled},
-	FenceNoBoot:         {vetoes: Held | Maintenance},
-	FenceAfterColdStart: {vetoes: Held | Maintenance | ConnectionStopped | Standby | Disabled},
-	StartGuests:         {vetoes: Maintenance},
-	Reconnect:           {vetoes: ClusterMaintenance | NodeMaintenance | ConnectionStopped},
+	PowerOn:             {vetoes: handsOff | ShutDown | KeepOff},
+	ColdStart:           {vetoes: handsOff | ShutDown | KeepOff | Disabled},
+	FenceGone:           {vetoes: handsOff | Disabled},
+	FenceNoBoot:         {vetoes: handsOff},
+	FenceAfterColdStart: {vetoes: handsOff | Disabled},
+	Refence: {
+		vetoes: Held,
+		exception: "It prevents split brain: the host's nova-compute would start guests that Nova is rebuilding " +
+			"elsewhere. A hold ends the evacuation, and with it the watch over the host.",
+	},
+	RefenceEarly: {vetoes: handsOff},
+	StartGuests: {
+		vetoes:    Maintenance,
+		exception: "It switches no machine, and needs a host that is healthy and monitored.",
+	},
+	Reconnect: {
+		vetoes:    ClusterMaintenance | NodeMaintenance | ConnectionStopped,
+		exception: "It switches no machine. The cluster would do the same at its next transition.",
+	},
 }

@@ -59,7 +59,7 @@ const (
 	// ReasonOperatorHold: an operator has run `nova-evac hold`, or has to confirm a record that was restored from an
 	// old note in Nova.
 	ReasonOperatorHold Reason = "operator_hold"
-	// ReasonMaintenance: the host is disarmed, or the cluster is in maintenance mode.
+	// ReasonMaintenance: the host is disarmed, or it or the cluster is in maintenance mode.
 	ReasonMaintenance Reason = "maintenance"
 	// ReasonStorm: too many hosts are down, `storm_delay` is not over, or nova-evac is checking whether more
 	// have failed.
@@ -94,8 +94,8 @@ const (
 	ReasonQueuedRPC Reason = "queued_rpc"
 	// ReasonInboundInstance: an evacuation or a migration to the host has to end first.
 	ReasonInboundInstance Reason = "inbound_instance"
-	// ReasonPowerOn: an operator has to power the host on, because of `power_on=never`, a clean shutdown or a failing
-	// fence device.
+	// ReasonPowerOn: an operator has to power the host on, because of `power_on=never`, a clean shutdown, standby, a
+	// stopped connection or a failing fence device.
 	ReasonPowerOn Reason = "power_on"
 	// ReasonBooting: the host has not joined the cluster yet, or its nova-compute does not run.
 	ReasonBooting Reason = "booting"

@@ -7,7 +7,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -39,13 +38,10 @@ func (s *Supervisor) coldStart(ctx context.Context, r record.Record, service nov
 // coldStartFencingBlocker returns why a host that has not come back from a cold start must not be fenced again. It was
 // never evacuated, so the guard applies.
 func (s *Supervisor) coldStartFencingBlocker(ctx context.Context, r record.Record) (blocker, error) {
-	action := "Check its console. If it will not boot: nova-evac host --fence " + r.Host
-	if veto := s.account().Vetoes[r.NodeName()].Against(permit.FenceAfterColdStart); veto != permit.None {
-		return notFencedForNoBoot(r, veto.String(), action), nil
-	}
 	held, err := s.guardHolds(ctx)
 	if err != nil || !held {
 		return blocker{}, err
 	}
-	return notFencedForNoBoot(r, "too many hosts are down", action), nil
+	return notFencedForNoBoot(r, "too many hosts are down",
+		"Check its console. If it will not boot: nova-evac host --fence "+r.Host), nil
 }

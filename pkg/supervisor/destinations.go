@@ -110,7 +110,7 @@ func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.
 func (s *Supervisor) isKeptByPower(r cib.Stored) bool {
-	return !mayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.NodeName()) &&
+	return !mayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.Record) &&
 		s.probes.justOff(r.Record, s.Now()) && s.probes.isOff(r.NodeName(), s.Now())
 }
 

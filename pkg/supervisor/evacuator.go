@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -182,14 +183,15 @@ func (e *evacuator) neverOff() bool {
 	return e.canProbe() && !e.power.gate.Holds() && e.s.probes.neverOff(e.record.Record)
 }
 
-// controlsPower reports whether the supervisors power a node on after its evacuation.
-func (s *Supervisor) controlsPower(node string) bool {
-	return s.isSwitchable(node) && !s.KeepOff && !s.cluster.last().Maintenance
+// controlsPower reports whether the supervisors power r's host on after its evacuation. Under a veto they do not, and
+// somebody else may do so at any moment.
+func (s *Supervisor) controlsPower(r record.Record) bool {
+	return s.isSwitchable(r.NodeName()) && s.vetoesOf(r).Allow(permit.PowerOn)
 }
 
 // canReturn reports whether instances can expect r's host to return to service after its evacuation.
 func (s *Supervisor) canReturn(r record.Record) bool {
-	return s.controlsPower(r.NodeName()) && !r.FailedToBoot() && !r.ShutDown
+	return s.controlsPower(r) && !r.FailedToBoot()
 }
 
 // fenced returns when the claimed host was fenced, by Nova's clock.

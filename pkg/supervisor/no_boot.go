@@ -24,12 +24,6 @@ func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host st
 	case mixed: // an older one would power the host on again
 		return notFencedForNoBoot(r, "the supervisors run different versions", "Finish the upgrade."), nil
 	}
-	if s.Disarmings != nil {
-		disarmed, err := s.Disarmings.Disarmed(ctx)
-		if err != nil || !lifecycle.Maintenance(disarmed, r, host).IsZero() {
-			return notFencedForNoBoot(r, "it is disarmed", "Check its console."), err
-		}
-	}
 	if r.IsColdStart() {
 		if b, err := s.coldStartFencingBlocker(ctx, r); err != nil || !b.IsZero() {
 			return b, err

@@ -334,7 +334,11 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 				w.setCapacity(0)
 				accepted := w.accepted()
 				time.Sleep(10 * time.Minute)
-				w.requireOperatorThroughout(110*time.Minute, "down")
+				if name == "disarm" { // the operator has chosen the wait
+					time.Sleep(110 * time.Minute)
+				} else {
+					w.requireOperatorThroughout(110*time.Minute, "down")
+				}
 				if w.timesFenced() > 0 || w.accepted() > accepted {
 					w.Fatalf("%d fencings, %d more requests", w.timesFenced(), w.accepted()-accepted)
 				}

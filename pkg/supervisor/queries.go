@@ -21,6 +21,8 @@ func (w *watch) runQuery(
 	switch q {
 	case lifecycle.QueryTurn:
 		res.OK = w.turns.IsOurTurn(h.Host, q, w.s.Now())
+	case lifecycle.QueryVetoes:
+		res.Vetoes, err = w.s.readVetoes(ctx, h.Record, name)
 	case lifecycle.QueryNameConflict:
 		res.Blocker, err = w.s.nameConflict(ctx, h.Record, now)
 	case lifecycle.QueryMovableInstances:

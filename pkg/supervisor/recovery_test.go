@@ -746,7 +746,8 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 				}
 				time.Sleep(20 * time.Minute)
 				s.expectPower(computes, nil)
-				if headline, _ := s.headline("ctl1"); !strings.HasPrefix(headline, "YOU HAVE TO ACT for compute-1") || s.accepted() > 0 {
+				headline, _ := s.headline("ctl1")
+				if strings.HasPrefix(headline, "YOU HAVE TO ACT for compute-1") == (name == "it is disarmed") || s.accepted() > 0 {
 					s.Errorf("%s; %d evacuations", headline, s.accepted())
 				}
 			}, slowBoot)

@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -32,11 +33,21 @@ func (e *evacuator) mayRefence() bool {
 	progress := e.progress
 	// The guard or Nova may delay the first poll for longer than a boot takes, and a dead owner's requests do not wait
 	// for that poll.
-	if e.claimed.Unconfirmed && progress.Total == 0 &&
-		e.power.probes >= 2*cluster.MinProbes && !e.s.cluster.last().Maintenance {
+	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*cluster.MinProbes {
 		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
-	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick)
+	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick) &&
+		e.s.vetoesOf(r).Allow(refenceAction(r, progress))
+}
+
+// refenceAction returns the row of the table of vetoes that applies to fencing r's host again. now does not count the
+// requests of an earlier generation.
+func refenceAction(r record.Record, now evacuate.Progress) permit.Action {
+	nothingRequested := r.Gen == 1 && !r.Unconfirmed && !now.Begun && now.Unanswered+now.Unconfirmed == 0
+	if nothingRequested {
+		return permit.RefenceEarly
+	}
+	return permit.Refence
 }
 
 // shouldRefence reports whether a host must be fenced again before its nova-compute runs. booting is true if its

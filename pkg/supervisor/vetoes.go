@@ -1,0 +1,41 @@
+package supervisor
+
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file gathers the operators' vetoes. Package permit says what each prevents.
+
+// vetoesOf returns the vetoes of r's host as they were last seen. It sends no query.
+func (s *Supervisor) vetoesOf(r record.Record) permit.Vetoes {
+	node := r.NodeName()
+	monitored := s.account().Vetoes[node] & (permit.Disarmed | permit.ConnectionStopped | permit.Disabled)
+	return lifecycle.VetoesOf(r, s.Settings, permit.OfView(s.cluster.last(), node)|monitored)
+}
+
+// readVetoes runs QueryVetoes. host is the name of r's host in Nova.
+func (s *Supervisor) readVetoes(ctx context.Context, r record.Record, host string) (permit.Vetoes, error) {
+	vetoes := permit.None
+	if s.Disarmings != nil {
+		disarmed, err := s.Disarmings.Disarmed(ctx)
+		if err != nil {
+			return permit.None, err
+		}
+		vetoes |= permit.Disarmed.If(!lifecycle.Maintenance(disarmed, r, host).IsZero())
+	}
+	if s.Coverage != nil {
+		coverage, err := s.Coverage(ctx)
+		if err != nil {
+			return permit.None, err
+		}
+		vetoes |= permit.OfConnection(coverage.Nodes[r.NodeName()].Connection)
+	}
+	if vetoes != permit.None { // the decision has got this far, so the monitor has missed a change
+		s.changed()
+	}
+	return vetoes, nil
+}
