@@ -102,7 +102,7 @@ func Classify(f Facts) Account {
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
 		case protected:
-			if !h.isDisarmed() { // it would not be evacuated, and status has an entry that says so
+			if !h.maintenance { // it would not be evacuated, and status has an entry that says so
 				a.Census.Protected++
 				a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
 			}
@@ -146,7 +146,7 @@ func (h host) classify() condition {
 		return c
 	case (c != protected || h.cover.Gap) && h.isUnused():
 		return unused
-	case h.cover.Gap && !h.isDisarmed() && !c.isNamed():
+	case h.cover.Gap && !h.maintenance && !c.isNamed():
 		return noHook
 	case c == protected && h.fencingOff:
 		return sharesCause
@@ -159,7 +159,7 @@ func (h host) classify() condition {
 // deliberately. Without fencing, Pacemaker soon shows a remote node that was shut down just like one that died: its
 // connection fails to start (seen on 2.1.5). So a host counts as shut down if Nova has no running instance on it.
 func (h host) isExcused(c condition) bool {
-	return h.maintenance || c == lostWithoutFencing && h.count.provesNoneDown()
+	return h.vetoes.Has(permit.Maintenance) || c == lostWithoutFencing && h.count.provesNoneDown()
 }
 
 // judgeEvidence classifies a host whose fencings explain nothing.
@@ -174,7 +174,9 @@ func (h host) judgeEvidence() condition {
 		return pending // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
-	case h.maintenance && !h.isHealthy():
+	case h.isInMaintenanceMode() && !h.maintenance && h.mayHaveGuestsDown():
+		return h.judgeSilent()
+	case h.vetoes.Has(permit.Maintenance) && !h.isHealthy():
 		return inMaintenance
 	case h.wasForgotten():
 		return unused
@@ -194,7 +196,7 @@ func (h host) judgeEvidence() condition {
 		return h.afterGrace(notMonitored)
 	case !h.guests.complete:
 		return h.judgeUninspected()
-	case h.vetoes.Has(permit.ClusterMaintenance | permit.NodeMaintenance):
+	case h.isInMaintenanceMode():
 		return inMaintenance
 	case !h.quorum:
 		return h.afterGrace(withoutQuorum)
@@ -219,6 +221,11 @@ func (h host) judgeSilent() condition {
 		return lost
 	}
 	return unexplained
+}
+
+// mayHaveGuestsDown reports whether Nova has had the host down for the grace period, and its guests may be off.
+func (h host) mayHaveGuestsDown() bool {
+	return h.novaKnows() && !h.isUp() && !h.wasForgotten() && h.afterGrace(h.judgeSilent()).pages()
 }
 
 // judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.

@@ -32,7 +32,7 @@ type host struct {
 	now          time.Time
 	// vetoes are the operators' objections that the cluster and Nova show.
 	vetoes permit.Vetoes
-	// maintenance is true if the host is disarmed, or it or the cluster is in maintenance mode.
+	// maintenance is true during a maintenance window of disarm, in which an operator lets the host's instances wait.
 	maintenance        bool
 	quorum, fencingOff bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
@@ -81,7 +81,7 @@ func (f Facts) nodes() []host {
 		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |
 			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
 			permit.Disabled.If(h.disabledByOperator())
-		h.maintenance = h.vetoes.Has(permit.Maintenance)
+		h.maintenance = h.vetoes.Has(permit.Disarmed)
 		all = append(all, h)
 	}
 	return all
@@ -92,7 +92,10 @@ func isDisarmed(windows []record.Disarmed, plug, node, novaName string) bool {
 	return covered
 }
 
-func (h host) isDisarmed() bool { return h.vetoes.Has(permit.Disarmed) }
+// isInMaintenanceMode reports whether Pacemaker has the host, or the whole cluster, in maintenance mode.
+func (h host) isInMaintenanceMode() bool {
+	return h.vetoes.Has(permit.ClusterMaintenance | permit.NodeMaintenance)
+}
 
 // isComputeHost reports whether the node is a compute host. While Nova is unavailable, its last answer counts.
 func (h host) isComputeHost() bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -213,7 +214,7 @@ func (h host) noteAbsence() {
 			h.doubtedSince = time.Time{}
 			return
 		}
-	case h.maintenance, !h.novaAnswered && h.isMonitored():
+	case h.vetoes.Has(permit.Maintenance), !h.novaAnswered && h.isMonitored():
 		h.doubtedSince = time.Time{}
 	}
 	h.doubtedSince = cmp.Or(h.doubtedSince, h.now)

@@ -319,8 +319,17 @@ func TestGoneHostVetoes(t *testing.T) {
 		veto  func(*recoveringSite)
 		quiet bool // status has no entry for the host that pages
 	}{
-		"it is disarmed":              {func(s *recoveringSite) { disarm(s); leaves(s) }, true},
-		"maintenance mode":            {func(s *recoveringSite) { inMaintenanceMode(s); leaves(s) }, true},
+		"it is disarmed":   {func(s *recoveringSite) { disarm(s); leaves(s) }, true},
+		"maintenance mode": {func(s *recoveringSite) { inMaintenanceMode(s); leaves(s) }, false},
+		"its node's maintenance mode": {func(s *recoveringSite) {
+			leaves(s)
+			s.setNode("compute-1", cluster.Node{Remote: true, Maintenance: true})
+		}, false},
+		"maintenance mode, and it is disarmed": {func(s *recoveringSite) { inMaintenanceMode(s); disarm(s); leaves(s) }, true},
+		"maintenance mode, and only its nova-compute is stopped": {func(s *recoveringSite) {
+			inMaintenanceMode(s)
+			s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
+		}, true},
 		"its connection is stopped":   {func(s *recoveringSite) { stopConnection(s); leaves(s) }, false},
 		"its connection is unmanaged": {func(s *recoveringSite) { unmanageConnection(s); leaves(s) }, false},
 		"it is in standby": {func(s *recoveringSite) {
