@@ -106,7 +106,8 @@ func (r request) run(c *cli.Context) error {
 			fmt.Fprintf(c.App.Writer, "%s: it has rebooted; guests that are off although no user stopped them: %d\n",
 				h.Name, off)
 		}
-		for _, line := range record.Lines(h.Record.Status.String()) { // the operator may have to do something first
+		// The operator may have to do something first.
+		for _, line := range record.Lines(h.Record.TextForAdmit(h.Service.Host)) {
 			fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, line)
 		}
 		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, r.effect)
@@ -177,7 +178,7 @@ func (r request) carryOut(c *cli.Context, conn connections, hosts []operator.Hos
 		names = append(names, h.Name)
 		recordNames[h.Record.Host], recordNames[h.Service.Host] = true, true
 		// run has shown the reason, and the operator has confirmed.
-		o.PurgeConfirmed[h.Name] = h.Record.Status.Reason == record.ReasonQueuedRPC
+		o.PurgeConfirmed[h.Name] = h.Record.PurgeDue
 	}
 	several := len(hosts) > 1
 	o.Notice = func(host, text string) {

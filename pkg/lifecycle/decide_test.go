@@ -82,6 +82,7 @@ func TestDecide(t *testing.T) {
 
 		claimed    = "phase=evacuating owner=ctl1 claim=ctl1/mm75wio0/1048576"
 		wish       = " wish=admit/1"
+		purgeDue   = " purge_due=2026-03-01T03:00:00Z"
 		unreleased = " gate_closed=2026-03-01T03:00:00Z"
 	)
 	// These obstacles keep a host that is on from service, unless an operator wants it back.
@@ -149,7 +150,11 @@ func TestDecide(t *testing.T) {
 		{"it was shut down", off + " shutdown=yes", nil, nil, "", Write, wasShutDown(record.Record{Host: "compute-1"})},
 		{"the cluster is in maintenance mode", off, func(h *State) { h.View.Maintenance = true }, nil, "", Write, notPoweredOn(empty, permit.ClusterMaintenance)},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
-		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(QueryRetriedRebuilds), "", Write, blocker{}},
+		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(QueryRetriedRebuilds),
+			off + wish + purgeDue + " waiting_for=" + stored(record.Join(cellDown("compute-1"))), Write, cellDown("compute-1")},
+		{"and that rebuild has ended", off + wish + purgeDue, nil, because(QueryQueuedRPCs), by + wish + purgeDue, PowerOn, blocker{}},
+		{"an operator is asked for a purge", off + wish, nil, map[Query]Result{QueryQueuedRPCs: {Blocker: found(record.ReasonQueuedRPC)}},
+			off + purgeDue + " waiting_for=" + purge, Write, found(record.ReasonQueuedRPC)},
 		{"the reason for what was left is worth more", off + skipped, nil, because(QueryQueuedRebuilds), "", Write, blocker{}},
 		{"but it does not hide a veto", off + skipped, standby, nil, "", Write, notPoweredOn(occupied, permit.Standby)},
 		{"its connection has just been stopped", off, nil, justStopped(map[Query]Result{}), "", Write, notPoweredOn(empty, permit.ConnectionStopped)},

@@ -93,8 +93,6 @@ func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
 		return h.waitQuietly(cause), true
 	case h.retriedRebuild().IsZero():
 		return Step{}, false
-	case requiresPurge(h.Record):
-		return Step{}, true // another status would undo the operator's confirmation of the purge
 	}
 	return h.wait(h.retriedRebuild()), true
 }
@@ -160,11 +158,10 @@ func IsPurgeAttested(r record.Record) bool {
 	return r.QueuePurged() || r.Request == record.RequestAdmit && requiresPurge(r)
 }
 
-// requiresPurge reports whether a record instructs an operator to purge the host's RPC queue. The record keeps that
-// status until nova-compute may start, whatever else blocks the host.
+// requiresPurge reports whether an operator has yet to purge the RPC queue of a host whose nova-compute cannot start.
 func requiresPurge(r record.Record) bool {
 	stopped := r.Power == record.PowerOff || r.Unreleased
-	return stopped && r.Status.Reason == record.ReasonQueuedRPC && !r.QueuePurged()
+	return stopped && r.PurgeDue && !r.QueuePurged()
 }
 
 // inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
@@ -191,7 +188,7 @@ func (h *State) powerOnFailed() bool {
 	neverResponded := h.UnreachableSince.Before(h.Updated)
 	policyAllows := h.vetoes().Allow(permit.PowerOn) && !h.IsColdStart()
 	wanted := h.admitRequested() || neverResponded && policyAllows
-	// Any other status would undo an operator's confirmation of the purge, so that does not wait.
+	// A record that asks for a purge has had its wait already.
 	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
 	return h.longUnreachable() && wanted && due && !h.PoweredOnAgain
 }

@@ -85,7 +85,7 @@ func (h *State) mayAwaitForceUp() bool {
 // for whatever a start would harm. It also waits for evacuations to the host, which count as ended only while the host
 // is forced down.
 func (h *State) planForceUp() Step {
-	purged := h.QueuePurged() || h.admitRequested() && h.Status.Reason == record.ReasonQueuedRPC
+	purged := h.QueuePurged() || h.admitRequested() && h.PurgeDue
 	switch {
 	case !h.outboundEvacuation().IsZero():
 		return h.wait(h.outboundEvacuation())

@@ -67,14 +67,21 @@ func (h *State) waitQuietly(cause blocker) Step {
 // the record to the phase returning.
 func (h *State) wait(cause blocker) Step {
 	next, wait := h.Record, record.Join(cause, h.instancesDown())
+	asksForPurge := cause.Reason == record.ReasonQueuedRPC
 	switch {
 	case h.ComputeAlive:
 		next = h.returned("")
-	case requiresPurge(h.Record) && wait.Reason != record.ReasonQueuedRPC && h.Owner == "" && h.Request == "":
-		return Step{}
+	case h.showsPurgeRequest() && !asksForPurge && h.Owner == "" && h.Request == "":
+		return Step{} // the operator can do that meanwhile
 	}
+	next.PurgeDue = next.PurgeDue || asksForPurge
 	next.Status, next.Owner, next.Updated = wait, "", h.Now
 	return Step{Next: next, Turn: cause}
+}
+
+// showsPurgeRequest reports whether the status asks for a purge that is still due.
+func (h *State) showsPurgeRequest() bool {
+	return requiresPurge(h.Record) && h.Status.Reason == record.ReasonQueuedRPC
 }
 
 // instancesDown returns the message about the instances that wait for the host, so that no other status hides them.

@@ -62,7 +62,7 @@ type Reboot struct {
 func (o Commands) Hold(ctx context.Context, host, reason string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		switch {
-		case r.InstancesWait() && r.Status.Reason == record.ReasonQueuedRPC: // only that status shows that a purge is due
+		case r.InstancesWait() && r.PurgeDue:
 			return r, fmt.Errorf("it already waits for an operator. %s", r.Status)
 		case r.InstancesWait():
 			return r.Held(record.HeldByOperator, record.Join(record.PowerHoldMessage(r, reason)), o.Now()), nil

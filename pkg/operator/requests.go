@@ -94,7 +94,7 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 		err = fmt.Errorf("host %s: the name matches no unique host in Nova, so it cannot return to service; "+
 			"'nova-evac forget %[1]s' deletes its record", host)
 	case f.record != nil:
-		err = o.checkPurge(host, *f.record, record.RequestAdmit)
+		err = o.checkPurge(t, *f.record, record.RequestAdmit)
 	case o.Rebooted[service.Host].Off > 0:
 	case service.Up && !service.ForcedDown && !service.Marked():
 		t.needed = false
@@ -111,9 +111,9 @@ func checkForget(_ context.Context, host string, f lookupResult) (target, error)
 
 // checkPurge returns an error if r asks for a purge that the operator has not confirmed. The supervisors take an admit
 // request in such a record as proof of the purge.
-func (o Commands) checkPurge(host string, r cib.Stored, request record.OperatorRequest) error {
-	if request == record.RequestAdmit && r.Status.Reason == record.ReasonQueuedRPC && !o.PurgeConfirmed[host] {
-		return fmt.Errorf("host %s: %s", host, r.Status)
+func (o Commands) checkPurge(t target, r cib.Stored, request record.OperatorRequest) error {
+	if request == record.RequestAdmit && r.PurgeDue && !o.PurgeConfirmed[t.name] {
+		return fmt.Errorf("host %s: %s", t.name, r.TextForAdmit(t.compute.Host))
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (o Commands) store(
 	}
 	for _, other := range t.others {
 		_, _, err := cib.Modify(ctx, o.Records, other.Host, func(r cib.Stored, found bool) (record.Record, bool) {
-			return r.WithRequest(request, o.Now()), found && r.Err == nil && o.checkPurge(t.name, r, request) == nil
+			return r.WithRequest(request, o.Now()), found && r.Err == nil && o.checkPurge(t, r, request) == nil
 		})
 		if err != nil {
 			return r, false, err
@@ -164,7 +164,7 @@ func (o Commands) store(
 	var repeated *cib.Stored
 	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		next := r.Record
-		refused = o.checkPurge(t.name, r, request)
+		refused = o.checkPurge(t, r, request)
 		switch {
 		case refused != nil:
 			return next, false

@@ -35,7 +35,7 @@ func (o Commands) Storm(ctx context.Context, disarmed []record.Disarmed) (hosts 
 		return nil, nil, ErrNoStorm
 	}
 	for _, r := range in.records {
-		if r.Err == nil && r.Phase == record.Returning && r.Request == "" && r.Status.Reason != record.ReasonQueuedRPC {
+		if r.Err == nil && r.Phase == record.Returning && r.Request == "" && !r.PurgeDue {
 			continue
 		}
 		match := in.cloud.Of(r.Record)
@@ -68,7 +68,7 @@ func whySkipped(r cib.Stored, match hostname.Match, disarmed []record.Disarmed) 
 	switch {
 	case r.Err != nil:
 		return "its record cannot be read"
-	case r.Status.Reason == record.ReasonQueuedRPC:
+	case r.PurgeDue:
 		return "its RPC queue has to be purged first"
 	case r.Request == record.RequestForget:
 		return "it is being forgotten"

@@ -22,7 +22,7 @@ func TestWhichHostsAnAdmissionOfAllSkips(t *testing.T) {
 		{"just fenced", func(r *cib.Stored) { r.Hold, r.Status = "", record.Status{} }, ""},
 		{"admitted before", func(r *cib.Stored) { r.Phase, r.Request = record.Evacuated, record.RequestAdmit }, ""},
 		{"malformed", func(r *cib.Stored) { r.Err = errors.New("gen=x") }, "its record cannot be read"},
-		{"awaiting a purge", func(r *cib.Stored) { r.Status.Reason, r.Request = record.ReasonQueuedRPC, record.RequestAdmit },
+		{"awaiting a purge", func(r *cib.Stored) { r.PurgeDue, r.Request = true, record.RequestAdmit },
 			"its RPC queue has to be purged first"},
 		{"to be forgotten", func(r *cib.Stored) { r.Request = record.RequestForget }, "it is being forgotten"},
 		{"nameless", func(r *cib.Stored) { r.Hold = record.HeldByName }, "its name in Nova is unresolved"},

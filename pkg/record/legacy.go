@@ -33,6 +33,9 @@ func LegacyStatus(text string) Status {
 	return s
 }
 
+// legacyPurgeDue infers Record.PurgeDue from the status, which is all that releases up to 0.3 store of it.
+func legacyPurgeDue(r Record) bool { return r.Status.Reason == ReasonQueuedRPC }
+
 // format2Timeout is how long a record of format 1 or 2 may stay unchanged before an operator has to look at it.
 const format2Timeout = 20 * time.Minute
 

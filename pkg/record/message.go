@@ -80,6 +80,31 @@ func PowerHoldMessage(r Record, reason string) Message {
 	return m
 }
 
+// PurgeMessage asks an operator to purge a host's RPC queues. recorded is the host's name in its record, and host that
+// in Nova. problem says what is queued.
+func PurgeMessage(recorded, host, problem string) Message {
+	return Message{
+		Reason:  ReasonQueuedRPC,
+		Problem: problem,
+		Next: "Its nova-compute must not start: it would execute the message, " +
+			"although the instance now runs elsewhere.",
+		Action: Steps(
+			"Purge the queue, with -p VHOST if Nova has its own: "+PurgeCommand+" compute."+host,
+			"Since Nova 33, also: "+PurgeCommand+" compute-alt."+host,
+			"When 'rabbitmqctl list_queues' shows them empty or gone: nova-evac admit "+recorded,
+		)}
+}
+
+// TextForAdmit returns what an operator has to read before admit: the status, and the request for a purge that is due,
+// if another status has replaced it. host is the name in Nova.
+func (r Record) TextForAdmit(host string) string {
+	if !r.PurgeDue || r.Status.Reason == ReasonQueuedRPC {
+		return r.Status.String()
+	}
+	request := PurgeMessage(r.Host, host, "A user's RPC message was found queued for "+host+".").String()
+	return Steps(append(Lines(r.Status.String()), request)...)
+}
+
 // IsZero reports whether there is nothing to say.
 func (m Message) IsZero() bool { return m == Message{} }
 

@@ -146,6 +146,9 @@ type Record struct {
 	Request OperatorRequest
 	// PurgedUnder is the claim under which the host's RPC queue was purged; see QueuePurged.
 	PurgedUnder string
+	// PurgeDue is true from when a supervisor asks an operator to purge the RPC queue of an evacuated host, until its
+	// nova-compute may start. Meanwhile RequestAdmit confirms the purge, whatever the status says.
+	PurgeDue bool
 	// DeletedOn identifies the message broker on which release 0.3.0 has deleted the host's RPC queue, or is empty. That
 	// release sets PurgedUnder for a deletion too.
 	DeletedOn string
@@ -222,6 +225,9 @@ func (r Record) Encode() string {
 	if r.PurgedUnder == r.Claim {
 		put("purged", r.PurgedUnder)
 	}
+	if r.PurgeDue && !r.Unfinished() {
+		put(purgeDueKey, r.Updated.UTC().Format(timeFormat))
+	}
 	put("broker", r.DeletedOn)
 	if r.Unreleased && !r.Unfinished() {
 		put(unreleasedKey, r.Updated.UTC().Format(timeFormat))
@@ -260,6 +266,10 @@ const (
 // this key, so the two differ after any write of theirs.
 const unreleasedKey = "gate_closed"
 
+// purgeDueKey stores Record.PurgeDue in the same way. An older version's admit does not ask about the purge unless the
+// status does, so its write must void the key.
+const purgeDueKey = "purge_due"
+
 // forOlder is a key that release 0.1.0 wrote. The fields after it, except waiting_for, are false values of owner and
 // hold that kept be46dcd away from the host. Parse skips them.
 const forOlder = "for_older"
@@ -275,7 +285,7 @@ func Parse(host, value string) (Record, error) {
 	var bad error
 	skipping := false
 	var status storedStatus
-	unreleasedAt := ""
+	unreleasedAt, purgeDueAt := "", ""
 	for rest := strings.TrimSpace(value); rest != ""; {
 		var field string
 		if field, rest = rest, ""; !strings.HasPrefix(field, "waiting_for=") {
@@ -293,6 +303,8 @@ func Parse(host, value string) (Record, error) {
 			continue
 		} else if key == unreleasedKey {
 			unreleasedAt = val
+		} else if key == purgeDueKey {
+			purgeDueAt = val
 		} else if err = r.set(key, val); err != nil {
 			err = fmt.Errorf("%s=%s: %w", key, val, err)
 		}
@@ -300,6 +312,7 @@ func Parse(host, value string) (Record, error) {
 	}
 	r.Since, r.Updated, r.Status = r.Since.UTC(), r.Updated.UTC(), status.of(r)
 	r.Unreleased = unreleasedAt == r.Updated.Format(timeFormat) && !r.Unfinished()
+	r.PurgeDue = (purgeDueAt == r.Updated.Format(timeFormat) || legacyPurgeDue(r)) && !r.Unfinished()
 	request, gen, _ := strings.Cut(string(r.Request), "/")
 	r.Request = OperatorRequest(request)
 	if gen != strconv.Itoa(r.Gen) { // an older version kept an earlier generation's request

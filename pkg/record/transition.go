@@ -249,7 +249,7 @@ func (r Record) Reopened(now time.Time) Record {
 		r.Counts = Counts{}
 	}
 	r = r.WithPhase(Evacuating)
-	r.Updated, r.Status, r.Unreleased = now, AwaitingOwner, false
+	r.Updated, r.Status, r.Unreleased, r.PurgeDue = now, AwaitingOwner, false, false
 	return r
 }
 
@@ -264,7 +264,7 @@ func (r Record) WithOwner(owner string, now time.Time) Record {
 func (r Record) Returned(owner string, now time.Time) Record {
 	r, _ = r.WithPowerSeen(PowerOn, now)
 	r = r.WithPhase(Returning)
-	r.Hold, r.Owner, r.Updated, r.Status = "", owner, now, Status{}
+	r.Hold, r.Owner, r.Updated, r.Status, r.PurgeDue = "", owner, now, Status{}, false
 	return r
 }
 

@@ -151,15 +151,8 @@ func migrationToHost(instance, from, host string) blocker {
 
 // queuedUserRequest reports that a user's request for an instance is in the host's RPC queue.
 func queuedUserRequest(recorded, host, instance, action string) blocker {
-	return blocker{
-		Reason:  record.ReasonQueuedRPC,
-		Problem: fmt.Sprintf("An RPC message for a user's '%s' of instance %s is queued for %s.", action, instance, host),
-		Next:    "Its nova-compute must not start: it would execute the message, although the instance now runs elsewhere.",
-		Action: record.Steps(
-			"Purge the queue, with -p VHOST if Nova has its own: "+record.PurgeCommand+" compute."+host,
-			"Since Nova 33, also: "+record.PurgeCommand+" compute-alt."+host,
-			"When 'rabbitmqctl list_queues' shows them empty or gone: nova-evac admit "+recorded,
-		)}
+	return record.PurgeMessage(recorded, host,
+		fmt.Sprintf("An RPC message for a user's '%s' of instance %s is queued for %s.", action, instance, host))
 }
 
 // Blockers of a host's return to service.

@@ -94,11 +94,10 @@ func (c *claim) releaseGate(host string) {
 	}
 }
 
-// markReleased opens the gate in a record. It keeps the supervisor's own purge, and an operator's confirmation of one,
-// which the next status would erase.
+// markReleased opens the gate in a record. It keeps the supervisor's own purge, and an operator's confirmation of one.
 func markReleased(r *record.Record, purged bool) {
-	r.Unreleased = false
-	if purged || r.Status.Reason == record.ReasonQueuedRPC && r.Request == record.RequestAdmit {
+	if purged || r.PurgeDue && r.Request == record.RequestAdmit {
 		*r = r.Purged()
 	}
+	r.Unreleased, r.PurgeDue = false, false
 }

@@ -196,7 +196,7 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 func (w *world) anyRecordContains(host, text string) bool {
 	all, _ := w.records.Query(context.Background())
 	return slices.ContainsFunc(all, func(r cib.Stored) bool { // it may be recorded under two names
-		return w.novaName(r.Host) == host && strings.Contains(r.Status.String(), text)
+		return w.novaName(r.Host) == host && strings.Contains(r.TextForAdmit(host), text)
 	})
 }
 
