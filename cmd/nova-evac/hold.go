@@ -13,7 +13,7 @@ import (
 func holdCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "hold",
-		Usage:     "pause the evacuation of hosts, or prevent it from starting",
+		Usage:     "pause the evacuation of fenced hosts, and switch them neither on nor off",
 		ArgsUsage: "NAME…",
 		Flags: append(parameterFlags("records"),
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that is stored in the record, and shown by status"}),
@@ -29,7 +29,7 @@ func holdCommand() *cli.Command {
 func resumeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "resume",
-		Usage:     "start or continue a held evacuation now",
+		Usage:     "end a hold, and start or continue the evacuation now",
 		ArgsUsage: "NAME…",
 		Flags:     parameterFlags("records"),
 		Action: func(c *cli.Context) error {

@@ -57,8 +57,8 @@ func (h *State) next() Step {
 		return h.planRelease()
 	case h.DuplicateOf != "":
 		return h.wait(SameHost(h.Host, h.DuplicateOf))
-	case h.Hold == record.HeldByOperator && h.Request == "" && !h.ComputeAlive: // somebody works on the machine
-		return Step{}
+	case isHeld(h.Record) && !h.ComputeAlive: // somebody works on the machine
+		return h.planPowerHold()
 	case off && !h.admitRequested() && !h.IsColdStart() && h.recheckIsDue() && h.hasMovableInstances():
 		return Step{Next: h.Reopened(h.Now)}
 	case off && h.isSwitchable():

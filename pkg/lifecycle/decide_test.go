@@ -225,7 +225,12 @@ func TestDecide(t *testing.T) {
 			stranded(yes(QueryBootOverdue)), "", Write, notMember("compute-1")},
 		{"it has not booted, and is disarmed", on + " skipped=2 powered=1", func(h *State) { burnt(h); h.Disarmed = []record.Disarmed{{Host: "compute-1"}} },
 			stranded(yes(QueryBootOverdue)), "", Write, notMember("compute-1")},
-		{"an operator holds it, and it is off", off + " skipped=2 hold=operator", nil, nil, "", Write, blocker{}},
+		{"an operator holds it, and it is off", off + " hold=operator waiting_for=" + stored(record.Join(record.PowerHoldMessage(empty, "new disks"))),
+			nil, nil, "", Write, blocker{}},
+		{"and its status does not say so", off + " skipped=2 hold=operator", nil, nil, "", Write, record.PowerHoldMessage(occupied, "")},
+		{"and it has booted, and waits for admit", on + " hold=operator", func(h *State) { h.Settings.ManualReturn = true }, nil,
+			on + " hold=operator waiting_for=" + stored(record.Join(manualAdmit("compute-1"))), Write, manualAdmit("compute-1")},
+		{"and it has booted, and is ready", on + " hold=operator", nil, nil, on + " owner=ctl1", ReturnToService, blocker{}},
 		{"it was powered on again before", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnAgain = true }, nil, "", Write, notMember("compute-1")},
 		{"it is silent, and an operator powers it on", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Settings.KeepOff = true }, nil, "", Write, notMember("compute-1")},
 		{"it is silent during maintenance", on, func(h *State) {

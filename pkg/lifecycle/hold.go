@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file decides on the hosts whose evacuation is held.
+// This file decides on the hosts that are held.
 
 // planHeld returns the next step for a host that the guard holds.
 func (h *State) planHeld() Step {
@@ -19,6 +19,15 @@ func (h *State) planHeld() Step {
 	next := h.ColdStarted(h.keptCount(), record.Join(fencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,
 		Log: "the cluster has fenced the host at its own start: it keeps its instances, and is powered on"}
+}
+
+// planPowerHold only keeps the status of a held host true. A boot may have replaced it.
+func (h *State) planPowerHold() Step {
+	if h.Status.Reason == record.ReasonOperatorHold || h.showsPurgeRequest() {
+		return Step{}
+	}
+	cause := record.PowerHoldMessage(h.Record, "")
+	return Step{Next: Held(h.WithOwner("", h.Now), record.HeldByOperator, cause, h.Now), Turn: cause}
 }
 
 // holdOrRelease holds the evacuation for cause, or releases the hold if cause is zero.

@@ -71,6 +71,9 @@ func (h *State) wait(cause blocker) Step {
 	switch {
 	case h.ComputeAlive:
 		next = h.returned("")
+		if isHeld(h.Record) { // it is not in service yet, and may be switched off again
+			next.Hold = h.Hold
+		}
 	case h.showsPurgeRequest() && !asksForPurge && h.Owner == "" && h.Request == "":
 		return Step{} // the operator can do that meanwhile
 	}

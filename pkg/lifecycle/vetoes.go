@@ -14,9 +14,11 @@ func VetoesOf(r record.Record, s settings.Settings, others permit.Vetoes) permit
 	if r.Request == record.RequestAdmit {
 		return permit.None
 	}
-	held := r.Hold == record.HeldByOperator && r.OnHold()
-	return permit.Held.If(held) | permit.ShutDown.If(r.ShutDown) | permit.KeepOff.If(s.KeepOff) | others
+	return permit.Held.If(isHeld(r)) | permit.ShutDown.If(r.ShutDown) | permit.KeepOff.If(s.KeepOff) | others
 }
+
+// isHeld reports whether an operator holds r's host, and has requested nothing else since.
+func isHeld(r record.Record) bool { return r.Hold == record.HeldByOperator && r.OnHold() }
 
 // vetoes returns all vetoes of the host, including those that QueryVetoes has found, if it has run.
 func (h *State) vetoes() permit.Vetoes {

@@ -56,18 +56,16 @@ type Reboot struct {
 	Off    int
 }
 
-// Hold prevents a host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress. For an
-// evacuated host on which instances wait, it prevents the power from being switched on or off. The reason, which may be
-// empty, appears in the host's record.
+// Hold keeps a host that is out of service from being switched on or off, until it is resumed or back in service. It
+// also prevents the host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress.
+// The reason, which may be empty, appears in the host's record.
 func (o Commands) Hold(ctx context.Context, host, reason string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		switch {
-		case r.InstancesWait() && r.PurgeDue:
-			return r, fmt.Errorf("it already waits for an operator. %s", r.Status)
-		case r.InstancesWait():
-			return r.Held(record.HeldByOperator, record.Join(record.PowerHoldMessage(r, reason)), o.Now()), nil
+		case r.Phase == record.Returning && r.Failed > 0:
+			return r, errors.New("it is back in service: there is nothing to hold")
 		case !r.Unfinished():
-			return r, fmt.Errorf("it is %s: there is nothing to hold", r.Phase)
+			return r.Held(record.HeldByOperator, record.Join(record.PowerHoldMessage(r, reason)), o.Now()), nil
 		}
 		if r.Hold == record.HeldByName { // an operator's hold would hide that the name is unresolved
 			return r, fmt.Errorf("it is already held. %s", r.Status)

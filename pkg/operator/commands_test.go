@@ -22,12 +22,13 @@ func TestHold(t *testing.T) {
 		{name: "replaces the guard's hold", record: "hold=guard", want: "hold=operator"},
 		{name: "withdraws a request", record: "wish=admit/1", want: "hold=operator wish="},
 		{name: "instances wait for the host", record: instancesWait, want: "phase=evacuated hold=operator"},
-		{name: "would hide a due purge", record: instancesWait, reason: record.ReasonQueuedRPC, want: refused},
+		{name: "a purge is due", record: instancesWait, reason: record.ReasonQueuedRPC, want: "hold=operator"},
 		{name: "a purge is not due yet", record: "phase=evacuating", reason: record.ReasonQueuedRPC,
 			want: "hold=operator"},
 		{name: "would hide an unresolved name", record: "hold=name", want: refused},
-		{name: "evacuated", record: "phase=evacuated", want: refused},
-		{name: "returning", record: "phase=returning", want: refused},
+		{name: "evacuated", record: "phase=evacuated", want: "phase=evacuated hold=operator"},
+		{name: "returning", record: "phase=returning", want: "phase=returning hold=operator"},
+		{name: "in service", record: "phase=returning failed=1", want: refused},
 		{name: "malformed", record: "done=x", want: refused},
 	} {
 		run(t, tt.name, func(f *fixture) {

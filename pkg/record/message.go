@@ -72,12 +72,16 @@ func OperatorHoldMessage(host, reason string) Message {
 	return m.WithCommand("continue", "nova-evac resume "+host)
 }
 
-// PowerHoldMessage is OperatorHoldMessage for an evacuated host on which instances wait.
+// PowerHoldMessage is OperatorHoldMessage for a host whose evacuation is over.
 func PowerHoldMessage(r Record, reason string) Message {
-	m := OperatorHoldMessage(r.Host, reason)
-	m.Next = fmt.Sprintf("nova-evac does not switch the host on or off. "+
-		"Instances that are down until it returns: %d.", r.Skipped)
-	return m
+	m := AsConfigured(ReasonOperatorHold, "An operator holds the host.", "nova-evac switches it neither on nor off.")
+	if reason != "" {
+		m.Problem = fmt.Sprintf("An operator holds the host (%s).", Foreign(reason))
+	}
+	if r.Skipped > 0 {
+		m.Next += fmt.Sprintf(" Instances that are down until it returns: %d.", r.Skipped)
+	}
+	return m.WithCommand("end the hold", "nova-evac resume "+r.Host)
 }
 
 // PurgeMessage asks an operator to purge a host's RPC queues. recorded is the host's name in its record, and host that

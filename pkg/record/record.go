@@ -37,7 +37,7 @@ const (
 	// HeldByGuard: so many hosts are down that the fault may lie elsewhere. The evacuation resumes automatically when
 	// that is over.
 	HeldByGuard Hold = "guard"
-	// HeldByOperator: the evacuation waits until an operator resumes it.
+	// HeldByOperator: the evacuation waits until an operator resumes it, and the host is switched neither on nor off.
 	HeldByOperator Hold = "operator"
 	// HeldBySource: the host is powered on, and no gate blocks its nova-compute. Instances that were not submitted may
 	// be running there, so no more are submitted. Evacuations in progress are followed to their end.

@@ -36,6 +36,8 @@ type claim struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	ended  chan struct{}
+	// despiteHold is true for a task that a hold does not prevent: the release of a held host that somebody has booted.
+	despiteHold bool
 
 	mu       sync.Mutex
 	record   cib.Stored // as it was last seen in the store
@@ -54,6 +56,8 @@ func newClaim(s *Supervisor, claimed cib.Stored, prior string) *claim {
 		log:    s.Log.WithFields(logrus.Fields{"host": claimed.Host, "gen": claimed.Gen}),
 		ended:  make(chan struct{}),
 		record: claimed,
+
+		despiteHold: claimed.OnHold() && !claimed.Unfinished(),
 	}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	return c
@@ -110,7 +114,7 @@ func (c *claim) listed() []status.Instance {
 func (c *claim) snapshot() claimSnapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return claimSnapshot{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing}
+	return claimSnapshot{c.s.Owner, c.record.NovaMarker(), c.deleting, c.releasing, c.despiteHold}
 }
 
 // follow compares the stored record with the claim. It restores the record if the store has lost a write, and cancels

@@ -27,6 +27,8 @@ func TestMessages(t *testing.T) {
 	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
 	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
 	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
+	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1"}, ""))
+	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}, "new fans"))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", ""))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "the disks are looked at"))
 	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))

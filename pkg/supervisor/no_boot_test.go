@@ -334,7 +334,7 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 				w.setCapacity(0)
 				accepted := w.accepted()
 				time.Sleep(10 * time.Minute)
-				if name == "disarm" { // the operator has chosen the wait
+				if name == "hold" || name == "disarm" { // the operator has chosen the wait
 					time.Sleep(110 * time.Minute)
 				} else {
 					w.requireOperatorThroughout(110*time.Minute, "down")

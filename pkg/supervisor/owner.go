@@ -48,8 +48,8 @@ func (s *Supervisor) ownerOf(r record.Record, view cluster.View) lifecycle.Owner
 type claimSnapshot struct {
 	owner   string
 	claimed record.NovaMarker // of the record that was claimed
-	// deleting and releasing are copies of the claim's fields.
-	deleting, releasing bool
+	// deleting, releasing and despiteHold are copies of the claim's fields.
+	deleting, releasing, despiteHold bool
 }
 
 // compare checks the claim against the stored record. lost is true if the store has lost a write, so that the record
@@ -72,7 +72,7 @@ func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error
 		return false, errLost
 	case r.OnHold() && r.Claim != m.claimed.Claim: // restoring the claim would undo the hold
 		return false, errLost
-	case r.OnHold():
+	case r.OnHold() && !m.despiteHold:
 		return false, errHeld
 	}
 	return r.Claim != m.claimed.Claim, nil // the store may have rolled back to an earlier claim of ours

@@ -69,7 +69,7 @@ func (c *claim) powerOn(host string) {
 			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge
 		}
 		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
-		if !again && !interrupted && (r.Skipped == 0 || err != nil) {
+		if !again && !interrupted && !r.OnHold() && (r.Skipped == 0 || err != nil) {
 			r.Status = record.Join(message, lifecycle.InstancesWait(*r))
 		}
 	})
@@ -78,7 +78,10 @@ func (c *claim) powerOn(host string) {
 // releaseGate lets the nova-compute of the claimed host start, and releases the claim. host is its name in Nova.
 func (c *claim) releaseGate(host string) {
 	c.outwaitPurges()
-	empty, purged := c.purgeBeforeStart(host)
+	empty, purged := false, false
+	if c.ctx.Err() == nil { // otherwise the wait was cut short
+		empty, purged = c.purgeBeforeStart(host)
+	}
 	if !empty {
 		c.release(sameGeneration, func(*record.Record) {})
 		return

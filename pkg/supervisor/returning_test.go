@@ -368,9 +368,8 @@ func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
 		w.awaitEvacuated(20)
 		for what, err := range map[string]error{
-			"it is not held":           w.operator().Resume(w.Context(), "compute-1"),
-			"there is nothing to hold": w.operator().Hold(w.Context(), "compute-1", "an operator"),
-			"there is no record":       w.operator().Hold(w.Context(), "compute-2", "an operator"),
+			"it is not held":     w.operator().Resume(w.Context(), "compute-1"),
+			"there is no record": w.operator().Hold(w.Context(), "compute-2", "an operator"),
 		} {
 			if err == nil || !strings.Contains(err.Error(), what) {
 				w.Errorf("%v, expected %s", err, what)

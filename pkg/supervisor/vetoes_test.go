@@ -108,6 +108,87 @@ func TestAdmitOverrulesAVetoForWhichInstancesWait(t *testing.T) {
 	})
 }
 
+// The manual: "Before you work on the machine, run nova-evac hold HOST."
+func TestHoldKeepsAnEvacuatedHostOff(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.failWithItsBMC()
+		s.must(s.operator().Hold(s.Context(), "compute-1", "new fans"))
+		s.repairBMC()
+		time.Sleep(20 * time.Minute)
+		s.expectPower(nil, nil)
+		objection{clause: "new fans", chosen: true}.expectNamed(s, false)
+		s.must(s.operator().Resume(s.Context(), "compute-1"))
+		s.awaitReturn()
+		s.expectPower(once, nil)
+	})
+}
+
+func TestHoldOfAHostWhosePurgeIsDue(t *testing.T) {
+	for name, end := range map[string]func(w *world){
+		"the broker returns": func(w *world) {
+			w.cloud.SetBrokerAccess(novasim.BrokerReachable)
+			time.Sleep(10 * time.Minute)
+			w.requirePoweredOn(0)
+			w.must(w.operator().Resume(w.Context(), "compute-1"))
+		},
+		"the operator purges the queue": func(w *world) {
+			w.requireAdmitRefused(record.PurgeCommand + " compute.compute-1")
+			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
+			o := w.operator()
+			o.PurgeConfirmed = map[string]bool{"compute-1": true}
+			w.must(o.Admit(w.Context(), "compute-1"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateWithPower(t, 5, func(w *world, _ *fakePower) {
+				w.withBroker()
+				w.cloud.SetBrokerAccess(novasim.BrokerUnreachable)
+				w.start("ctl1")
+				w.dieWithQueuedRequests()
+				w.awaitRecord("waiting for a purge", asksForPurge)
+				w.must(w.operator().Hold(w.Context(), "compute-1", ""))
+				time.Sleep(time.Minute)
+				end(w)
+				w.awaitReturn()
+				w.requirePoweredOn(1)
+				w.requireNoViolations()
+			})
+		})
+	}
+}
+
+func TestHoldOfAHostsSecondRecordKeepsItOff(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, _ *fakePower) {
+		w.cutPower("compute-1")
+		for _, name := range []string{"compute-1", "compute-1.example.org"} {
+			r := record.NewlyFenced(name, "compute-1", record.Stamp{At: time.Now()}).Finished(time.Now())
+			_, err := w.records.Create(w.Context(), r)
+			w.must(err)
+			time.Sleep(time.Second)
+		}
+		w.must(w.operator().Hold(w.Context(), "compute-1.example.org", ""))
+		w.start("ctl1")
+		time.Sleep(10 * time.Minute)
+		w.requirePoweredOn(0)
+	})
+}
+
+func TestHeldHostThatSomebodyBootsPassesItsGate(t *testing.T) {
+	simulateWithPower(t, 5, func(w *world, _ *fakePower) {
+		w.withBroker()
+		w.refence, w.keepOff = false, true
+		w.start("ctl1")
+		w.dieWithQueuedRequests()
+		w.awaitRecord("evacuated", isFinished)
+		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
+		time.Sleep(10 * time.Minute)
+		w.bootBehindGate("compute-1")
+		w.awaitReturn()
+		w.requireNoViolations()
+	})
+}
+
 func TestVetoIsReadAfreshBeforeAPowerOn(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()

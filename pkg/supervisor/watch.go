@@ -222,6 +222,10 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 	account := w.s.account()
 	h.FencedAtColdStart = account.FencedAtColdStart[r.NodeName()]
 	h.OtherVetoes = account.Vetoes[r.NodeName()] & (permit.ConnectionStopped | permit.Disabled) // the rest is newer here
+	// An operator may have held another record of the host.
+	for _, same := range now.byHost[h.Match.Service.Host] {
+		h.OtherVetoes |= lifecycle.VetoesOf(same.Record, w.s.Settings, permit.None) & permit.Held
+	}
 	other, waits := now.precedingRecord(r.Record, h.Match.Service.Host)
 	if waits {
 		h.DuplicateOf = other.Host

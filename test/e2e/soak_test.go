@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -151,11 +152,14 @@ func (s *soak) injectFault() {
 			return
 		}
 		if _, err := s.execOnAnyController("nova-evac", "hold", host); err != nil {
-			return // it has no record yet, or its instances have left it
+			return // it has no record yet, or is back in service
 		}
 		s.watch(time.Duration(s.random.IntN(20)) * time.Second)
-		_, err := s.execOnAnyController("nova-evac", "resume", host)
-		s.must(err)
+		if _, err := s.execOnAnyController("nova-evac", "resume", host); err != nil {
+			if h, gone := s.record(host); gone == nil && h.Phase != record.Returning { // a return to service ends a hold
+				s.must(err)
+			}
+		}
 		what, on = "an operator holds and resumes", host
 	}
 	s.countFault(on, what)
