@@ -70,7 +70,7 @@ type absence struct {
 	// left is true if the cluster's connection to the host has broken, and leftAt is when its absence began.
 	left   bool
 	leftAt time.Time
-	// treatedAsFailure is true if the cluster has wanted to fence the host.
+	// treatedAsFailure is true if the cluster has wanted to fence the host since it was last healthy.
 	treatedAsFailure bool
 	// offlineSince is since when the cluster has shown the host as cleanly offline. leftCleanly is true once no fencing
 	// can explain that, and shutDown once the machine has gone off, too.
@@ -206,7 +206,7 @@ func (h host) noteAbsence() {
 		return
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
 		h.healthyAt = h.now
-		h.offlineSince, h.leftCleanly, h.shutDown = time.Time{}, false, false
+		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
 		if h.guests.complete && len(h.guests.off) == 0 {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}

@@ -286,3 +286,29 @@ func TestHostInStandbyMayBootBeforeAnyRequest(t *testing.T) {
 		}
 	})
 }
+
+// That is when an operator would open the machine, to find out why it has failed.
+func TestHostThatShutsDownSoonAfterItsReturnStaysOff(t *testing.T) {
+	for _, after := range []time.Duration{time.Minute, 2 * time.Minute, 4 * time.Minute} {
+		t.Run(after.String(), func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.supervise()
+				s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
+				s.must(s.fakePower.fenceHost("compute-1"))
+				s.setNode("compute-1", cluster.Node{Remote: true})
+				s.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn })
+				time.Sleep(50 * time.Second)
+				s.connect("compute-1")
+				s.awaitReturn()
+				time.Sleep(after)
+				s.shutDown("compute-1")
+				time.Sleep(2 * time.Minute)
+				s.must(s.fakePower.fenceHost("compute-1"))
+				time.Sleep(5 * time.Minute)
+				if s.expectPower(once, nil); !s.record().ShutDown {
+					s.Errorf("%s", s.record().Encode())
+				}
+			}, func(c *novasim.Config) { c.BootTime = time.Minute })
+		})
+	}
+}
