@@ -1,28 +1,29 @@
 package permit
 
 // Action is something that nova-evac does to a host without an operator's command.
-type Action int
+type Action string
 
-// The actions.
+// The actions. docs/automatic-actions.md is generated from their values, their comments and the table.
 const (
-	// PowerOn powers an evacuated host on, and once more if it has never responded since.
-	PowerOn Action = iota
-	// ColdStart powers a host on that the cluster has fenced at its own start.
-	ColdStart
-	// FenceGone has a host fenced that is gone, and that the cluster does not fence.
-	FenceGone
-	// FenceNoBoot has a host fenced again that has not booted after PowerOn.
-	FenceNoBoot
-	// FenceAfterColdStart does the same after ColdStart.
-	FenceAfterColdStart
-	// Refence has a host fenced again that boots in the middle of its evacuation.
-	Refence
-	// RefenceEarly does the same before any evacuation from the host can have been requested.
-	RefenceEarly
-	// StartGuests starts the guests that a reboot has left off.
-	StartGuests
-	// Reconnect has the cluster connect to a remote node that answers again.
-	Reconnect
+	// PowerOn: its evacuation is over, and its nova-compute may start. Once more if it has not responded five minutes
+	// later.
+	PowerOn Action = "power a host on"
+	// ColdStart: the cluster has fenced it at its own start, and a mass failure holds its evacuation.
+	ColdStart Action = "power a host on at a cold start"
+	// FenceGone: it has running instances, and has given no sign of life for ten minutes.
+	FenceGone Action = "fence a host that is gone"
+	// FenceNoBoot: it was powered on for instances that could move, and gives no sign of life for 15 minutes.
+	FenceNoBoot Action = "fence a host that does not boot"
+	// FenceAfterColdStart: it was powered on at a cold start, and gives no sign of life for 15 minutes.
+	FenceAfterColdStart Action = "fence a host that does not boot at a cold start"
+	// RefenceEarly: it boots within 30 seconds of its fencing, before any evacuation from it was requested.
+	RefenceEarly Action = "fence a host that is on too early"
+	// Refence: it boots after evacuations from it were requested, and no gate holds its nova-compute.
+	Refence Action = "fence a host that boots in mid-evacuation"
+	// StartGuests: it has rebooted without a fencing, and guests that were running are off.
+	StartGuests Action = "start a host's guests"
+	// Reconnect: it has left the cluster cleanly, and its pacemaker_remote answers again.
+	Reconnect Action = "reconnect a remote node"
 )
 
 // row is the rule for one action.
@@ -34,7 +35,7 @@ type row struct {
 }
 
 // table has one rule: no machine is switched on or off under a veto of handsOff.
-var table = [...]row{
+var table = map[Action]row{
 	PowerOn:             {vetoes: handsOff | ShutDown | KeepOff},
 	ColdStart:           {vetoes: handsOff | ShutDown | KeepOff | Disabled},
 	FenceGone:           {vetoes: handsOff | Disabled},

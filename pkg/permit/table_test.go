@@ -26,12 +26,12 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 	}
 	for action, marks := range want {
 		if !None.Allow(action) {
-			t.Errorf("action %d is never allowed", action)
+			t.Errorf("%s is never allowed", action)
 		}
 		for n, mark := range strings.Fields(marks) {
 			veto := columns[n]
 			if got := veto.Against(action); got != veto.If(mark == "x") || veto.Allow(action) != (mark == "-") {
-				t.Errorf("action %d, if %s: got %q, want %s", action, veto, got, mark)
+				t.Errorf("%s, if %s: got %q, want %s", action, veto, got, mark)
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 func TestARowThatBreaksTheRuleSaysWhy(t *testing.T) {
 	for action, row := range table {
 		if followsRule := row.vetoes&handsOff == handsOff; followsRule != (row.exception == "") {
-			t.Errorf("action %d: it follows the rule: %v; its exception: %q", action, followsRule, row.exception)
+			t.Errorf("%s: it follows the rule: %v; its exception: %q", action, followsRule, row.exception)
 		}
 	}
 }
