@@ -60,9 +60,9 @@ func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.da
 // site is one run of TestChaosOutages. It uses a world for its chance, its clocks, its trace, its cloud and its CIB.
 type site struct {
 	*world
-	blind, noProbes, noAuto bool // guards that are off: see TestOutagesFindTheViolation
-	noUptime                bool
-	gated                   bool
+	blind, noProbes, noAuto, noVetoes bool // guards that are off: see TestOutagesFindTheViolation
+	noUptime                          bool
+	gated                             bool
 
 	libvirtFirst bool // libvirtd stops before nova-compute, as where both are containers
 
@@ -79,6 +79,8 @@ type site struct {
 	brokerDownUntil        time.Time
 	fencings               []cluster.Fencing
 	shutdowns              map[string][]string
+	// vetoes has the beginning of each veto that is in force.
+	vetoes map[siteVeto]time.Time
 	// stopped are the instances whose guests are meant to be off.
 	stopped map[string]bool
 	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
@@ -105,7 +107,8 @@ func (s *site) compute(name string) *siteHost {
 func (s *site) transition() {
 	s.changedAt = time.Now()
 	for _, h := range s.computes {
-		if !h.member && h.link == offline && !h.banned {
+		excluded := h.banned || s.has(stoppedConnection, h.name) || s.has(maintenanceMode, h.name)
+		if !h.member && h.link == offline && !excluded {
 			h.setLink(connecting)
 			h.giveUpAt = time.Now().Add(connectTime)
 		}
@@ -150,7 +153,8 @@ func (s *site) monitor(h *siteHost) (fenced bool) {
 	switch {
 	case h.link == unclean:
 		return time.Since(h.linkSince) >= fenceTime
-	case h.banned:
+	case s.has(maintenanceMode, h.name): // Pacemaker monitors nothing, and starts and stops nothing
+	case h.banned, s.has(stoppedConnection, h.name):
 		if h.link != offline {
 			h.setLink(offline)
 		}

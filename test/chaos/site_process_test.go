@@ -179,6 +179,7 @@ func (p *siteProcess) Quorum(context.Context) (bool, error) { return true, p.cal
 func (p *siteProcess) View(context.Context) (cluster.View, error) {
 	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}
 	return v, p.inCluster("view", func(s *site) {
+		v.Maintenance = s.shows(maintenanceMode, "")
 		for _, controller := range siteControllers {
 			v.Nodes[controller] = cluster.Node{Online: true}
 			if s.running[controller] != nil {
@@ -186,7 +187,8 @@ func (p *siteProcess) View(context.Context) (cluster.View, error) {
 			}
 		}
 		for _, h := range s.computes {
-			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.link == unclean}
+			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.link == unclean,
+				Standby: s.shows(standby, h.name)}
 		}
 	})
 }
@@ -218,7 +220,7 @@ func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
 		c.Started = slices.MinFunc([]time.Time{by("ctl1", s.startedAt), by("ctl2", s.startedAt), by("ctl3", s.startedAt)}, time.Time.Compare)
 		for _, h := range s.computes {
 			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true,
-				Connection: cluster.Connection{Banned: h.banned, Began: by("ctl2", h.connectedAt)}}
+				Connection: cluster.Connection{Banned: h.banned, Stopped: s.shows(stoppedConnection, h.name), Began: by("ctl2", h.connectedAt)}}
 		}
 	})
 	return c, err
@@ -255,6 +257,9 @@ func (p *siteProcess) On(ctx context.Context, node string) error {
 	}); err != nil {
 		return err
 	}
+	if r.Request != record.RequestAdmit {
+		p.checkNoVeto(node, "on", r, powerOnRace)
+	}
 	if obvious && r.Request != record.RequestAdmit {
 		p.s.violate("%s powers %s on, which an operator had shut down", p.node, node)
 	}
@@ -274,8 +279,11 @@ func (p *siteProcess) Off(_ context.Context, node string) error {
 	}); err != nil {
 		return err
 	}
-	if healthy && (r.Refenced != r.Gen || r.Gen == 0) {
-		p.s.violate("%s powers %s off, which is healthy", p.node, node)
+	if bootsInMidEvacuation := r.Refenced == r.Gen && r.Gen > 0; !bootsInMidEvacuation {
+		p.checkNoVeto(node, "off", r, fenceRace)
+		if healthy {
+			p.s.violate("%s powers %s off, which is healthy", p.node, node)
+		}
 	}
 	p.s.fenceHost(node)
 	return nil
@@ -310,7 +318,7 @@ func (p *siteProcess) Reconnect(context.Context) error {
 	var rebooting string
 	err := p.inCluster("reconnect", func(s *site) {
 		for _, h := range s.computes {
-			left := !h.member && !h.banned && h.link == offline && time.Since(h.linkSince) > time.Second
+			left := !h.member && !h.banned && !s.has(stoppedConnection, h.name) && h.link == offline && time.Since(h.linkSince) > time.Second
 			if left && h.power && !h.daemonRuns() && time.Since(h.linkSince) < 10*time.Minute {
 				rebooting = cmp.Or(rebooting, h.name)
 			}

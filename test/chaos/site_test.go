@@ -82,6 +82,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 			s.locked(func() { s.faults[fault.name]++ })
 			s.log("FAULT: %s (%s)", fault.name, h.name)
 			faults.Go(func() { fault.inject(s, about, h) })
+			faults.Go(func() { s.mayObject(about, h) })
 			s.pause("next "+about, time.Second, time.Duration(s.chance("gap "+about)*float64(25*time.Minute))+2*time.Second)
 		}
 		faults.Wait()
@@ -110,7 +111,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 func newSite(t *testing.T, seed uint64, verbose bool) *site {
 	w := &world{t: t, seed: seed, began: time.Now(), records: &cib.Memory{}, counter: map[string]int{}, verbose: verbose}
 	s := &site{world: w, gated: w.chance("gated") < 0.4, noUptime: w.chance("no uptime") < 0.15, running: map[string]*siteProcess{},
-		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}}
+		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}, vetoes: map[siteVeto]time.Time{}}
 	cfg := novasim.Config{Seed: seed, Now: w.clock(novaClock), RebuildTime: 10 * time.Second, ResumeGuests: w.chance("resume") < 0.3}
 	s.startedAt, s.libvirtFirst = w.began.Add(-24*time.Hour), w.chance("libvirt first") < 0.3
 	for n := range 4 + int(w.chance("hosts")*2) {
@@ -361,7 +362,11 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 		return
 	}
 	var novaRanFor time.Duration
-	s.locked(func() { novaRanFor = time.Since(s.novaDownUntil) })
+	var disarmed bool
+	s.locked(func() { novaRanFor, disarmed = time.Since(s.novaDownUntil), s.has(disarming, i.Host) })
+	if response.Census != nil && slices.Contains(response.Census.Maintenance, i.Host) && disarmed {
+		return // an operator has chosen the wait, and the headline names the host
+	}
 	if response.Census != nil && slices.Contains(response.Census.Pending, i.Host) && novaRanFor < time.Minute {
 		return // its probes began only when Nova answered again, and the headline names it as being checked
 	}
@@ -507,6 +512,7 @@ func TestOutagesFindTheViolation(t *testing.T) {
 	}{
 		{"the account of all hosts", func(s *site) { s.blind = true }, "is down, and status", 2},
 		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 25},
+		{"the vetoes that the cluster shows", func(s *site) { s.noVetoes = true }, "despite a veto", 1},
 		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
