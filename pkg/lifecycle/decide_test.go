@@ -201,6 +201,9 @@ func TestDecide(t *testing.T) {
 		{"and Nova shows an evacuation from it", on, silent(powerOnTimeout, time.Second), yes(QueryForeignEvacuations), "phase=evacuating back=yes waiting_for=" + free, Write, blocker{}},
 		{"and a user's message is queued", on + unreleased, silent(powerOnTimeout, time.Second), because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
 		{"and a rebuild is queued for it", on + unreleased, silent(powerOnTimeout, time.Second), because(QueryQueuedRebuilds), "", Write, cellDown("compute-1")},
+		{"and an earlier purge cannot be repeated", on + unreleased, silent(powerOnTimeout, time.Second), purging(PurgeComplete, because(QueryQueuedRPCs)),
+			"", Write, cellDown("compute-1")},
+		{"and an instance was being moved to it", on + unreleased, silent(powerOnTimeout, time.Second), because(QueryInboundMigrations), "", Write, cellDown("compute-1")},
 		{"and its queue was checked at its release", on, silent(powerOnTimeout, time.Second), because(QueryQueuedRPCs), on + " owner=ctl1", PowerOn, blocker{}},
 		{"and an operator wants it back, who knows of no message", on + unreleased + wish, silent(powerOnTimeout, time.Second),
 			because(QueryQueuedRPCs), on + unreleased + " waiting_for=" + stored(record.Join(cellDown("compute-1"))), Write, cellDown("compute-1")},
@@ -273,6 +276,8 @@ func TestDecide(t *testing.T) {
 		{"overdue, and an instance is headed for it", on, wrapped, overdue(because(QueryInboundEvacuations)), "", Write, cellDown("compute-1")},
 		{"overdue, and an instance was being moved to it", on, wrapped, overdue(because(QueryInboundMigrations)), "", Write, cellDown("compute-1")},
 		{"overdue, and a user's message is queued", on, wrapped, overdue(because(QueryQueuedRPCs)), "", Write, cellDown("compute-1")},
+		{"overdue, and an earlier purge cannot be repeated", on, wrapped, purging(PurgeComplete, overdue(because(QueryQueuedRPCs))), "", Write, cellDown("compute-1")},
+		{"overdue, admitted, and an instance in its queue is being rebuilt elsewhere", on + wish, wrapped, overdue(because(QueryRetriedRebuilds)), "", Write, cellDown("compute-1")},
 		{"overdue, and the operator has purged the queue", on + wish + " waiting_for=" + purge, wrapped, overdue(because(QueryQueuedRPCs)),
 			on + wish + " owner=ctl1 waiting_for=" + purge, ClearForcedDown, blocker{}},
 

@@ -29,13 +29,10 @@ func (h *State) planPowerOn() Step {
 	if veto := h.vetoes().Against(h.powerOnAction()); veto != permit.None {
 		return h.wait(h.keptOff(veto))
 	}
-	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
-		return wait
-	}
 	if h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval {
 		return Step{}
 	}
-	if wait, blocked := h.awaitSafeStart(); blocked {
+	if wait, blocked := h.awaitStart(provenStopped); blocked {
 		return wait
 	}
 	if h.needsFreshVetoes() {
@@ -72,10 +69,7 @@ func (h *State) awaitsRelease() bool {
 // planRelease opens the gate of an evacuated host that nova-evac has not powered on. No veto applies: somebody wants
 // the host on.
 func (h *State) planRelease() Step {
-	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
-		return wait
-	}
-	if wait, blocked := h.awaitSafeStart(); blocked {
+	if wait, blocked := h.awaitStart(provenStopped); blocked {
 		return wait
 	}
 	return h.claimFor(ReleaseGate)
@@ -97,12 +91,27 @@ func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
 	return h.wait(h.retriedRebuild()), true
 }
 
-// awaitSafeStart checks the remaining conditions of a start, once it is this supervisor's turn, with a fresh view.
-func (h *State) awaitSafeStart() (wait Step, blocked bool) {
+// stopProof is what is known about a host's nova-compute before a step that lets it start.
+type stopProof bool
+
+const (
+	// provenStopped: the host is off, or its gate holds. The step purges its queue a last time.
+	provenStopped stopProof = true
+	// seemsStopped: it only sends no heartbeats. So neither may its queue be purged, nor an instance be evacuated.
+	seemsStopped stopProof = false
+)
+
+// awaitStart has the conditions of every step after which the host's nova-compute may start. Most are checked only once
+// it is this supervisor's turn, with a fresh view.
+func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
+	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
+		return wait, true
+	}
+	stopped := proof == provenStopped
 	switch {
 	case !h.isOurTurn():
 		return Step{}, true
-	case !h.Fresh && !h.awaitsPurge(): // that wait takes minutes, and needs no view
+	case !h.Fresh && !(stopped && h.awaitsPurge()): // that wait takes minutes, and needs no view
 		return Step{Query: QueryCluster}, true
 	case h.Phase == record.Returning && h.Power == record.PowerOff: // an operator admits a host that was never evacuated
 		if outbound := h.outboundEvacuation(); !outbound.IsZero() {
@@ -110,16 +119,17 @@ func (h *State) awaitSafeStart() (wait Step, blocked bool) {
 		}
 	case h.hasForeignEvacuations():
 		return h.reopenForOthers(), true
-	case h.hasLateArrivals():
+	case stopped && h.hasLateArrivals():
 		return Step{Next: h.Reopened(h.Now), Warn: true,
 			Log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}, true
 	}
 	switch {
 	case !h.inboundMigration().IsZero():
 		return h.wait(h.inboundMigration()), true
-	case h.awaitsPurge():
+	case stopped && h.awaitsPurge():
 		return h.waitQuietly(purgePending(h.Match.Service.Host)), true
-	case h.purge() != PurgeComplete && h.hasQueuedRPC():
+	case stopped && h.purge() == PurgeComplete: // nothing is queued
+	case h.hasQueuedRPC():
 		return withoutRequest(h.wait(h.queuedRPC())), true
 	}
 	return Step{}, false
@@ -155,7 +165,7 @@ func (h *State) hasQueuedRPC() bool { return !IsPurgeAttested(h.Record) && !h.qu
 // IsPurgeAttested reports whether a host's queue counts as empty by its record alone: it was purged under the last
 // claim, or an operator admits the host after the record required a purge.
 func IsPurgeAttested(r record.Record) bool {
-	return r.QueuePurged() || r.Request == record.RequestAdmit && requiresPurge(r)
+	return r.QueuePurged() || r.Request == record.RequestAdmit && r.PurgeDue
 }
 
 // requiresPurge reports whether an operator has yet to purge the RPC queue of a host whose nova-compute cannot start.
@@ -200,21 +210,17 @@ func (h *State) longUnreachable() bool {
 }
 
 // planSecondPowerOn powers on a host for which powerOnFailed is true. If the cluster's own reboot has left the host off,
-// no supervisor has released it, and its queue has yet to be checked. The queue cannot be purged: nothing proves that
-// the host is off.
+// no supervisor has released it, and its queue has yet to be checked.
 func (h *State) planSecondPowerOn() Step {
 	switch {
+	case h.Unreleased:
+		if wait, blocked := h.awaitStart(seemsStopped); blocked {
+			return wait
+		}
 	case !h.Fresh:
 		return Step{Query: QueryCluster}
 	case h.hasForeignEvacuations():
 		return h.reopenForOthers()
-	case !h.Unreleased:
-	case h.hasQueuedRPC():
-		return withoutRequest(h.wait(h.queuedRPC()))
-	default:
-		if wait, blocked := h.awaitQueuedRebuilds(); blocked {
-			return wait
-		}
 	}
 	if h.needsFreshVetoes() {
 		return Step{Query: QueryVetoes}

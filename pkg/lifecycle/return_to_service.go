@@ -85,22 +85,14 @@ func (h *State) mayAwaitForceUp() bool {
 // for whatever a start would harm. It also waits for evacuations to the host, which count as ended only while the host
 // is forced down.
 func (h *State) planForceUp() Step {
-	purged := h.QueuePurged() || h.admitRequested() && h.PurgeDue
 	switch {
 	case !h.outboundEvacuation().IsZero():
 		return h.wait(h.outboundEvacuation())
-	case !h.admitRequested() && !h.queuedRebuild().IsZero():
-		return h.wait(h.queuedRebuild())
 	case h.awaitsInboundEvacuation():
 		return h.wait(h.inboundEvacuation())
-	case !h.inboundMigration().IsZero():
-		return h.wait(h.inboundMigration())
-	case !purged && !h.queuedRPC().IsZero():
-		return withoutRequest(h.wait(h.queuedRPC()))
-	case !h.isOurTurn():
-		return Step{}
-	case !h.Fresh:
-		return Step{Query: QueryCluster}
+	}
+	if wait, blocked := h.awaitStart(seemsStopped); blocked {
+		return wait
 	}
 	s := h.claimFor(ClearForcedDown)
 	s.Log = "the host is on, but its nova-compute sends no heartbeats: " +
