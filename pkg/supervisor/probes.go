@@ -60,7 +60,7 @@ func (s *Supervisor) probeAll(ctx context.Context, nodes map[string]string) (map
 		group.Go(func() error {
 			outcome, err := s.probe(ctx, node, nodes[node])
 			if err == nil {
-				s.probes.observe(node, outcome, s.Now())
+				s.probes.observe(node, s.orMembership(node, outcome), s.Now())
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -69,6 +69,17 @@ func (s *Supervisor) probeAll(ctx context.Context, nodes map[string]string) (map
 		})
 	}
 	return results, group.Wait()
+}
+
+// orMembership returns the result of a probe. For a full member that has no address, the cluster's view stands in.
+func (s *Supervisor) orMembership(node string, result cluster.ProbeResult) cluster.ProbeResult {
+	switch {
+	case result != cluster.NotProbed, !s.isMember(node):
+		return result
+	case s.cluster.last().Nodes[node].Online:
+		return cluster.Reachable
+	}
+	return cluster.Unreachable
 }
 
 // probeRound is the result of a series of probes of a fenced host. sendProbes sets the fields up to early, and
@@ -149,7 +160,7 @@ func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.Prob
 func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if outcome.On() {
+	if outcome != cluster.Unreachable { // a machine that cannot be probed may be on
 		delete(m.failures, node)
 		return
 	}

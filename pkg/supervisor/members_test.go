@@ -1,0 +1,54 @@
+package supervisor_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// simulateMember is simulateWithPower, with a compute-1 that is a full member. cluster.Power cannot probe one.
+func simulateMember(t *testing.T, test func(w *world, h *fakePower)) {
+	t.Helper()
+	simulateWithPower(t, 2, func(w *world, h *fakePower) {
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{} })
+		h.probeResults, h.computeAtPowerOn = map[string]cluster.ProbeResult{"compute-1": cluster.NotProbed}, "held"
+		test(w, h)
+	})
+}
+
+func (w *world) joinAsMember() {
+	w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Online: true} })
+}
+
+func TestMemberIsPoweredOnAgainOnlyIfItStaysOffline(t *testing.T) {
+	for joins, want := range map[bool]int{true: 1, false: 2} {
+		simulateMember(t, func(w *world, h *fakePower) {
+			w.start("ctl1")
+			w.must(h.fenceHost("compute-1"))
+			w.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn })
+			if joins {
+				w.joinAsMember()
+			}
+			time.Sleep(10 * time.Minute)
+			w.requirePoweredOn(want)
+		})
+	}
+}
+
+func TestMemberIsReleasedAlthoughItsGateDoesNotReport(t *testing.T) {
+	simulateMember(t, func(w *world, h *fakePower) {
+		w.keepOff = true
+		w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("evacuated", isFinished)
+		time.Sleep(time.Minute)
+		w.powerOnManually()
+		w.joinAsMember()
+		time.Sleep(5 * time.Minute)
+		if r := w.record(); r.HoldsGate() {
+			w.Errorf("%s", r.Encode())
+		}
+	})
+}
