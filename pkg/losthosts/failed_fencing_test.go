@@ -55,7 +55,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"a device has succeeded, and then it failed", func(l *host) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
 		{"its machine answers", func(l *host) { l.probe = cluster.Connectable }, confirmedReachable},
 		{"its kernel alone answers", func(l *host) { l.probe = cluster.Reachable }, confirmedReachable},
-		{"its machine was asked once", func(l *host) { l.failedProbes = 1 }, confirmedEarly},
+		{"its machine was asked once", func(l *host) { l.series.Failures = 1 }, confirmedEarly},
 		{"nobody knows its address", func(l *host) { l.probe = cluster.NotProbed }, confirmedUnprobeable},
 		{"Nova does not answer", func(l *host) { l.novaAnswered = false }, confirmedNovaUnavailable},
 		{"Nova does not know it", func(l *host) { l.nova = hostname.Match{} }, confirmedNovaUnavailable},
@@ -91,7 +91,7 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := host{name: "node-1", node: cluster.Node{Remote: true, Unclean: true},
-				Memory: &Memory{fencings: tried(t, "F30 H300"), probe: cluster.Unreachable, failedProbes: cluster.MinProbes},
+				Memory: &Memory{fencings: tried(t, "F30 H300"), probe: cluster.Unreachable, series: cluster.ProbeSeries{Failures: cluster.MinProbes}},
 				quorum: true, novaAnswered: true, now: after(500),
 				nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 			c.change(&l)
@@ -143,7 +143,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"a human has ended the wait", func(l *host) { l.fencings = tried(t, "H30") }, notRecorded},
 		{"its kernel answers", func(l *host) { l.probe = cluster.Reachable }, resetAlive},
 		{"its machine has answered since", func(l *host) { l.reachableAfterFencing = true }, resetAlive},
-		{"its machine was asked once", func(l *host) { l.failedProbes = 1 }, resetUnproven},
+		{"its machine was asked once", func(l *host) { l.series.Failures = 1 }, resetUnproven},
 		{"nobody knows its address", func(l *host) { l.probe = cluster.NotProbed }, resetUnproven},
 		{"the cluster wants to fence it again", func(l *host) { l.node.Unclean = true }, resetUnproven},
 		{"Nova does not answer", func(l *host) { l.novaAnswered = false }, resetUnproven},
@@ -154,7 +154,7 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		{"an operator has had its record forgotten", func(l *host) { l.nova.Service.ForcedDown = true }, noFencingProblem},
 	} {
 		l := host{name: "node-1", node: cluster.Node{Remote: true},
-			Memory: &Memory{fencings: tried(t, "S30"), probe: cluster.Unreachable, failedProbes: cluster.MinProbes, othersAlive: true},
+			Memory: &Memory{fencings: tried(t, "S30"), probe: cluster.Unreachable, series: cluster.ProbeSeries{Failures: cluster.MinProbes}, othersAlive: true},
 			cover:  cluster.Cover{Watchdog: true}, quorum: true, novaAnswered: true, now: after(500),
 			nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(-5)}}}
 		if c.change(&l); l.judgeFencing() != c.want {

@@ -155,7 +155,7 @@ func (h host) machineIsOn() bool {
 func (h host) isAbsent() bool { return !h.isConnected() && !h.machineIsOn() && !h.isUp() }
 
 // unreachable reports whether several consecutive probes have failed.
-func (h host) unreachable() bool { return h.failedProbes >= cluster.MinProbes }
+func (h host) unreachable() bool { return h.series.IsUnreachable() }
 
 // mayHaveRebooted reports whether the machine may have booted since its last heartbeat. A reboot breaks the cluster's
 // connection to it.

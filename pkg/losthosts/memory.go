@@ -42,10 +42,10 @@ type Memory struct {
 	// lost describes when the cluster lost the node; zero if it has been online since.
 	lost loss
 
-	// probe is the latest probe result. failedProbes counts the consecutive failures, which began at unreachableSince.
-	probe                      cluster.ProbeResult
-	failedProbes               int
-	unreachableSince, probedAt time.Time
+	// probe is the latest probe result, and series has the failures that end with it.
+	probe    cluster.ProbeResult
+	series   cluster.ProbeSeries
+	probedAt time.Time
 	// answered is true if the probe before those failures succeeded.
 	answered bool
 	// othersAlive is true if Nova has stored several heartbeats of another host since this host's last one. heartbeats
@@ -131,13 +131,10 @@ func (h host) needsProbe() bool {
 
 func (h host) noteProbe(result cluster.ProbeResult) {
 	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {
-		h.failedProbes, h.unreachableSince, h.answered = 0, time.Time{}, result.On()
+		h.series, h.answered = cluster.ProbeSeries{}, result.On()
 	}
 	h.probe, h.probedAt = result, h.now
-	if result == cluster.Unreachable {
-		h.failedProbes++
-		h.unreachableSince = cmp.Or(h.unreachableSince, h.now)
-	}
+	h.series.Observe(result, h.now)
 }
 
 // noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable.

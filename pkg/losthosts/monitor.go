@@ -295,7 +295,7 @@ func (m *Monitor) neededDelay() time.Duration {
 func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
 	case c.pages(), c == pending,
-		h.answered && h.failedProbes > 0 && !h.unreachable(),
+		h.answered && h.series.Failures > 0 && !h.unreachable(),
 		h.judgeFencing() == awaited,
 		h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval

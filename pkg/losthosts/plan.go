@@ -69,7 +69,7 @@ func (h host) wouldBeFencedByTransition() bool {
 }
 
 // isGone reports whether the machine has not responded for goneTimeout.
-func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.unreachableSince) >= goneTimeout }
+func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.series.First) >= goneTimeout }
 
 // isOverdue reports whether neither its machine nor its nova-compute has given a sign of life for goneTimeout.
 func (h host) isOverdue() bool {

@@ -15,7 +15,7 @@ import (
 func TestGoneHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 	gone := func() host {
 		return host{
-			Memory: &Memory{probe: cluster.Unreachable, failedProbes: 100, unreachableSince: died, healthyAt: after(-1),
+			Memory: &Memory{probe: cluster.Unreachable, series: cluster.ProbeSeries{Failures: 100, First: died}, healthyAt: after(-1),
 				othersAlive: true, count: instanceCount{total: 2, running: 2, at: after(590)}},
 			name: "compute-1", node: cluster.Node{Remote: true}, novaAnswered: true, quorum: true, acts: true, now: after(600),
 			nova: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Enabled: true, Updated: died}},
@@ -25,7 +25,7 @@ func TestGoneHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 		t.Fatalf("all agrees: action %d", got)
 	}
 	for name, change := range map[string]func(*host){
-		"its machine answered a second later":  func(h *host) { h.unreachableSince = after(1) },
+		"its machine answered a second later":  func(h *host) { h.series.First = after(1) },
 		"its last heartbeat is a second later": func(h *host) { h.nova.Service.Updated = after(1) },
 		"Nova has it up":                       func(h *host) { h.nova.Service.Up = true },
 		"Nova does not answer":                 func(h *host) { h.novaAnswered = false },

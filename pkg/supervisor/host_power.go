@@ -55,9 +55,8 @@ type sourcePower struct {
 	// neverOff is true if every probe has found the machine on, starting before it could have rebooted: the fencing did
 	// not power it off.
 	neverOff bool
-	// failedProbes is the number of consecutive probes without a response.
-	failedProbes int
-	liveness     history.Liveness // according to the heartbeats at the engine's last poll
+	series   cluster.ProbeSeries
+	liveness history.Liveness // according to the heartbeats at the engine's last poll
 	// refenceErr is the error of the last attempt to fence the host again; nil if it succeeded or there was none.
 	refenceErr error
 }
@@ -135,7 +134,7 @@ func (p sourcePower) source(r record.Record, canProbe bool) evacuate.SourceState
 }
 
 // off reports whether at least cluster.MinProbes consecutive probes got no response.
-func (p sourcePower) off() bool { return p.failedProbes >= cluster.MinProbes }
+func (p sourcePower) off() bool { return p.series.IsUnreachable() }
 
 // recordPowerOff records that a host has gone off after an operator resumed its evacuation while it was on. If it is
 // seen on again, it has rebooted, and the operator's override does not cover that.
@@ -150,7 +149,7 @@ func (e *evacuator) recordPowerOff() {
 		return
 	}
 	e.mu.Lock()
-	e.power.failedProbes = 0
+	e.power.series = cluster.ProbeSeries{}
 	e.mu.Unlock()
 }
 
@@ -255,9 +254,11 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 	p.unprobeable = round.result == cluster.NotProbed && !e.s.isMember(r.NodeName())
 	switch {
 	case !round.on && !p.unprobeable:
-		p.failedProbes += round.times
+		for range round.times {
+			p.series.Observe(cluster.Unreachable, round.began)
+		}
 	case !r.PowerOverridden() || !p.off(): // otherwise it must first be recorded that the host was off
-		p.failedProbes = 0
+		p.series = cluster.ProbeSeries{}
 	}
 	// Unless both say off, a failed probe proves nothing: a switch may have rebooted.
 	if p.power == record.PowerOff && r.Power == record.PowerOff {

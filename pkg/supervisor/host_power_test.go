@@ -37,7 +37,7 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 			history.Silent, false, evacuate.SourceRuns},
 		{"an operator says that nothing runs there", resumed, asked, history.Silent, false, evacuate.SourceOff},
 		{"it has gone off after that, which is not on record yet", resumed,
-			sourcePower{probes: cluster.MinProbes, gateQueried: true, failedProbes: cluster.MinProbes}, history.Silent, false, evacuate.SourceUnknown},
+			sourcePower{probes: cluster.MinProbes, gateQueried: true, series: cluster.ProbeSeries{Failures: cluster.MinProbes}}, history.Silent, false, evacuate.SourceUnknown},
 		{"its nova-compute was started after that", resumed,
 			sourcePower{probes: cluster.MinProbes, gateQueried: true, power: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
 	} {

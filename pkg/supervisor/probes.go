@@ -22,7 +22,7 @@ import (
 type probeHistory struct {
 	mu sync.Mutex
 	// failures are the current series of failed probes, by node.
-	failures map[string]probeFailures
+	failures map[string]cluster.ProbeSeries
 	// off is when the machine of a fenced host was last seen off. An entry with the zero time means that the machine
 	// has been reachable ever since the fencing, starting before it could have rebooted: the fence device powered off
 	// another machine, or none.
@@ -32,13 +32,7 @@ type probeHistory struct {
 }
 
 func newProbeHistory() probeHistory {
-	return probeHistory{failures: map[string]probeFailures{}, off: map[fencing]time.Time{}}
-}
-
-// probeFailures is a series of consecutive failed probes: their number, and the times of the first and the last.
-type probeFailures struct {
-	probes      int
-	since, last time.Time
+	return probeHistory{failures: map[string]cluster.ProbeSeries{}, off: map[fencing]time.Time{}}
 }
 
 // probeConcurrency is the maximum number of concurrent probes. A probe of a machine that is off blocks until its
@@ -160,18 +154,15 @@ func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.Prob
 func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if outcome != cluster.Unreachable { // a machine that cannot be probed may be on
-		delete(m.failures, node)
+	series := m.failures[node]
+	switch gap := now.Sub(series.Last); {
+	case outcome == cluster.Unreachable && gap.Abs() < probeSpacing:
 		return
+	case gap >= probeMaxAge:
+		series = cluster.ProbeSeries{}
 	}
-	before := m.failures[node]
-	switch gap := now.Sub(before.last); {
-	case gap.Abs() < probeSpacing:
-		return
-	case gap >= timing.MinBoot/2:
-		before = probeFailures{since: now}
-	}
-	m.failures[node] = probeFailures{before.probes + 1, before.since, now}
+	series.Observe(outcome, now)
+	m.failures[node] = series
 }
 
 // isOff reports whether the probes of the last seconds show a node's machine as off. If it has been powered on since,
@@ -189,10 +180,10 @@ func (m *probeHistory) unreachableSince(node string, now time.Time) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	series := m.failures[node]
-	if series.probes < cluster.MinProbes || now.Sub(series.last) >= probeMaxAge {
+	if now.Sub(series.Last) >= probeMaxAge {
 		return time.Time{}
 	}
-	return series.since
+	return series.UnreachableSince()
 }
 
 // observeFenced records a probe of a host that is off according to r. unreachable is true if several consecutive probes

@@ -26,7 +26,7 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 		{"it was off, and is on again", record.PowerOn, []cluster.ProbeResult{silent, silent, silent, on}, true, false},
 		{"it is on by its record, and nobody has asked it", record.PowerOn, nil, false, false},
 	} {
-		m := probeHistory{failures: map[string]probeFailures{}, off: map[fencing]time.Time{}}
+		m := probeHistory{failures: map[string]cluster.ProbeSeries{}, off: map[fencing]time.Time{}}
 		r := record.Record{Host: "compute-1", Gen: 1, Power: c.back}
 		for n, answer := range c.answers {
 			now := time.Unix(0, 0).Add(time.Duration(n) * watchInterval)
@@ -41,7 +41,7 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 
 func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 	for gap, off := range map[time.Duration]bool{0: false, probeSpacing / 2: false, probeSpacing: true} {
-		m, now := probeHistory{failures: map[string]probeFailures{}}, time.Unix(0, 0)
+		m, now := probeHistory{failures: map[string]cluster.ProbeSeries{}}, time.Unix(0, 0)
 		for range cluster.MinProbes {
 			now = now.Add(gap)
 			m.observe("compute-1", cluster.Unreachable, now)
