@@ -61,11 +61,8 @@ func (m Message) WithCommand(purpose, command string) Message {
 
 // OperatorHoldMessage says that an operator holds a host's evacuation. reason is the operator's, and may be empty.
 func OperatorHoldMessage(host, reason string) Message {
-	m := Message{
-		Reason:  ReasonOperatorHold,
-		Problem: "An operator has paused the evacuation.",
-		Next:    "It waits until an operator resumes it.",
-	}
+	m := AsConfigured(ReasonOperatorHold, "An operator has paused the evacuation.",
+		"It waits until an operator resumes it.")
 	if reason != "" {
 		m.Problem = fmt.Sprintf("An operator has paused the evacuation (%s).", Foreign(reason))
 	}

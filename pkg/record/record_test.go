@@ -139,7 +139,7 @@ func TestARecordThatCannotBeReadIsNotForgottenByTheNextFencing(t *testing.T) {
 			"phase=fenced gen=4 owner=ctl2 claim=ctl2/1/20 doubt=1048576 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z"},
 		{"an operator's hand, nothing claimed", "phase=fenced gen=3 since=2026-03-01T03:00:00Z done=many hold=operator",
 			"phase=fenced gen=4 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z hold=operator " +
-				"reason=operator_hold urgency=action_required text_crc=55adf274 waiting_for=An operator has paused the evacuation. It waits until an operator resumes it. To continue: nova-evac resume h"},
+				"reason=operator_hold urgency=deferred text_crc=083c28fb waiting_for=An operator has paused the evacuation. It waits until an operator resumes it. Nothing to do; to continue: nova-evac resume h"},
 		{"nothing of it can be read", "nonsense", "phase=fenced gen=1 since=2026-03-01T04:00:00Z updated=2026-03-01T04:00:00Z"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

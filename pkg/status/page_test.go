@@ -93,7 +93,7 @@ func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
 		"all is well":       {pageOf(3), good},
 		"an evacuation":     {pageOf(3, evacuating("compute-1")), busy},
 		"one that is stuck": {pageOf(3, overdue), urgent},
-		"a hold":            {pageOf(3, evacuating("compute-1"), paused("compute-2")), urgent},
+		"a hold":            {pageOf(3, evacuating("compute-1"), paused("compute-2")), warning},
 		"a disarmed host":   {pageOf(3, disarmed), warning},
 		"a suspect":         {pageOf(3, withFindings("compute-1", suspect)), warning},
 		"a broken instance": {pageOf(3, withFindings("compute-1", broken)), urgent},
