@@ -19,6 +19,14 @@ type Power struct {
 // stops instances that Nova has as active or paused, so StoppedByCrash overrides older actions.
 func (p Power) StaysStopped() bool { return p.Wanted == Stopped && !p.StoppedByCrash }
 
+// AfterRunning returns p for a guest that is known to have run since the fencing, although no action has started it.
+func (p Power) AfterRunning() Power {
+	if p.StoppedByCrash {
+		return Power{Wanted: Stopped, SinceFencing: true}
+	}
+	return Power{Wanted: p.Wanted, SinceFencing: true}
+}
+
 // PowerState is a guest state that a user can request.
 type PowerState int
 

@@ -64,6 +64,8 @@ type FencingTime struct {
 	repeated bool
 	// first is the earliest possible time of the record's first fencing.
 	first Time
+	// earlier is the earliest possible time of an outage whose record this one has replaced, or zero.
+	earlier Time
 }
 
 // FirstSeen is the interval, on a controller's own clock, in which it saw the record of a fencing appear: after After,
@@ -101,7 +103,11 @@ func (c Clock) RecordedFencing(
 	r record.Record, marker record.NovaMarker, localNode string, appeared FirstSeen,
 ) FencingTime {
 	if r.IsReboot() {
-		return Outage(Stamp(r.Outage.From), Stamp(r.Outage.To))
+		f := Outage(Stamp(r.Outage.From), Stamp(r.Outage.To))
+		if r.FollowsEarlierOutage() {
+			f.earlier = c.Time(r.FirstFenced()).Add(-record.MaxClockSkew)
+		}
+		return f
 	}
 	f := c.lastFencing(r, marker, localNode, appeared)
 	f.first = f.from
@@ -153,6 +159,15 @@ func (f FencingTime) Proven() bool { return f.proven }
 // Assumed returns f marked as proven, on the assumption that the controllers' clocks agree.
 func (f FencingTime) Assumed() FencingTime {
 	f.proven = true
+	return f
+}
+
+// WithEarlierOutages returns f extended to the outages whose records its own has replaced. The damage that they have
+// done remains, but a guest that was stopped between them and f was stopped by its user.
+func (f FencingTime) WithEarlierOutages() FencingTime {
+	if !f.earlier.IsZero() && f.earlier.Before(f.first) {
+		f.first = f.earlier
+	}
 	return f
 }
 
@@ -214,8 +229,11 @@ const earlierFencingWindow = 24 * time.Hour
 // After an earlier failure, nova-compute has set such a migration to error at startup, but the guest may still run on
 // the destination. If the fencing time is not proven, the clock that produced it may be minutes ahead.
 func (f FencingTime) LiveMigrationsSince() time.Time {
-	if f.repeated || !f.proven {
+	switch {
+	case f.repeated || !f.proven:
 		return f.Earliest().at.Add(-earlierFencingWindow)
+	case !f.earlier.IsZero():
+		return earlier(f.Earliest().at, f.earlier.at)
 	}
 	return f.Earliest().at
 }

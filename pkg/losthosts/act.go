@@ -149,17 +149,22 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 // recordAsRebooted creates the record under which one supervisor starts a host's guests. Creating it is atomic. Once the
 // guests have been started, their actions in Nova show that, so no later inspection finds the same boot.
 func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
-	r := record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), h.guests.outage.stored(), len(h.guests.off),
-		record.Stamp{At: m.Now(), By: m.Machine})
-	stored, err := m.Records.Create(ctx, r)
-	if errors.Is(err, cib.ErrExists) {
+	outage, off, now := h.guests.outage.stored(), len(h.guests.off), record.Stamp{At: m.Now(), By: m.Machine}
+	var stored cib.Stored
+	var err error
+	if h.record == nil {
+		stored, err = m.Records.Create(ctx, record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), outage, off, now))
+	} else {
+		stored, err = m.Records.Replace(ctx, *h.record, h.record.RebootedAgain(outage, off, now))
+	}
+	if errors.Is(err, cib.ErrExists) || errors.Is(err, cib.ErrConflict) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	m.Log.WithField("host", h.novaName()).Warnf(
-		"the host has rebooted without a fencing: starting the guests that are off (%d)", r.Skipped)
+		"the host has rebooted without a fencing: starting the guests that are off (%d)", off)
 	m.noteRecord(stored)
 	return nil
 }

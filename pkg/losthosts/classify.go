@@ -167,7 +167,9 @@ func (h host) judgeEvidence() condition {
 	switch {
 	case h.record != nil && !h.isRecovering() && !h.maintenance && h.afterGrace(h.judgeSilent()).pages():
 		return h.judgeSilent()
-	case h.record != nil:
+	case h.record != nil && !h.guests.dueSince.IsZero() && h.judgeUninspected() == guestsMayBeOff:
+		return guestsMayBeOff
+	case h.record != nil && !h.hasUnclaimedGuests():
 		return recovering
 	case len(h.guests.off) > 0 && h.startVeto() == noVeto &&
 		h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():

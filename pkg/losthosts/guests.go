@@ -17,6 +17,8 @@ import (
 // This file finds the guests that a boot has left off. Nova starts them only with resume_guests_state_on_host_boot, and
 // otherwise stops them at its first power sync. A host is inspected when a monitor starts, and whenever its connection
 // or its nova-compute has been interrupted. A machine that has not booted costs one request.
+//
+// That includes a host that is in service and still has a record, because the record covers only its own boot.
 
 const (
 	// oldestBoot is how long before a monitor's start a boot is still inspected. Nobody waits for guests that have been
@@ -48,8 +50,10 @@ type inspection struct {
 	// clearedAt is when the host's guests were last proven to be as they should be. An earlier boot does not matter.
 	clearedAt time.Time
 
-	// wasRecorded is true if the session's boot has had a record.
-	wasRecorded bool
+	// recordID identifies the host's record at the last poll; it is empty if there was none.
+	recordID string
+	// recorded is the outage of the last record of a boot that this session has had; zero if none.
+	recorded record.Outage
 
 	// complete is true if off is valid. next is when the inspection is repeated; zero if never.
 	complete bool
@@ -72,9 +76,18 @@ type session struct {
 // outage is the interval in which a host's guests went off, on Nova's clock.
 type outage struct {
 	from, to history.Time
-	// booted is true if the machine's uptime proves that it booted shortly before to.
-	booted bool
+	// booted is true if the machine's uptime proves that it booted between earliestBoot and to.
+	booted       bool
+	earliestBoot history.Time
 }
+
+// follows reports whether the machine has certainly booted again since a recorded outage.
+func (o outage) follows(recorded record.Outage) bool {
+	return o.booted && !recorded.IsZero() && o.earliestBoot.After(history.Stamp(recorded.To))
+}
+
+// wasRecorded reports whether the last boot has had a record.
+func (g inspection) wasRecorded() bool { return !g.recorded.IsZero() && !g.outage.follows(g.recorded) }
 
 func (o outage) stored() record.Outage {
 	return record.Outage{From: o.from.Timestamp(), To: o.to.Timestamp()}
@@ -93,6 +106,8 @@ const (
 	unaffected guestState = iota
 	// crashed: the guest has been off since the outage, and no user has stopped it.
 	crashed
+	// crashedAgain: the same, and it has run since the outage of the host's record, which therefore does not cover it.
+	crashedAgain
 	// started: the guest runs, and was started or has arrived since the outage.
 	started
 	// survived: the guest runs although nothing has started it. There was no boot, or Nova resumes guests after one.
@@ -111,7 +126,8 @@ func (c instanceCount) known() bool { return !c.at.IsZero() }
 // provesNoneDown reports whether the host's failure has left no instance down.
 func (c instanceCount) provesNoneDown() bool { return c.known() && c.running+c.stoppedByNova == 0 }
 
-// noteSession discards the inspection if the host may have rebooted since. A record takes care of the guests.
+// noteSession discards the inspection if the host may have rebooted since. While the host is out of service, its record
+// takes care of the guests.
 func (h host) noteSession(monitorBegan time.Time) {
 	g := &h.guests
 	now := session{g.session.up, h.isConnected(), h.unreachable(), cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
@@ -123,10 +139,7 @@ func (h host) noteSession(monitorBegan time.Time) {
 			unseenSince: monitorBegan.Add(-unseenOutage), clearedAt: monitorBegan.Add(-oldestBoot)}
 	}
 	switch {
-	case h.record != nil && h.record.IsReboot() && h.record.Failed == 0 && h.record.Request == "":
-		// Nova has no marker from which this record could be restored, so its end proves nothing.
-		*g = inspection{session: now, began: g.began, unseenSince: g.unseenSince, clearedAt: g.clearedAt, wasRecorded: true}
-	case h.record != nil:
+	case h.isOutOfService():
 		*g = inspection{session: now, began: h.now, unseenSince: h.now, clearedAt: h.now, complete: true}
 	case now != g.session:
 		if g.complete && len(g.off) == 0 && !h.healthyAt.IsZero() {
@@ -137,13 +150,34 @@ func (h host) noteSession(monitorBegan time.Time) {
 			began = now.connectedAt
 		}
 		g.session, g.began, g.complete, g.next, g.states = now, began, false, time.Time{}, nil
-		g.wasRecorded = false
+		g.recorded = record.Outage{}
 	}
-	if g.complete || !h.isUp() || h.record != nil {
+	if !h.isOutOfService() {
+		h.noteRecordChange()
+	}
+	if g.complete || !h.canBeInspected() {
 		g.dueSince = time.Time{}
 	} else {
 		g.dueSince = cmp.Or(g.dueSince, h.now)
 	}
+}
+
+// noteRecordChange hands the guests that are off over to a new record. The end of a record proves nothing: it may have
+// been lost, or have missed a boot.
+func (h host) noteRecordChange() {
+	g, id := &h.guests, ""
+	if h.record != nil {
+		id = h.record.Host + "/" + h.record.ID
+	}
+	if id == g.recordID {
+		return
+	}
+	isReboot := h.record != nil && h.record.IsReboot()
+	if isReboot {
+		g.recorded = h.record.Outage
+	}
+	g.complete = g.complete && isReboot && g.wasRecorded()
+	g.recordID, g.next, g.off, g.states = id, time.Time{}, nil, nil
 }
 
 // needsInspection reports whether the guests can and must be inspected now. A heartbeat from before the session may
@@ -151,7 +185,15 @@ func (h host) noteSession(monitorBegan time.Time) {
 func (h host) needsInspection() bool {
 	g := h.guests
 	due := !g.complete || !g.next.IsZero() && !h.now.Before(g.next)
-	return due && h.record == nil && h.isUp() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
+	return due && h.canBeInspected() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
+}
+
+// canBeInspected reports whether the host is up, and neither being evacuated nor on its way back from a fencing.
+func (h host) canBeInspected() bool { return h.isUp() && (h.record == nil || h.isInService()) }
+
+// awaitsInspection reports whether an inspection is due, now or later.
+func (h host) awaitsInspection() bool {
+	return !h.guests.next.IsZero() || !h.guests.complete && h.canBeInspected()
 }
 
 // needsCount reports whether the host's condition depends on its instances, and their number has to be read.
@@ -182,7 +224,7 @@ func (m *Monitor) countInstances(ctx context.Context, h host) error {
 		case i.Partial, slices.Contains([]string{"active", "paused", "rescued", "resized"}, i.VMState):
 			count.running++
 		case i.VMState == "stopped":
-			state, err := m.guestState(ctx, i, leaving)
+			state, err := m.guestState(ctx, i, leaving, nil)
 			if err != nil {
 				return err
 			}
@@ -220,6 +262,11 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
+	if len(off) > 0 && h.record != nil {
+		if off, err = m.beyondRecord(ctx, h, servers, off); err != nil {
+			return err
+		}
+	}
 	if len(off) > 0 {
 		if g.migrating, err = m.hasOpenMigrations(ctx, h, servers); err != nil {
 			return err
@@ -235,10 +282,77 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 		g.next = h.now.Add(reinspectInterval)
 	case first && (g.outage.booted || h.left): // a guest may have had a task, or was not asked
 		g.next = h.now.Add(powerSyncTime)
+	case h.record != nil && h.record.IsReboot():
+		g.states = nil // Nova has no marker from which this record could be restored, so it clears no boot
 	default:
 		g.clearedAt, g.states = h.now, nil
 	}
 	return nil
+}
+
+// recordedOutage returns the outage of the host's record, or nil if it has none.
+func (m *Monitor) recordedOutage(h host) *history.FencingTime {
+	if h.record == nil {
+		return nil
+	}
+	return new(m.State.FencingTime(h.record.Record, h.nova.Service).Assumed())
+}
+
+// beyondRecord returns nil if the host's record takes care of off. Otherwise the host has booted again and needs a new
+// record. That inherits the guests which the old one has yet to start, so they extend both the result and the outage.
+func (m *Monitor) beyondRecord(
+	ctx context.Context, h host, servers []nova.Server, off []status.Instance,
+) ([]status.Instance, error) {
+	g := &h.guests
+	if len(g.off) == 0 && !h.hasBootedAgain(servers) {
+		return nil, nil
+	}
+	g.recorded = record.Outage{}
+	if !h.record.StartsAllGuests() {
+		return off, nil
+	}
+	recorded := *m.recordedOutage(h)
+	for _, i := range servers {
+		if i.VMState != "stopped" || isAmong(off, i) || !recorded.FirstPossiblyBefore(history.Stamp(i.Updated)) {
+			continue
+		}
+		actions, err := m.Nova.Actions(ctx, i.ID)
+		if err != nil && !errors.Is(err, nova.ErrNotFound) {
+			return nil, err
+		}
+		if !history.LeftOff(i, actions, recorded) || history.ReadPower(actions, recorded).Wanted != history.Running {
+			continue
+		}
+		off = append(off, offInstance(i))
+		if stopped := history.LastStopByNova(actions); stopped.Before(g.outage.from) {
+			g.outage.from = stopped
+		}
+	}
+	return off, nil
+}
+
+// hasBootedAgain reports whether the host has booted since the boot that its record covers. A fencing's record does not
+// date that boot, and the uptime cannot tell two boots within two minutes apart. A guest that ran in between can.
+func (h host) hasBootedAgain(servers []nova.Server) bool {
+	g, isReboot := h.guests, h.record.IsReboot()
+	if isReboot && g.outage.follows(h.record.Outage) {
+		return true
+	}
+	interrupted := h.clock.Time(g.began.Add(-powerSyncTime))
+	return slices.ContainsFunc(servers, func(i nova.Server) bool {
+		// The uptime is also too coarse to show that a start in the first minute followed the boot.
+		stoppedEarlier := i.VMState == "stopped" && history.Stamp(i.Updated).Before(interrupted)
+		mayBeSameBoot := isReboot && g.outage.booted && stoppedEarlier
+		return g.states[guestVersion{i.ID, i.Updated}] == crashedAgain && !mayBeSameBoot
+	})
+}
+
+func offInstance(i nova.Server) status.Instance {
+	return status.Instance{ID: i.ID, Name: i.Name, State: evacuate.Skipped}
+}
+
+func isAmong(off []status.Instance, i nova.Server) bool {
+	return slices.ContainsFunc(off, func(one status.Instance) bool { return one.ID == i.ID })
 }
 
 // hasOpenMigrations reports whether the outage may have interrupted a live migration or an evacuation from the host.
@@ -280,7 +394,7 @@ func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
 		return outage{}, err
 	}
 	o := outage{from: h.clock.Time(h.now.Add(-uptime - nova.UptimeResolution)), booted: true}
-	o.to = h.clock.Time(m.Now().Add(-uptime)).Add(h.clock.Spread)
+	o.earliestBoot, o.to = o.from, h.clock.Time(m.Now().Add(-uptime)).Add(h.clock.Spread)
 	if h.left && left.Before(o.from) && o.from.Sub(left) <= shutdownTime {
 		o.from = left
 	}
@@ -293,14 +407,14 @@ func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) 
 	g := &h.guests
 	oneRuns := false
 	for _, i := range servers {
-		known := slices.ContainsFunc(g.off, func(was status.Instance) bool { return was.ID == i.ID })
+		known := isAmong(g.off, i)
 		if oneRuns && i.VMState == "active" && !known {
 			continue
 		}
 		version := guestVersion{i.ID, i.Updated}
 		state, cached := g.states[version]
 		if !cached || i.TaskState != "" || known {
-			if state, err = m.guestState(ctx, i, g.outage); err != nil {
+			if state, err = m.guestState(ctx, i, g.outage, m.recordedOutage(h)); err != nil {
 				return nil, err
 			}
 			g.states[version] = state
@@ -310,18 +424,18 @@ func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) 
 			return nil, nil
 		case state == survived, state == started:
 			oneRuns = true
-		case state == crashed, known && i.TaskState == "powering-off": // Nova's power sync is stopping it
-			off = append(off, status.Instance{ID: i.ID, Name: i.Name, State: evacuate.Skipped})
+		case state == crashed, state == crashedAgain,
+			known && i.TaskState == "powering-off": // Nova's power sync is stopping it
+			off = append(off, offInstance(i))
 		}
 	}
 	return off, nil
 }
 
-// arrivals are the instance actions that bring an instance to a host.
-var arrivals = []string{"create", "evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}
-
-// guestState returns what an outage has done to an instance's guest.
-func (m *Monitor) guestState(ctx context.Context, i nova.Server, o outage) (guestState, error) {
+// guestState returns what an outage has done to an instance's guest. recorded is that of the host's record, or nil.
+func (m *Monitor) guestState(
+	ctx context.Context, i nova.Server, o outage, recorded *history.FencingTime,
+) (guestState, error) {
 	outage, runs := history.Outage(o.from, o.to), false
 	switch {
 	case i.Partial:
@@ -345,21 +459,14 @@ func (m *Monitor) guestState(ctx context.Context, i nova.Server, o outage) (gues
 		return unaffected, err
 	}
 	switch {
-	case runs && wasHandled(actions, history.Outage(o.from, o.from)): // in doubt it is no proof for the others
-		return started, nil
-	case runs:
+	case runs && history.Survived(actions, outage):
 		return survived, nil
-	case err != nil, wasHandled(actions, outage):
+	case runs:
+		return started, nil
+	case err != nil, !history.LeftOff(i, actions, outage):
 		return unaffected, nil
-	case i.VMState == "active", history.ReadPower(actions, outage).StoppedByCrash:
-		return crashed, nil
+	case recorded != nil && history.HandledSince(actions, *recorded):
+		return crashedAgain, nil
 	}
-	return unaffected, nil
-}
-
-// wasHandled reports whether an instance has certainly been started, stopped or moved on request since an outage.
-func wasHandled(actions []nova.Action, outage history.FencingTime) bool {
-	return history.ReadPower(actions, outage).SinceFencing || slices.ContainsFunc(actions, func(a nova.Action) bool {
-		return slices.Contains(arrivals, a.Name) && outage.CertainlyBefore(history.Stamp(a.Started))
-	})
+	return crashed, nil
 }

@@ -111,9 +111,19 @@ func (h host) isRecovering() bool { return h.record != nil && (!h.isInService() 
 
 // isInService reports whether the host, which has a record, has it only for instances that are off.
 func (h host) isInService() bool {
+	return h.record.AwaitsGuests() && h.novaKnows() && !h.isOutOfService()
+}
+
+// isOutOfService reports whether the host has a record, and is known not to have returned to service.
+func (h host) isOutOfService() bool {
 	r := h.record
-	return r.Err == nil && r.Phase == record.Returning && (r.Failed > 0 || r.IsReboot()) &&
-		h.novaKnows() && !h.nova.Service.OutOfService()
+	return r != nil && (r.Err != nil || r.Phase != record.Returning || h.novaKnows() && h.nova.Service.OutOfService())
+}
+
+// hasUnclaimedGuests reports whether a boot has left guests off, and no supervisor is at work on the host.
+func (h host) hasUnclaimedGuests() bool {
+	unclaimed := h.record == nil || h.isInService() && h.record.Owner == "" && h.record.Request == ""
+	return len(h.guests.off) > 0 && unclaimed
 }
 
 // novaName returns the host's name in Nova, or else the one under which it would be recorded.

@@ -123,7 +123,7 @@ func (h host) needsProbe() bool {
 		return false
 	case !h.lost.at.IsZero():
 		return true
-	case h.isRecovering(), h.wasForgotten(), h.node.Live() && !h.node.Remote:
+	case h.isRecovering() && !h.isInService(), h.wasForgotten(), h.node.Live() && !h.node.Remote:
 		return false
 	}
 	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable || h.leftCleanly
@@ -195,8 +195,16 @@ func (h host) noteAbsence() {
 	h.wasConnected = h.wasConnected || h.provesConnection()
 	switch {
 	case h.isRecovering():
-		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff,
+		// A host that is in service may reboot again, and its inspection needs to know when it left.
+		left := h.left && !h.isOutOfService() && (!h.isHealthy() || !h.guests.complete || len(h.guests.off) > 0)
+		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff, left: left, leftAt: h.leftAt,
 			treatedAsFailure: !h.isHealthy() && !h.isInService()} // the record may be forgotten
+		if !left {
+			h.leftAt = time.Time{}
+		}
+		if h.isInService() && !h.isConnected() {
+			h.noteLeft(h.now)
+		}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
 			h.healthyAt = h.now
 		}

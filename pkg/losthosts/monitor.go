@@ -13,6 +13,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -31,6 +32,8 @@ type State interface {
 	ReceivesAlerts() bool
 	// Directory resolves names against Nova's services.
 	Directory(services []nova.Service) hostname.Directory
+	// FencingTime returns the time of a record's outage, as the return to service takes it.
+	FencingTime(r record.Record, service nova.Service) history.FencingTime
 	// Probe probes machines concurrently. nodes maps each node to its name in Nova, or to "".
 	Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error)
 	// EnsureQuorum returns an error unless this node has quorum.
@@ -302,12 +305,12 @@ func (h host) pollInterval() time.Duration {
 	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable,
 		h.wouldBeFencedByTransition():
 		return urgentInterval
-	case h.isRecovering() && len(h.fencings) == 0,
+	case h.isRecovering() && len(h.fencings) == 0 && !h.isInService(),
 		c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
 	case !h.novaAnswered, !h.isConnected(), h.novaKnows() && !h.isUp(), !h.quorum, len(h.fencings) > 0:
 		return watchInterval
-	case !h.guests.next.IsZero(), h.isUp() && !h.guests.complete:
+	case h.awaitsInspection():
 		return watchInterval
 	}
 	return idleInterval

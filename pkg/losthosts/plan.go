@@ -49,7 +49,7 @@ func (h host) nextAction() action {
 		return reconnect
 	case h.isOverdue() && h.fencingVeto() == noVeto:
 		return fence
-	case len(h.guests.off) > 0 && h.guests.complete && h.record == nil && h.isHealthy() && h.startVeto() == noVeto:
+	case h.hasUnclaimedGuests() && h.guests.complete && h.isHealthy() && h.startVeto() == noVeto:
 		return startGuests
 	}
 	return nothing
@@ -110,7 +110,7 @@ func (h host) startVeto() veto {
 		return veto(h.vetoes.Against(permit.StartGuests).String())
 	case h.manualReturn:
 		return vetoManualReturn
-	case h.guests.wasRecorded:
+	case h.guests.wasRecorded():
 		return vetoOnce
 	case h.guests.migrating:
 		return vetoMigration

@@ -56,6 +56,12 @@ type Reboot struct {
 	Off    int
 }
 
+// follows reports whether the boot needs a record in place of r, which only remains of an earlier one.
+func (b Reboot) follows(r cib.Stored) bool {
+	isRecorded := r.IsReboot() && !r.Outage.To.Before(b.Outage.To)
+	return b.Off > 0 && r.Err == nil && r.AwaitsGuests() && r.Owner == "" && !isRecorded
+}
+
 // Hold keeps a host that is out of service from being switched on or off, until it is resumed or back in service. It
 // also prevents the host's evacuation from starting, or stops it. Nova finishes the evacuations already in progress.
 // The reason, which may be empty, appears in the host's record.

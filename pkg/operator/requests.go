@@ -176,6 +176,8 @@ func (o Commands) store(
 			return next, false // a supervisor has returned the host to service
 		case !found && reboot.Off > 0 && request == record.RequestAdmit && t.compute.Up:
 			next = record.NewlyRebooted(name, node, reboot.Outage, reboot.Off, record.Stamp{At: o.Now()})
+		case reboot.follows(r) && request == record.RequestAdmit && t.compute.Up && !t.compute.OutOfService():
+			next = r.RebootedAgain(reboot.Outage, reboot.Off, record.Stamp{At: o.Now()})
 		case !found:
 			next = newRecord(t.compute, node, o.Now())
 		case r.Err != nil:

@@ -48,3 +48,25 @@ func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record 
 // IsReboot reports whether the record is one of NewlyRebooted, and the host has not been fenced since. An older version
 // preserves the outage in the next generation.
 func (r Record) IsReboot() bool { return r.Gen == 1 && !r.Outage.IsZero() }
+
+// RebootedAgain returns the record that takes the place of r, which must await guests, after another boot of its host.
+// Its ID dates from r's outage, so that FirstFenced still covers what that has done to the instances.
+func (r Record) RebootedAgain(outage Outage, off int, now Stamp) Record {
+	first := r.FirstFenced()
+	if r.IsReboot() && r.Outage.From.Before(first) {
+		first = r.Outage.From
+	}
+	next := NewlyRebooted(r.Host, r.Node, outage, off, now)
+	next.ID, next.NameConfirmed = newID(first.Add(-time.Nanosecond)), r.NameConfirmed
+	return next
+}
+
+// FollowsEarlierOutage reports whether the record is a result of RebootedAgain.
+func (r Record) FollowsEarlierOutage() bool { return r.IsReboot() && r.FirstFenced().Before(r.Since) }
+
+// AwaitsGuests reports whether the record exists only for instances that are down on a host that is in service, unless
+// Nova says otherwise.
+func (r Record) AwaitsGuests() bool { return r.Phase == Returning && (r.Failed > 0 || r.IsReboot()) }
+
+// StartsAllGuests reports whether the host has kept all its instances: nothing was evacuated.
+func (r Record) StartsAllGuests() bool { return r.IsReboot() || r.IsColdStart() }

@@ -5,6 +5,28 @@ import (
 	"time"
 )
 
+func TestRecordOfALaterBoot(t *testing.T) {
+	first := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	later := Stamp{At: first.Add(time.Hour)}
+	fenced := NewlyFenced("compute-1", "node-1", Stamp{At: first}).NextGeneration("node-1", later)
+	rebooted := NewlyRebooted("compute-1", "node-1", Outage{first, first.Add(time.Minute)}, 3, later)
+	for name, r := range map[string]Record{"fenced twice": fenced, "rebooted": rebooted} {
+		if r.FollowsEarlierOutage() {
+			t.Errorf("%s: it has replaced no record", name)
+		}
+		for day := range 2 {
+			now := first.AddDate(0, 0, day+1)
+			outage := Outage{now.Add(-time.Minute), now}
+			next, err := Parse("compute-1", r.RebootedAgain(outage, 2, Stamp{At: now}).Encode())
+			covers := next.FollowsEarlierOutage() && first.Sub(next.FirstFenced()).Abs() < time.Second
+			if err != nil || !covers || next.ID == r.ID || next.Node != "node-1" {
+				t.Errorf("%s: %s is followed by %s, %v", name, r.Encode(), next.Encode(), err)
+			}
+			r = next
+		}
+	}
+}
+
 func TestKeysOfHostsThatDidNotFail(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	stamp := Stamp{At: now}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -50,6 +51,8 @@ type Inspection struct {
 
 	evacuations map[string][]nova.Migration // from the host, by instance
 	moving      map[string]nova.Migration   // the live migrations that may have left a guest elsewhere, by instance
+	// resumed reports whether Nova has resumed the host's guests by itself. It queries Nova at its first call.
+	resumed func() (bool, error)
 }
 
 // Down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
@@ -93,6 +96,7 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 		// itself down while the record exists would be restarted.
 		in.Fencing = in.Fencing.Assumed()
 	}
+	in.resumed = sync.OnceValues(func() (bool, error) { return in.hasSurvivor(ctx, servers) })
 	for _, i := range servers {
 		if healthy[i.ID] || has(down, i.ID) {
 			continue
@@ -144,7 +148,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, recor
 		remedy, why := lostRemedy(i, true, false)
 		return remedy, why, nil
 	case delivery == lost:
-	case i.VMState == "stopped" && !in.Fencing.FirstPossiblyBefore(history.Stamp(i.Updated)):
+	case i.VMState == "stopped" && !in.mayFollowAnOutage(i.Updated):
 		return 0, record.Message{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// Query the hypervisor first, because a reboot harms a running guest.
@@ -156,9 +160,16 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, recor
 	if err != nil {
 		return 0, record.Message{}, err
 	}
-	off := offInstance{Server: i, power: history.ReadPower(actions, in.Fencing), retried: startedSinceEvacuation(actions)}
+	off := offInstance{Server: i, power: in.power(actions), retried: startedSinceEvacuation(actions)}
 	off.requested, off.open, off.started = in.evacuationsOf(i)
 	off.requestLost = delivery == lost
+	ran, err := in.hasRun(off, actions)
+	if err != nil {
+		return 0, record.Message{}, err
+	}
+	if ran {
+		off.power = off.power.AfterRunning()
+	}
 	if remedy, _ := off.decide(); remedy == 0 && !off.started {
 		return 0, record.Message{}, nil
 	}
@@ -188,8 +199,8 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, recor
 func (in Inspection) evacuationsOf(i nova.Server) (requested, open, started bool) {
 	for _, m := range in.evacuations[i.ID] {
 		// If the starting nova-compute destroyed the guest because of an older record, it also updated that record.
-		changed := i.VMState == "error" && in.Fencing.FirstPossiblyBefore(history.Stamp(m.Updated))
-		if !in.Fencing.FirstPossiblyBefore(history.Stamp(m.Created)) && !changed {
+		changed := i.VMState == "error" && in.mayFollowAnOutage(m.Updated)
+		if !in.mayFollowAnOutage(m.Created) && !changed {
 			continue
 		}
 		failed := m.Status == nova.StatusError || m.Status == nova.StatusFailed

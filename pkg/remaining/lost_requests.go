@@ -115,7 +115,7 @@ func (in Inspection) lostOnArrival(
 	var stuck []Instance
 	newest := nova.NewestFrom(in.Host, evacuations)
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
-		if healthy[id] || !in.Fencing.FirstPossiblyBefore(history.Stamp(newest[id].Created)) {
+		if healthy[id] || !in.mayFollowAnOutage(newest[id].Created) {
 			continue
 		}
 		i, err := in.Nova.Server(ctx, id)
@@ -162,7 +162,7 @@ func (in Inspection) lostDecisions(ctx context.Context) ([]Instance, error) {
 	}
 	var stuck []Instance
 	for _, m := range resizes {
-		if !in.Fencing.FirstPossiblyBefore(history.Stamp(m.Updated).Add(failureDetectionTime)) || has(stuck, m.Instance) {
+		if !in.mayFollowAnOutage(m.Updated.Add(failureDetectionTime)) || has(stuck, m.Instance) {
 			continue
 		}
 		i, err := in.lostDecision(ctx, m)

@@ -23,10 +23,8 @@ type startOrder struct {
 }
 
 func (s *Supervisor) newStartOrder(r record.Record) *startOrder {
-	return &startOrder{s: s, paced: startsAllGuests(r)}
+	return &startOrder{s: s, paced: r.StartsAllGuests()}
 }
-
-func startsAllGuests(r record.Record) bool { return r.IsReboot() || r.IsColdStart() }
 
 // next returns the IDs of the instances whose remedy may be applied now. requested has those that had a request.
 // delayed is true if others wait for tier_delay.
@@ -72,7 +70,7 @@ func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []re
 func (o *startOrder) slots() int {
 	hosts := 0
 	for _, r := range o.s.cache.all() {
-		if r.Err == nil && startsAllGuests(r.Record) && r.Failed == 0 {
+		if r.Err == nil && r.StartsAllGuests() && r.Failed == 0 {
 			hosts++
 		}
 	}

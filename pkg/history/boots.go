@@ -1,0 +1,58 @@
+package history
+
+import (
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+)
+
+// This file tells what an outage has done to a guest from what its user, or Nova, has done since. All actions must be
+// ordered newest first.
+
+// arrivals are the instance actions that bring an instance to a host.
+var arrivals = []string{"create", "evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}
+
+// MovedSince reports whether an instance has certainly been created or moved on request since an outage.
+func MovedSince(actions []nova.Action, outage FencingTime) bool {
+	return slices.ContainsFunc(actions, func(a nova.Action) bool {
+		return slices.Contains(arrivals, a.Name) && outage.CertainlyBefore(Stamp(a.Started))
+	})
+}
+
+// HandledSince reports whether an instance has certainly been started, stopped or moved on request since an outage.
+func HandledSince(actions []nova.Action, outage FencingTime) bool {
+	return ReadPower(actions, outage).SinceFencing || MovedSince(actions, outage)
+}
+
+// StartedAsItEnded reports whether an instance's last start followed the end of an outage, even if only by seconds.
+// nova-compute may be up before the uptime has reached its first minute, and the outage then ends with that query.
+func StartedAsItEnded(actions []nova.Action, outage FencingTime) bool {
+	end := outage.to.Add(-minRebootTime - timing.ClockMargin)
+	return ReadPower(actions, Outage(outage.first, end)).SinceFencing
+}
+
+// Survived reports whether a guest that runs does so although nothing can have started it on request since an outage.
+// Then there was no boot, or Nova resumes guests after one.
+func Survived(actions []nova.Action, outage FencingTime) bool {
+	return !HandledSince(actions, Outage(outage.first, outage.first))
+}
+
+// LeftOff reports whether the outage explains why the guest of an instance without a task is off, and nobody has
+// handled the instance since.
+func LeftOff(i nova.Server, actions []nova.Action, outage FencingTime) bool {
+	if HandledSince(actions, outage) {
+		return false
+	}
+	return i.VMState == "active" || i.VMState == "stopped" && ReadPower(actions, outage).StoppedByCrash
+}
+
+// LastStopByNova returns when Nova last stopped an instance because its guest was off. It is zero if it never has.
+func LastStopByNova(actions []nova.Action) Time {
+	for _, a := range actions {
+		if a.Name == "stop" && a.ByNova {
+			return Stamp(a.Started)
+		}
+	}
+	return Time{}
+}

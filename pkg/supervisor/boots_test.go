@@ -1,0 +1,258 @@
+package supervisor_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// guests returns the IDs of the instances on compute-1 that Nova has as active.
+func (s *site) guests() (ids []string) {
+	for _, i := range s.cloud.Servers("compute-1") {
+		if i.VMState == "active" {
+			ids = append(ids, i.ID)
+		}
+	}
+	return ids
+}
+
+// expectGuests fails unless the guests of these instances all run, or are all off.
+func (s *site) expectGuests(run bool, ids ...string) {
+	s.Helper()
+	for _, id := range ids {
+		if i := s.instance(id); (len(i.GuestsOn) > 0) != run {
+			headline, _ := s.headline("ctl1")
+			s.Errorf("%s is %s, with guests on %v: %s", i.Name, i.VMState, i.GuestsOn, headline)
+		}
+	}
+	for _, b := range s.cloud.Report().Breaches {
+		s.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
+	}
+}
+
+// expectNamed fails unless status lists an instance as down, with a text.
+func (s *site) expectNamed(id, text string) {
+	s.Helper()
+	hosts := s.running["ctl1"].Handle(s.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts
+	named := func(i status.Instance) bool { return i.ID == id && strings.Contains(i.Why, text) }
+	if len(hosts) == 0 || !slices.ContainsFunc(hosts[0].Instances, named) {
+		s.Errorf("%s is not listed with %q: %+v", id, text, hosts)
+	}
+}
+
+func (s *site) endSupervisors() {
+	for _, p := range s.running {
+		p.stop()
+		<-p.ended
+	}
+}
+
+// informedOperator returns the commands with the rebooted hosts that status shows, as the command line has them.
+func (s *site) informedOperator() operator.Commands {
+	commands := s.operator()
+	commands.Rebooted = map[string]operator.Reboot{}
+	_, hosts := s.headline("ctl1")
+	for _, h := range hosts {
+		if h.Phase == status.Unfenced && h.Cause == status.Rebooted {
+			commands.Rebooted[h.Host] = operator.Reboot{Outage: h.Outage, Off: h.Total}
+		}
+	}
+	return commands
+}
+
+func resumingGuests(c *novasim.Config) { c.ResumeGuests = true }
+
+func slowStarts(c *novasim.Config) { c.RebootTime, c.BootTime = 10*time.Second, 10*time.Second }
+
+// keepRecord gives compute-1 an instance in a state that keeps the record of a boot.
+func (s *recoveringSite) keepRecord(state string) string {
+	s.Helper()
+	id := s.addInstance(novasim.Batch{VMState: state})
+	time.Sleep(time.Hour)
+	s.supervise()
+	s.reboot("compute-1", 3*time.Minute)
+	s.awaitRecord("kept", func(r record.Record) bool { return r.Failed == 1 && r.Owner == "" })
+	time.Sleep(5 * time.Minute)
+	return id
+}
+
+func TestKeptRecordHidesNoLaterBoot(t *testing.T) {
+	boots := map[string]func(*recoveringSite){
+		"a quick reboot": quickReboot,
+		"a slow reboot":  func(s *recoveringSite) { s.reboot("compute-1", 8*time.Minute) },
+		"a blackout": func(s *recoveringSite) {
+			s.endSupervisors()
+			s.reboot("compute-1", time.Hour)
+			s.supervise()
+		},
+		"Nova sees the guests go first": func(s *recoveringSite) {
+			s.setNode("compute-1", cluster.Node{Remote: true})
+			time.Sleep(20 * time.Second)
+			for _, id := range s.guests() {
+				s.must(s.cloud.ShutDown(id))
+			}
+			s.reboot("compute-1", 5*time.Minute)
+		},
+	}
+	for name, boot := range boots {
+		for _, state := range []string{"suspended", "paused", "error"} {
+			t.Run(name+"/"+state, func(t *testing.T) {
+				newRecoveringSite(t, func(s *recoveringSite) {
+					guests := s.guests()
+					kept := s.keepRecord(state)
+					s.must(s.cloud.ShutDown(guests[0]))
+					for range 2 {
+						time.Sleep(20 * time.Minute)
+						boot(s)
+						time.Sleep(3 * time.Minute)
+						s.expectGuests(true, guests[1:]...)
+						s.expectGuests(false, guests[0], kept)
+						s.expectNamed(kept, state)
+					}
+					if n := s.reboots(guests[1]); n != 3 {
+						s.Errorf("%d starts for three boots", n)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The instance's evacuation has moved its port, so it must not be started, however often its host boots.
+func TestBootOfAHostWithTheRecordOfAFencing(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		broken := s.addInstance(novasim.Batch{RebuildFault: "Image 6f0c could not be found."})
+		s.supervise()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.awaitDownInstanceText("openstack port set")
+		arrived := s.addInstance(novasim.Batch{})
+		s.must(s.cloud.Reboot(arrived, "req-user"))
+		time.Sleep(2 * time.Hour)
+		s.reboot("compute-1", 3*time.Minute)
+		time.Sleep(10 * time.Minute)
+		s.expectGuests(true, arrived)
+		s.expectNamed(broken, "openstack port set")
+		if n := s.reboots(broken); n > 0 {
+			s.Errorf("it was started %d times without its port", n)
+		}
+	})
+}
+
+func TestLaterBootWaitsForAdmitLikeTheFirst(t *testing.T) {
+	for name, veto := range map[string]func(*recoveringSite){
+		"it is disarmed": disarm,
+		"a guest may run elsewhere": func(s *recoveringSite) {
+			s.must(s.cloud.LiveMigrate(s.guests()[0], "compute-2", "req-1"))
+			time.Sleep(time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.keepRecord("suspended")
+				guests := s.guests()
+				veto(s)
+				s.reboot("compute-1", time.Minute)
+				time.Sleep(10 * time.Minute)
+				s.expectListed("compute-1 unfenced rebooted")
+				s.expectGuests(false, guests[1:]...)
+				s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
+				s.expectGuests(true, guests[1:]...)
+				if name != "it is disarmed" {
+					s.expectNamed(guests[0], "may be running on compute-2")
+				}
+			})
+		})
+	}
+}
+
+func TestBootWhileGuestsAreBeingStarted(t *testing.T) {
+	for _, after := range []time.Duration{time.Second, 5 * time.Second, 15 * time.Second, 25 * time.Second} {
+		for _, takes := range []time.Duration{20 * time.Second, 3 * time.Minute} {
+			t.Run(after.String()+"/"+takes.String(), func(t *testing.T) {
+				newRecoveringSite(t, func(s *recoveringSite) {
+					s.supervise()
+					s.reboot("compute-1", 3*time.Minute)
+					for s.cloud.Report().Running == 0 {
+						time.Sleep(time.Second)
+					}
+					time.Sleep(after)
+					s.reboot("compute-1", takes)
+					time.Sleep(15 * time.Minute)
+					s.expectAllRun()
+				}, slowStarts)
+			})
+		}
+	}
+}
+
+// The record of the first boot has started nothing yet, and one guest has been started by its user.
+func TestLaterBootInheritsTheGuestsThatStillWait(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.healthyDelay = 20 * time.Minute
+		guests := s.guests()
+		s.supervise()
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(5 * time.Minute)
+		s.must(s.cloud.Reboot(guests[0], "req-user"))
+		time.Sleep(5 * time.Minute)
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(30 * time.Minute)
+		s.expectAllRun()
+	})
+}
+
+func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
+	t.Run("it has arrived since the boot", func(t *testing.T) {
+		newRecoveringSite(t, func(s *recoveringSite) {
+			ids, err := s.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+			s.must(err)
+			s.keepRecord("suspended")
+			s.must(s.cloud.LiveMigrate(ids[0], "compute-1", "req-1"))
+			time.Sleep(time.Hour)
+			s.must(s.cloud.ShutDown(ids[0]))
+			time.Sleep(10 * time.Minute)
+			s.expectGuests(false, ids[0])
+		})
+	})
+	t.Run("it was started seconds after the boot", func(t *testing.T) {
+		for wait := range 5 { // the supervisors' polls decide how many
+			newRecoveringSite(t, func(s *recoveringSite) {
+				guests := s.guests()
+				s.addInstance(novasim.Batch{VMState: "suspended"})
+				s.supervise()
+				s.reboot("compute-1", time.Minute+time.Duration(wait)*time.Second)
+				time.Sleep(time.Hour)
+				for _, id := range guests {
+					s.must(s.cloud.ShutDown(id))
+				}
+				time.Sleep(10 * time.Minute)
+				s.expectGuests(false, guests...)
+			})
+		}
+	})
+	t.Run("Nova has resumed it", func(t *testing.T) {
+		newRecoveringSite(t, func(s *recoveringSite) {
+			s.addInstance(novasim.Batch{VMState: "suspended"})
+			s.rules.LocalDisks = rules.Leave
+			local := novasim.Batch{FromImage: true}
+			resumed := []string{s.addInstance(local), s.addInstance(local)}
+			time.Sleep(time.Hour)
+			s.supervise()
+			s.must(s.fakePower.fenceHost("compute-1"))
+			s.awaitDownInstanceText("is suspended")
+			time.Sleep(time.Hour)
+			s.must(s.cloud.ShutDown(resumed[0]))
+			time.Sleep(10 * time.Minute)
+			s.expectGuests(false, resumed[0])
+		}, resumingGuests)
+	})
+}
