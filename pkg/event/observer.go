@@ -83,7 +83,7 @@ func causeOfDeletion(last record.Record) status.Cause {
 		return Forgotten
 	case last.Unfinished():
 		return RecordLost
-	case last.Phase == record.Returning && last.Owner != "" && last.Status.IsZero(): // see record.Record.Returned
+	case last.Phase == record.Returning && last.Owner != "" && (last.Status.IsZero() || last.Failed > 0):
 		return Returned
 	}
 	return status.Unknown

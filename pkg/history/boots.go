@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/timing"
@@ -9,6 +10,10 @@ import (
 
 // This file tells what an outage has done to a guest from what its user, or Nova, has done since. All actions must be
 // ordered newest first.
+
+// RecentBoot is how long after a boot its guests are started unasked. Later, their users may have found another
+// solution.
+const RecentBoot = time.Hour
 
 // arrivals are the instance actions that bring an instance to a host.
 var arrivals = []string{"create", "evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}

@@ -124,7 +124,11 @@ func (h *State) returnStep() Step {
 	case !h.Fresh:
 		return Step{Query: QueryCluster}
 	}
-	return Step{Next: h.returned(h.Self), Action: ReturnToService}
+	next := h.returned(h.Self)
+	if h.Failed > 0 && h.StartsAllGuests() && !h.admitRequested() { // a retry must not interrupt the page
+		next.Status = h.Status
+	}
+	return Step{Next: next, Action: ReturnToService}
 }
 
 // returned returns the record of a host whose nova-compute is alive. Once that is proven, the gate has nothing left to

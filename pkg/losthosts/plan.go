@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 )
 
@@ -12,9 +13,6 @@ import (
 
 // goneTimeout is how long a host may be gone before it counts as failed. A reboot takes less.
 const goneTimeout = 10 * time.Minute
-
-// recentBoot is how long after a boot its guests are started. Later, their users may have found another solution.
-const recentBoot = time.Hour
 
 // action is what a monitor does for a host.
 type action int
@@ -104,7 +102,7 @@ func (h host) startVeto() veto {
 		return vetoNoSupervisor
 	case !o.booted:
 		return vetoNoUptime
-	case h.clock.Time(h.now).Sub(o.to) > recentBoot:
+	case h.clock.Time(h.now).Sub(o.to) > history.RecentBoot:
 		return vetoOldBoot
 	case !h.vetoes.Allow(permit.StartGuests):
 		return veto(h.vetoes.Against(permit.StartGuests).String())

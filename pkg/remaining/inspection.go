@@ -16,7 +16,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Nova is the part of the Nova API that an inspection uses. *nova.Client implements it.
@@ -46,6 +45,10 @@ type Inspection struct {
 	// QueueDropped is true if the host's RPC queue may have been purged or deleted. Only then are the evacuated instances
 	// inspected, at one request each.
 	QueueDropped bool
+	// AllGuests is true if the host has kept all its instances. A start that has failed is then tried again.
+	AllGuests bool
+	// RetryNow is true if that need not wait, because the cause may be gone.
+	RetryNow bool
 	// Now returns the time by Nova's clock.
 	Now func() history.Time
 
@@ -101,21 +104,21 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 		if healthy[i.ID] || has(down, i.ID) {
 			continue
 		}
-		remedy, why, err := in.instance(ctx, i)
+		one, err := in.instance(ctx, i)
 		switch {
 		case nova.IsUnreachable(err):
 			return nil, err
 		case nova.IsRefusal(err):
-			remedy, why = ByOperator, notInspected(i, err)
+			one = Instance{Server: i, Remedy: ByOperator, Why: notInspected(i, err)}
 		case err != nil: // a 404, too: if the instance was deleted, the next poll does not list it
-			remedy, why = ByWaiting, notInspected(i, err)
+			one = Instance{Server: i, Remedy: ByWaiting, Why: notInspected(i, err)}
 		}
-		if remedy != 0 && i.TaskState == taskReverting {
-			remedy, why = ByWaiting, beingReverted(i)
+		if one.Remedy != 0 && i.TaskState == taskReverting {
+			one.Remedy, one.Why = ByWaiting, beingReverted(i)
 		}
-		healthy[i.ID] = remedy == 0
-		if remedy != 0 {
-			down = append(down, Instance{i, remedy, why})
+		healthy[i.ID] = one.Remedy == 0
+		if one.Remedy != 0 {
+			down = append(down, one)
 		}
 	}
 	return ByUrgency(down), nil
@@ -127,55 +130,56 @@ func ByUrgency(down []Instance) []Instance {
 	return down
 }
 
-// instance returns the remedy for one instance, or 0 if it needs none.
-func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, record.Message, error) {
+// instance returns one instance with its remedy, which is 0 if it needs none.
+func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, error) {
 	movedTo := in.moving[i.ID].Dest
 	switch {
 	case i.Partial:
-		return 0, record.Message{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
+		return Instance{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
-		return 0, record.Message{}, nil
+		return Instance{}, nil
 	case movedTo != "": // whatever its state here: a guest that runs here may be the second one
-		return ByDismissal, mayHaveMigrated(i, movedTo, in.Host), nil
+		return Instance{Server: i, Remedy: ByDismissal, Why: mayHaveMigrated(i, movedTo, in.Host)}, nil
 	}
 	delivery, runs, err := in.delivery(ctx, i)
 	switch {
 	case err != nil:
-		return 0, record.Message{}, err
+		return Instance{}, err
 	case delivery == inTransit:
-		return ByWaiting, requestInTransit(i, requests[i.TaskState].action, in.Host), nil
+		why := requestInTransit(i, requests[i.TaskState].action, in.Host)
+		return Instance{Server: i, Remedy: ByWaiting, Why: why}, nil
 	case delivery == lost && runs:
 		remedy, why := lostRemedy(i, true, false)
-		return remedy, why, nil
+		return Instance{Server: i, Remedy: remedy, Why: why}, nil
 	case delivery == lost:
 	case i.VMState == "stopped" && !in.mayFollowAnOutage(i.Updated):
-		return 0, record.Message{}, nil
+		return Instance{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// Query the hypervisor first, because a reboot harms a running guest.
 		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
-			return 0, record.Message{}, err
+			return Instance{}, err
 		}
 	}
 	actions, err := in.Nova.Actions(ctx, i.ID)
 	if err != nil {
-		return 0, record.Message{}, err
+		return Instance{}, err
 	}
 	off := offInstance{Server: i, power: in.power(actions), retried: startedSinceEvacuation(actions)}
 	off.requested, off.open, off.started = in.evacuationsOf(i)
 	off.requestLost = delivery == lost
 	ran, err := in.hasRun(off, actions)
 	if err != nil {
-		return 0, record.Message{}, err
+		return Instance{}, err
 	}
 	if ran {
 		off.power = off.power.AfterRunning()
 	}
 	if remedy, _ := off.decide(); remedy == 0 && !off.started {
-		return 0, record.Message{}, nil
+		return Instance{}, nil
 	}
 	evacuateActions, err := in.Nova.EvacuateActions(ctx, i.ID, time.Time{})
 	if err != nil {
-		return 0, record.Message{}, err
+		return Instance{}, err
 	}
 	off.guestOn = history.GuestElsewhere(in.Host, evacuateActions)
 	if off.requested {
@@ -184,15 +188,18 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Remedy, recor
 	if off.started {
 		off.misplaced, off.misplacedErr = in.Nova.StaleBindings(ctx, i)
 	}
+	if failures := in.failedStarts(i, actions); failures > 0 && off.isOnlyInError() {
+		return in.afterFailedStarts(i, failures), nil
+	}
 	remedy, why := off.decide()
 	if i.VMState == "error" && remedy.Automatic() {
 		// Query only now: if the guest is off, Nova overwrites the instance's fault with its refusal (seen on Nova
 		// 26.2).
 		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
-			return 0, record.Message{}, err
+			return Instance{}, err
 		}
 	}
-	return remedy, why, nil
+	return Instance{Server: i, Remedy: remedy, Why: why}, nil
 }
 
 // evacuationsOf derives the offInstance fields of the same names from the instance's evacuation records.

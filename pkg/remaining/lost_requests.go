@@ -126,7 +126,7 @@ func (in Inspection) lostOnArrival(
 			continue
 		}
 		if remedy, why := in.arrivalRemedy(ctx, i); remedy != 0 {
-			stuck = append(stuck, Instance{i, remedy, why})
+			stuck = append(stuck, Instance{Server: i, Remedy: remedy, Why: why})
 		} else {
 			healthy[id] = true
 		}
@@ -192,11 +192,11 @@ func (in Inspection) lostDecision(ctx context.Context, m nova.Migration) (Instan
 	case !waits:
 		return Instance{}, err
 	case history.MayBeInTransit(m.Updated, in.Now()):
-		return Instance{i, ByWaiting, requestInTransit(i, action, in.Host)}, nil
+		return Instance{Server: i, Remedy: ByWaiting, Why: requestInTransit(i, action, in.Host)}, nil
 	case m.Status == nova.StatusConfirming:
-		return Instance{i, ByUser, confirmationLost(i, m)}, nil
+		return Instance{Server: i, Remedy: ByUser, Why: confirmationLost(i, m)}, nil
 	}
-	return Instance{i, ByOperator, revertLost(i, m)}, nil
+	return Instance{Server: i, Remedy: ByOperator, Why: revertLost(i, m)}, nil
 }
 
 // has reports whether an instance is among those that are down.

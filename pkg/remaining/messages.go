@@ -128,6 +128,16 @@ func inError(i nova.Server, wasStopped bool) record.Message {
 	}
 }
 
+// startFailed reports an instance that a start has put in error. retries is true if another attempt will follow.
+func startFailed(i nova.Server, retries bool) record.Message {
+	m := inError(i, false)
+	m.Action = "Fix the cause, then start it: " + serverCommand(i, hardReboot)
+	if retries {
+		m.Next = "nova-evac tries again."
+	}
+	return m
+}
+
 func neverArrived(i nova.Server, wasStopped bool) record.Message {
 	return record.Message{Reason: record.ReasonInstancesDown,
 		Problem: i.QuotedName() + " was being evacuated, but has not arrived.", Next: notStartedByUs,

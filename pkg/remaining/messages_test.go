@@ -15,9 +15,13 @@ func TestMessages(t *testing.T) {
 	busy := web
 	busy.TaskState = "shelving"
 	var c wording.Catalog
-	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, offAgain(web)}}))
-	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, offAgain(web)}, {Server: nova.Server{Name: "web-2"}}}))
-	c.Add("Summary", Summary("compute-1", []Instance{{web, ByOperator, misplaced(web, nova.StaleBindings{Ports: make([]string, 20)}, false)}}))
+	off := Instance{Server: web, Remedy: ByOperator, Why: offAgain(web)}
+	c.Add("Summary", Summary("compute-1", []Instance{off}))
+	c.Add("Summary", Summary("compute-1", []Instance{off, {Server: nova.Server{Name: "web-2"}}}))
+	off.Why = misplaced(web, nova.StaleBindings{Ports: make([]string, 20)}, false)
+	c.Add("Summary", Summary("compute-1", []Instance{off}))
+	c.Add("startFailed", startFailed(web, true))
+	c.Add("startFailed", startFailed(web, false))
 	c.Add("beingStarted", beingStarted(web))
 	c.Add("inTask", inTask(busy, false))
 	c.Add("inTask, stopped", inTask(busy, true))

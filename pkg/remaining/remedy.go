@@ -13,15 +13,22 @@ type Instance struct {
 	Remedy Remedy
 	// Why gives an operator the cause and the command to run.
 	Why record.Message
+	// FailedStarts is how often its start has failed, if that is why it is in error and it may be tried again. The
+	// hypervisor has not been asked whether its guest runs, because Nova would overwrite its fault with the answer.
+	FailedStarts int
 }
 
 // AfterAttempt returns i for the case that it is still down after its automatic remedy. err is Nova's response to that
-// request. There is no second attempt.
+// request.
 func (i Instance) AfterAttempt(err error) Instance {
-	if err != nil {
-		return Instance{i.Server, ByOperator, startRefused(i.Server, err)}
+	i.Remedy = ByOperator
+	switch {
+	case err != nil:
+		i.Why = startRefused(i.Server, err)
+	case i.FailedStarts == 0:
+		i.Why = offAgain(i.Server)
 	}
-	return Instance{i.Server, ByOperator, offAgain(i.Server)}
+	return i
 }
 
 // Remedy is what must be done about an Instance. The values are ordered by urgency for an operator; 0 means none.
@@ -58,6 +65,11 @@ type offInstance struct {
 	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
 	misplaced    nova.StaleBindings
 	misplacedErr error
+}
+
+// isOnlyInError reports whether nothing but its error state keeps the instance from being started.
+func (i offInstance) isOnlyInError() bool {
+	return i.VMState == "error" && i.TaskState == "" && !i.requested && i.guestOn == ""
 }
 
 // decide returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -255,4 +256,119 @@ func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
 			s.expectGuests(false, resumed[0])
 		}, resumingGuests)
 	})
+}
+
+const noStorage = "Connection to the storage timed out"
+
+// withoutStorage has every start fail, until mendStorage.
+func withoutStorage(c *novasim.Config) {
+	for n := range c.Instances {
+		c.Instances[n].RebootFault = noStorage
+	}
+}
+
+func (s *site) mendStorage() {
+	for _, i := range s.cloud.Servers("compute-1") {
+		s.must(s.cloud.MendInstance(i.ID))
+	}
+}
+
+func (s *site) inError() int {
+	healthy := func(i novasim.Server) bool { return i.VMState != "error" }
+	return len(slices.DeleteFunc(s.cloud.Servers("compute-1"), healthy))
+}
+
+func TestGuestsAreStartedWhenLateStorageIsBack(t *testing.T) {
+	for name, outage := range map[string]func(*recoveringSite){
+		"a boot":       func(s *recoveringSite) { s.reboot("compute-1", time.Minute); s.supervise() },
+		"a cold start": func(s *recoveringSite) { s.blackout(); s.supervise(); s.fenceAll() },
+	} {
+		for _, late := range []time.Duration{20 * time.Second, 4 * time.Minute, 40 * time.Minute} {
+			t.Run(name+"/"+late.String(), func(t *testing.T) {
+				newRecoveringSite(t, func(s *recoveringSite) {
+					outage(s)
+					s.awaitDownInstanceText(noStorage)
+					for end := time.Now().Add(late); time.Now().Before(end); time.Sleep(5 * time.Second) {
+						starting := slices.DeleteFunc(s.cloud.Servers("compute-1"),
+							func(i novasim.Server) bool { return !i.Starting() })
+						r := s.record()
+						if len(starting) > 1 || r.Status.Urgency != record.ActionRequired || r.Status.IsZero() {
+							s.Fatalf("%d guests are starting: %s", len(starting), r.Encode())
+						}
+					}
+					s.mendStorage()
+					time.Sleep(3*time.Minute + late/4)
+					s.expectAllRun()
+				}, slowStarts, withoutStorage)
+			})
+		}
+	}
+}
+
+func TestFailedStartsLeaveTheOtherGuestsForLater(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.reboot("compute-1", time.Minute)
+		s.awaitDownInstanceText(noStorage)
+		time.Sleep(50 * time.Second)
+		if n := s.inError(); n != 3 {
+			s.Errorf("%d instances are in error", n)
+		}
+	}, withoutStorage)
+}
+
+func TestGuestsThatCannotStartHoldUpNoOthers(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		options := s.options
+		s.options = func(o *supervisor.Options) {
+			options(o)
+			tiers, err := rules.ParseTiers("1 tag:database")
+			s.must(err)
+			o.Policy.Rules.Tiers = tiers
+		}
+		guests := s.guests()
+		var broken string
+		for range 4 {
+			broken = s.addInstance(novasim.Batch{RebootFault: "Key manager error", Tags: []string{"database"}})
+		}
+		s.supervise()
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(5 * time.Minute)
+		s.expectGuests(true, guests...)
+		time.Sleep(time.Hour)
+		attempts := s.reboots(broken)
+		time.Sleep(time.Hour)
+		if s.reboots(broken) != attempts || attempts < 5 || attempts > 11 {
+			s.Errorf("%d attempts in the first hour, and %d after two", attempts, s.reboots(broken))
+		}
+		s.expectNamed(broken, "is in error (Key manager error). nova-evac does not start it.")
+	}, slowStarts)
+}
+
+func TestFailedStartIsNotRepeatedOnceSomebodyHasActed(t *testing.T) {
+	for name, act := range map[string]func(s *recoveringSite, id string){
+		"its user stops it": func(s *recoveringSite, id string) { s.must(s.cloud.Stop(id, "req-user")) },
+		"it runs, and is reset to error": func(s *recoveringSite, id string) {
+			s.must(s.cloud.Reboot(id, "req-user"))
+			time.Sleep(time.Second)
+			s.must(s.cloud.ResetState(id, "error", ""))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				id := s.addInstance(novasim.Batch{RebootFault: noStorage})
+				s.supervise()
+				s.reboot("compute-1", time.Minute)
+				s.awaitDownInstanceText(noStorage)
+				s.mendStorage()
+				act(s, id)
+				attempts := s.reboots(id)
+				time.Sleep(20 * time.Minute)
+				if n := s.reboots(id) - attempts; n > 0 {
+					s.Errorf("it was rebooted %d more times", n)
+				}
+				s.expectHeadline(allProtected)
+			})
+		})
+	}
 }

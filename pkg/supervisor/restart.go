@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -23,13 +24,16 @@ const (
 
 // inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
 func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
-	now := func() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
-	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: now,
-		QueueDropped: s.Broker != nil || r.DeletedOn != "" || r.PurgedUnder != ""}
+	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
+		AllGuests: r.StartsAllGuests(), QueueDropped: s.Broker != nil || r.DeletedOn != "" || r.PurgedUnder != ""}
 }
 
+// novaNow returns the time by Nova's clock.
+func (s *Supervisor) novaNow() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
+
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
-// still down then. Each instance gets one request: a second reboot could hit a guest that is booting.
+// still down then. An instance gets another request only after Nova has put it in error: a second reboot could hit a
+// guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []remaining.Instance, err error) {
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
@@ -38,7 +42,18 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 		if down, err = in.Down(c.ctx, healthy); err != nil {
 			return nil, err
 		}
+		if order.noteFirstGuest(down, results) && slices.ContainsFunc(down, hasFailed) {
+			// The cause of the failures may be gone, and these instances may belong to an earlier tier.
+			for _, i := range down {
+				if hasFailed(i) {
+					delete(results, i.ID)
+				}
+			}
+			in.RetryNow = true
+			continue
+		}
 		next, delayed := order.next(down, results)
+		givesUp := order.givesUp(down, results)
 		requests := len(results)
 		for n, i := range down {
 			result, tried := results[i.ID]
@@ -51,6 +66,8 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 					return nil, err
 				}
 				switch err := c.apply(i); {
+				case errors.Is(err, errGuestRuns):
+					healthy[i.ID] = true
 				case nova.IsUnreachable(err):
 					return nil, err
 				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err):
@@ -63,18 +80,32 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 			end = c.s.Now().Add(restartWait)
 		}
 		pending := func(i remaining.Instance) bool { return i.Remedy.Automatic() || i.Remedy == remaining.ByWaiting }
-		if !slices.ContainsFunc(down, pending) || c.s.Now().After(end) {
+		if !slices.ContainsFunc(down, pending) || givesUp || c.s.Now().After(end) {
 			return remaining.ByUrgency(down), nil
 		}
 	}
 	return nil, context.Cause(c.ctx)
 }
 
+func hasFailed(i remaining.Instance) bool { return i.FailedStarts > 0 }
+
+// errGuestRuns means that an instance in error needs no start.
+var errGuestRuns = errors.New("its guest runs")
+
 // apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
 // instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
 // it fails.
 func (c *claim) apply(i remaining.Instance) error {
 	ctx := context.WithoutCancel(c.ctx)
+	if hasFailed(i) {
+		runs, err := c.s.Nova.IsGuestRunning(ctx, i.ID)
+		if err != nil {
+			return err
+		}
+		if runs {
+			return errGuestRuns
+		}
+	}
 	if i.TaskState != "" {
 		state := "error" // if this process dies now, the next inspection reports the instance
 		if i.Remedy == remaining.ByReset {
@@ -106,7 +137,7 @@ func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nov
 
 // downInstances runs QueryDownInstances, and caches the result for downPoll. Its OK is true if a supervisor can start
 // an instance now, for example after an operator has bound its ports, and this supervisor has not already tried the
-// same instances.
+// same instances. After a failed start all instances wait a moment, since they probably share its cause.
 func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.downCheckedAt) < downPoll {
@@ -116,9 +147,10 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	if err != nil {
 		return lifecycle.Result{}, err
 	}
-	startable := ""
+	startable, now := "", w.s.novaNow()
+	pauses := slices.ContainsFunc(down, func(i remaining.Instance) bool { return i.HasJustFailed(now) })
 	for _, i := range down {
-		if i.Remedy.Automatic() {
+		if i.Remedy.Automatic() && !pauses {
 			startable += i.ID + i.Updated.String()
 		}
 	}

@@ -10,7 +10,11 @@ import (
 )
 
 // This file paces the start of the guests of a host that has kept all its instances. After a blackout every host starts
-// its guests at once, and databases have to come before their clients.
+// its guests at once, and databases have to come before their clients. The storage may not be there yet, and each start
+// would then put an instance in error. So guests are started one at a time until one runs.
+
+// maxFailedTrials is how many guests are tried in a row while none runs. The watch then continues after a pause.
+const maxFailedTrials = 3
 
 // startOrder selects the guests that a return to service starts next.
 type startOrder struct {
@@ -20,10 +24,38 @@ type startOrder struct {
 	// tier is the tier that is being started, and busyAt is when one of its guests was last seen starting.
 	tier   int
 	busyAt time.Time
+	// oneRuns is true once a guest runs that this return to service has started.
+	oneRuns bool
+	// trials counts, by instance, how often it was selected until then.
+	trials map[string]int
 }
 
 func (s *Supervisor) newStartOrder(r record.Record) *startOrder {
-	return &startOrder{s: s, paced: r.StartsAllGuests()}
+	return &startOrder{s: s, paced: r.StartsAllGuests(), trials: map[string]int{}}
+}
+
+// noteFirstGuest reports whether the first guest has started since the last call. requested is as in next.
+func (o *startOrder) noteFirstGuest(down []remaining.Instance, requested map[string]error) bool {
+	if o.oneRuns {
+		return false
+	}
+	for id := range o.trials {
+		err, tried := requested[id]
+		isDown := slices.ContainsFunc(down, func(i remaining.Instance) bool { return i.ID == id })
+		o.oneRuns = o.oneRuns || tried && err == nil && !isDown
+	}
+	return o.oneRuns
+}
+
+// givesUp reports whether so many guests have failed to start that the others are left for later.
+func (o *startOrder) givesUp(down []remaining.Instance, requested map[string]error) bool {
+	failed := 0
+	for _, i := range down {
+		if err, tried := requested[i.ID]; tried && err == nil && hasFailed(i) {
+			failed++
+		}
+	}
+	return !o.oneRuns && failed >= maxFailedTrials
 }
 
 // next returns the IDs of the instances whose remedy may be applied now. requested has those that had a request.
@@ -39,8 +71,12 @@ func (o *startOrder) next(down []remaining.Instance, requested map[string]error)
 			starting++
 		}
 	}
-	if o.paced && len(waiting) > 0 {
+	switch {
+	case !o.paced, len(waiting) == 0:
+	case o.oneRuns:
 		waiting, delayed = o.pace(waiting, starting)
+	default:
+		waiting = o.trial(waiting, starting > 0 || o.givesUp(down, requested))
 	}
 	for _, i := range waiting {
 		ids = append(ids, i.ID)
@@ -48,12 +84,37 @@ func (o *startOrder) next(down []remaining.Instance, requested map[string]error)
 	return ids, delayed
 }
 
+// trial returns the instances that need no start and, unless wait is true, the one guest to try next. That is the one
+// that has failed least often, so that guests with a fault of their own hold up no others.
+func (o *startOrder) trial(waiting []remaining.Instance, wait bool) (next []remaining.Instance) {
+	var guests []remaining.Instance
+	for _, i := range waiting {
+		if i.Remedy == remaining.ByReboot {
+			guests = append(guests, i)
+		} else {
+			next = append(next, i)
+		}
+	}
+	o.busyAt = o.s.Now()
+	if wait || len(guests) == 0 {
+		return next
+	}
+	first := slices.MinFunc(guests, func(a, b remaining.Instance) int {
+		return cmp.Or(cmp.Compare(o.trials[a.ID], o.trials[b.ID]), cmp.Compare(a.FailedStarts, b.FailedStarts),
+			cmp.Compare(o.tierOf(a), o.tierOf(b)))
+	})
+	o.trials[first.ID]++
+	o.tier = o.tierOf(first)
+	return append(next, first)
+}
+
+func (o *startOrder) tierOf(i remaining.Instance) int { return o.s.Policy.Rules.Tiers.Of(i.Server) }
+
 // pace returns the instances of the lowest tier for which there are slots, once the previous tier runs.
 func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []remaining.Instance, delayed bool) {
 	policy, now := o.s.Policy, o.s.Now()
-	tierOf := func(i remaining.Instance) int { return policy.Rules.Tiers.Of(i.Server) }
-	lowest := tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int {
-		return cmp.Compare(tierOf(a), tierOf(b))
+	lowest := o.tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int {
+		return cmp.Compare(o.tierOf(a), o.tierOf(b))
 	}))
 	if starting > 0 {
 		o.busyAt = now
@@ -62,7 +123,7 @@ func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []re
 		return nil, starting == 0
 	}
 	o.tier, o.busyAt = lowest, now
-	next = slices.DeleteFunc(waiting, func(i remaining.Instance) bool { return tierOf(i) != lowest })
+	next = slices.DeleteFunc(waiting, func(i remaining.Instance) bool { return o.tierOf(i) != lowest })
 	return next[:min(len(next), max(o.slots()-starting, 0))], false
 }
 
