@@ -46,10 +46,34 @@ func Survived(actions []nova.Action, outage FencingTime) bool {
 // LeftOff reports whether the outage explains why the guest of an instance without a task is off, and nobody has
 // handled the instance since.
 func LeftOff(i nova.Server, actions []nova.Action, outage FencingTime) bool {
-	if HandledSince(actions, outage) {
+	switch {
+	case HandledSince(actions, outage):
 		return false
+	case i.VMState == "stopped":
+		return ReadPower(actions, outage).StoppedByCrash
 	}
-	return i.VMState == "active" || i.VMState == "stopped" && ReadPower(actions, outage).StoppedByCrash
+	return i.VMState == "active" || FailedToResume(i, actions, outage) || FailedShortlyBefore(i, actions, outage)
+}
+
+// FailedShortlyBefore reports whether an instance that was not stopped went into error in the day before an outage.
+// Nova may have failed to resume it after an earlier boot that nobody has seen, and resumes no instance in error.
+func FailedShortlyBefore(i nova.Server, actions []nova.Action, outage FencingTime) bool {
+	return i.VMState == "error" && !outage.FirstPossiblyBefore(Stamp(i.Updated)) && outage.MayExplainError(i) &&
+		!ReadPower(actions, outage).StaysStopped()
+}
+
+// MayExplainError reports whether an instance is in error, and has changed since the day before the outage.
+func (f FencingTime) MayExplainError(i nova.Server) bool {
+	return i.VMState == "error" && f.FirstPossiblyBefore(Stamp(i.Updated).Add(earlierFencingWindow))
+}
+
+// FailedToResume reports whether a starting nova-compute has put an instance in error that was not stopped. It does so,
+// with neither an action nor a fault, if it cannot resume the guest or plug an interface (nova/compute/manager.py,
+// _resume_guests_state and _init_instance). In the second case the guest may run.
+func FailedToResume(i nova.Server, actions []nova.Action, outage FencingTime) bool {
+	requested := len(actions) > 0 && outage.FirstPossiblyBefore(Stamp(actions[0].Started))
+	changed := outage.FirstPossiblyBefore(Stamp(i.Updated))
+	return i.VMState == "error" && changed && !requested && !ReadPower(actions, outage).StaysStopped()
 }
 
 // LastStopByNova returns when Nova last stopped an instance because its guest was off. It is zero if it never has.

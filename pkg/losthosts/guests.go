@@ -15,8 +15,9 @@ import (
 )
 
 // This file finds the guests that a boot has left off. Nova starts them only with resume_guests_state_on_host_boot, and
-// otherwise stops them at its first power sync. A host is inspected when a monitor starts, and whenever its connection
-// or its nova-compute has been interrupted. A machine that has not booted costs one request.
+// otherwise stops them at its first power sync. It puts those in error that it fails to start. A host is inspected when
+// a monitor starts, and whenever its connection or its nova-compute has been interrupted. A machine that has not booted
+// costs one request.
 //
 // That includes a host that is in service and still has a record, because the record covers only its own boot.
 
@@ -402,13 +403,16 @@ func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
 }
 
 // guestsOff returns the instances that the outage has left off. A boot spares no guest, so it asks the hypervisor only
-// until one runs. Nova's power sync shows the others later.
+// until one runs. Nova's power sync shows the others later. If Nova resumes guests, only those in error have failed.
 func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) (off []status.Instance, err error) {
 	g := &h.guests
-	oneRuns := false
+	oneRuns, resumes := false, false
+	failed := func(i nova.Server) bool { return i.VMState == "error" }
+	foundStopped := slices.ContainsFunc(servers, func(i nova.Server) bool { return isAmong(g.off, i) && !failed(i) })
+	var unresumed []status.Instance
 	for _, i := range servers {
 		known := isAmong(g.off, i)
-		if oneRuns && i.VMState == "active" && !known {
+		if oneRuns && i.VMState == "active" && !known || resumes && !failed(i) {
 			continue
 		}
 		version := guestVersion{i.ID, i.Updated}
@@ -420,14 +424,20 @@ func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) 
 			g.states[version] = state
 		}
 		switch {
-		case state == survived && len(g.off) == 0:
-			return nil, nil
+		case state == survived && !foundStopped:
+			resumes = true
 		case state == survived, state == started:
 			oneRuns = true
 		case state == crashed, state == crashedAgain,
 			known && i.TaskState == "powering-off": // Nova's power sync is stopping it
 			off = append(off, offInstance(i))
+			if failed(i) {
+				unresumed = append(unresumed, offInstance(i))
+			}
 		}
+	}
+	if resumes {
+		return unresumed, nil
 	}
 	return off, nil
 }
@@ -451,12 +461,22 @@ func (m *Monitor) guestState(
 		if err != nil {
 			return unaffected, err
 		}
-	case i.VMState != "stopped" || !outage.FirstPossiblyBefore(history.Stamp(i.Updated)):
+	case o.booted && outage.MayExplainError(i):
+	case i.VMState != "stopped" && i.VMState != "error", !outage.FirstPossiblyBefore(history.Stamp(i.Updated)):
 		return unaffected, nil
 	}
 	actions, err := m.Nova.Actions(ctx, i.ID)
 	if err != nil && !errors.Is(err, nova.ErrNotFound) {
 		return unaffected, err
+	}
+	if err == nil && history.FailedToResume(i, actions, outage) { // only now: Nova overwrites an instance's fault
+		runs, err := m.Nova.IsGuestRunning(ctx, i.ID)
+		if runs || nova.IsDenied(err) || errors.Is(err, nova.ErrNotFound) {
+			return unaffected, nil
+		}
+		if err != nil {
+			return unaffected, err
+		}
 	}
 	switch {
 	case runs && history.Survived(actions, outage):

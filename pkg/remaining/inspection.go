@@ -192,6 +192,9 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 		return in.afterFailedStarts(i, failures), nil
 	}
 	remedy, why := off.decide()
+	if off.isOnlyInError() && in.mayResume(i, actions) {
+		remedy, why = ByReboot, beingStarted(i)
+	}
 	if i.VMState == "error" && remedy.Automatic() {
 		// Query only now: if the guest is off, Nova overwrites the instance's fault with its refusal (seen on Nova
 		// 26.2).

@@ -1,14 +1,15 @@
 package remaining
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// This file decides when a start that has failed is tried again. After a blackout, the storage or the network may come
-// up later than the compute hosts. Nova's actions count the attempts, so all supervisors agree on them.
+// This file decides when a start that has failed, ours or Nova's own, is tried again. After a blackout, the storage or
+// the network may come up later than the compute hosts. Nova's actions count the attempts, so all supervisors agree.
 
 // RetryStep is how long an instance waits after its first failed start. Each further failure adds as much.
 const RetryStep = time.Minute
@@ -23,6 +24,25 @@ func (in Inspection) failedStarts(i nova.Server, actions []nova.Action) (n int) 
 		n++
 	}
 	return n
+}
+
+// mayResume reports whether an instance is to be started because Nova has failed to resume its guest.
+func (in Inspection) mayResume(i nova.Server, actions []nova.Action) bool {
+	due := in.First || in.RetryNow || !in.Fencing.CertainlyBeforeBy(history.RecentBoot, in.Now())
+	return in.AllGuests && due && history.FailedToResume(i, actions, in.Fencing) &&
+		history.ReadPower(actions, in.Fencing).Wanted == history.Running && !wasInTransition(i, actions)
+}
+
+// wasInTransition reports whether the outage may have found an instance rescued, resized, or without a complete disk.
+// Its error state hides that, and only its user knows how to proceed.
+func wasInTransition(i nova.Server, actions []nova.Action) bool {
+	if len(actions) == 0 {
+		return false
+	}
+	last := actions[0]
+	spawns := slices.Contains([]string{"create", "rebuild", "evacuate", "unshelve"}, last.Name)
+	return spawns && i.Launched.Before(last.Started) ||
+		slices.Contains([]string{"rescue", "resize", "migrate", "shelve"}, last.Name)
 }
 
 // afterFailedStarts returns an instance whose start has failed, with the remedy that is due now.

@@ -1,6 +1,7 @@
 package supervisor_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -370,5 +371,96 @@ func TestFailedStartIsNotRepeatedOnceSomebodyHasActed(t *testing.T) {
 				s.expectHeadline(allProtected)
 			})
 		})
+	}
+}
+
+func TestGuestsThatNovaFailsToResume(t *testing.T) {
+	for name, fail := range map[string]func(*novasim.Config){
+		"all": withoutStorage,
+		"those after a survivor": func(c *novasim.Config) {
+			c.Instances[2].RebootFault, c.Instances[5].RebootFault = noStorage, noStorage
+		},
+	} {
+		boot := func(s *recoveringSite) {
+			time.Sleep(time.Hour)
+			s.reboot("compute-1", time.Minute)
+			time.Sleep(time.Minute)
+		}
+		t.Run(name+" are started", func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.supervise()
+				boot(s)
+				s.mendStorage()
+				time.Sleep(5 * time.Minute)
+				s.expectAllRun()
+			}, resumingGuests, fail)
+		})
+		t.Run(name+" are named", func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.manualReturn = true
+				boot(s)
+				failed := s.inError()
+				s.mendStorage()
+				s.supervise()
+				time.Sleep(10 * time.Minute)
+				if _, hosts := s.headline("ctl1"); len(hosts) != 1 || hosts[0].Total != failed || failed == 0 {
+					s.Fatalf("%d are in error: %+v", failed, hosts)
+				}
+				s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
+				s.expectStarts(failed)
+				s.expectGuests(true, s.guests()...)
+			}, resumingGuests, fail)
+		})
+	}
+}
+
+func TestFailureToResumeStaysNamedAfterAnotherBoot(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		guests := s.guests()
+		for range 2 {
+			time.Sleep(time.Hour)
+			s.reboot("compute-1", time.Minute)
+		}
+		s.supervise()
+		time.Sleep(5 * time.Minute)
+		s.expectNamed(guests[0], "is in error")
+	}, resumingGuests, withoutStorage)
+}
+
+func TestOtherErrorsAreNoFailureToResume(t *testing.T) {
+	for name, fail := range map[string]func(s *recoveringSite, id string){
+		"it was in error before": func(s *recoveringSite, id string) {
+			s.must(s.cloud.ResetState(id, "error", ""))
+			time.Sleep(48 * time.Hour)
+			s.reboot("compute-1", time.Minute)
+		},
+		"its guest runs": func(s *recoveringSite, id string) {
+			s.reboot("compute-1", time.Minute)
+			s.must(s.cloud.ResetState(id, "error", ""))
+		},
+		"its user had stopped it": func(s *recoveringSite, id string) {
+			s.must(s.cloud.Stop(id, "req-user"))
+			time.Sleep(time.Hour)
+			s.reboot("compute-1", time.Minute)
+			s.must(s.cloud.ResetState(id, "error", "")) // as after a failure to plug its interface
+		},
+	} {
+		for _, recorded := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/", recorded), func(t *testing.T) {
+				newRecoveringSite(t, func(s *recoveringSite) {
+					id := s.guests()[0]
+					if recorded { // for another guest's sake
+						s.addInstance(novasim.Batch{RebootFault: noStorage})
+					}
+					time.Sleep(time.Hour)
+					fail(s, id)
+					s.supervise()
+					time.Sleep(10 * time.Minute)
+					if r := s.record(); s.reboots(id) > 0 || r.IsReboot() != recorded {
+						s.Errorf("%d starts: %s", s.reboots(id), r.Encode())
+					}
+				}, resumingGuests)
+			})
+		}
 	}
 }

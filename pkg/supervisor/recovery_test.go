@@ -581,6 +581,7 @@ func TestHostWithAKeptRecordShutsDown(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()
 		s.must(novasim.Direct{Cloud: s.cloud}.Reset(s.Context(), s.cloud.Servers("compute-1")[0].ID, "error"))
+		time.Sleep(5 * time.Minute)
 		quickReboot(s)
 		s.awaitRecord("kept", func(r record.Record) bool { return r.Failed == 1 })
 		time.Sleep(time.Hour)

@@ -397,11 +397,16 @@ func (c *Cloud) destroyEvacuated(h *host) map[string]*migration {
 
 // resumeGuests is the start of nova-compute with resume_guests_state_on_host_boot. It boots each instance that Nova has
 // on the host and that ran when the host lost its power, even if it is evacuated a moment later
-// (nova/compute/manager.py, _init_instance). An instance in error stays off.
+// (nova/compute/manager.py, _init_instance). An instance in error stays off. One whose start fails is put in error,
+// with neither an action nor a fault (_resume_guests_state).
 func (c *Cloud) resumeGuests(h *host) {
 	for _, i := range c.instances {
 		ran := slices.Contains([]string{"active", "rescued", "resized"}, i.vmState)
-		if ran && c.isOff(i, h) && i.taskState != "deleting" {
+		switch {
+		case !ran, !c.isOff(i, h), i.taskState == "deleting":
+		case i.rebootFault != "":
+			i.err(c, i.taskState, i.fault)
+		default:
 			c.run(i, h)
 		}
 	}
