@@ -21,6 +21,8 @@ import (
 type request struct {
 	// effect is printed before the confirmation prompt, and done once a host's request has been carried out.
 	effect, done string
+	// effectAfterBoot replaces effect for a host that has rebooted without a fencing.
+	effectAfterBoot string
 	// evacuates is true if carrying the request out may move instances.
 	evacuates bool
 	submit    func(operator.Commands, context.Context, ...string) error
@@ -42,7 +44,8 @@ func admitCommand() *cli.Command {
 		Flags: append(evacuationFlags(), yesFlag, &cli.BoolFlag{Name: "all", DisableDefaultText: true,
 			Usage: "admit all hosts that are held because too many are down, or have rebooted with guests off"}),
 		Action: request{done: "returned to service", evacuates: true, submit: operator.Commands.Admit,
-			effect: "the instances that remain on it will run there, and Nova will schedule new ones to it"}.run,
+			effect:          "the instances that remain on it will run there, and Nova will schedule new ones to it",
+			effectAfterBoot: "its guests that are off will be started, unless a user has stopped them"}.run,
 	}
 }
 
@@ -52,7 +55,8 @@ func forgetCommand() *cli.Command {
 		Usage:     "delete the records of hosts; they stay disabled in Nova",
 		ArgsUsage: "NAME…",
 		Description: "A host that is forced down and disabled in Nova stays so, as if an operator had disabled it.\n" +
-			"nova-evac no longer evacuates it, or returns it to service.",
+			"nova-evac no longer evacuates it, or returns it to service.\n" +
+			"On a host that has rebooted, the guests that are still off stay off, and are marked as stopped in Nova.",
 		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir"), yesFlag, findingsFlag),
 		Action: func(c *cli.Context) error {
 			if c.Bool(findingsFlag.Name) {
@@ -60,7 +64,8 @@ func forgetCommand() *cli.Command {
 			}
 			return request{done: "forgotten", submit: operator.Commands.Forget,
 				effect: "it will not be evacuated or returned to service; if Nova has it forced down or disabled, " +
-					"it stays so"}.run(c)
+					"it stays so",
+				effectAfterBoot: "its guests that are off will STAY OFF, as if their users had stopped them"}.run(c)
 		},
 	}
 }
@@ -88,9 +93,7 @@ func (r request) run(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.evacuates {
-		r.rebooted = (&accountant{c: c}).rebooted(c.Context)
-	}
+	r.rebooted = (&accountant{c: c}).rebooted(c.Context)
 	if c.Bool("all") {
 		if names, err = conn.stormHosts(c, slices.Sorted(maps.Keys(r.rebooted))); err != nil {
 			return err
@@ -110,7 +113,11 @@ func (r request) run(c *cli.Context) error {
 		for _, line := range record.Lines(h.Record.TextForAdmit(h.Service.Host)) {
 			fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, line)
 		}
-		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, r.effect)
+		effect := r.effect
+		if r.rebooted[h.Service.Host].Off > 0 || h.Record.StartsAllGuests() && h.Record.AwaitsGuests() {
+			effect = r.effectAfterBoot
+		}
+		fmt.Fprintf(c.App.Writer, "%s: %s\n", h.Name, effect)
 	}
 	if err := conn.warnOfStormRelease(c, hosts); err != nil {
 		return err

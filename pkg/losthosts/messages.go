@@ -243,8 +243,9 @@ func (s subject) guestsAreOff() record.Message {
 		Reason: record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("Rebooted without a fencing: %s. "+
 			"Instances that are off although no user stopped them: %d.", s, off),
-		Next:   next,
-		Action: "To start them all: nova-evac admit " + hosts,
+		Next: next,
+		Action: record.Steps("To start them all: nova-evac admit "+hosts,
+			"To leave them off: nova-evac forget "+s.arguments()),
 	}
 }
 

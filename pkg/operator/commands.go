@@ -39,7 +39,8 @@ type Commands struct {
 	// Set it only for those whose record, as shown to the operator, asks for the purge. Admit refuses any other such
 	// record.
 	PurgeConfirmed map[string]bool
-	// Rebooted are the hosts that have rebooted without a record, by their names in Nova. Admit starts their guests.
+	// Rebooted are the hosts whose last boot has no record, by their names in Nova. Admit starts their guests, and
+	// Forget leaves them off.
 	Rebooted map[string]Reboot
 	// StartSupervisor starts a supervisor in this process if none runs in the cluster. It is called only after the
 	// requests are written: a supervisor started earlier would evacuate a host that is to be forgotten. Optional.

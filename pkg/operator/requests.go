@@ -22,9 +22,10 @@ func (o Commands) Admit(ctx context.Context, hosts ...string) error {
 }
 
 // Forget has the supervisors delete the records of hosts, and waits for the results. Each host remains forced down and
-// disabled in Nova, but the Nova marker is replaced, so that no supervisor restores the record.
+// disabled in Nova, but the Nova marker is replaced, so that no supervisor restores the record. The guests that a boot
+// has left off are marked as stopped.
 func (o Commands) Forget(ctx context.Context, hosts ...string) error {
-	return o.request(ctx, record.RequestForget, hosts, checkForget)
+	return o.request(ctx, record.RequestForget, hosts, o.checkForget)
 }
 
 // target is a host for which a request is made.
@@ -104,9 +105,10 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 	return t, err
 }
 
-func checkForget(_ context.Context, host string, f lookupResult) (target, error) {
+func (o Commands) checkForget(_ context.Context, host string, f lookupResult) (target, error) {
 	service, err := f.service(host)
-	return target{host, f, service, f.record != nil || service.Marked()}, err
+	hasGuestsOff := service.Up && o.Rebooted[service.Host].Off > 0
+	return target{host, f, service, f.record != nil || service.Marked() || hasGuestsOff}, err
 }
 
 // checkPurge returns an error if r asks for a purge that the operator has not confirmed. The supervisors take an admit
@@ -160,6 +162,9 @@ func (o Commands) store(
 		}
 	}
 	reboot := o.Rebooted[t.compute.Host]
+	if request == record.RequestForget && t.compute.OutOfService() { // what is forgotten then is its fencing
+		reboot = Reboot{}
+	}
 	var refused error
 	var repeated *cib.Stored
 	r, written, err := cib.Modify(ctx, o.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
@@ -174,9 +179,9 @@ func (o Commands) store(
 			return next, false
 		case !found && recorded:
 			return next, false // a supervisor has returned the host to service
-		case !found && reboot.Off > 0 && request == record.RequestAdmit && t.compute.Up:
+		case !found && reboot.Off > 0 && t.compute.Up:
 			next = record.NewlyRebooted(name, node, reboot.Outage, reboot.Off, record.Stamp{At: o.Now()})
-		case reboot.follows(r) && request == record.RequestAdmit && t.compute.Up && !t.compute.OutOfService():
+		case reboot.follows(r) && t.compute.Up && !t.compute.OutOfService():
 			next = r.RebootedAgain(reboot.Outage, reboot.Off, record.Stamp{At: o.Now()})
 		case !found:
 			next = newRecord(t.compute, node, o.Now())

@@ -135,6 +135,7 @@ func TestForget(t *testing.T) {
 		{"held", func(f *fixture) { f.put(host, "hold=operator") }, "wish=forget/1"},
 		{"a purge is due", func(f *fixture) { f.awaitPurge(host) }, "wish=forget/1"},
 		{"a lost record would be restored from its marker", (*fixture).loseRecord, "wish=forget/3"},
+		{"rebooted", (*fixture).reportReboot, "wish=forget/1 phase=returning skipped=2"},
 		{"its guests are not started", func(f *fixture) {
 			f.reportReboot()
 			f.must(f.cloud.SetService(host, nova.Disabled(record.ReasonPrefix)))

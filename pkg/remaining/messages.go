@@ -43,6 +43,9 @@ func Summary(host string, down []Instance) record.Message {
 	case down[0].Remedy == ByDismissal: // its own commands end with forget
 		return m
 	}
+	if down[0].FailedStarts > 0 {
+		more = record.Steps("To try all again now: nova-evac admit "+host, more)
+	}
 	if all := record.Steps(m.Action, more); m.NeedsOperator() && len(all) <= maxActionLength {
 		m.Action = all
 	}

@@ -20,6 +20,8 @@ func TestMessages(t *testing.T) {
 	c.Add("Summary", Summary("compute-1", []Instance{off, {Server: nova.Server{Name: "web-2"}}}))
 	off.Why = misplaced(web, nova.StaleBindings{Ports: make([]string, 20)}, false)
 	c.Add("Summary", Summary("compute-1", []Instance{off}))
+	off.Why, off.FailedStarts = startFailed(web, true), 1
+	c.Add("Summary", Summary("compute-1", []Instance{off}))
 	c.Add("startFailed", startFailed(web, true))
 	c.Add("startFailed", startFailed(web, false))
 	c.Add("beingStarted", beingStarted(web))

@@ -464,3 +464,61 @@ func TestOtherErrorsAreNoFailureToResume(t *testing.T) {
 		}
 	}
 }
+
+func TestAdmitRetriesFailedStarts(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(2 * time.Hour)
+		s.mendStorage()
+		time.Sleep(time.Hour)
+		s.awaitDownInstanceText("nova-evac admit compute-1")
+		s.must(s.operator().Admit(s.Context(), "compute-1"))
+		time.Sleep(time.Minute)
+		s.expectAllRun()
+	}, slowStarts, withoutStorage)
+}
+
+func TestForgetDismissesGuestsThatAreOff(t *testing.T) {
+	boot := func(s *recoveringSite) { s.reboot("compute-1", 2*time.Minute); time.Sleep(3 * time.Minute) }
+	for name, c := range map[string]struct {
+		outage    func(*recoveringSite)
+		configure []func(*novasim.Config)
+	}{
+		"the host has no record": {func(s *recoveringSite) { s.supervise(); disarm(s); boot(s) }, nil},
+		"it has the record of an earlier boot": {
+			func(s *recoveringSite) { s.keepRecord("suspended"); disarm(s); boot(s) }, nil},
+		"Nova has failed to resume them": {func(s *recoveringSite) { s.supervise(); disarm(s); boot(s) },
+			[]func(*novasim.Config){resumingGuests, withoutStorage}},
+		"their starts are failing": {func(s *recoveringSite) {
+			s.supervise()
+			s.reboot("compute-1", 2*time.Minute)
+			for s.inError() == 0 {
+				time.Sleep(time.Second)
+			}
+		}, []func(*novasim.Config){slowStarts, withoutStorage}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				guests := s.guests()
+				time.Sleep(time.Hour)
+				c.outage(s)
+				wanted := guests[5]
+				s.must(s.cloud.MendInstance(wanted))
+				s.must(s.cloud.Reboot(wanted, "req-user"))
+				s.must(s.informedOperator().Forget(s.Context(), "compute-1"))
+				s.must(s.records.Arm(s.Context(), record.Disarmed{Host: "compute-1"}))
+				time.Sleep(time.Minute) // a start may be under way
+				s.mendStorage()
+				for range 2 {
+					time.Sleep(5 * time.Minute)
+					s.expectHeadline(allProtected)
+					s.expectGuests(false, guests[:5]...)
+					s.expectGuests(true, wanted)
+					s.endSupervisors()
+					s.supervise()
+				}
+			}, c.configure...)
+		})
+	}
+}

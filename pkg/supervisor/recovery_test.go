@@ -553,7 +553,7 @@ func TestGuestStartVetoes(t *testing.T) {
 				time.Sleep(5 * time.Minute)
 				s.expectStarts(0)
 				_, hosts := s.headline("ctl1")
-				if len(hosts) == 0 || hosts[0].Phase != status.Unfenced || !strings.HasSuffix(hosts[0].WaitingFor, "nova-evac admit compute-1") {
+				if len(hosts) == 0 || hosts[0].Phase != status.Unfenced || !strings.Contains(hosts[0].WaitingFor, "nova-evac admit compute-1") {
 					s.Fatalf("%+v", hosts)
 				}
 				commands := s.operator()

@@ -39,8 +39,13 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 	healthy, results := map[string]bool{}, map[string]error{}
 	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
 	for range loop.Every(c.ctx, restartPoll, loop.Immediately) {
+		request := c.stored().Request
+		in.RetryNow = in.RetryNow || request == record.RequestAdmit
 		if down, err = in.Down(c.ctx, healthy); err != nil {
 			return nil, err
+		}
+		if request == record.RequestForget {
+			return remaining.ByUrgency(down), nil
 		}
 		if order.noteFirstGuest(down, results) && slices.ContainsFunc(down, hasFailed) {
 			// The cause of the failures may be gone, and these instances may belong to an earlier tier.

@@ -86,7 +86,10 @@ func (c *claim) returnToService() error {
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
 			r.Unreleased = false
-			r.Failed, r.Request, r.Status = len(down), "", record.Join(remaining.Summary(r.Host, down))
+			r.Failed, r.Status = len(down), record.Join(remaining.Summary(r.Host, down))
+			if r.Request == record.RequestAdmit { // the next claim carries out a forget
+				r.Request = ""
+			}
 		})
 	}
 	if err := c.deleteRecord(); err != nil {
@@ -210,7 +213,14 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	if m := c.s.cloud(services).Of(c.stored().Record); m.State == hostname.Unique && m.Service.Marked() {
+	m := c.s.cloud(services).Of(c.stored().Record)
+	if m.State != hostname.Unique {
+		return c.deleteRecord()
+	}
+	if err := c.dismissGuests(m.Service); err != nil {
+		return err
+	}
+	if m.Service.Marked() {
 		if err := c.disown(m.Service); err != nil {
 			return err
 		}
