@@ -83,6 +83,9 @@ type site struct {
 	vetoes map[siteVeto]time.Time
 	// stopped are the instances whose guests are meant to be off.
 	stopped map[string]bool
+	// halted are those that have shut themselves down since. resumes is resume_guests_state_on_host_boot.
+	halted  sync.Map
+	resumes bool
 	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
 	// the supervisors. They may stay stopped: see stays-stopped in docs/reference/known-problems.md.
 	abandoned      sync.Map

@@ -89,6 +89,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		time.Sleep(quietTime)
 		o.operator = s.reasonsForOperator()
 		s.checkNoOperatorIsMissed()
+		s.haltGuests()
 		s.operateUntilRecovered()
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
@@ -122,12 +123,13 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 			novasim.Batch{Host: h.name, FromImage: true}, novasim.Batch{Host: h.name, Name: userStoppedName, VMState: "stopped"},
 			novasim.Batch{Host: h.name, Name: "halts"})
 	}
+	s.addGuestTroubles(&cfg)
 	w.cloud = novasim.New(cfg)
 	for _, i := range w.cloud.State().Instances {
 		if strings.HasPrefix(i.Name, "halts") {
 			_ = w.cloud.ShutDown(i.ID)
 		}
-		s.stopped[i.ID] = strings.HasPrefix(i.Name, "halts") || i.VMState == "stopped"
+		s.stopped[i.ID] = strings.HasPrefix(i.Name, "halts") || i.VMState == "stopped" || i.VMState == "suspended"
 	}
 	// A guest that has just shut itself down may be started: see docs/reference/known-problems.md.
 	time.Sleep(2 * time.Hour)
@@ -140,7 +142,10 @@ func (s *site) violate(format string, args ...any) {
 	s.locked(func() { s.siteViolations = append(s.siteViolations, text) })
 }
 
-func (s *site) isStopped(id string) bool { return s.stopped[id] }
+func (s *site) isStopped(id string) bool {
+	_, halted := s.halted.Load(id)
+	return s.stopped[id] || halted
+}
 
 func (s *site) recordOfHost(host string) record.Record {
 	all, _ := s.records.Query(context.Background())
@@ -177,7 +182,8 @@ func (s *site) startCluster(about string) {
 
 // leave has a host that is in service leave the cluster cleanly, and reports whether it was.
 func (s *site) leave(h *siteHost, then func()) (left bool) {
-	recorded := s.recordOfHost(h.name).Gen > 0
+	r := s.recordOfHost(h.name)
+	recorded := r.Gen > 0 && !r.AwaitsGuests()
 	s.locked(func() {
 		if left = h.link == connected && h.power && h.computeStarted && !recorded && !s.clusterDown; left {
 			h.setLink(offline)
@@ -197,7 +203,14 @@ func (s *site) shutDown(_ string, h *siteHost) {
 }
 
 func (s *site) reboot(about string, h *siteHost) {
-	s.leave(h, func() {
+	if s.rebootOnce(about, h) {
+		s.delayStorage(about, h)
+		s.rebootAgain(about, h)
+	}
+}
+
+func (s *site) rebootOnce(about string, h *siteHost) bool {
+	return s.leave(h, func() {
 		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		s.setPower(h, true, s.firmware(about))
@@ -248,6 +261,9 @@ func (s *site) blackout(about string, _ *siteHost) {
 	}
 	s.pause("dark "+about, time.Minute, 20*time.Minute)
 	s.log("the power returns")
+	var storage sync.WaitGroup
+	defer storage.Wait()
+	storage.Go(func() { s.delayStorage(about, s.computes...) })
 	late := time.Duration(max(0, s.chance("late "+about)-0.4) * float64(5*time.Minute))
 	s.locked(func() {
 		for _, h := range were {
@@ -397,7 +413,10 @@ func (s *site) checkNoOperatorIsMissed() {
 	for _, i := range s.downInstances() {
 		var recent bool
 		s.locked(func() { h := s.compute(i.Host); recent = h.power && time.Since(h.poweredAt) < 50*time.Minute })
-		if recent && !s.noUptime && !s.blind && s.recordOfHost(i.Host).Gen == 0 {
+		r := s.recordOfHost(i.Host)
+		hidden := r.AwaitsGuests() && i.VMState == "stopped" // the record of a fencing names those in error
+		unretried := r.StartsAllGuests() && r.Failed > 0 && s.hasFailedToStart(i)
+		if recent && !s.noUptime && !s.blind && (r.Gen == 0 || unretried || hidden) {
 			s.violate("%.8s is still down on %s, which has booted", i.ID, i.Host)
 		}
 	}
@@ -416,6 +435,7 @@ func (s *site) operateUntilRecovered() {
 		}
 		s.log("an operator reads: %s", headline)
 		s.followStatus(p, response.Hosts)
+		s.resumeSuspended()
 		time.Sleep(2 * time.Minute)
 	}
 	s.violate("%d guests are down at the end, and status says: %s", len(s.downInstances()), headline)
@@ -441,6 +461,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "start"})
 		case h.Gen > 0 && h.Power == "off" && (h.Reason == record.ReasonPowerOn || h.Phase == status.Held):
 			admitted = append(admitted, h.Host)
+		case h.Phase == record.Returning && h.Failed > 0:
+			s.startNamedInstances(p, h.Host)
 		}
 	}
 	if len(admitted) > 0 {

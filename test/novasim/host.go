@@ -22,6 +22,7 @@ type host struct {
 	draining        bool      // it was told to stop, and finishes its rebuilds first
 	boot            int       // rises whenever nova-compute starts
 	cuts            int       // rises whenever the host's power is cut
+	startFault      string    // see HostChange.StartFault
 	resume          bool      // nova-compute starts the guests that its host has lost
 	lastBeat        time.Time // of the previous nova-compute
 	firstBeat       time.Time // when the first one of the present nova-compute is due
@@ -133,6 +134,9 @@ type HostChange struct {
 	// ResumeGuests is resume_guests_state_on_host_boot of the host's nova.conf, read when
 	// nova-compute starts.
 	ResumeGuests *bool `json:"resume_guests,omitempty"`
+	// StartFault fails each hard reboot on the host, and each resumption after a boot, as when its storage is
+	// unreachable. An empty one ends that.
+	StartFault *string `json:"start_fault,omitempty"`
 	// SyncDelay is the host's own Config.SyncDelay.
 	SyncDelay string `json:"sync_delay,omitempty"`
 	// Storage names where the host keeps root and ephemeral disks. Hosts with the same name share them.
@@ -180,6 +184,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.ResumeGuests != nil {
 		h.resume = *change.ResumeGuests
+	}
+	if change.StartFault != nil {
+		h.startFault = *change.StartFault
 	}
 	if change.Burnt != nil {
 		h.burnt = *change.Burnt
@@ -404,7 +411,7 @@ func (c *Cloud) resumeGuests(h *host) {
 		ran := slices.Contains([]string{"active", "rescued", "resized"}, i.vmState)
 		switch {
 		case !ran, !c.isOff(i, h), i.taskState == "deleting":
-		case i.rebootFault != "":
+		case i.rebootFault != "", h.startFault != "":
 			i.err(c, i.taskState, i.fault)
 		default:
 			c.run(i, h)

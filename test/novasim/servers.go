@@ -313,9 +313,10 @@ func (c *Cloud) Reboot(id, request string) error {
 
 // reboot ends a hard reboot.
 func (c *Cloud) reboot(i *instance, h *host) {
-	if i.crashStopped = false; i.rebootFault != "" {
+	i.crashStopped = false
+	if fault := cmp.Or(i.rebootFault, h.startFault); fault != "" {
 		delete(h.guests, i.id)
-		i.err(c, "", i.rebootFault)
+		i.err(c, "", fault)
 		return
 	}
 	if i.vmState = "active"; h.disks[i.id] {
