@@ -51,6 +51,9 @@ type inspection struct {
 	// clearedAt is when the host's guests were last proven to be as they should be. An earlier boot does not matter.
 	clearedAt time.Time
 
+	// inspectedUnder is the start of the cluster's connection to the host at the last inspection; zero if unknown.
+	inspectedUnder time.Time
+
 	// recordID identifies the host's record at the last poll; it is empty if there was none.
 	recordID string
 	// recorded is the outage of the last record of a boot that this session has had; zero if none.
@@ -85,6 +88,12 @@ type outage struct {
 // follows reports whether the machine has certainly booted again since a recorded outage.
 func (o outage) follows(recorded record.Outage) bool {
 	return o.booted && !recorded.IsZero() && o.earliestBoot.After(history.Stamp(recorded.To))
+}
+
+// hasReconnected reports whether the cluster has connected to the host anew since its last inspection. Unlike the order
+// of that time and the last heartbeat, this holds whatever the controllers' clocks show.
+func (g inspection) hasReconnected() bool {
+	return !g.inspectedUnder.IsZero() && !g.inspectedUnder.Equal(g.session.connectedAt)
 }
 
 // wasRecorded reports whether the last boot has had a record.
@@ -246,6 +255,7 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 		if err != nil {
 			return err
 		}
+		g.inspectedUnder = g.session.connectedAt
 		if o.booted && o.to.Before(h.clock.Time(g.clearedAt)) {
 			g.complete, g.next, g.off = true, time.Time{}, nil
 			return nil

@@ -171,7 +171,8 @@ func (h host) unreachable() bool { return h.series.IsUnreachable() }
 // connection to it.
 func (h host) mayHaveRebooted() bool {
 	began := h.cover.Connection.Began
-	return h.left || began.After(h.lastHeartbeat()) || began.IsZero() && h.healthyAt.IsZero()
+	reconnected := h.guests.hasReconnected() || began.After(h.lastHeartbeat())
+	return h.left || reconnected || began.IsZero() && h.healthyAt.IsZero()
 }
 
 // disabledByOperator reports whether an operator has taken the host out of Nova's scheduling.

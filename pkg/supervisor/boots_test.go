@@ -522,3 +522,16 @@ func TestForgetDismissesGuestsThatAreOff(t *testing.T) {
 		})
 	}
 }
+
+// The controller that dates the connection is ten minutes behind, and no supervisor sees the host leave.
+func TestUnseenRebootWhileRabbitMQIsDown(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.supervise()
+		time.Sleep(time.Hour)
+		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
+		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Began = time.Now().Add(-10 * time.Minute) })
+		time.Sleep(3 * time.Minute)
+		s.expectListed("compute-1 unfenced compute_down")
+	})
+}
