@@ -102,7 +102,7 @@ func Classify(f Facts) Account {
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
 		case protected:
-			if !h.maintenance { // it would not be evacuated, and status has an entry that says so
+			if !h.disarmed { // it would not be evacuated, and status has an entry that says so
 				a.Census.Protected++
 				a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
 			}
@@ -146,7 +146,7 @@ func (h host) classify() condition {
 		return c
 	case (c != protected || h.cover.Gap) && h.isUnused():
 		return unused
-	case h.cover.Gap && !h.maintenance && !c.isNamed():
+	case h.cover.Gap && !h.disarmed && !c.isNamed():
 		return noHook
 	case c == protected && h.fencingOff:
 		return sharesCause
@@ -165,7 +165,7 @@ func (h host) isExcused(c condition) bool {
 // judgeEvidence classifies a host whose fencings explain nothing.
 func (h host) judgeEvidence() condition {
 	switch {
-	case h.record != nil && !h.isRecovering() && !h.maintenance && h.afterGrace(h.judgeSilent()).pages():
+	case h.record != nil && !h.isRecovering() && !h.disarmed && h.afterGrace(h.judgeSilent()).pages():
 		return h.judgeSilent()
 	case h.record != nil && !h.guests.dueSince.IsZero() && h.judgeUninspected() == guestsMayBeOff:
 		return guestsMayBeOff
@@ -176,7 +176,7 @@ func (h host) judgeEvidence() condition {
 		return pending // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
-	case h.isInMaintenanceMode() && !h.maintenance && h.mayHaveGuestsDown():
+	case h.isInMaintenanceMode() && !h.disarmed && h.mayHaveGuestsDown():
 		return h.judgeSilent()
 	case h.vetoes.Has(permit.Maintenance) && !h.isHealthy():
 		return inMaintenance

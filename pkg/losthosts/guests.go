@@ -219,7 +219,7 @@ func (h host) needsCount() bool {
 	case h.disabledByOperator():
 		return !h.isHealthy() || h.cover.Gap
 	}
-	return !h.isUp() && !h.maintenance && (!h.machineIsOn() || h.mayHaveRebooted())
+	return !h.isUp() && !h.disarmed && (!h.machineIsOn() || h.mayHaveRebooted())
 }
 
 func (m *Monitor) countInstances(ctx context.Context, h host) error {

@@ -32,8 +32,8 @@ type host struct {
 	now          time.Time
 	// vetoes are the operators' objections that the cluster and Nova show.
 	vetoes permit.Vetoes
-	// maintenance is true during a maintenance window of disarm, in which an operator lets the host's instances wait.
-	maintenance        bool
+	// disarmed is true during a window of disarm, in which an operator lets the host's instances wait.
+	disarmed           bool
 	quorum, fencingOff bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
 	controllerLost            bool
@@ -81,7 +81,7 @@ func (f Facts) nodes() []host {
 		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |
 			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
 			permit.Disabled.If(h.disabledByOperator())
-		h.maintenance = h.vetoes.Has(permit.Disarmed)
+		h.disarmed = h.vetoes.Has(permit.Disarmed)
 		all = append(all, h)
 	}
 	return all
