@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -104,8 +105,9 @@ func (h *State) planForceUp() Step {
 // would start one of them or delete the record.
 func (h *State) planRestart() Step {
 	off := h.resultOf(QueryDownInstances)
+	vetoed := h.StartsAllGuests() && !h.vetoes().Allow(permit.StartGuests)
 	switch {
-	case off.Count == 0, off.OK, h.admitRequested():
+	case off.Count == 0, off.OK && !vetoed, h.admitRequested():
 		return h.returnStep()
 	case off.Blocker.IsZero():
 		return Step{}
