@@ -57,7 +57,7 @@ func (r Record) RebootedAgain(outage Outage, off int, now Stamp) Record {
 		first = r.Outage.From
 	}
 	next := NewlyRebooted(r.Host, r.Node, outage, off, now)
-	next.ID, next.NameConfirmed = newID(first.Add(-time.Nanosecond)), r.NameConfirmed
+	next.ID, next.NameConfirmed, next.Extra = newID(first.Add(-time.Nanosecond)), r.NameConfirmed, r.Extra
 	return next
 }
 

@@ -54,3 +54,12 @@ func TestKeysOfHostsThatDidNotFail(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherBootKeepsTheKeysOfANewerVersion(t *testing.T) {
+	first := NewlyRebooted("compute-1", "", Outage{t0, t0.Add(time.Minute)}, 2, Stamp{At: t0.Add(2 * time.Minute)})
+	first.Extra = "lanes=2"
+	later := t0.Add(time.Hour)
+	if second := first.RebootedAgain(Outage{later, later}, 1, Stamp{At: later}); second.Extra != first.Extra {
+		t.Errorf("got %s", second.Encode())
+	}
+}
