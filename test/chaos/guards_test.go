@@ -138,7 +138,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look before a second send", guards{noUnconfirmed: true}, "double_send", 26},
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 24},
 		{"the look at a host's other names", guards{noNames: true, config: "off,nogate"}, "double_send", 4},
-		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 60},
+		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 240},
 		{"what a fencing is known by", guards{noIDs: true}, "not finished", 816},
 		{"the look at whose a fenced host is", guards{noClusterScope: true}, "does not belong to the cluster, is evacuated", 53},
 		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 18},
