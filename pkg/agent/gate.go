@@ -384,9 +384,6 @@ func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Sto
 	return gateState{}, known, nil
 }
 
-// isFenced reports whether nova-evac has marked the service's host as fenced in Nova.
-func isFenced(service nova.Service) bool { return service.Fenced() }
-
 // pollNova determines the gate's state from Nova. The gate is closed if nova-evac has forced the host down, and
 // instances still have to move or checkStart finds a hazard. joining is true while the cluster may yet become reachable.
 func (g Gate) pollNova(ctx context.Context, joining bool) (gateState, error) {
@@ -397,7 +394,7 @@ func (g Gate) pollNova(ctx context.Context, joining bool) (gateState, error) {
 	m := hostname.NewDirectory(services, "", history.Clock{}).Named(g.Host)
 	service := m.Service
 	switch {
-	case m.State != hostname.Unique && slices.ContainsFunc(services, isFenced):
+	case m.State != hostname.Unique && slices.ContainsFunc(services, nova.Service.Fenced):
 		return gateState{}, suspectedFencing{fmt.Errorf("%w; Nova has fenced hosts, and this may be one of them: "+
 			"set the gate's host parameter to this host's name in Nova", m.Err())}
 	case m.State != hostname.Unique:
@@ -408,7 +405,7 @@ func (g Gate) pollNova(ctx context.Context, joining bool) (gateState, error) {
 	if !service.ForcedDown || service.DisabledReason == nova.DisownedReason { // `forget` overrides the gate
 		return gateState{}, nil
 	}
-	if !isFenced(service) {
+	if !service.Fenced() {
 		return g.checkStart(ctx, service, services)
 	}
 	servers, err := g.Nova.Servers(ctx, service.Host)

@@ -49,7 +49,7 @@ func (g Gate) checkStart(ctx context.Context, service nova.Service, services []n
 			"%s is forced down in Nova, and its queued requests cannot be checked: %w", service.Host, last.err)}
 	case last.hazard.IsZero():
 		return gateState{}, nil
-	case !isFenced(service): // an operator's reason may have left no room for the marker, so no release can show
+	case !service.Fenced(): // an operator's reason may have left no room for the marker, so no release can show
 		return gateState{}, suspectedFencing{fmt.Errorf("%s is forced down in Nova without a marker, and %s",
 			service.Host, describeHazard(last.hazard, service.Host))}
 	}
@@ -80,7 +80,7 @@ func (g Gate) checkLostRecord(ctx context.Context, records []cib.Stored) (gateSt
 	}
 	hosts := hostname.NewDirectory(services, "", history.Clock{})
 	m := hosts.Named(g.Host)
-	if m.State != hostname.Unique || !isFenced(m.Service) || len(hosts.ByHost(records)[m.Service.Host]) > 0 {
+	if m.State != hostname.Unique || !m.Service.Fenced() || len(hosts.ByHost(records)[m.Service.Host]) > 0 {
 		return gateState{}, nil
 	}
 	return g.checkStart(ctx, m.Service, services)

@@ -69,7 +69,7 @@ func (b Reboot) follows(r cib.Stored) bool {
 func (o Commands) Hold(ctx context.Context, host, reason string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		switch {
-		case r.Phase == record.Returning && r.Failed > 0:
+		case r.ReportsGuestsDown():
 			return r, errors.New("it is back in service: there is nothing to hold")
 		case !r.Unfinished():
 			return r.Held(record.HeldByOperator, record.Join(record.PowerHoldMessage(r, reason)), o.Now()), nil

@@ -110,7 +110,7 @@ func (r *results) observe(waiting []pending, all []cib.Stored) (still []pending,
 			progress = progress || now.Phase != p.last.Phase || now.Done != p.last.Done || now.Power != p.last.Power ||
 				now.Unreleased != p.last.Unreleased
 			still = append(still, pending{p.host, p.stored, now})
-		case now.Phase == record.Returning && now.Failed > 0: // the host is in service
+		case now.ReportsGuestsDown():
 			r.notice(p.host, now.Status)
 			r.finish(p.host, nil)
 		case now.Gen != p.stored.Gen:

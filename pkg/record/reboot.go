@@ -64,9 +64,15 @@ func (r Record) RebootedAgain(outage Outage, off int, now Stamp) Record {
 // FollowsEarlierOutage reports whether the record is a result of RebootedAgain.
 func (r Record) FollowsEarlierOutage() bool { return r.IsReboot() && r.FirstFenced().Before(r.Since) }
 
+// ReportsGuestsDown reports whether the host has returned to service, and the record is kept for instances that do not
+// run.
+func (r Record) ReportsGuestsDown() bool { return r.Phase == Returning && r.Failed > 0 }
+
 // AwaitsGuests reports whether the record exists only for instances that are down on a host that is in service, unless
 // Nova says otherwise.
-func (r Record) AwaitsGuests() bool { return r.Phase == Returning && (r.Failed > 0 || r.IsReboot()) }
+func (r Record) AwaitsGuests() bool {
+	return r.ReportsGuestsDown() || r.Phase == Returning && r.IsReboot()
+}
 
 // StartsAllGuests reports whether the host has kept all its instances: nothing was evacuated.
 func (r Record) StartsAllGuests() bool { return r.IsReboot() || r.IsColdStart() }

@@ -46,6 +46,9 @@ type purgeState struct {
 	awaitedUnder string
 }
 
+// isKnownStale reports whether the queue of r's host is stale, as far as that shows without a query of Nova.
+func (p purgeState) isKnownStale(r record.Record) bool { return p.host != "" || r.Done > 0 }
+
 // isFutile reports whether the last purge has failed in a way that waiting does not mend, such as a missing permission.
 func (p purgeState) isFutile() bool {
 	return p.err != nil && !errors.Is(p.err, broker.ErrInUse) && !errors.Is(p.err, broker.ErrUnavailable)
@@ -90,8 +93,7 @@ func (h *purgeHistory) begin(r record.Record, fencedAt, now time.Time) (due bool
 		case p.confirmation == broker.ByAllNodes && !r.Unfinished():
 			interval = idlePollInterval
 		}
-		stale := p.host != "" || r.Done > 0
-		due = stale && !p.running && now.Sub(p.tried) >= interval
+		due = p.isKnownStale(r) && !p.running && now.Sub(p.tried) >= interval
 		p.running = p.running || due
 	})
 	return due

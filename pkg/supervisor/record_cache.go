@@ -216,8 +216,8 @@ func (s *Supervisor) deleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range reappeared {
-		reportsDown := r.Phase == record.Returning && r.Failed > 0
-		if reportsDown || slices.ContainsFunc(servicesOf(s.cloud(services), r.Record), nova.Service.OutOfService) {
+		outOfService := slices.ContainsFunc(servicesOf(s.cloud(services), r.Record), nova.Service.OutOfService)
+		if r.ReportsGuestsDown() || outOfService {
 			s.cache.forgetReturn(r.Record)
 			s.reread()
 			continue

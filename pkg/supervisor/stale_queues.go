@@ -102,7 +102,7 @@ func (e *evacuator) purgeAtEnd(host string) bool {
 
 // isQueueStale reports whether the queue of r's host is stale. If so, keepQueuesEmpty purges it from now on.
 func (s *Supervisor) isQueueStale(ctx context.Context, r record.Record, service nova.Service) (stale bool, err error) {
-	stale = r.Done > 0 || s.purges.of(r).host != ""
+	stale = s.purges.of(r).isKnownStale(r)
 	if !stale {
 		stale, err = s.hasLostInstances(ctx, service.Host)
 	}
