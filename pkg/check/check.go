@@ -51,7 +51,8 @@ type Topic string
 // The topics.
 const (
 	// Login: a failed login with the credentials of a resource or of the command; a catalogue without a Nova
-	// endpoint of this type and region.
+	// endpoint of this type and region; a password or application credential that expires, as a warning from 30 days
+	// before.
 	Login Topic = "login"
 	// Password: a password or application credential of the hook or of nova-evacuate in the CIB, where the group
 	// haclient can read it.
@@ -124,7 +125,7 @@ const (
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
 	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped; instances
-	// whose guest a live migration may have left on another host.
+	// whose guest a live migration may have left on another host, or that have no allocation in placement.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
 	// their disks.
@@ -203,6 +204,7 @@ type Credentials struct {
 	// Resources names the resources that use the account. It is empty for the command's own.
 	Resources string
 	Roles     []string
+	Expiry    nova.Expiry
 	// Err is why the account cannot log in, or cannot list Nova's services.
 	Err error
 	// OtherProjectsErr is the error of fetching a listed instance of another project by its ID. It is nil if that
@@ -226,8 +228,10 @@ type Cloud struct {
 	Microversion string
 	// StopsEvacuated is true if Nova can leave an instance stopped after its evacuation.
 	StopsEvacuated bool
-	Skew           nova.Skew
-	Services       Result[[]nova.Service]
+	// NewerThanFlamingo is true if Nova's microversion shows a release after 2025.2.
+	NewerThanFlamingo bool
+	Skew              nova.Skew
+	Services          Result[[]nova.Service]
 	// MissingServices are the kinds of Nova's own services, such as the scheduler, of which none is up.
 	MissingServices Result[[]string]
 	// MayChangeErr and MigrationsErr are the errors of testing whether the user may change services, and of listing

@@ -21,6 +21,7 @@ func (ck *checker) checkCloud(f Facts) {
 		return
 	}
 	ck.checkAccounts(c)
+	ck.checkExpiry(c.Accounts, f.Now)
 	if !c.Reached {
 		return
 	}

@@ -143,6 +143,7 @@ func (c Collector) authenticate(ctx context.Context, u login) (*nova.Client, Cre
 	}
 	if a.Roles, a.Err = client.Roles(ctx); a.Err == nil {
 		_, a.Err = client.Services(ctx)
+		a.Expiry, _ = client.CredentialsExpiry(ctx) // Keystone may deny it, and nothing else needs that request
 	}
 	return client, a
 }

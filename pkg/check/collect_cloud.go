@@ -80,6 +80,7 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	delete(ids, "") // an instance on a volume has no image
 	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
 	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
+	cloud.NewerThanFlamingo, _ = client.IsNewerThanFlamingo(ctx)
 	cloud.Groups = result(client.Groups(ctx))
 	cloud.RootOnVolume = queryInstances(ctx, cloud.unknownRootDisks(set), client.RootOnVolume)
 	cloud.Shares = queryInstances(ctx, cloud.mayHaveShares(), func(ctx context.Context, i nova.Server) (bool, error) {

@@ -23,13 +23,15 @@ type demand struct {
 	vnics        []string // the vNIC types of its ports, except "normal"
 	hasShares    bool
 	hypervisor   nova.Hypervisor
+	unallocated  bool     // placement has answered, and has no allocation for it on any hypervisor
 	evidence     evidence // from Cinder and placement
 }
 
 // demands returns a lookup of the demand of an instance on a host.
 func (c *Cloud) demands() func(host string, i nova.Server) demand {
 	factsOf, pooled := c.hostFacts(), c.Placement.Value.pooledDisks()
-	unclaimable := c.Placement.Value.unclaimable()
+	unclaimable, allocations := c.unclaimable(), c.Placement.Value.allocations()
+	hasPlacement := !c.NoPlacement && c.Placement.Err == nil
 	hypervisors := map[string]nova.Hypervisor{}
 	for _, h := range c.Placement.Value.Hypervisors {
 		hypervisors[h.Host] = h
@@ -37,6 +39,7 @@ func (c *Cloud) demands() func(host string, i nova.Server) demand {
 	return func(host string, i nova.Server) demand {
 		d := demand{Server: i, vnics: c.VNICs.Value[i.ID], hasShares: c.Shares.Value[i.ID],
 			hypervisor: hypervisors[host]}
+		d.unallocated = hasPlacement && allocations[i.ID] == nil
 		d.evidence = evidence{}
 		maps.Copy(d.evidence, unclaimable[i.ID])
 		c.examineVolumes(d.evidence, host, i)

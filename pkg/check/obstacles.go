@@ -90,7 +90,6 @@ var obstacles = []obstacleKind{
 	{"hypervisor", Fails, "the hypervisor's driver does not support evacuation",
 		"use the hypervisor's own high availability",
 		func(d demand) bool { return !d.hypervisor.SupportsEvacuation() }},
-	// No API shows whether placement has the fix (bug 2104040).
 	{overCapacity, NoHost, "the source is over its capacity. Before 2025.2, placement then rejects every claim of an " +
 		"evacuation, however much capacity other hosts have",
 		"move instances away, or raise the provider's allocation ratio: in nova.conf while the host runs, else with " +
@@ -122,6 +121,8 @@ var obstacles = []obstacleKind{
 			"openstack volume set --state in-use VOLUME", nil},
 	{volumeServiceDown, Delayed, "the cinder-volume service of a volume is down, and no other one can attach it",
 		"start the service; 'openstack volume service list' shows its state", nil},
+	{"no-allocation", Unknown, "placement has no allocation for the instance, so the capacity check ignores its size",
+		"nova-manage placement heal_allocations --instance ID", func(d demand) bool { return d.unallocated }},
 	{volumeMigrating, Unknown, "a volume has two attachments during a migration. If the host fails now, " +
 		"the surplus one must be deleted first", "", nil},
 	{volumeMissing, Unknown, "Cinder does not list a volume that Nova has attached. If it is deleted, " +

@@ -152,6 +152,16 @@ func TestObstacles(t *testing.T) {
 		{"over capacity in a class that it does not use", []quirk{func(c *Cloud, _ *nova.Server) {
 			c.part("a", "disk", specs64{"DISK_GB": 1}, map[string]specs64{"other": {"DISK_GB": 2}})
 		}}, "", Recovered},
+		{"a Nova whose placement accepts that", []quirk{withMemory(func(i *nova.Inventory) { i.Reserved++ }),
+			func(c *Cloud, _ *nova.Server) { c.NewerThanFlamingo = true }}, "", Recovered},
+		{"a one-time-use device", []quirk{withFlavor(specs{"pci_passthrough:alias": "nvme:1"}), func(c *Cloud, _ *nova.Server) {
+			c.part("a", "used", specs64{"NVME": 1}, map[string]specs64{"vm": {"NVME": 1}})
+			c.part("b", "free", specs64{"NVME": 1}, nil)
+			c.traits("used", oneTimeUseTrait)
+			c.inventory("used", "NVME", func(i *nova.Inventory) { i.Reserved = 1 })
+		}}, "pci", Unknown},
+		{"no allocation", []quirk{func(c *Cloud, _ *nova.Server) { clear(c.Placement.Value.Usage["pa"].Allocations) }},
+			"no-allocation", Unknown},
 		{"an allocation above max_unit", []quirk{withMemory(func(i *nova.Inventory) { i.MaxUnit = 4095 })}, "allocation-size", NoHost},
 		{"deleted image", []quirk{deleted}, "image-deleted", Fails},
 		{"deleted image, shared disks", []quirk{deleted, withAggregate(specs{rules.SharedDisks: "true"}, "a", "b")},

@@ -18,13 +18,17 @@ type hostCapacity struct {
 	host, zone string
 	index      int  // its position in inventory.hosts
 	usable     bool // it can accept instances
-	traits     map[string]bool
-	aggregates restrictions
-	instances  int            // the number of its instances
-	members    map[string]int // the number of its instances in each server group, by group ID
+	// traits are those of all its providers, and ownTraits those of the hypervisor's.
+	traits, ownTraits map[string]bool
+	aggregates        restrictions
+	instances         int            // the number of its instances
+	members           map[string]int // the number of its instances in each server group, by group ID
 	// capacity, free and units are keyed by resource class. units bounds a single instance's allocation.
 	capacity, free map[string]int64
 	units          map[string]nova.Inventory
+	// parts also count in the totals above. taken holds the result of takeParts for each added instance, by its ID.
+	parts []part
+	taken map[string][]int
 }
 
 // instance is an instance that needs a destination.
@@ -33,6 +37,7 @@ type instance struct {
 	needs               []need // sorted by class
 	classes             string // the classes of needs, as one key
 	required, forbidden []string
+	parts               []partNeed // those of its needs that single parts of a host must satisfy
 	aggregate           []requiredMetadata
 	project, flavor     string
 	image               map[string]string // its image properties
@@ -110,18 +115,22 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			}
 		}
 	}
+	allocations, isListed := p.allocations(), map[string]bool{}
 	for _, h := range p.Hypervisors {
 		service, known := services[h.Host]
-		if _, hasUsage := p.Usage[h.ID]; !hasUsage || !known || service.Partial || h.Type == nova.Ironic {
+		if !known || service.Partial || h.Type == nova.Ironic {
 			continue
 		}
-		dest, needs := newHostCapacity(h.Host, providers[h.ID], p.Usage)
+		dest := newHostCapacity(h.Host, providers[h.ID], p.Usage)
 		facts := factsOf(h.Host)
 		dest.zone, dest.aggregates, dest.instances = service.Zone, restrictionsOf(facts.Aggregates),
 			len(f.Cloud.Instances[h.Host].Value)
 		// A host in reserve is enabled when it is needed.
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value)
 		dest.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !dest.traits[disabledTrait])
+		if _, inPlacement := p.Usage[h.ID]; !inPlacement {
+			dest.usable = false
+		}
 		inv.hosts = append(inv.hosts, dest)
 		inv.byName[h.Host] = append(inv.byName[h.Host], dest)
 		aggregates := ""
@@ -139,16 +148,18 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			if failedToEvacuate(i, service) && foundNoHost(i) {
 				policy.LeaveError = false // its evacuation has put it in error
 			}
-			if needs[i.ID] == nil || i.Partial || evacuate.SkipReason(i, facts, policy) != evacuate.NoReason {
+			// A host with several hypervisors passes here once for each.
+			if isListed[h.Host+" "+i.ID] || i.Partial || evacuate.SkipReason(i, facts, policy) != evacuate.NoReason {
 				continue
 			}
+			isListed[h.Host+" "+i.ID] = true
 			d := demandOf(h.Host, i)
 			if obstacle := d.obstacle(); obstacle.prevents() {
 				inv.blocked[h.Host] = append(inv.blocked[h.Host], i.ID)
 				inv.unclaimable[i.ID] = obstacle.Outcome == NoHost
 				continue
 			}
-			inst := newInstance(d, needs[i.ID], groups[i.ID], dest.aggregates)
+			inst := newInstance(d, allocations.of(i.ID, h.ID), groups[i.ID], dest)
 			inst.confined, inst.uncertain = confined[i.Project], d.isUncertain()
 			if shared, _ := facts.SharesDiskOf(i); shared {
 				inst.peers, inst.shape = peersOf[aggregates], inst.shape+" of "+h.Host
@@ -163,51 +174,44 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 	return inv, true
 }
 
-// newHostCapacity sums all providers of a host. It also returns the allocations of each consumer, by resource class.
-func newHostCapacity(
-	host string, providers []nova.Provider, usage map[string]nova.ProviderUsage,
-) (*hostCapacity, map[string]map[string]int64) {
+// newHostCapacity sums all providers of a host.
+func newHostCapacity(host string, providers []nova.Provider, usage map[string]nova.ProviderUsage) *hostCapacity {
 	h := &hostCapacity{
-		host: host, traits: map[string]bool{}, members: map[string]int{},
+		host: host, traits: map[string]bool{}, ownTraits: map[string]bool{}, members: map[string]int{},
 		capacity: map[string]int64{}, free: map[string]int64{}, units: map[string]nova.Inventory{},
+		taken: map[string][]int{},
 	}
-	consumed := map[string]map[string]int64{}
 	for _, provider := range providers {
-		providerUsage := usage[provider.ID]
+		providerUsage, isPart := usage[provider.ID], provider.ID != provider.Root
+		if isPart {
+			h.parts = append(h.parts, newPart(providerUsage))
+		}
 		for class, inv := range providerUsage.Inventories {
 			h.capacity[class] += inv.Capacity()
-			h.free[class] += inv.Capacity()
+			// A provider that is over its capacity takes nothing from the others.
+			h.free[class] += max(inv.Capacity()-allocated(providerUsage, class), 0)
 			// The largest provider determines the largest instance.
 			inv.MaxUnit = max(inv.MaxUnit, h.units[class].MaxUnit)
 			h.units[class] = inv
 		}
 		for _, trait := range providerUsage.Traits {
-			h.traits[trait] = true
-		}
-		for consumer, resources := range providerUsage.Allocations {
-			if consumed[consumer] == nil {
-				consumed[consumer] = map[string]int64{}
-			}
-			for class, amount := range resources {
-				h.free[class] -= amount
-				consumed[consumer][class] += amount
-			}
+			h.traits[trait], h.ownTraits[trait] = true, h.ownTraits[trait] || !isPart
 		}
 	}
-	return h, consumed
+	return h
 }
 
-// newInstance returns an instance with its allocations and constraints. home holds the restrictions of its own host.
-func newInstance(d demand, needs map[string]int64, group nova.Group, home restrictions) instance {
+// newInstance returns an instance with its allocations and constraints. home is its own host.
+func newInstance(d demand, needs map[string]int64, group nova.Group, home *hostCapacity) instance {
 	inst := instance{id: d.ID, name: d.name(), project: d.Project, flavor: d.Flavor, image: d.image, group: group,
-		aggregate: metadataRequiredBy(d.ExtraSpecs, home)}
-	for _, class := range slices.Sorted(maps.Keys(needs)) {
-		inst.needs = append(inst.needs, need{class, needs[class]})
-		inst.classes += class + " "
+		aggregate: metadataRequiredBy(d.ExtraSpecs, home.aggregates), needs: sortedNeeds(needs)}
+	for _, n := range inst.needs {
+		inst.classes += n.class + " "
 	}
 	inst.required, inst.forbidden = d.traits()
+	inst.parts = home.partNeeds(inst)
 	inst.shape = fmt.Sprintln(inst.needs, inst.required, inst.forbidden, inst.aggregate, inst.project, inst.flavor,
-		inst.group.ID, inst.image)
+		inst.group.ID, inst.image, inst.parts)
 	return inst
 }
 
@@ -223,7 +227,7 @@ func (h *hostCapacity) shortage(inst instance) string {
 		}
 	}
 	for _, trait := range inst.forbidden {
-		if h.traits[trait] {
+		if h.ownTraits[trait] {
 			return "hosts without the trait " + trait
 		}
 	}
@@ -237,16 +241,20 @@ func (h *hostCapacity) shortage(inst instance) string {
 		return antiAffinityShortage
 	}
 	for _, n := range inst.needs {
-		if n.amount > h.free[n.class] || !h.units[n.class].Accepts(n.amount) {
+		// The amounts on parts may add up to more than one part accepts.
+		if n.amount > h.free[n.class] || !inst.needsPart(n.class) && !h.units[n.class].Accepts(n.amount) {
 			return n.class
 		}
 	}
-	return ""
+	return h.partShortage(inst)
 }
 
 func (h *hostCapacity) add(inst instance) {
 	for _, n := range inst.needs {
 		h.free[n.class] -= n.amount
+	}
+	if len(inst.parts) > 0 {
+		h.taken[inst.id] = h.takeParts(inst.parts)
 	}
 	h.members[inst.group.ID]++
 	h.instances++
@@ -257,6 +265,7 @@ func (h *hostCapacity) release(inst instance) {
 	for _, n := range inst.needs {
 		h.free[n.class] += n.amount
 	}
+	h.returnParts(inst.parts, h.taken[inst.id])
 	h.members[inst.group.ID]--
 	h.instances--
 }
@@ -264,6 +273,10 @@ func (h *hostCapacity) release(inst instance) {
 func (h *hostCapacity) clone() *hostCapacity {
 	c := *h
 	c.free, c.members = maps.Clone(h.free), maps.Clone(h.members)
+	c.parts, c.taken = slices.Clone(h.parts), maps.Clone(h.taken)
+	for n, p := range c.parts {
+		c.parts[n].free = maps.Clone(p.free)
+	}
 	return &c
 }
 

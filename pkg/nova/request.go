@@ -33,6 +33,7 @@ const (
 	network      = "network"
 	blockStorage = "block-storage" // or volumev3, its older name
 	instanceHA   = "instance-ha"   // Masakari
+	keystone     = "identity"      // always at auth_url, whatever the catalogue has
 )
 
 // request is one request to an API.

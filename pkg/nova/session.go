@@ -59,10 +59,10 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	if c.options.UserAgent != "" {
 		provider.UserAgent.Prepend(c.options.UserAgent)
 	}
-	keystone := &gophercloud.ServiceClient{ProviderClient: provider, Endpoint: c.identity, Type: "identity"}
+	identity := &gophercloud.ServiceClient{ProviderClient: provider, Endpoint: c.identity, Type: keystone}
 	auth := a.auth // a copy, because tokens.Create may write to it
 	requested := time.Now()
-	token := tokens.Create(ctx, keystone, &auth)
+	token := tokens.Create(ctx, identity, &auth)
 	var refused gophercloud.ErrUnexpectedResponseCode
 	switch {
 	case errors.As(token.Err, &refused):
@@ -104,6 +104,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		address, _ := endpoint(catalog, service, c.options.EndpointType, c.options.Region)
 		return address
 	}
+	s.endpoints[keystone] = c.identity
 	s.endpoints[placement] = find(placement)
 	s.endpoints[image] = trailingVersion.ReplaceAllString(find(image), "/")
 	s.endpoints[network] = trailingVersion.ReplaceAllString(find(network), "/")

@@ -21,6 +21,8 @@ const (
 	// stoppedVersion is the first with which Nova leaves evacuated instances stopped. It came with Nova 27.0
 	// (2023.1).
 	stoppedVersion microversion = 95
+	// flamingoVersion is the highest of Nova 2025.2, and also of 2025.1.
+	flamingoVersion microversion = 100
 )
 
 func parseMicroversion(text string) (microversion, error) {
@@ -39,6 +41,7 @@ type api struct {
 	endpoint string       // in the catalogue
 	root     string       // the address before the path of each request; ends with a slash
 	version  microversion // for all requests that do not name their own
+	highest  microversion // the highest that Nova offers
 	stops    bool         // Nova can leave evacuated instances stopped
 	shares   bool         // Nova can attach Manila shares
 }
@@ -56,6 +59,13 @@ func (c *Client) negotiate(ctx context.Context, s *session) (*api, error) {
 		}
 		return a, err
 	})
+}
+
+// IsNewerThanFlamingo reports whether Nova is of a release after 2025.2. It sends a request only if the version has
+// not been negotiated yet.
+func (c *Client) IsNewerThanFlamingo(ctx context.Context) (bool, error) {
+	_, a, err := c.ready(ctx, "ask for Nova's version")
+	return err == nil && a.highest > flamingoVersion, err
 }
 
 // versionPart matches the version in a compute endpoint. A catalogue may list http://HOST:8774/v2.1, the same
@@ -108,7 +118,7 @@ func (c *Client) discover(ctx context.Context, s *session) (*api, error) {
 			highest, minVersion))
 	}
 	a.version, a.stops = min(highest, c.allowed, maxVersion), min(highest, c.allowed) >= stoppedVersion
-	a.shares = min(highest, c.allowed) >= sharesVersion
+	a.shares, a.highest = min(highest, c.allowed) >= sharesVersion, highest
 	c.log.WithField("microversion", a.version.String()).Debug("nova: version negotiated")
 	return a, nil
 }
