@@ -40,9 +40,9 @@ func (c *Client) Uptime(ctx context.Context, host string) (time.Duration, error)
 	return uptime, nil
 }
 
-// uptimeFormat matches the output of procps' and BusyBox's uptime, which libvirt's driver passes on. Its groups are the
-// days, and then either the hours and minutes, or the minutes alone.
-var uptimeFormat = regexp.MustCompile(`\bup +(?:(\d{1,5}) days?, +)?(?:(\d\d?):(\d\d)|(\d\d?) min),`)
+// uptimeFormat matches the output of uptime(1) from procps, BusyBox and GNU coreutils, which libvirt's driver passes on.
+// Its groups are the days, and then either the hours and minutes, or the minutes alone.
+var uptimeFormat = regexp.MustCompile(`\bup +(?:(\d{1,5}) days?,? +)?(?:(\d\d?):(\d\d)|(\d\d?) min),`)
 
 func parseUptime(text string) (uptime time.Duration, ok bool) {
 	groups := uptimeFormat.FindStringSubmatch(text)
