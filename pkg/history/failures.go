@@ -57,6 +57,9 @@ var permanentFaults = [][]string{
 
 // IsPermanent reports whether the fault of a rebuild is known to recur on every host until somebody intervenes.
 func IsPermanent(fault string) bool {
+	if strings.Contains(fault, "Volume attachment ") && strings.Contains(fault, "could not be found") {
+		return false // VolumeAttachmentNotFound reads like VolumeNotFound, but the volume exists
+	}
 	return slices.ContainsFunc(permanentFaults, func(parts []string) bool {
 		rest, found := fault, true
 		for _, part := range parts {

@@ -10,7 +10,8 @@ func TestOnlyKnownFaultsArePermanent(t *testing.T) {
 		"Invalid input received: Invalid volume: duplicate connectors detected on volume 3d1e (HTTP 400)":                   true,
 		"Port update failed for port 9a2b: Unable to correlate PCI slot 0000:81:00.2":                                       true,
 
-		"":                    false,
+		"": false,
+		"Volume attachment 77c1 could not be found.": false,
 		"ClientException":     false,
 		"InternalServerError": false,
 		"Binding failed for port 9a2b, please check neutron logs for more information.": false,
