@@ -61,6 +61,7 @@ func TestPackages(t *testing.T) {
 	dir := built(t)
 	t.Run("each file has the place, the mode and the owner that it should have", func(t *testing.T) { contents(t, dir) })
 	t.Run("unpacked from RPMs, each name is its role", func(t *testing.T) { unpacked(t, dir) })
+	t.Run("the RPMs' payloads have relative paths", func(t *testing.T) { relativePayloads(t, dir) })
 	t.Run("SHA256SUMS lists each package with its checksum", func(t *testing.T) { checksums(t, dir) })
 	t.Run("no link in an installed page is dead", func(t *testing.T) { links(t, dir) })
 	t.Run("the pages render without a warning", func(t *testing.T) { pages(t, dir) })
@@ -179,6 +180,33 @@ func again(t *testing.T, dir string) {
 	run(t, copied, []string{"TZ=Asia/Tokyo", "LC_ALL=C"}, append([]string{"sh", "-c", `umask 077; exec make packages "$@"`, "sh"}, variables...)...)
 	if first, second := sums(t, dir), sums(t, filepath.Join(copied, "dist")); len(first) != 9 || !cmp.Equal(first, second) {
 		t.Errorf("not the same nine files:\n%s", cmp.Diff(first, second))
+	}
+}
+
+// relativePayloads reads the paths in the RPMs' cpio archives, and unpacks nothing. With an absolute path,
+// `rpm2cpio FILE | cpio -id` would write to / instead of the current directory.
+func relativePayloads(t *testing.T, dir string) {
+	const headerSize, fileSizeAt, nameSizeAt = 110, 54, 94 // cpio(5), "New ASCII Format"
+	padded := func(n int) int { return (n + 3) &^ 3 }
+	for _, rpm := range only(t, dir, ".rpm") {
+		archive := run(t, "", nil, "rpm2cpio", rpm)
+		field := func(at int) (n int) {
+			if _, err := fmt.Sscanf(archive[at:at+8], "%x", &n); err != nil {
+				t.Fatal(err)
+			}
+			return n
+		}
+		for {
+			nameEnd := headerSize + field(nameSizeAt)
+			name := archive[headerSize : nameEnd-1]
+			if name == "TRAILER!!!" {
+				break
+			}
+			if !strings.HasPrefix(name, "./") {
+				t.Errorf("%s has the path %s", filepath.Base(rpm), name)
+			}
+			archive = archive[padded(nameEnd)+padded(field(fileSizeAt)):]
+		}
 	}
 }
 
@@ -436,7 +464,7 @@ func contents(t *testing.T, dir string) {
 			{"Name        : nova-evac\n", "nova-evac-common = ", "\npacemaker\n", "\npacemaker-cli\n", "config: /etc/logrotate.d/nova-evac\n",
 				"preuninstall scriptlet"},
 			{"Name        : nova-evac-compute\n", "nova-evac-common = "},
-			{"Name        : nova-evac-compat\n", "nova-evac = "},
+			{"Name        : nova-evac-compat\n", "nova-evac = ", "preuninstall scriptlet", "\npackage=nova-evac-compat\n"},
 		}},
 	} {
 		for n, mine := range [][]string{common, controller, compute, compat} {

@@ -14,6 +14,8 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 	for _, tt := range []struct {
 		name, action, node, pkg string
 		pacemakerDown, refused  bool
+		// compat is true if nova-evac-compat is installed, and olderRuns if the supervisors run as NovaEvacuate.
+		compat, olderRuns bool
 	}{
 		{name: "dpkg removes it", action: "remove", node: "ctl2", pkg: "nova-evac", refused: true},
 		{name: "rpm erases it", action: "0", node: "ctl2", refused: true},
@@ -21,11 +23,23 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 		{name: "rpm upgrades it", action: "1", node: "ctl2"},
 		{name: "on a compute host", action: "remove", node: "compute-1", pkg: "nova-evac-common"},
 		{name: "the older names are not in use", action: "remove", node: "ctl2", pkg: "nova-evac-compat"},
+		{name: "the older names are in use", action: "remove", node: "ctl2", pkg: "nova-evac-compat",
+			compat: true, olderRuns: true, refused: true},
+		{name: "rpm goes on after nova-evac-compat has refused", action: "0", node: "ctl2",
+			compat: true, olderRuns: true, refused: true},
+		{name: "the older agents themselves run", action: "0", node: "ctl2", olderRuns: true},
 		{name: "Pacemaker is stopped", action: "remove", node: "ctl2", pkg: "nova-evac", pacemakerDown: true},
 	} {
 		for _, version := range []string{"2.1.5", "3.0.0"} {
 			t.Run(tt.name+"/"+version, func(t *testing.T) {
 				tools := map[string]string{"crm_node": "echo " + tt.node, "crm_mon": "cat ../recorded/" + version + "/healthy.xml"}
+				tools["readlink"] = "exit 1"
+				if tt.compat {
+					tools["readlink"] = "echo nova-evac"
+				}
+				if tt.olderRuns {
+					tools["crm_mon"] += " | sed 's/:nova-evacuate/:NovaEvacuate/; s/:fence_nova_evac/:fence_compute/'"
+				}
 				if tt.pacemakerDown {
 					tools["crm_mon"] = "exit 102"
 				}

@@ -27,13 +27,15 @@ for page in $source/docs/*.md $source/docs/reference/*.md; do
 done
 sed -E "s#\]\(([^):\#][^):]*)\)#]($home/\1)#g" $source/README.md >"$PAGES/README.md"
 gzip -9 -n "$PAGES"/*.[1-9] "$PAGES/changelog"
+sed 's/^package=.*/package=nova-evac-compat/' refuse-removal.sh >"$PAGES/refuse-compat-removal.sh"
 
 # nfpm is of the module here, so that nova-evac's own stays small.
 nfpm=$PAGES/nfpm
 GOOS='' GOARCH='' GOFLAGS='' CGO_ENABLED=0 go build -o "$nfpm" github.com/goreleaser/nfpm/v2/cmd/nfpm
 for package in common controller compute compat; do
     for format in deb rpm; do
-        "$nfpm" package --config $package.yaml --packager $format --target "$dist/"
+        # nfpm expands no variable in the path of a script.
+        sed "s#\${PAGES}#$PAGES#g" $package.yaml | "$nfpm" package --config - --packager $format --target "$dist/"
     done
 done
 

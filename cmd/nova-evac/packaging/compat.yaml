@@ -23,6 +23,6 @@ contents:
 overrides:
   # Debian's fence-agents has some of these files, and a hundred agents that are needed.
   deb: {depends: ["nova-evac (= ${PACKAGE_VERSION}-1)"], scripts: {preinstall: divert.sh, preremove: refuse-removal.sh, postremove: undivert.sh}}
-  rpm: {depends: ["nova-evac = ${PACKAGE_VERSION}-1"], conflicts: [fence-agents-compute]}
+  rpm: {depends: ["nova-evac = ${PACKAGE_VERSION}-1"], conflicts: [fence-agents-compute], scripts: {preremove: "${PAGES}/refuse-compat-removal.sh"}}
 rpm: {buildhost: localhost, summary: "Evacuate the instances of fenced OpenStack compute hosts: drop-in names"}
 deb: {compression: xz}

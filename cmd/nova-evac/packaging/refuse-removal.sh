@@ -5,7 +5,12 @@
 set -e
 case $1 in remove|0) ;; *) exit 0;; esac
 agents='nova-evacuate|fence_nova_evac|fence_nova_patience'
-[ "${DPKG_MAINTSCRIPT_PACKAGE:-}" != nova-evac-compat ] || agents='NovaEvacuate|fence_compute|fence_evacuate'
+older='NovaEvacuate|fence_compute|fence_evacuate'
+# rpm does not tell a script its package, so build.sh writes the name into the copy for nova-evac-compat.
+package=${DPKG_MAINTSCRIPT_PACKAGE:-}
+if [ "$package" = nova-evac-compat ]; then agents=$older
+elif [ "$(readlink /usr/sbin/fence_compute)" = nova-evac ]; then agents="$agents|$older"
+fi
 
 # Both fail unless Pacemaker is installed and running.
 state=$(timeout 30 crm_mon --output-as=xml 2>/dev/null) || exit 0
