@@ -346,6 +346,7 @@ var (
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_patience -> nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.timer",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/automatic-actions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/check.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/configuring.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/deployments.md",
