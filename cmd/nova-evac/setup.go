@@ -40,7 +40,8 @@ func setupCommand() *cli.Command {
 				Usage: "output format for `TOOL`: crmsh, pcs or patch (default: crmsh or pcs if installed, " +
 					"otherwise patch)",
 			},
-			&cli.BoolFlag{Name: "diff", Usage: "print only what is missing", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "diff", Usage: "print only what is missing, or what --undo would change",
+				DisableDefaultText: true},
 			&cli.BoolFlag{Name: "apply", Usage: "verify and show the changes, " +
 				"then apply them after confirmation", DisableDefaultText: true},
 			&cli.StringFlag{Name: "undo", Usage: "roll back an earlier --apply, using the undo `FILE` that it saved"},
@@ -63,73 +64,104 @@ func setupCommand() *cli.Command {
 				Usage: "map a cluster node to its Nova host name, as `NODE=HOST`; " +
 					"use NODE= for a node that is not a compute host",
 			},
-			yesFlag),
-		Action: func(c *cli.Context) error {
-			if err := checkSetupFlags(c); err != nil {
-				return err
-			}
-			applier, err := setup.NewApplier()
-			if err != nil {
-				return err
-			}
-			defer applier.Close()
-			s := clusterSetup{c, c.Context, applier}
-			applier.BatchSize = c.Int("batch-size")
-			applier.Progress = func(text string) { fmt.Fprintln(c.App.Writer, text) }
-			applier.Writing = c.Bool("apply") || c.IsSet("undo")
-			if applier.Writing {
-				applier.Note = func(text string) { s.note("%s", text) }
-			}
-			if c.IsSet("undo") {
-				return s.undo(c.String("undo"))
-			}
-			text, err := cluster.ReadCIB(c.Context)
-			if err != nil {
-				return err
-			}
-			in, err := s.input(text)
-			if err != nil {
-				return err
-			}
-			plan := setup.New(in)
-			prepared, err := applier.Prepare(c.Context, text, in, &plan)
-			for _, text := range plan.Notes {
-				s.note("%s", text)
-			}
-			for _, p := range plan.Problems {
-				fmt.Fprintf(c.App.ErrWriter, "nova-evac: action required: %s\n", p.Text)
-			}
-			if err != nil {
-				return err
-			}
-			if plan.Blocked() {
-				return refused("nothing was changed: fix the problems above first")
-			}
-			switch missing := plan.Missing(); {
-			case len(missing) == 0 && (c.Bool("apply") || c.Bool("diff")):
-				if len(plan.Problems) == 0 {
-					fmt.Fprintln(c.App.Writer, "nothing to do")
-				}
-			case c.Bool("apply"):
-				err = s.apply(prepared, in, plan)
-			case c.Bool("diff"):
-				err = s.print(text, missing)
-				if err == nil && len(plan.Problems) == 0 {
-					return &exitError{code: exitNotYet}
-				}
-			default:
-				err = s.print(text, plan.Steps)
-			}
-			if err == nil && len(plan.Problems) > 0 {
-				err = refused("fix the problems above, then run setup again")
-			}
-			return err
-		},
+			setFlag(), setupFormats.flag(""), yesFlag),
+		Action: runSetup,
 	}
 }
 
+// runSetup runs the setup command. With --output json, it prints the result even if the command fails: a failure may
+// follow a change.
+func runSetup(c *cli.Context) error {
+	format, err := setupFormats.selected(c)
+	if err != nil {
+		return err
+	}
+	writes := (c.Bool("apply") || c.IsSet("undo")) && !c.Bool("diff")
+	s := &clusterSetup{Context: c, ctx: c.Context, out: c.App.Writer, result: newSetupResult(!writes)}
+	if format != "json" {
+		return s.run()
+	}
+	s.isJSON, s.out = true, c.App.ErrWriter
+	if err = s.run(); err != nil {
+		s.result.Error = err.Error()
+	}
+	return cmp.Or(printout{value: s.result}.print(c, format), err)
+}
+
+func (s *clusterSetup) run() error {
+	assigned, err := assignments(s.Context) // first: another error could quote a secret that is meant for --set
+	if err != nil {
+		return err
+	}
+	if err := checkSetupFlags(s.Context, s.isJSON, !s.result.DryRun); err != nil {
+		return err
+	}
+	if s.applier, err = setup.NewApplier(); err != nil {
+		return err
+	}
+	defer s.applier.Close()
+	s.applier.BatchSize = s.Int("batch-size")
+	s.applier.Progress = func(text string) { fmt.Fprintln(s.out, text) }
+	s.applier.Writing = !s.result.DryRun
+	if s.applier.Writing {
+		s.applier.Note = func(text string) { s.note("%s", text) }
+	}
+	if s.IsSet("undo") {
+		return s.undo(s.String("undo"))
+	}
+	return s.configure(assigned)
+}
+
+// configure plans the cluster's configuration, and prints or applies it.
+func (s *clusterSetup) configure(assigned config.Assignments) error {
+	text, err := cluster.ReadCIB(s.ctx)
+	if err != nil {
+		return err
+	}
+	in, err := s.input(text, assigned)
+	if err != nil {
+		return err
+	}
+	plan := setup.New(in)
+	prepared, err := s.applier.Prepare(s.ctx, text, in, &plan)
+	s.result.addPlan(plan)
+	for _, text := range plan.Notes {
+		s.note("%s", text)
+	}
+	for _, p := range plan.Problems {
+		fmt.Fprintf(s.App.ErrWriter, "nova-evac: action required: %s\n", p.Text)
+	}
+	if err != nil {
+		return err
+	}
+	if plan.Blocked() {
+		return refused("nothing was changed: fix the problems above first")
+	}
+	missing := plan.Missing()
+	s.result.Changed = s.result.DryRun && len(missing) > 0
+	switch {
+	case len(missing) == 0 && (s.Bool("apply") || s.Bool("diff")):
+		if len(plan.Problems) == 0 {
+			fmt.Fprintln(s.out, "nothing to do")
+		}
+	case s.Bool("apply"):
+		err = s.apply(prepared, in, plan)
+	case s.Bool("diff"):
+		err = s.print(text, missing)
+		if err == nil && len(plan.Problems) == 0 {
+			return &exitError{code: exitNotYet}
+		}
+	default:
+		err = s.print(text, plan.Steps)
+	}
+	if err == nil && len(plan.Problems) > 0 {
+		err = refused("fix the problems above, then run setup again")
+	}
+	return err
+}
+
 // checkSetupFlags rejects options that cannot be combined.
-func checkSetupFlags(c *cli.Context) error {
+func checkSetupFlags(c *cli.Context, isJSON, writes bool) error {
 	tool := c.String("for")
 	switch {
 	case c.Args().Present():
@@ -139,8 +171,12 @@ func checkSetupFlags(c *cli.Context) error {
 		return misuse("setup: --for %s: must be crmsh, pcs or patch", tool)
 	case c.Bool("apply") && (c.IsSet("for") || c.Bool("diff")):
 		return misuse("setup: --apply cannot be combined with --for or --diff")
-	case c.IsSet("undo") && (c.Bool("apply") || c.Bool("diff") || c.IsSet("for")):
-		return misuse("setup: --undo cannot be combined with --apply, --diff or --for")
+	case c.IsSet("undo") && (c.Bool("apply") || c.IsSet("for") || c.IsSet("set")):
+		return misuse("setup: --undo cannot be combined with --apply, --for or --set")
+	case isJSON && c.IsSet("for"):
+		return misuse("setup: --output json cannot be combined with --for")
+	case isJSON && writes && !c.Bool("yes"):
+		return misuse("setup: --output json cannot ask for confirmation: add --yes")
 	case c.IsSet("save") && !c.Bool("apply"):
 		return misuse("setup: --save requires --apply")
 	case c.IsSet("batch-size") && !c.Bool("apply") && !c.IsSet("undo"):
@@ -156,11 +192,15 @@ type clusterSetup struct {
 	*cli.Context
 	ctx     context.Context
 	applier *setup.Applier
+	// out receives the text for the operator. If isJSON, that is standard error.
+	out    io.Writer
+	isJSON bool
+	result setupResult
 }
 
 // input gathers the facts for a plan.
-func (s clusterSetup) input(text []byte) (setup.Input, error) {
-	in := setup.Input{Patience: s.Bool("patience")}
+func (s *clusterSetup) input(text []byte, assigned config.Assignments) (setup.Input, error) {
+	in := setup.Input{Patience: s.Bool("patience"), Assigned: assigned}
 	var err error
 	if in.Cluster, err = cluster.ParseWithAgents(s.ctx, text); err != nil {
 		return in, err
@@ -168,7 +208,18 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 	if in.HostMap, err = parseHostMap(s.StringSlice("host-map")); err != nil {
 		return in, err
 	}
-	cfg, err := load(s.Context)
+	src := sources(s.Context)
+	current := src.Resource // its credentials may be what the assignments mend
+	src.Resource = func() config.Resource { return current().With(assigned) }
+	var named []config.NamedValue
+	named, in.ParametersErr = config.ForAgents(src)
+	for _, p := range named {
+		in.Parameters = append(in.Parameters, setup.Pair(p))
+	}
+	if err := s.validateAssignments(in, src.Resource()); err != nil {
+		return in, err
+	}
+	cfg, err := loadFrom(src, s.App.ErrWriter)
 	if err != nil {
 		return in, err
 	}
@@ -194,16 +245,11 @@ func (s clusterSetup) input(text []byte) (setup.Input, error) {
 		files = setup.FindTransportFiles()
 	}
 	in.Brokers = check.InspectQueues(s.ctx, files, in.Services).Brokers
-	var named []config.NamedValue
-	named, in.ParametersErr = config.ForAgents(sources(s.Context))
 	if in.ParametersErr == nil && cfg.Cloud != "" {
 		if _, _, err := config.Load(config.Sources{Given: map[string]string{"cloud": cfg.Cloud}}); err != nil {
 			in.ParametersErr = fmt.Errorf("the agents read credentials only from /etc/openstack: "+
 				"copy clouds.yaml there on every controller: %w", err)
 		}
-	}
-	for _, p := range named {
-		in.Parameters = append(in.Parameters, setup.Pair(p))
 	}
 	return in, nil
 }
@@ -220,11 +266,16 @@ func parseHostMap(values []string) (map[string]string, error) {
 	return hosts, nil
 }
 
-func (s clusterSetup) note(format string, args ...any) {
-	fmt.Fprintf(s.App.ErrWriter, "nova-evac: note: "+format+"\n", args...)
+func (s *clusterSetup) note(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.result.Notes = append(s.result.Notes, text)
+	fmt.Fprintln(s.App.ErrWriter, "nova-evac: note: "+text)
 }
 
-func (s clusterSetup) print(text []byte, steps []setup.Step) error {
+func (s *clusterSetup) print(text []byte, steps []setup.Step) error {
+	if s.isJSON {
+		return nil
+	}
 	tool := cmp.Or(s.String("for"), installedTool())
 	if tool != forPatch {
 		_, err := io.WriteString(s.App.Writer, setup.Script(setup.Tool(tool), steps))
@@ -253,35 +304,36 @@ func installedTool() string {
 }
 
 // apply shows the missing steps, asks for confirmation, and writes them.
-func (s clusterSetup) apply(prepared setup.Prepared, in setup.Input, plan setup.Proposal) error {
+func (s *clusterSetup) apply(prepared setup.Prepared, in setup.Input, plan setup.Proposal) error {
 	if err := prepared.Verify(s.ctx, in, plan); err != nil {
 		return err
 	}
-	fmt.Fprint(s.App.Writer, setup.Changes(plan.Missing()))
+	fmt.Fprint(s.out, setup.Changes(plan.Missing()))
 	done := "done"
 	if !plan.Tested {
-		fmt.Fprintln(s.App.Writer, "These changes are UNTESTED: Pacemaker could not simulate a host failure with them.")
+		fmt.Fprintln(s.out, "These changes are UNTESTED: Pacemaker could not simulate a host failure with them.")
 		done = "done, but untested"
 	}
 	if err := confirm(s.Context); err != nil {
 		return err
 	}
 	file, err := s.applier.Apply(s.ctx, prepared, s.String("save"))
+	s.result.Changed, s.result.UndoFile = file != "", file
 	if err != nil {
 		return err
 	}
 	if setup.IsLive() {
-		fmt.Fprintln(s.App.Writer, "changes written; waiting for the resources to start")
+		fmt.Fprintln(s.out, "changes written; waiting for the resources to start")
 		if err = plan.WaitUntilStarted(s.ctx); err != nil {
 			done = "changes written, but the resources are not confirmed to be running"
 		}
 	}
-	fmt.Fprintf(s.App.Writer, "%s; to roll back, run 'nova-evac setup --undo %s'\n", done, file)
+	fmt.Fprintf(s.out, "%s; to roll back, run 'nova-evac setup --undo %s'\n", done, file)
 	return err
 }
 
 // undo shows what an undo file reverts, asks for confirmation, and writes it.
-func (s clusterSetup) undo(file string) error {
+func (s *clusterSetup) undo(file string) error {
 	patch, err := s.applier.PrepareUndo(s.ctx, file)
 	if fileErr, ok := errors.AsType[*setup.UndoFileError](err); ok {
 		return misuse("setup: --undo %w", fileErr)
@@ -290,18 +342,25 @@ func (s clusterSetup) undo(file string) error {
 		return err
 	}
 	if patch.Empty() {
-		fmt.Fprintln(s.App.Writer, "nothing to undo")
+		fmt.Fprintln(s.out, "nothing to undo")
 		return nil
 	}
 	for _, line := range patch.Summary() {
-		fmt.Fprintln(s.App.Writer, line)
+		fmt.Fprintln(s.out, line)
+		s.result.Changes = append(s.result.Changes, setupChange{Change: line})
+	}
+	if s.result.DryRun {
+		s.result.Changed = true
+		return &exitError{code: exitNotYet}
 	}
 	if err := confirm(s.Context); err != nil {
 		return err
 	}
-	if err := s.applier.Revert(s.ctx, patch); err != nil {
+	err = s.applier.Revert(s.ctx, patch)
+	s.result.Changed = setup.MayHaveWritten(err)
+	if err != nil {
 		return err
 	}
-	fmt.Fprintln(s.App.Writer, "undone")
+	fmt.Fprintln(s.out, "undone")
 	return nil
 }

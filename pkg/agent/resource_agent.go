@@ -209,6 +209,12 @@ func (a *ResourceAgent) sources() config.Sources {
 	return config.Sources{Given: given, CloudsDirs: a.CloudsDirs}
 }
 
+// Validate does what the action validate-all does. It writes its warnings to Stderr.
+func (a *ResourceAgent) Validate() error {
+	_, err := a.validate()
+	return err
+}
+
 // validate loads the configuration, and rejects one that cannot work.
 func (a *ResourceAgent) validate() (config.Config, error) {
 	sources := a.sources()

@@ -25,7 +25,7 @@ func ForAgents(sources Sources) ([]NamedValue, error) {
 		value := values[p.Name]
 		switch {
 		case value == "":
-		case p.Group == Login || p.Name == "domain":
+		case p.isSharedWithHook():
 			if p.Kind == File && !filepath.IsAbs(value) {
 				return nil, fmt.Errorf("%s %s: expected an absolute path, "+
 					"since the agents run in another directory", p.Name, value)

@@ -53,7 +53,7 @@ func (a *Applier) tempFile(name, text string) (string, error) {
 }
 
 // Apply saves the reverse of a patch in undoFile, then writes the patch to the cluster. An empty undoFile means a new
-// file in UndoDir. Apply returns the path of that file.
+// file in UndoDir. Apply returns the path of that file if the cluster has changed, or may have: also with an error.
 func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (string, error) {
 	if undoFile == "" {
 		if err := os.MkdirAll(UndoDir, 0o700); err != nil {
@@ -73,15 +73,21 @@ func (a *Applier) Apply(ctx context.Context, p Prepared, undoFile string) (strin
 	_, isPartial := errors.AsType[*partialError](err)
 	switch {
 	case isPartial:
-		return "", fmt.Errorf("%w; to roll back what was written, run 'nova-evac setup --undo %s'", err, undoFile)
-	case errors.Is(err, cib.ErrConflict):
+		return undoFile, fmt.Errorf("%w; to roll back what was written, run 'nova-evac setup --undo %s'", err, undoFile)
+	case !MayHaveWritten(err):
 		_ = os.Remove(undoFile) // there is nothing to undo
 		return "", err
 	case err != nil:
-		return "", fmt.Errorf("%w; if the changes were written anyway, "+
+		return undoFile, fmt.Errorf("%w; if the changes were written anyway, "+
 			"roll them back with 'nova-evac setup --undo %s'", err, undoFile)
 	}
 	return undoFile, nil
+}
+
+// MayHaveWritten reports whether a Write or Revert with this result may have changed the cluster.
+func MayHaveWritten(err error) bool {
+	_, isPartial := errors.AsType[*partialError](err)
+	return isPartial || !errors.Is(err, cib.ErrConflict)
 }
 
 func (a *Applier) progress(format string, args ...any) {

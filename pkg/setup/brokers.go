@@ -63,8 +63,11 @@ func addListeners(set map[string]bool, r broker.Report) (n int) {
 }
 
 // NeedsTransportFiles reports whether setup should search for such files, because no supervisor has the parameter, even
-// with an empty value.
+// with an empty value, and the operator assigns none.
 func (in Input) NeedsTransportFiles() bool {
+	if _, assigned := in.Assigned[TransportParameter]; assigned {
+		return false
+	}
 	for _, p := range in.Cluster.OfType(agentType) {
 		if _, set := p.Parameters[TransportParameter]; set {
 			return false

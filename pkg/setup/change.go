@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // Change is one change to the cluster's configuration. Each kind of change is a type in this file, whose methods are
@@ -74,7 +75,7 @@ func (c SetAttribute) Summary() string {
 	if c.Value == "" {
 		return c.Resource + " without " + c.Name
 	}
-	return fmt.Sprintf("%s with %s=%s", c.Resource, c.Name, c.Value)
+	return fmt.Sprintf("%s with %s=%s", c.Resource, c.Name, config.Redact(c.Name, c.Value))
 }
 
 func (c SetAttribute) crmsh() (string, bool) {
@@ -260,15 +261,14 @@ func (c AddPrimitive) Agent() string {
 	return cibconfig.Primitive{Class: c.Class, Provider: c.Provider, Type: c.Type}.Agent()
 }
 
-// Summary returns, for example, "fence-nova (stonith:fence_nova_evac) with", followed by the parameters. None of them
-// is a secret.
+// Summary returns, for example, "fence-nova (stonith:fence_nova_evac) with", followed by the parameters.
 func (c AddPrimitive) Summary() string {
 	text := fmt.Sprintf("%s (%s)", c.ID, c.Agent())
 	for n, p := range c.Parameters {
 		if n == 0 {
 			text += " with"
 		}
-		text += " " + p.String()
+		text += " " + p.Name + "=" + config.Redact(p.Name, p.Value)
 	}
 	return text
 }

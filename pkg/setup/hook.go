@@ -42,6 +42,7 @@ func (b *builder) planHook() {
 		b.setParameter(p, cibconfig.ActionLimit, cmp.Or(p.Parameters[cibconfig.ActionLimit], cibconfig.NoActionLimit),
 			"record hosts that fail together concurrently; by default Pacemaker runs the hook for one host at a time")
 		b.overrideDefaults(p, nil)
+		b.planAssignments(p, hookType)
 		b.optIn(p.ID+"-opt-in", p.ID)
 		for _, node := range slices.DeleteFunc(b.hookTargets(p), b.removed.Has) {
 			if levels, _ := b.levelsOf(node); len(levels) == 0 && !slices.Contains(b.protected, node) {
@@ -77,7 +78,7 @@ func (b *builder) newHook(id string) {
 	b.addStep(Step{
 		Change: AddPrimitive{
 			ID: id, Class: "stonith", Type: hookType,
-			Parameters: slices.Concat(b.Parameters, []Pair{
+			Parameters: slices.Concat(b.newParameters(hookType), []Pair{
 				{"pcmk_host_check", "static-list"}, {"pcmk_host_map", strings.Join(plugs, ";")},
 				{cibconfig.ActionLimit, cibconfig.NoActionLimit},
 			}),

@@ -59,9 +59,14 @@ func (b *builder) planOptions() {
 // hasGate reports whether the cloud appears to have the gate, because nova-evacuate has refence=no. Hosts may then be
 // on before their instances have moved.
 func (b *builder) hasGate() bool {
-	return slices.ContainsFunc(b.cfg.OfType(agentType), func(p cibconfig.Primitive) bool {
-		return slices.Contains([]string{"no", "0", "off", "false"}, strings.ToLower(p.Parameters["refence"]))
-	})
+	isNo := func(value string) bool {
+		return slices.Contains([]string{"no", "0", "off", "false"}, strings.ToLower(value))
+	}
+	if value, assigned := b.Assigned["refence"]; assigned {
+		return isNo(value)
+	}
+	return slices.ContainsFunc(b.cfg.OfType(agentType),
+		func(p cibconfig.Primitive) bool { return isNo(p.Parameters["refence"]) })
 }
 
 // checkSchema blocks the proposal if the CIB's schema is too old. A cluster keeps its original schema through all

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // Patch is a change to the configuration in a CIB. Any concurrent change to the configuration invalidates it.
@@ -121,7 +122,9 @@ func (t *tree) undo(change *cibconfig.Element) error {
 		for _, a := range change.Find("change-list", "change-attr") {
 			name, was := a.Attr("name"), a.Attr("was")
 			if current := target.Attr(name); current != was {
-				return fmt.Errorf("%s: %s is %q instead of %q: %w", path, name, current, was, ErrChanged)
+				parameter := target.Attr("name")
+				return fmt.Errorf("%s: %s is %q instead of %q: %w", path, name,
+					config.Redact(parameter, current), config.Redact(parameter, was), ErrChanged)
 			}
 			target.Set(name, a.Attr("value"))
 		}
@@ -156,10 +159,10 @@ func (p Patch) Summary() (lines []string) {
 		case "delete":
 			lines = append(lines, "delete "+describe(change.Children[0]))
 		case "modify":
-			subject := describe(change.Child("change-result").Children[0])
+			e := change.Child("change-result").Children[0]
 			for _, a := range change.Find("change-list", "change-attr") {
-				lines = append(lines,
-					fmt.Sprintf("%s: %s from %q to %q", subject, a.Attr("name"), a.Attr("was"), a.Attr("value")))
+				lines = append(lines, fmt.Sprintf("%s: %s from %q to %q", describe(e), a.Attr("name"),
+					config.Redact(e.Attr("name"), a.Attr("was")), config.Redact(e.Attr("name"), a.Attr("value"))))
 			}
 		}
 	}
@@ -168,7 +171,7 @@ func (p Patch) Summary() (lines []string) {
 
 func describe(e *cibconfig.Element) string {
 	if e.Name() == "nvpair" {
-		return fmt.Sprintf("%s=%s (%s)", e.Attr("name"), e.Attr("value"), e.Attr("id"))
+		return fmt.Sprintf("%s=%s (%s)", e.Attr("name"), config.Redact(e.Attr("name"), e.Attr("value")), e.Attr("id"))
 	}
 	return strings.TrimSpace(e.Name() + " " + e.Attr("id"))
 }

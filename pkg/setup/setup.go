@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -27,6 +28,8 @@ type Input struct {
 	// Parameters are those with which new agents reach the cloud. ParametersErr is set if they are insufficient.
 	Parameters    []Pair
 	ParametersErr error
+	// Assigned are the operator's new values for parameters of the supervisors.
+	Assigned config.Assignments
 	// Patience requests the grace period device, which probes unreachable hosts before their power is cut.
 	Patience bool
 	// Brokers are the test results of the candidates for transport_url_file. BrokersNamed is true if the operator chose
@@ -148,7 +151,7 @@ func (b *builder) setParameter(p cibconfig.Primitive, name, value, why string) {
 	current := p.Parameters[name]
 	b.addStep(Step{
 		Change:  SetAttribute{Resource: p.ID, IsFenceDevice: p.IsFenceDevice(), Name: name, Value: value},
-		Current: current,
+		Current: config.Redact(name, current),
 		Done:    current == value,
 		Why:     why,
 	})

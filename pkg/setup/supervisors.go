@@ -31,13 +31,13 @@ func (b *builder) planSupervisors() {
 		Meta: append([]Pair{{"interleave", "true"}}, b.defaultOverrides()...),
 		Primitive: AddPrimitive{
 			ID: "nova-evacuate", Class: "ocf", Provider: "openstack", Type: agentType,
-			Parameters: b.Parameters,
+			Parameters: b.newParameters(agentType),
 			Operations: []Operation{{"start", "0", "20s"}, {"stop", "0", "20s"}, {"monitor", "10s", "20s"}},
 		},
 	}
 	files := b.transportFiles()
 	if files != "" {
-		clone.Primitive.Parameters = append(slices.Clone(b.Parameters), Pair{TransportParameter, files})
+		clone.Primitive.Parameters = append(clone.Primitive.Parameters, Pair{TransportParameter, files})
 	}
 	if len(existing) == 1 {
 		p := existing[0]
@@ -61,6 +61,7 @@ func (b *builder) planSupervisors() {
 	if len(existing) == 1 {
 		enclosing, _ := b.cfg.Clone(clone.ID)
 		b.overrideDefaults(existing[0], enclosing.Meta)
+		b.planAssignments(existing[0], agentType)
 		if files != "" {
 			b.setParameter(existing[0], TransportParameter, files,
 				"purge a fenced host's RPC queues, so that it executes no stale request when it returns")
