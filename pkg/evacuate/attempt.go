@@ -28,8 +28,9 @@ type Attempt struct {
 	Stop bool
 	// Finished is true once the result of the request is known.
 	Finished bool
-	// Failures counts the finished attempts that failed.
-	Failures int
+	// Failures counts the finished attempts that failed. Excused counts those of them that do not lengthen the backoff:
+	// the cause may have been their destination's, and another host was yet to be tried.
+	Failures, Excused int
 	// FirstSent is when the first request was submitted. NotBefore is the earliest time for a retry. Cleared is when an
 	// obstacle ended after the last request, or zero.
 	FirstSent, NotBefore, Cleared time.Time
@@ -39,8 +40,18 @@ type Attempt struct {
 	Err               string
 	// Conflict is true once Nova has refused a request because of the instance's state or task.
 	Conflict bool
-	// RejectedHosts are the named destinations that Nova did not accept.
+	// RejectedHosts are the named destinations that Nova's API did not accept.
 	RejectedHosts []string
+	// Named are the destinations that requests have named since the last failed rebuild. Usually each has rejected the
+	// instance.
+	Named []string
+}
+
+// failed returns the attempt with one more failure, and its backoff.
+func (a Attempt) failed(p Policy, now time.Time) Attempt {
+	a.Failures++
+	a.NotBefore = now.Add(p.Backoff(a.Failures - a.Excused))
+	return a
 }
 
 // newerThan reports whether the response is pending or came after began, so that a poll that began then cannot show the
@@ -84,13 +95,18 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	if none := i.NoGuestProof(); none != nil && none.Dest == i.Guest.Host && i.HasEvacuationAfter(a.LastRecord) {
 		a.NoGuest = *none
 	}
-	if i.HasEvacuationAfter(a.LastRecord) && i.DestinationRejected() &&
-		i.Guest.State == history.NoGuest && a.GuestOn == "" {
-		return a // nova-evac chose an unsuitable host, which is not the instance's failure
+	recorded, mayMoveOn := i.HasEvacuationAfter(a.LastRecord), !a.guest(i, s.History).MayRun()
+	if recorded && i.RebuildFailed() {
+		a.Named = nil
 	}
-	if !i.HasEvacuationAfter(a.LastRecord) || i.Failed || i.Last.Events.Err != "" {
-		a.Failures++
-		a.NotBefore = s.Now.Add(p.Backoff(a.Failures))
+	switch {
+	case !recorded:
+		return a.failed(p, s.Now)
+	case mayMoveOn && i.DestinationRejected(): // nova-evac chose an unsuitable host, which is not the instance's failure
+	case mayMoveOn && i.RebuildFailed() && !history.IsShared(i.Server.Fault) && s.hasUntriedHost(i):
+		a.Failures, a.Excused, a.NotBefore = a.Failures+1, a.Excused+1, s.Now.Add(p.RetryMin)
+	case i.Failed, i.Last.Events.Err != "":
+		return a.failed(p, s.Now)
 	}
 	return a
 }

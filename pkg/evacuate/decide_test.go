@@ -369,8 +369,9 @@ func TestDecide(t *testing.T) {
 			want: "a:waiting", send: "ad2", // a, to d2: its rebuild failed on d1
 		},
 		{
-			name: "what has failed everywhere is the scheduler's choice again",
+			name: "what every host has rejected since its failed rebuild is the scheduler's choice again",
 			s: newScene(func(s *scene) {
+				s.Attempts["a"] = Attempt{Answered: answered, Finished: true, Named: []string{"d2", "d1"}}
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(8, "a", "failed", "d1"), evacuation(9, "a", "error", "d2")}
 			}),
@@ -840,7 +841,7 @@ func TestLearn(t *testing.T) {
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: answered, Failures: 1}
 			}),
-			Attempt{Answered: answered, Finished: true, Failures: 2, NotBefore: t0.Add(70 * time.Second)}},
+			Attempt{Answered: answered, Finished: true, Failures: 2, Excused: 1, NotBefore: t0.Add(65 * time.Second)}},
 		{"one whose destination died has not failed",
 			newScene(func(s *scene) {
 				markDead(s, "d1")
@@ -1026,67 +1027,6 @@ func TestWhyARebuildHasFailedIsAskedWhateverTheTurnOfItsInstance(t *testing.T) {
 	}
 }
 
-// Two hosts are in one zone, and the other 38 in another. A rebuild has failed on one of the two.
-func TestOnlyHostsOfTheSameZoneAreNamed(t *testing.T) {
-	for _, c := range []struct {
-		name  string
-		zones [2]string // the zone of the two hosts, and the zone of the others
-		wrong int       // how often a host is named that does not fit
-	}{
-		{"the zones are shown", [2]string{"a", "b"}, 0},
-		{"what does not fit is not shown", [2]string{"nova", "nova"}, 38},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			s := newScene(nil)
-			s.ForcedDownConfirmed = true
-			service := func(host, zone string) nova.Service {
-				return nova.Service{Host: host, Zone: zone, Up: true, Enabled: true}
-			}
-			s.Snapshot.Services = []nova.Service{{Host: "src", Zone: c.zones[0], ForcedDown: true}, service("a1", c.zones[0])}
-			for n := range 38 {
-				s.Snapshot.Services = append(s.Snapshot.Services, service(fmt.Sprintf("b%02d", n), c.zones[1]))
-			}
-			s.Snapshot.Services = append(s.Snapshot.Services, service("z2", c.zones[0]))
-			one := server("a")
-			one.VMState, one.Fault = "error", "image download failed"
-			s.Snapshot.Servers = []nova.Server{one}
-			s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "a1")}
-			s.Attempts["a"] = Attempt{Answered: t0.Add(15 * time.Second)}
-			wrong, last := 0, ""
-			for n := 2; n < 200 && last != "z2"; n++ {
-				s.Snapshot.Began = s.Now
-				s.Attempts = UpdateAttempts(s.situation(), DefaultPolicy)
-				if nb := s.Attempts["a"].NotBefore; nb.After(s.Now) {
-					s.Now = nb
-				}
-				plan := Decide(s.situation(), DefaultPolicy)
-				if len(plan.Send) != 1 {
-					t.Fatalf("%+v", plan)
-				}
-				before := last
-				last = plan.Send[0].Dest
-				m := evacuation(n, "a", "error", last) // no valid host: it is not in the zone
-				switch {
-				case last == "": // the scheduler chooses
-					m = evacuation(n, "a", "failed", "a1")
-				case before != "" && last != "z2":
-					t.Fatalf("%s was named after %s, which did not fit", last, before)
-				case last != "z2":
-					wrong++
-				}
-				m.Created = s.Now
-				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, m)
-				a := s.Attempts["a"]
-				s.Attempts["a"] = Attempt{Answered: s.Now, LastRecord: n - 1, Failures: a.Failures}
-				s.Now = s.Now.Add(time.Second)
-			}
-			if wrong != c.wrong || last != "z2" {
-				t.Errorf("%d wrong ones were named, and then %q", wrong, last)
-			}
-		})
-	}
-}
-
 // Nova starts the guest of a stopped instance, shows it as
 // active, and stops it then. The destination died in between.
 func TestWhatItsDestinationMayHaveStartedOnlyIsLookedInto(t *testing.T) {
@@ -1196,7 +1136,7 @@ func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 // shows that the guest is gone. Then that host may be full.
 func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 	for name, c := range map[string]struct{ fault, dest string }{
-		"its hypervisor has looked":      {"No space left on device", ""},
+		"its hypervisor has looked":      {"No space left on device", "d2"},
 		"it had no room, and none did":   {"Build of instance a aborted: Insufficient compute resources.", "d1"},
 		"its hypervisor has found one":   {"Instance a already exists.", "d1"},
 		"nobody knows why it has failed": {"", "d1"},

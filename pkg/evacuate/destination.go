@@ -1,7 +1,6 @@
 package evacuate
 
 import (
-	"cmp"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -14,44 +13,59 @@ import (
 type router struct {
 	s      Situation
 	usable []string
-	// busy counts the evacuations in progress to each host. sent counts all requests to it since the fencing, and
-	// failed those that failed.
-	busy, sent, failed map[string]int
+	// sent counts the requests to each host since the fencing, and failed those that failed.
+	sent, failed map[string]int
 }
 
 func newRouter(plan Plan, s Situation) *router {
-	r := &router{s: s, usable: s.History.Destinations(), busy: map[string]int{}}
+	r := &router{s: s, usable: s.History.Destinations()}
 	r.sent, r.failed = s.History.Requests()
-	for _, i := range plan.Instances {
-		r.busy[i.Dest]++
-	}
 	for _, send := range plan.Send {
-		r.count(send.Dest)
+		r.sent[send.Dest]++
 	}
 	return r
 }
 
-func (r *router) count(dest string) { r.busy[dest]++; r.sent[dest]++ }
-
-// route sets the destination of a request, and counts it. An instance that may have a guest unknown to Nova goes to
-// that guest's host, because any other destination would cause split brain.
+// route sets the destination of a request, and counts it.
 func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 	candidates := r.usable
 	if i.SharedDisk {
 		candidates = r.s.peers()
 	}
-	switch guest := r.s.guest(inst); {
-	case guest.State == history.GuestHostUsable:
-		send.Dest = guest.Host
-	case i.SharedDisk:
-		send.Dest, send.PreviousHosts = r.peer(inst, candidates), r.previousHosts(inst, candidates)
-	default:
-		if send.Dest = r.alternativeHost(inst); send.Dest == "" {
-			send.PreviousHosts = r.previousHosts(inst, candidates)
-		}
+	send.Dest = r.destination(i, inst, candidates)
+	if !r.s.guest(inst).MayRun() {
+		send.PreviousHosts = r.previousHosts(inst, candidates)
 	}
-	r.count(send.Dest)
+	r.sent[send.Dest]++
 	return send
+}
+
+// destination returns the host that a request names, or "" to let the scheduler choose. candidates are the usable hosts
+// that can have the instance's disk. The first case that applies wins.
+func (r *router) destination(i Verdict, inst history.Instance, candidates []string) string {
+	switch guest := r.s.guest(inst); {
+	case guest.State == history.GuestHostUsable: // any other destination would cause split brain
+		return guest.Host
+	case i.SharedDisk: // the scheduler does not know which hosts have the disk
+		return r.best(inst, candidates)
+	case len(inst.FailedRebuilds()) > 0: // the scheduler prefers the emptiest host, which is the one that fails
+		return r.best(inst, r.alternatives(inst, candidates))
+	}
+	return ""
+}
+
+// maxRejections is how many hosts in a row may reject an instance before a host is repeated. Nova does not show which
+// hosts can take an instance, and asking each of a large cloud would keep one that few can take down for many minutes.
+const maxRejections = 16
+
+// alternatives returns the candidates that may be named for an instance after a failed rebuild: those that have not
+// rejected it since. If many have, only the hosts remain that have accepted it before.
+func (r *router) alternatives(inst history.Instance, candidates []string) []string {
+	a, accepted := r.s.Attempts[inst.Server.ID], inst.FailedRebuilds()
+	return slices.DeleteFunc(slices.Clone(candidates), func(host string) bool {
+		return slices.Contains(a.Named, host) || slices.Contains(a.RejectedHosts, host) ||
+			len(a.Named) >= maxRejections && !accepted[host]
+	})
 }
 
 // previousHosts returns the value of Send.PreviousHosts. If a cell's database is restored, or fails over to a lagging
@@ -68,31 +82,21 @@ func (r *router) previousHosts(inst history.Instance, candidates []string) []str
 	return r.s.untried(inst, candidates)
 }
 
-// alternativeHost returns another destination for an instance whose last rebuild failed on a host, or "" to let the
-// scheduler choose. The scheduler prefers the emptiest host, which is the one on which every rebuild fails. A rejected
-// destination costs nothing, and the scheduler chooses the next time. It also chooses once every host has been tried.
-func (r *router) alternativeHost(inst history.Instance) string {
-	if inst.Last == nil || inst.Last.Dest == "" || !inst.FailedHosts()[inst.Last.Dest] || inst.DestinationRejected() {
-		return ""
-	}
-	hosts := r.s.untried(inst, r.s.inZoneOf(inst.Last.Dest, r.usable))
-	if len(hosts) == 0 {
-		return ""
-	}
-	return slices.MinFunc(hosts, func(a, b string) int { return cmp.Compare(r.busy[a], r.busy[b]) })
-}
-
 // failureWeight is the weight of a failed request, relative to an arrival, when instances are spread over hosts. A host
 // on which a request failed may be full.
 const failureWeight = 4
 
-// peer chooses among the usable peers the destination of an instance with a shared disk. Every peer is tried once
-// before any is retried, those in the dead host's zone first. Ties are broken so as to spread instances evenly. The
-// hash keeps the evacuations of small hosts from all filling the same peers.
-func (r *router) peer(inst history.Instance, peers []string) string {
+// best returns the host to try next for an instance, or "" if there are no hosts. Every host is tried once before any
+// is retried. Those in the dead host's zone come first, because they most likely reach its volumes and networks. Ties
+// are broken so as to spread instances evenly. The hash keeps the evacuations of small hosts from all filling the same
+// destinations.
+func (r *router) best(inst history.Instance, hosts []string) string {
+	if len(hosts) == 0 {
+		return ""
+	}
 	tries := r.s.tries(inst, time.Time{})
 	ranks := map[string][]int{}
-	for _, host := range peers {
+	for _, host := range hosts {
 		otherZone := 0
 		if service, _ := r.s.History.ServiceOf(host); service.Zone != r.s.History.Service.Zone {
 			otherZone = 1
@@ -100,7 +104,7 @@ func (r *router) peer(inst history.Instance, peers []string) string {
 		ranks[host] = []int{tries[host], otherZone, r.sent[host] + failureWeight*r.failed[host],
 			int(crc32.ChecksumIEEE([]byte(inst.Server.ID+host)) >> 1)}
 	}
-	return slices.MinFunc(peers, func(a, b string) int { return slices.Compare(ranks[a], ranks[b]) })
+	return slices.MinFunc(hosts, func(a, b string) int { return slices.Compare(ranks[a], ranks[b]) })
 }
 
 // peers returns the usable hosts that share their disks with the dead one.
@@ -125,6 +129,15 @@ func (s Situation) untried(inst history.Instance, hosts []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
 		return tried[host] || slices.Contains(rejected, host)
 	})
+}
+
+// hasUntriedHost reports whether a host that can have an instance's disk has neither failed nor refused it.
+func (s Situation) hasUntriedHost(inst history.Instance) bool {
+	hosts := s.History.Destinations()
+	if shared, _ := s.Facts.SharesDiskOf(inst.Server); shared {
+		hosts = s.peers()
+	}
+	return len(s.untried(inst, hosts)) > 0
 }
 
 // tries counts, by destination, the requests for an instance since the given time, or since the fencing if it is zero.

@@ -117,7 +117,7 @@ func permanentFailure(i Verdict, inst history.Instance, s Situation) Reason {
 		i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
 		i.SharedDisk && s.peersFull(inst, scheduled) >= maxAttempts:
 		return NoCapacity
-	case a.Declined && a.Failures >= maxAttempts:
+	case a.Declined && a.Failures-a.Excused >= maxAttempts:
 		return AlwaysRefused
 	case failsEverywhere(i, inst, s):
 		return FailsEverywhere

@@ -184,7 +184,12 @@ func canRunOnSource(i Verdict, inst history.Instance, s Situation) bool {
 // guest returns where an instance may have a guest that Nova does not know about. The current snapshot takes precedence
 // over what this process learned from its earlier attempts.
 func (s Situation) guest(inst history.Instance) history.Guest {
-	a, guest := s.Attempts[inst.Server.ID], inst.Guest
+	return s.Attempts[inst.Server.ID].guest(inst, s.History)
+}
+
+// guest is Situation.guest for the instance of the attempt.
+func (a Attempt) guest(inst history.Instance, h history.History) history.Guest {
+	guest := inst.Guest
 	if !guest.Exists && guest.Host == a.NoGuest.Dest && !guest.RecordUpdated.After(a.NoGuest.Updated) {
 		guest = history.Guest{}
 	}
@@ -193,7 +198,7 @@ func (s Situation) guest(inst history.Instance) history.Guest {
 		return guest
 	}
 	g := history.Guest{State: history.GuestHostUnusable, Host: host, Exists: true}
-	switch service, listed := s.History.ServiceOf(host); {
+	switch service, listed := h.ServiceOf(host); {
 	case !listed, service.ForcedDown:
 		g.State = history.GuestDead
 	case history.Usable(service):

@@ -152,7 +152,7 @@ func (l *Ledger) send(id string, stop bool, now time.Time) {
 	a := l.attempts[id]
 	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
 		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest,
-		FirstSent: cmp.Or(a.FirstSent, now)}
+		FirstSent: cmp.Or(a.FirstSent, now), Excused: a.Excused, Named: a.Named}
 	l.slots[id], l.sent[id] = now, true
 	l.pending++
 }
@@ -162,6 +162,9 @@ func (l *Ledger) answered(response reply, p Policy, now time.Time) {
 	l.pending--
 	a := l.attempts[response.id]
 	a.Pending, a.Answered = false, now
+	if response.dest != "" && !errors.Is(response.err, nova.ErrNotSent) && !slices.Contains(a.Named, response.dest) {
+		a.Named = append(slices.Clip(a.Named), response.dest)
+	}
 	if response.err != nil {
 		a = a.refused(response.err, response.dest, p, now)
 		l.refused = true
@@ -179,7 +182,8 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	}
 	// A 404 may refer to the named host. If it refers to the instance, either the instance is deleted and the next poll
 	// will not list it, or the user's role may list it but not modify it.
-	unknownHost := errors.Is(err, nova.ErrNotFound) && dest != "" && !slices.Contains(a.RejectedHosts, dest)
+	notFound := errors.Is(err, nova.ErrNotFound) || nova.IsHostOfAnotherCell(err)
+	unknownHost := notFound && dest != "" && !slices.Contains(a.RejectedHosts, dest)
 	if dest != "" && (errors.Is(err, nova.ErrNotFound) || errors.Is(err, nova.ErrAnswered) ||
 		errors.Is(err, nova.ErrRefused)) {
 		a.RejectedHosts = append(slices.Clip(a.RejectedHosts), dest)
@@ -187,14 +191,13 @@ func (a Attempt) refused(err error, dest string, p Policy, now time.Time) Attemp
 	switch {
 	case errors.Is(err, nova.ErrUnknownOutcome):
 		a.Lost = history.InFlightWindow{Since: now}
-	case errors.Is(err, nova.ErrAnswered): // the next poll shows the result
 	case unknownHost, errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrSourceInUse):
 		// The instance is not at fault, so its backoff does not grow.
 		a.Finished, a.NotBefore = true, now.Add(p.RetryMin)
+	case errors.Is(err, nova.ErrAnswered): // the next poll shows the result
 	default:
 		a.Finished, a.Declined = true, true
-		a.Failures++
-		a.NotBefore = now.Add(p.Backoff(a.Failures))
+		return a.failed(p, now)
 	}
 	return a
 }

@@ -28,6 +28,22 @@ func (i Instance) RebuildStarted() bool {
 	})
 }
 
+// RebuildFailed reports whether the instance's last evacuation has reached a destination, and has failed there.
+func (i Instance) RebuildFailed() bool {
+	return i.Last != nil && (i.Last.Status == nova.StatusFailed || i.Last.Events.Failed)
+}
+
+// FailedRebuilds returns the hosts on which a rebuild of the instance has failed since the fencing.
+func (i Instance) FailedRebuilds() map[string]bool {
+	hosts := map[string]bool{}
+	for _, e := range i.Evacuations {
+		if i.reader.sinceFencing(e) && e.Status == nova.StatusFailed && e.Dest != "" {
+			hosts[e.Dest] = true
+		}
+	}
+	return hosts
+}
+
 // PermanentFailures returns the destination of each rebuild that has failed since t (as in NoValidHostCount). It
 // returns nil unless the last evacuation has failed for a cause that is known to be permanent.
 func (i Instance) PermanentFailures(t time.Time) (hosts []string) {
@@ -69,4 +85,22 @@ func IsPermanent(fault string) bool {
 		}
 		return found
 	})
+}
+
+// serviceFaults are the beginnings of the faults with which a service that all hosts use fails a rebuild. For an
+// exception that is not its own, Nova reports only the class.
+var serviceFaults = []string{
+	"Connection to glance host", "Not authorized", "HTTPInternalServerError", "HTTPServiceUnavailable", // Glance
+	"Connection to cinder host", "Invalid input received", "Invalid volume", "ClientException", // Cinder
+	"Networking client is experiencing", "NeutronClientException", "InternalServerError", // Neutron
+	"Unauthorized", "Forbidden", // Keystone, or any policy
+	"KeyManagerError", "ManagedObjectNotFoundError", // Barbican
+}
+
+// IsShared reports whether the fault of a rebuild is known to come from the instance or from a service, so that another
+// host would fail too. Any other fault may be its destination's: an incomplete list costs one attempt per host.
+func IsShared(fault string) bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(fault, prefix) }
+	return IsPermanent(fault) || isPlacementFault(fault) || isDatabaseFault(fault) ||
+		slices.ContainsFunc(serviceFaults, begins)
 }

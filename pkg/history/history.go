@@ -383,7 +383,7 @@ func (i Instance) DestinationRejected() bool { return i.Last != nil && i.Last.de
 
 func (e Evacuation) destinationRejected() bool { return e.Dest != "" && e.Status == nova.StatusError }
 
-// FailedHosts returns the hosts on which a rebuild of the instance has failed since the fencing.
+// FailedHosts returns the hosts that have failed to rebuild the instance since the fencing, or were rejected for it.
 func (i Instance) FailedHosts() map[string]bool {
 	tried := map[string]bool{}
 	for _, e := range i.Evacuations {

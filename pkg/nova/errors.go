@@ -72,6 +72,14 @@ func (e *Error) Unwrap() error { return e.Kind }
 // IsConflict reports whether Nova has refused a request because of the instance's state or task (409).
 func IsConflict(err error) bool { return details(err).Code == http.StatusConflict }
 
+// IsHostOfAnotherCell reports whether an evacuation has failed as one does whose destination is in another cell. The
+// lookup of the destination switches the request to that cell, where Nova then does not find the source
+// (nova/compute/api.py, target_host_cell).
+func IsHostOfAnotherCell(err error) bool {
+	e := details(err)
+	return e.Code == http.StatusInternalServerError && strings.Contains(e.Message, "ComputeHostNotFound")
+}
+
 // IsUnreachable reports whether a request was not sent or got no response, so that the next one is likely to fail
 // too.
 func IsUnreachable(err error) bool {
