@@ -144,6 +144,14 @@ groups:
         annotations:
           summary: "nova-compute sends no heartbeats on {{ $value }} hosts that are not being evacuated"
           description: "`nova-evac check` names the hosts. On each, `systemctl status nova-compute` shows whether it is stopped or waits behind the gate."
+      - alert: NovaEvacHostUnmanaged
+        expr: max(nova_evac_check_findings{check="unmanaged",severity="warning"}) > 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pacemaker has not managed some compute hosts for hours, and they would not be evacuated"
+          description: "`nova-evac check` names the hosts, and the commands that end their maintenance."
       - alert: NovaEvacNoRoom
         expr: max by (host) (nova_evac_check_host_instances_without_room) > 0
         for: 1m

@@ -71,7 +71,7 @@ const (
 	Clock Topic = "clock"
 	// Controllers: no running conductor or scheduler.
 	Controllers Topic = "nova-services"
-	// Stonith: disabled fencing, startup-fencing=false, maintenance mode, concurrent-fencing, load-threshold.
+	// Stonith: disabled fencing, maintenance mode, and other [cluster options](cluster.md#cluster-options).
 	Stonith Topic = "stonith"
 	// Level: a fencing level without the hook, without a device that cuts the power, in the wrong order, or with a
 	// device that does not cover the node; no level at all; a level of a removed node.
@@ -80,8 +80,8 @@ const (
 	Hook Topic = "hook"
 	// Power: a fence device that is stopped or failing; a fenced compute host that reboots immediately; a fenced
 	// controller that stays off; a controller without a fence device; compute hosts that only a BMC can power off;
-	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable; a
-	// device that fences no cluster node.
+	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable, or
+	// whose failures expire; a device that fences no cluster node.
 	Power Topic = "power"
 	// Patience: Pacemaker limits that are too low for fence_nova_patience, which probes unreachable hosts before
 	// their power is cut; resources that it exposes to split brain.
@@ -101,7 +101,7 @@ const (
 	Queues Topic = "queues"
 	// Timeout: timeouts that are too short; connection settings with which a failed host is fenced late or never.
 	Timeout Topic = "timeout"
-	// Quorum: no quorum; no-quorum-policy=ignore.
+	// Quorum: no quorum; cluster options with which a partition fences without it.
 	Quorum Topic = "quorum"
 	// Clone: supervisors that are stopped, failing or unable to authenticate, with the controller and the reason; a
 	// nova-evacuate that is missing, not cloned, not monitored, at risk of a permanent ban by migration-threshold, or
@@ -138,6 +138,8 @@ const (
 	Allocations Topic = "allocations"
 	// Masakari: hosts that are in one of Masakari's failover segments, or that it has reported or disabled.
 	Masakari Topic = "masakari"
+	// Unmanaged: compute hosts that are not disarmed, and whose connection is unmanaged or whose node is in maintenance.
+	Unmanaged Topic = "unmanaged"
 	// Disarmed: hosts whose evacuation an operator has disabled for maintenance.
 	Disarmed Topic = "disarmed"
 )
@@ -146,7 +148,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
-	Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
+	Unmanaged, Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
 // Finding is one result of the check.

@@ -331,6 +331,8 @@ func TestFindings(t *testing.T) {
 			}
 		}, []string{"warning hosts ", "warning hosts compute-3"}},
 
+		{"an unmanaged connection", edits{sticky, sticky + `/><nvpair name="is-managed" value="false"`}, nil,
+			[]string{"warning unmanaged compute-1"}},
 		{"what is disarmed is named", nil, func(f *Facts) {
 			f.Disarmed = []record.Disarmed{{Host: record.AllHosts, Reason: "a new switch"},
 				{Host: "compute-1", Until: noon, Reason: "a new disk"}}

@@ -30,6 +30,8 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 		ck.checkConnection(c.Config, n.name)
 	}
 	ck.checkReconnectRounds(c.Config, h)
+	ck.checkConnectionRules(c.Config, h)
+	ck.checkUnmanaged(f, h)
 	ck.checkStickiness(c.Config, h)
 	ck.checkPatience(c, h)
 	ck.checkReconnect(c, h, f.Version)
@@ -39,6 +41,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkReliability(c.Config, h)
 	ck.checkRetries(c.Config, h)
 	ck.checkRestarts(c.Config)
+	ck.checkExpiringFailures(c.Config)
 	ck.checkBMCOnly(c.Config, h.nodes)
 	ck.checkSupervisors(c, f.Version)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone,

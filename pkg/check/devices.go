@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -68,5 +69,22 @@ func (ck *checker) checkRestarts(c cibconfig.Config) {
 			"Pacemaker may restart "+abridged(ids)+
 				" while the device is unreachable: each attempt delays the fencing of other hosts",
 			"set on-fail=ignore for start and monitor, and "+cibconfig.Stickiness+"=1; 'nova-evac setup' does that")
+	}
+}
+
+// checkExpiringFailures reports power devices whose ignored failures expire. Pacemaker records only the first of a series
+// of failed monitors, so nothing shows an unreachable device afterwards.
+func (ck *checker) checkExpiringFailures(c cibconfig.Config) {
+	var ids []string
+	for _, p := range c.Primitives {
+		expiry, _ := cibconfig.Duration(cmp.Or(p.Meta["failure-timeout"], c.RscDefaults["failure-timeout"]))
+		if expiry > 0 && p.IsFenceDevice() && c.RestartProtection(p).IgnoresFailures() {
+			ids = append(ids, p.ID)
+		}
+	}
+	if len(ids) > 0 {
+		ck.add(Hint, Power, soleName(ids),
+			"The failures of "+abridged(ids)+" expire (failure-timeout): this check may miss an unreachable device",
+			"crm_resource --meta -r "+cmp.Or(soleName(ids), "DEVICE")+" -p failure-timeout -v 0")
 	}
 }

@@ -1,54 +1,31 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// optionRules are the cluster options that can be misconfigured. want is a good value. In found, VALUE is a placeholder
-// for the current value.
-var optionRules = []struct {
-	name        string
-	isWrong     func(value string) bool
-	severity    Severity
-	topic       Topic
-	found, want string
-}{
-	{"stonith-enabled", isFalse, Broken, Stonith,
-		"Fencing is disabled (VALUE): no host is fenced or evacuated", "true"},
-	{"startup-fencing", isFalse, Broken, Stonith,
-		"It is VALUE: Pacemaker assumes that a node is off if it has not seen it since startup. " +
-			"Instances could run on two hosts (split brain)", "true"},
-	{"no-quorum-policy", func(value string) bool { return value == "ignore" }, Warning, Quorum,
-		"It is VALUE: the partitions of a split cluster fence each other", "stop"},
-	{"stonith-timeout", func(value string) bool {
-		limit, known := cibconfig.Duration(value)
-		return !known || limit < minFencingTimeout
-	}, Warning, Timeout,
-		"It is VALUE: a fence device that takes longer counts as failed", "60s"},
-	{"concurrent-fencing", isFalse, Hint, Stonith,
-		"It is disabled: when two hosts fail together, the second is fenced about a minute later", "true"},
-	{"load-threshold", func(value string) bool { return strings.TrimSuffix(value, "%") != "0" }, Hint, Stonith,
-		"It is VALUE: on a busy controller Pacemaker throttles itself, and fences one host at a time", "0%"},
+// severityOfHarm has the severity of a wrong cluster option.
+var severityOfHarm = map[cibconfig.Harm]Severity{
+	cibconfig.Hinders: Hint, cibconfig.Endangers: Warning, cibconfig.Defeats: Broken,
 }
 
-func isFalse(value string) bool { return !cibconfig.IsTrue(value) }
-
-// minFencingTimeout is the time that a power device and the hook need together: a BMC takes up to 15 seconds, and the
-// hook up to 5 seconds for Nova.
-const minFencingTimeout = 30 * time.Second
+// topicOfOption has the cluster options whose topic is not Stonith.
+var topicOfOption = map[string]Topic{
+	"no-quorum-policy": Quorum, "fence-remote-without-quorum": Quorum,
+	"stonith-timeout": Timeout, "cluster-recheck-interval": Timeout,
+}
 
 // checkOptions checks the cluster-wide options and state.
 func (ck *checker) checkOptions(c Cluster) {
-	for _, o := range optionRules {
-		name, value := c.Config.OptionName(o.name), c.Config.Property(o.name)
-		if o.isWrong(value) {
-			ck.add(o.severity, o.topic, name,
-				strings.Replace(o.found, "VALUE", value, 1),
-				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.want))
+	for _, o := range cibconfig.Options {
+		name, value := c.Config.OptionName(o.Name), c.Config.Property(o.Name)
+		if o.IsWrong(value) && o.Harm != cibconfig.Depends {
+			ck.add(severityOfHarm[o.Harm], cmp.Or(topicOfOption[o.Name], Stonith), name,
+				"It is "+cmp.Or(value, "not set")+": "+o.Effect,
+				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.Want))
 		}
 	}
 	if c.View.Maintenance || cibconfig.IsTrue(c.Config.Property("maintenance-mode")) {

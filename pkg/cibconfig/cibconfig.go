@@ -244,12 +244,6 @@ func (c Config) Remotes() (remotes []Remote) {
 	return remotes
 }
 
-// propertyDefaults holds Pacemaker's defaults for cluster options, except those that are false or 0.
-var propertyDefaults = map[string]string{
-	"stonith-enabled": "true", "startup-fencing": "true", "symmetric-cluster": "true",
-	"stonith-action": "reboot", "stonith-timeout": "60s", "no-quorum-policy": "stop", "load-threshold": "80%",
-}
-
 // Property returns the value of a cluster option, or Pacemaker's default.
 func (c Config) Property(name string) string {
 	fallback := propertyDefaults[name]

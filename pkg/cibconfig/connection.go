@@ -24,6 +24,8 @@ type ReconnectRound struct {
 	Members int
 	// Start is the timeout of each start.
 	Start time.Duration
+	// Delay is the cluster's transition-delay, which precedes each start.
+	Delay time.Duration
 }
 
 // ReconnectRound returns the round of a connection as it is configured.
@@ -33,12 +35,23 @@ func (c Config) ReconnectRound(connection Primitive) ReconnectRound {
 	if !ok || start == 0 {
 		start = StartTimeout
 	}
-	return ReconnectRound{Members: len(c.Members()), Start: start}
+	delay, _ := Duration(c.Property("transition-delay"))
+	return ReconnectRound{Members: len(c.Members()), Start: start, Delay: delay}
+}
+
+// MigrationThreshold is the meta attribute with the number of failures that exclude a node. With 0, none do.
+const MigrationThreshold = "migration-threshold"
+
+// GivesUpAfterFailedStart reports whether one failed start of a connection excludes its member, so that the round goes
+// on. A fatal failure counts as infinitely many.
+func (c Config) GivesUpAfterFailedStart(connection Primitive) bool {
+	threshold := cmp.Or(connection.Meta[MigrationThreshold], c.RscDefaults[MigrationThreshold])
+	return threshold == "1" || threshold != "0" && IsTrue(c.Property("start-failure-is-fatal"))
 }
 
 // Length returns how long the round may take. A shorter failure-timeout may keep it from ending.
 func (r ReconnectRound) Length() time.Duration {
-	return time.Duration(r.Members) * (r.Start + startGap)
+	return time.Duration(r.Members) * (r.Delay + r.Start + startGap)
 }
 
 // FailureTimeout returns the recommended failure-timeout.

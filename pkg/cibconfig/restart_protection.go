@@ -27,6 +27,11 @@ func (r RestartProtection) Complete() bool {
 		!slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.OnFail != OnFailIgnore })
 }
 
+// IgnoresFailures reports whether one of the operations already has on-fail=ignore.
+func (r RestartProtection) IgnoresFailures() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.OnFail == OnFailIgnore })
+}
+
 // RestartProtection returns what a device needs. It needs nothing if it is not a power device, or if an operator has
 // chosen another on-fail for one of the operations: with only its start ignored, a failing device would be restarted
 // forever.

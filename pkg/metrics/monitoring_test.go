@@ -210,6 +210,23 @@ func TestSilentComputeAlert(t *testing.T) {
 	evaluateRules(t, tests)
 }
 
+func TestUnmanagedHostAlert(t *testing.T) {
+	const firing = `count(ALERTS{alertstate="firing",alertname="NovaEvacHostUnmanaged"})`
+	var text strings.Builder
+	findings := []check.Finding{{Severity: check.Warning, Topic: check.Unmanaged}}
+	if err := check.WriteMetrics(&text, time.Unix(0, 0), findings, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	series := steadySeries(text.String(), "nova_evac_check_findings")
+	for _, s := range series {
+		s["values"] = strings.Replace(s["values"].(string), "x20", "x130", 1)
+	}
+	evaluateRules(t, []object{{"interval": "1m", "input_series": series, "promql_expr_test": []object{
+		{"expr": firing, "eval_time": "1h"},
+		{"expr": firing, "eval_time": "125m", "exp_samples": []object{{"labels": "{}", "value": 1}}},
+	}}})
+}
+
 // object is a mapping in promtool's test file.
 type object = map[string]any
 

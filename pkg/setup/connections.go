@@ -50,6 +50,23 @@ func (b *builder) planConnections() {
 	for _, p := range connections {
 		b.planStickiness(p)
 	}
+	for _, p := range connections {
+		b.planThreshold(p)
+	}
+}
+
+// planThreshold makes Pacemaker try the next controller after a failed start. The cluster's start-failure-is-fatal
+// stays, because other resources may rely on it.
+func (b *builder) planThreshold(p cibconfig.Primitive) {
+	if b.cfg.GivesUpAfterFailedStart(p) {
+		return
+	}
+	b.addStep(Step{
+		Change:  SetAttribute{Resource: p.ID, Meta: true, Name: cibconfig.MigrationThreshold, Value: "1"},
+		Current: p.Meta[cibconfig.MigrationThreshold],
+		Why: "with start-failure-is-fatal=false or migration-threshold=0, " +
+			"Pacemaker would never fence a host that dies with its controller",
+	})
 }
 
 // planStickiness keeps Pacemaker from moving a connection only to balance the controllers.

@@ -104,3 +104,20 @@ func TestConnectionsBecomeSticky(t *testing.T) {
 		})
 	}
 }
+
+func TestClusterOptionsOfTheOperator(t *testing.T) {
+	for _, c := range []struct{ option, value, step, note string }{
+		{"start-failure-is-fatal", "true", "", ""},
+		{"start-failure-is-fatal", "false", "n1 with migration-threshold=1", ""},
+		{"enable-startup-probes", "false", "", "enable-startup-probes=false is left unchanged, but Pacemaker does not"},
+		{"batch-limit", "2", "", ""},
+	} {
+		text := cibWith(nvpair(c.option, c.value), remote("n1")+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
+		plan := New(Input{Cluster: parse(t, []byte(text)), Services: hosts("n1"), Parameters: credentials})
+		notes := strings.Join(plan.Notes, "\n")
+		if got := missingWith(plan, "n1 with migration"); got != c.step || missingWith(plan, c.option) != "" ||
+			!strings.Contains(notes, c.note) || c.note == "" && strings.Contains(notes, c.option) {
+			t.Errorf("%s=%s: the step %q, and the notes %q", c.option, c.value, got, notes)
+		}
+	}
+}

@@ -10,49 +10,40 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-// requiredOptions are the cluster options that matter to nova-evac. acceptable reports whether a value is sufficient.
-var requiredOptions = []struct {
-	name, want string
-	acceptable func(value string) bool
-	why        string
-}{
-	{"stonith-enabled", "true", cibconfig.IsTrue,
-		"only fenced hosts are evacuated"},
-	{"stonith-action", "off", func(value string) bool { return value == "off" },
-		"a fenced compute host must stay off until its instances have moved; nova-evac then powers it on"},
-	{"stonith-timeout", "60s", atLeast(time.Minute),
-		"the fence device and the hook must both finish within this timeout"},
-	{"concurrent-fencing", "true", cibconfig.IsTrue,
-		"fence hosts that fail together concurrently; otherwise the second one waits for a minute"},
-	{"load-threshold", "0%", func(value string) bool { return strings.TrimSuffix(value, "%") == "0" },
-		"a busy cluster would otherwise fence one host at a time"},
+// planOptions plans the cluster options, and names the harmful ones that are the operator's.
+func (b *builder) planOptions() {
+	for _, o := range cibconfig.Options {
+		name, value := b.cfg.OptionName(o.Name), b.cfg.Property(o.Name)
+		current, isSet := b.cfg.Properties[name]
+		switch {
+		case o.WhySet == "":
+			if o.IsWrong(value) && o.Harm >= cibconfig.Endangers {
+				b.note("%s=%s is left unchanged, but %s. To correct it: crm_attribute --name %[1]s --update %[4]s",
+					name, value, o.Effect, o.Want)
+			}
+			continue
+		case o.Name == "stonith-action" && b.hasGate():
+			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, " +
+				"so setup assumes that the gate is installed and that fenced hosts may reboot immediately")
+			continue
+		case o.Name == "concurrent-fencing" && !isSet && b.cfg.FeatureSetAtLeast(3, 20):
+			continue // the default in Pacemaker 3
+		}
+		done := !o.IsWrong(value)
+		if want, isDuration := cibconfig.Duration(o.Want); isDuration { // setup leaves a margin, and check does not ask it
+			done = atLeast(want)(value)
+		}
+		if done && isSet {
+			o.Want = current
+		}
+		b.addStep(Step{Change: Property{name, o.Want}, Current: current, Done: done, Why: o.WhySet})
+	}
 }
 
 func atLeast(minimum time.Duration) func(string) bool {
 	return func(value string) bool {
 		d, known := cibconfig.Duration(value)
 		return known && d >= minimum
-	}
-}
-
-// planOptions plans the cluster options.
-func (b *builder) planOptions() {
-	for _, o := range requiredOptions {
-		name := b.cfg.OptionName(o.name)
-		current, isSet := b.cfg.Properties[name]
-		switch {
-		case o.name == "stonith-action" && b.hasGate():
-			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, " +
-				"so setup assumes that the gate is installed and that fenced hosts may reboot immediately")
-			continue
-		case o.name == "concurrent-fencing" && !isSet && b.cfg.FeatureSetAtLeast(3, 20):
-			continue // the default in Pacemaker 3
-		}
-		done := o.acceptable(b.cfg.Property(o.name))
-		if done && isSet {
-			o.want = current
-		}
-		b.addStep(Step{Change: Property{name, o.want}, Current: current, Done: done, Why: o.why})
 	}
 }
 
